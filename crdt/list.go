@@ -2,6 +2,7 @@ package crdt
 
 import (
 	"iter"
+	"strings"
 	"unsafe"
 )
 
@@ -118,6 +119,12 @@ func (v Value) Depth() (depth int) {
 		}
 	}
 	return depth + 1
+}
+
+// DeeperThan reports whether the Depth of a list is above a bound. It seldom has to read the items, since each list in it begins
+// with a byte that is rare elsewhere.
+func (v Value) DeeperThan(depth int) bool {
+	return strings.Count(v.text, string(rune(KindList))) >= depth && v.Depth() > depth
 }
 
 // Item returns an item of a value of KindList, from 0, or null if there is no such item. It shares the list's bytes.

@@ -318,7 +318,7 @@ func (r *Relay) weigh() (why string) {
 	}
 	for _, v := range r.look.args {
 		r.made += len(v.Text())
-		if v.Kind() == crdt.KindList && v.Depth() > room {
+		if v.Kind() == crdt.KindList && v.DeeperThan(room) {
 			return fmt.Sprintf("lists would nest more than %d deep", maxListDepth)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/bits"
 )
 
 // ErrEncoding marks bytes that are not a valid encoding of the expected type.
@@ -140,6 +141,17 @@ func (r *Reader) Uvarint() uint64 {
 }
 
 func (r *Reader) longUvarint() uint64 {
+	if len(r.B) >= 8 { // most end within one word, whose groups of seven bits close up without a loop
+		word := binary.LittleEndian.Uint64(r.B)
+		last := bits.TrailingZeros64(^word&0x8080808080808080) / 8
+		if last < 8 && r.B[last] != 0 {
+			r.B = r.B[last+1:]
+			word &= 0x7f7f7f7f7f7f7f7f >> (56 - 8*uint(last))
+			word = word&0x007f007f007f007f | (word&0x7f007f007f007f00)>>1
+			word = word&0x00003fff00003fff | (word&0x3fff00003fff0000)>>2
+			return word&0x0fffffff | (word>>32)<<28
+		}
+	}
 	u, n := binary.Uvarint(r.B)
 	if n <= 0 || n > 1 && r.B[n-1] == 0 {
 		r.Fail("bad varint")

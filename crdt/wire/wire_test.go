@@ -77,3 +77,21 @@ func TestMalformedInputFailsAReaderForGood(t *testing.T) {
 		}
 	}
 }
+
+func TestAVarintOfAnyLengthIsReadOnlyInItsShortestForm(t *testing.T) {
+	for shift := range 64 {
+		for _, u := range []uint64{1 << shift, 1<<shift - 1, 0x9e3779b97f4a7c15 >> shift} {
+			const rest = "\xff\x01\x80\x00\x7f\xff\xff\xff"
+			b := binary.AppendUvarint(nil, u)
+			r := Reader{B: append(b, rest...)}
+			if got := r.Uvarint(); got != u || string(r.B) != rest {
+				t.Errorf("%d is read as %d, before %q", u, got, r.B)
+			}
+			b[len(b)-1] |= 0x80
+			r = Reader{B: append(b, "\x00"+rest...)}
+			if r.Uvarint(); !r.Failed() {
+				t.Errorf("%d is read with a byte too many", u)
+			}
+		}
+	}
+}

@@ -77,6 +77,9 @@ func index(list, number evalFn, f *EvalError) evalFn {
 		if err != nil || i.IsNull() {
 			return i, err
 		}
+		if v.Kind() == crdt.KindList && i.Kind() == crdt.KindInt {
+			return v.Item(i.Int()), nil
+		}
 		if i, _ = argument(i, Number); v.Kind() != crdt.KindList || i.Canonical().Kind() != crdt.KindInt {
 			return crdt.Value{}, f
 		}
@@ -182,7 +185,7 @@ func (m *rowMaker) evalInto(b []byte, rec []crdt.Value) (v crdt.Value, _ []byte,
 		} else if v, b, err = EvalInto(b, &m.items[i], rec); err != nil {
 			return v, b, err
 		}
-		if size += len(v.Text()); size > maxRowBytes || v.Kind() == crdt.KindList && v.Depth() >= maxRowDepth {
+		if size += len(v.Text()); size > maxRowBytes || (v.Kind() == crdt.KindList && v.DeeperThan(maxRowDepth-1)) {
 			return crdt.Value{}, b, m.tooLarge
 		}
 		if m.whole && Item(v).IsNull() {

@@ -8,19 +8,21 @@ func Text(ms int64) string {
 	t := time.UnixMilli(ms).UTC()
 	year, month, day := t.Date()
 	hour, minute, second := t.Clock()
+	milli := t.Nanosecond() / 1e6
 	b := [...]byte{4: '-', 7: '-', 10: 'T', 13: ':', 16: ':', 19: '.', 23: 'Z'}
-	put := func(from, to, n int) {
-		for ; to > from; to, n = to-1, n/10 {
-			b[to-1] = '0' + byte(n%10)
-		}
+	putTwo := func(at, n int) {
+		b[at] = '0' + byte(n/10)
+		b[at+1] = '0' + byte(n%10)
 	}
-	put(0, 4, year)
-	put(5, 7, int(month))
-	put(8, 10, day)
-	put(11, 13, hour)
-	put(14, 16, minute)
-	put(17, 19, second)
-	put(20, 23, t.Nanosecond()/1e6)
+	putTwo(0, year/100%100)
+	putTwo(2, year%100)
+	putTwo(5, int(month))
+	putTwo(8, day)
+	putTwo(11, hour)
+	putTwo(14, minute)
+	putTwo(17, second)
+	putTwo(20, milli/10)
+	b[22] = '0' + byte(milli%10)
 	return string(b[:])
 }
 
