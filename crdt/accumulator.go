@@ -42,10 +42,15 @@ type streamer interface {
 	split(s *splitter, col int, payload []byte)
 }
 
-// accumulator returns the column's accumulator, a new one if the column is empty. It is small enough to be inlined.
+// accumulator returns the column's accumulator, a new one if the column is empty.
 func (a *column) accumulator() accumulator {
-	if a.ext == nil {
+	switch x := a.ext.(type) {
+	case nil:
 		a.begin()
+	case *set: // quicker than the conversion below
+		return x
+	case *emptySet:
+		a.ext = (*set)(x)
 	}
 	return a.ext.(accumulator)
 }

@@ -294,13 +294,6 @@ func (a *Advance) Validate(s *Schema) error {
 		return fmt.Errorf("advance: %w", err)
 	}
 	scratch := NewCell(s)
-	check := func(cell []byte) error {
-		scratch.Reset()
-		return scratch.MergeEncoded(cell)
-	}
-	if len(s.Ops) == 1 && s.Ops[0] == OpFirst {
-		check = func(cell []byte) error { return checkFirst(cell, s.Spans) }
-	}
 	for i := range a.Deltas {
 		d := &a.Deltas[i]
 		for k := d.Slot.Key; len(k) > 0; {
@@ -310,7 +303,7 @@ func (a *Advance) Validate(s *Schema) error {
 			}
 			k = k[n:]
 		}
-		if err := check(d.Cell); err != nil {
+		if err := scratch.check(d.Cell); err != nil {
 			return fmt.Errorf("advance: delta %d: %w", i, err)
 		}
 	}

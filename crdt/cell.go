@@ -30,7 +30,7 @@ type column struct {
 	param aggregate.Param
 	n     uint64    // number of values taken; for sum 1 for any
 	sum   int128    // of the integers
-	ext   extension // nil, or the *moments of a sum, the *heldText of min or max, or an accumulator
+	ext   extension // nil, or the *moments of a sum, the *heldText of min or max, an accumulator, or an *emptySet
 }
 
 // moments holds what sums need beyond integers.
@@ -302,12 +302,17 @@ func (c *Cell) Reset() {
 }
 
 func (a *column) reset() {
-	m, _ := a.ext.(*moments)
+	held := a.ext
 	*a = column{op: a.op, param: a.param}
-	if m != nil {
-		m.floats, m.intSquares, m.decimals = false, uint192{}, nil
-		m.sum.limbs, m.squares.limbs = m.sum.limbs[:0], m.squares.limbs[:0]
-		a.ext = m
+	switch x := held.(type) {
+	case *moments:
+		x.floats, x.intSquares, x.decimals = false, uint192{}, nil
+		x.sum.limbs, x.squares.limbs = x.sum.limbs[:0], x.squares.limbs[:0]
+		a.ext = x
+	case *set:
+		a.ext = x.emptied()
+	case *emptySet:
+		a.ext = x
 	}
 }
 

@@ -74,8 +74,11 @@ func (a *column) isEmpty() bool {
 	if a.n != 0 || a.kind != KindNull {
 		return false
 	}
-	_, sums := a.ext.(*moments)
-	return sums || a.ext == nil
+	switch a.ext.(type) {
+	case nil, *moments, *emptySet:
+		return true
+	}
+	return false
 }
 
 func (a *column) appendPayload(b []byte) []byte {

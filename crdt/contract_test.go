@@ -218,8 +218,12 @@ func survivesDamage(t *rapid.T, s *Schema, records []record) {
 		damaged := slices.Concat(cell[:at], rapid.SliceOfN(rapid.Byte(), 0, 10).Draw(t, "by"), cell[end:])
 		checkAnyBytes(t, damaged)
 		c := NewCell(s)
-		if err := c.MergeEncoded(damaged); err != nil && !errors.Is(err, ErrEncoding) {
+		err := c.MergeEncoded(damaged)
+		if err != nil && !errors.Is(err, ErrEncoding) {
 			t.Fatal(err)
+		}
+		if checked := NewCell(s).check(damaged); (checked == nil) != (err == nil) {
+			t.Fatalf("%x: checked: %v; merged: %v", damaged, checked, err)
 		}
 		c.AppendTo(nil) // it may be corrupt, and must not panic
 	}

@@ -2,111 +2,92 @@ package crdt
 
 import (
 	"bytes"
-	"math/bits"
 	"slices"
 	"sync/atomic"
-
-	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
 )
 
 // set is the accumulator of distinct: an exact set of canonical values, as their encoded keys. It only grows.
 //
-// Single values go into a hash table, unless they come in order, as the records of a join's bundle do.
-// Encoded sets stay encoded, as runs, and are merged as sorted streams, which takes far less time and memory.
+// Single values go into hash tables. Encoded sets stay encoded, as runs, and are merged as sorted streams, which takes far less time
+// and memory.
 type set struct {
-	runs    [][]byte    // valid encoded sets, each under half as long as the one before; never modified
+	numbers numberTable // the single values that are plain numbers
+	others  *keyTable   // all other ones; nil until it is needed
+
+	runs    [][]byte    // valid encoded sets, each under half as long as the one before
+	arena   []byte      // holds the runs that fit; see emptied
 	counted atomic.Bool // it was counted; see expectGrowth
-
-	data  []byte   // the keys, one after the other, as they came
-	ends  []int    // where each key ends in data
-	table []uint32 // number of a key + 1 at its hash's place, 0 for none; nil while there are few, or they ascend
-	buf   []byte   // scratch
-
-	unordered bool // some key was not greater than the one before
 }
-
-// fewKeys is how many keys are searched one by one.
-const fewKeys = 8
 
 func newSet(Op, aggregate.Param) accumulator { return new(set) }
 
-func (s *set) key(i int) []byte {
-	if i == 0 {
-		return s.data[:s.ends[0]]
+// emptySet is the memory of a set whose column was reset. It is no accumulator, since those are never empty.
+type emptySet set
+
+func (*emptySet) clone() extension { return nil }
+
+func (s *emptySet) size() int { return (*set)(s).size() }
+
+// maxArena bounds the bytes that a set keeps for its next runs.
+const maxArena = 4 << 10
+
+// emptied returns what is worth keeping of the set, or nil. A cell that adds up the encodings of one slot after another then
+// allocates nothing for small sets.
+func (s *set) emptied() extension {
+	if len(s.runs) == 0 {
+		return nil
 	}
-	return s.data[s.ends[i-1]:s.ends[i]]
+	arena := slices.Grow(s.arena[:0], min(8*len(s.runs[0]), maxArena)) // a key is written once for each union that it is in
+	clear(s.runs)
+	*s = set{runs: s.runs[:0], arena: arena}
+	return (*emptySet)(s)
 }
 
 func (s *set) add(v Value, _ Order) {
-	s.buf = v.AppendKey(s.buf[:0])
-	s.insert(s.buf)
+	switch {
+	case v.kind == KindInt && -maxExactInt <= v.Int() && v.Int() <= maxExactInt:
+		s.numbers.insert(orderedBits(float64(v.Int())))
+	case v.kind == KindFloat:
+		s.numbers.insert(orderedBits(v.Float()))
+	default:
+		t := s.keyTable()
+		t.buf = v.AppendKey(t.buf[:0])
+		s.insert(t.buf)
+	}
+}
+
+func (s *set) keyTable() *keyTable {
+	if s.others == nil {
+		s.others = new(keyTable)
+	}
+	return s.others
 }
 
 // insert adds a key, whose bytes it copies.
-func (s *set) insert(k []byte) {
-	n := len(s.ends)
-	if !s.unordered {
-		if n == 0 || bytes.Compare(s.key(n-1), k) < 0 {
-			s.push(k)
-			return
-		}
-		s.unordered = true
-		if n > fewKeys {
-			s.rehash(2 << bits.Len(uint(n)))
-		}
-	}
-	if s.table == nil {
-		for i := range n {
-			if bytes.Equal(s.key(i), k) {
-				return
-			}
-		}
-		s.push(k)
-		if n+1 > fewKeys {
-			s.rehash(4 * fewKeys)
-		}
-		return
-	}
-	mask := uint32(len(s.table) - 1)
-	for p := uint32(xxh3.Hash(k)) & mask; ; p = (p + 1) & mask {
-		i := s.table[p]
-		if i == 0 {
-			s.push(k)
-			s.table[p] = uint32(n + 1)
-			break
-		}
-		if bytes.Equal(s.key(int(i-1)), k) {
-			return
-		}
-	}
-	if 4*(n+1) > 3*len(s.table) {
-		s.rehash(2 * len(s.table))
+func (s *set) insert(key []byte) {
+	if number, ok := plainNumber(key); ok {
+		s.numbers.insert(number)
+	} else {
+		s.keyTable().insert(key)
 	}
 }
 
-// maxDoubled is the size in bytes up to which the memory of keys doubles. append takes smaller steps, and copies more.
-const maxDoubled = 64 << 10
-
-func (s *set) push(k []byte) {
-	if n := len(s.data); n+len(k) > cap(s.data) && n < maxDoubled {
-		s.data = append(make([]byte, 0, 2*n+len(k)), s.data...)
+// hashed returns the number of keys in the tables.
+func (s *set) hashed() int {
+	if s.others == nil {
+		return s.numbers.len
 	}
-	s.data = append(s.data, k...)
-	s.ends = append(s.ends, len(s.data))
+	return s.numbers.len + len(s.others.ends)
 }
 
-func (s *set) rehash(size int) {
-	s.table = make([]uint32, size)
-	mask := uint32(size - 1)
-	for i := range s.ends {
-		p := uint32(xxh3.Hash(s.key(i))) & mask
-		for s.table[p] != 0 {
-			p = (p + 1) & mask
-		}
-		s.table[p] = uint32(i + 1)
+// appendOnly appends the key of a set that has taken a single value.
+func (s *set) appendOnly(b []byte) []byte {
+	if s.numbers.len > 0 {
+		return appendPlainNumber(b, s.numbers.few[0], 0)
 	}
+	return append(b, s.others.key(0)...)
 }
 
 func (s *set) merge(o accumulator) {
@@ -115,8 +96,11 @@ func (s *set) merge(o accumulator) {
 	for _, run := range t.runs {
 		s.addRun(run)
 	}
-	for i := range t.ends {
-		s.insert(t.key(i))
+	s.numbers.merge(&t.numbers)
+	if t.others != nil {
+		for i := range t.others.ends {
+			s.insert(t.others.key(i))
+		}
 	}
 }
 
@@ -129,19 +113,31 @@ func (s *set) addRun(run []byte) {
 	}
 	n := len(s.runs)
 	for ; n > 0 && len(s.runs[n-1]) <= 2*len(run); n-- {
-		run = appendUnion(nil, s.runs[n-1], run)
+		run = appendUnion(s.reserve(len(s.runs[n-1])+len(run)), s.runs[n-1], run)
 	}
-	if n == len(s.runs) || cap(run) > minShrunk && 2*cap(run) > 3*len(run) { // it is not ours, or the runs had many keys in common
+	if n == len(s.runs) { // it is not ours
+		run = append(s.reserve(len(run)), run...)
+	} else if cap(run) > minShrunk && 2*cap(run) > 3*len(run) { // the runs had many keys in common
 		run = bytes.Clone(run)
 	}
 	clear(s.runs[n:])
 	s.runs = append(s.runs[:n], run)
 }
 
+// reserve returns an empty slice of the arena with room for n bytes, or nil if they don't fit.
+func (s *set) reserve(n int) []byte {
+	used := len(s.arena)
+	if used+n > cap(s.arena) {
+		return nil
+	}
+	s.arena = s.arena[:used+n]
+	return s.arena[used : used : used+n]
+}
+
 // minShrunk is the size in bytes above which a run's unused memory is worth a copy.
 const minShrunk = 2 << 10
 
-// expectGrowth moves the runs into the table if the set was counted before. A set that is counted between its merges, as that of
+// expectGrowth moves the runs into the tables if the set was counted before. A set that is counted between its merges, as that of
 // a cumulative window is, would otherwise read all runs each time.
 func (s *set) expectGrowth() {
 	if s.counted.Load() {
@@ -158,21 +154,34 @@ func (s *set) result() Value { return Int(int64(s.count())) }
 func (s *set) count() int {
 	s.counted.Store(true)
 	if len(s.runs) == 0 {
-		return len(s.ends)
+		return s.hashed()
 	}
 	r := open(s.runs[0])
-	if len(s.runs) > 1 || len(s.ends) > 0 {
+	if len(s.runs) > 1 || s.hashed() > 0 {
 		r = open(s.appendTo(nil))
 	}
 	return r.Size()
 }
 
 func (s *set) clone() extension {
-	return &set{runs: slices.Clone(s.runs), data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table), unordered: s.unordered}
+	c := &set{numbers: s.numbers, runs: slices.Clone(s.runs)}
+	c.numbers.table = slices.Clone(s.numbers.table)
+	if s.others != nil {
+		c.others = s.others.clone()
+	}
+	for i, run := range c.runs {
+		if len(run) <= len(s.arena) { // it may be there; any other is never modified
+			c.runs[i] = bytes.Clone(run)
+		}
+	}
+	return c
 }
 
 func (s *set) size() int {
-	n := 120 + cap(s.data) + 8*cap(s.ends) + 4*cap(s.table) + cap(s.buf)
+	n := 128 + 8*cap(s.numbers.table) + cap(s.arena)
+	if s.others != nil {
+		n += s.others.size()
+	}
 	for _, run := range s.runs {
 		n += len(run)
 	}
@@ -184,9 +193,9 @@ func (s *set) appendTo(b []byte) []byte {
 	runs := s.runs
 	switch {
 	case len(runs) == 0:
-		return s.appendTable(b)
-	case len(s.ends) > 0:
-		runs = append(slices.Clip(runs), s.appendTable(nil))
+		return s.appendTables(b)
+	case s.hashed() > 0:
+		runs = append(slices.Clip(runs), s.appendTables(nil))
 	case len(runs) == 1:
 		return append(b, runs[0]...)
 	}
@@ -197,30 +206,15 @@ func (s *set) appendTo(b []byte) []byte {
 	return appendUnion(b, runs[0], smaller)
 }
 
-// appendTable appends the encoding of the keys in the table.
-func (s *set) appendTable(b []byte) []byte {
-	var order []uint32
-	if s.unordered {
-		order = make([]uint32, len(s.ends))
-		for i := range order {
-			order[i] = uint32(i)
-		}
-		slices.SortFunc(order, func(i, j uint32) int { return bytes.Compare(s.key(int(i)), s.key(int(j))) })
+// appendTables appends the encoding of the keys in the tables.
+func (s *set) appendTables(b []byte) []byte {
+	switch {
+	case s.numbers.len == s.hashed():
+		return s.numbers.appendTo(b)
+	case s.numbers.len == 0:
+		return s.others.appendTo(b)
 	}
-	b = appendUvarint(b, uint64(len(s.ends)))
-	var last []byte
-	for i := range s.ends {
-		if s.unordered {
-			i = int(order[i])
-		}
-		k := s.key(i)
-		n := commonPrefix(last, k)
-		b = appendUvarint(b, uint64(n))
-		b = appendUvarint(b, uint64(len(k)-n))
-		b = append(b, k[n:]...)
-		last = k
-	}
-	return b
+	return appendUnion(b, s.numbers.appendTo(nil), s.others.appendTo(nil))
 }
 
 func commonPrefix(a, b []byte) int {
@@ -235,20 +229,20 @@ func commonPrefix(a, b []byte) int {
 
 func (s *set) mergeEncoded(r reader) reader {
 	s.expectGrowth()
-	if run := r.payload(setStreamer{}); !r.Failed() {
+	if run := r.set(); !r.Failed() {
 		s.addRun(run)
 	}
 	return r
 }
 
-// hash adds a valid encoded set to the table.
+// hash adds a valid encoded set to the tables.
 func (s *set) hash(run []byte) {
-	r, key := open(run), s.buf[:0]
+	r, key := open(run), s.keyTable().buf[:0]
 	for range r.Size() {
 		key = r.keyAfter(key)
 		s.insert(key)
 	}
-	s.buf = key
+	s.others.buf = key
 }
 
 // keys iterates over an encoded set. Every call must get the same reader.

@@ -22,7 +22,7 @@ func TestCheckingACellOfFirstAgreesWithMergingIt(t *testing.T) {
 			}
 		}
 		for _, cell := range cells {
-			if got, want := checkFirst(cell, spans), NewCell(s).MergeEncoded(cell); (got == nil) != (want == nil) {
+			if got, want := NewCell(s).check(cell), NewCell(s).MergeEncoded(cell); (got == nil) != (want == nil) {
 				t.Fatalf("%x: checked: %v; merged: %v", cell, got, want)
 			}
 		}

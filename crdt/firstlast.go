@@ -1,10 +1,6 @@
 package crdt
 
-import (
-	"fmt"
-
-	"github.com/watershed-db/watershed/internal/aggregate"
-)
+import "github.com/watershed-db/watershed/internal/aggregate"
 
 // picked is the accumulator of first and last: a value with its record's Order.
 type picked struct {
@@ -53,24 +49,12 @@ func (p *picked) mergeEncoded(r reader) reader {
 	return r
 }
 
-// checkFirst fails where MergeEncoded does for a schema of one OpFirst. It allocates nothing: a job may have such a cell for each record.
-func checkFirst(cell []byte, spans bool) error {
-	r := open(cell)
-	columns, has := r.cellHead()
-	(&Cell{spans: has}).mergeHead(&r)
-	switch op, _, empty := r.columnHead(); {
-	case columns != 1 || has != spans || op != OpFirst:
-		r.Fail("another schema")
-	case !empty:
-		r.value()
-		r.Varint()
-		r.Varint()
-		r.sourceParts()
-	}
-	if err := r.Done(); err != nil {
-		return fmt.Errorf("cell: %w", err)
-	}
-	return nil
+// skipPicked checks what picked.appendTo wrote.
+func (r *reader) skipPicked() {
+	r.value()
+	r.Varint()
+	r.Varint()
+	r.sourceParts()
 }
 
 func (p *picked) appendTo(b []byte) []byte {

@@ -132,10 +132,15 @@ func (k *ranking) add(v Value, at Order) {
 	if len(r.B) > 0 {
 		e.row = uint32(r.item().Int())
 	}
-	if k.admits(&e) {
-		e.own()
-		k.absorb([]entry{e})
+	if !k.admits(&e) {
+		return
 	}
+	if last := len(k.entries) - 1; last+1 == k.param.Length() && !k.param.Ties() { // it goes anyway, and e takes its memory
+		k.bytes -= k.entries[last].weight()
+		k.entries = k.entries[:last]
+	}
+	e.own()
+	k.absorb([]entry{e})
 }
 
 // absorb adds entries that are in order. It keeps their bytes, which never change.
@@ -186,25 +191,32 @@ func (k *ranking) admitted(entries []entry) []entry {
 
 func (k *ranking) merge(o accumulator) { k.absorb(k.admitted(o.(*ranking).entries)) }
 
+// fewEntries is how many entries are decoded on the stack.
+const fewEntries = 16
+
 func (k *ranking) mergeEncoded(r reader) reader {
-	var room [16]entry
-	o := ranking{op: k.op, param: k.param, entries: room[:0]}
-	for n := r.count(); n > 0; n-- {
-		e, i := r.entry(k.op), len(o.entries)
-		if !r.Failed() && (!o.keeps(&e, i, o.bytes) || i > 0 && o.compare(&o.entries[i-1], &e) > 0) {
-			r.Fail("a ranking that is too long, or out of order")
-		}
-		if r.Failed() {
-			return r
-		}
-		o.entries, o.bytes = append(o.entries, e), o.bytes+e.weight()
-	}
-	more := k.admitted(o.entries)
+	more := k.admitted(r.entries(make([]entry, 0, fewEntries), k.op, k.param))
 	for i := range more {
 		more[i].own()
 	}
 	k.absorb(more)
 	return r
+}
+
+// entries takes what ranking.appendTo wrote, into an empty slice. Their values share the buffer's bytes. After a failure there are none.
+func (r *reader) entries(room []entry, op Op, p aggregate.Param) []entry {
+	o := ranking{op: op, param: p, entries: room}
+	for n := r.count(); n > 0; n-- {
+		e, i := r.entry(op), len(o.entries)
+		if !r.Failed() && (!o.keeps(&e, i, o.bytes) || i > 0 && o.compare(&o.entries[i-1], &e) > 0) {
+			r.Fail("a ranking that is too long, or out of order")
+		}
+		if r.Failed() {
+			return nil
+		}
+		o.entries, o.bytes = append(o.entries, e), o.bytes+e.weight()
+	}
+	return o.entries
 }
 
 // entry takes what appendEntry wrote. Its values share the buffer's bytes.

@@ -13,7 +13,7 @@ func (c *Cell) AppendRank(b []byte, col int) []byte {
 	a := &c.cols[col]
 	switch x := a.ext.(type) {
 	case *set:
-		return append(append(b, x.key(0)...), 0)
+		return append(x.appendOnly(b), 0)
 	case *counts: // any value may be among the most frequent
 		return append(b, 0)
 	case *picked:

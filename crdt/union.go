@@ -1,6 +1,7 @@
 package crdt
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -33,48 +34,103 @@ func (w *setWriter) end() []byte {
 	return slices.Insert(w.b, w.start, appendUvarint(head[:0], uint64(w.n))...)
 }
 
+// appendKeyAfter appends a key of a set, given the one before it.
+func appendKeyAfter(b, last, key []byte) []byte {
+	shared := commonPrefix(last, key)
+	return wire.AppendBytes(appendUvarint(b, uint64(shared)), key[shared:])
+}
+
+// AppendWithSet appends the encoding that a cell of empty columns would have, had one of OpDistinct taken some values. These are given
+// as keys, at least one, in a slice that it overwrites.
+func (c *Cell) AppendWithSet(b []byte, col int, keys [][]byte) []byte {
+	b = c.appendHead(b, len(c.cols))
+	slices.SortFunc(keys, bytes.Compare)
+	keys = slices.CompactFunc(keys, bytes.Equal)
+	for i := range c.cols {
+		b = c.cols[i].appendHead(b, i != col)
+		if i != col {
+			continue
+		}
+		b = appendUvarint(b, uint64(len(keys)))
+		var last []byte
+		for _, key := range keys {
+			b = appendKeyAfter(b, last, key)
+			last = key
+		}
+	}
+	return b
+}
+
 // setStreamer is the streamer of encoded sets.
 type setStreamer struct{}
 
 func (setStreamer) skip(r reader) reader {
-	key := make([]byte, 0, 64)
-	for left := newKeys(&r).left; left > 0 && !r.Failed(); left-- {
-		if key = r.keyAfter(key); !r.Failed() && !isMember(key) {
-			r.Fail("set of no keys")
-		}
-		if len(key) == numberKeySize && key[0] == tagNumber {
-			left -= r.skipNumbers((*[numberKeySize]byte)(key), left-1)
-		}
-	}
+	r.set()
 	return r
 }
 
-// skipNumbers passes over up to most keys of a set, as long as they are valid and floats alone, as ids are. key is the one before them, and
-// becomes the last. It returns how many there were.
-func (r *reader) skipNumbers(key *[numberKeySize]byte, most int) (n int) {
-	b, last := r.B, binary.BigEndian.Uint64(key[1:])
-	for ; n < most && len(b) >= 2+numberKeySize; n++ {
-		shared, own := int(b[0]), int(b[1])
-		if shared < 1 || shared > 8 || shared+own != numberKeySize || b[own]|b[own+1] != 0 {
-			break
-		}
-		kept := 8 * (shared - 1) // bits of the float
-		next := last&^(math.MaxUint64>>kept) | binary.BigEndian.Uint64(b[2:])>>kept
-		if b[2] <= byte(last>>(56-kept)) || !isKeyFloat(fromOrderedBits(next)) {
-			break
-		}
-		b, last = b[2+own:], next
+// set takes and checks an encoded set. The result shares the buffer's bytes.
+func (r *reader) set() []byte {
+	whole := r.B
+	n := r.Size()
+	if n == 0 {
+		r.Fail("empty set")
 	}
-	if n > 0 {
-		binary.BigEndian.PutUint64(key[1:], last)
-		clear(key[9:])
-		r.B = b
+	if size := plainNumbersSize(r.B, n); size > 0 {
+		r.B = r.B[size:]
+	} else {
+		r.skipKeys(n)
 	}
-	return n
+	return whole[:len(whole)-len(r.B)]
+}
+
+// skipKeys checks all n keys of a set.
+func (r *reader) skipKeys(n int) {
+	key := make([]byte, 0, 320) // room for a record of a bundle
+	for ; n > 0 && !r.Failed(); n-- {
+		if key = r.keyAfter(key); !r.Failed() && !isMember(key) {
+			r.Fail("set of no keys")
+		}
+	}
+}
+
+// plainNumbersSize returns how many bytes of b are the n keys of a set, if they are valid and all plain numbers. Else it returns 0.
+func plainNumbersSize(b []byte, n int) int {
+	const minusZero = math.MaxInt64 // as ordered bits
+	size := 2 + numberKeySize
+	if len(b) < size || b[0] != 0 || b[1] != numberKeySize {
+		return 0
+	}
+	last, ok := plainNumber(b[2:size])
+	if !ok || !isKeyFloat(fromOrderedBits(last)) {
+		return 0
+	}
+	for ; n > 1; n-- {
+		if size+2 > len(b) {
+			return 0
+		}
+		shared, own := int(b[size]), int(b[size+1])
+		size += 2 + own
+		if shared < 1 || shared > 8 || shared+own != numberKeySize || size > len(b) {
+			return 0
+		}
+		tail := b[size-10 : size] // it ends as the key does
+		ownBits := uint64(math.MaxUint64) >> (8 * uint(shared-1))
+		next := (last &^ ownBits) | (binary.BigEndian.Uint64(tail) & ownBits)
+		ascends := next > last|(ownBits>>8) // in the first byte of its own
+		if !ascends || next == minusZero || tail[8]|tail[9] != 0 {
+			return 0
+		}
+		last = next
+	}
+	if !isKeyFloat(fromOrderedBits(last)) { // all between two finite ones are finite
+		return 0
+	}
+	return size
 }
 
 func (setStreamer) merge(dst []byte, r, s reader) ([]byte, reader, reader) {
-	a, b := r.payload(setStreamer{}), s.payload(setStreamer{})
+	a, b := r.set(), s.set()
 	if !r.Failed() && !s.Failed() {
 		dst = appendUnion(dst, a, b)
 	}
@@ -153,6 +209,24 @@ func (c *setCursor) write(b []byte) []byte {
 	return b
 }
 
+// writeBelow is write, and goes on with the keys whose first bytes show that they are below that of o. They keep their encoding.
+func (c *setCursor) writeBelow(b []byte, o *setCursor) []byte {
+	b = wire.AppendBytes(appendUvarint(b, uint64(c.shared)), c.own)
+	ahead, size := c.ahead, 0
+	for len(o.own) > 0 && size < len(ahead) && ahead[size]|ahead[size+1] < 0x80 {
+		if shared := int(ahead[size]); shared < o.shared || (shared == o.shared && ahead[size+2] >= o.own[0]) {
+			break
+		}
+		size += 2 + int(ahead[size+1])
+	}
+	if size > 0 {
+		b = append(b, ahead[:size]...)
+		c.ahead = ahead[size:]
+	}
+	c.next()
+	return b
+}
+
 // appendUnion appends the encoding of the union of two valid encoded sets.
 //
 // Of two keys above the last one written, the one that shares more with it is the lesser. So most keys are not compared at all.
@@ -160,6 +234,8 @@ func appendUnion(dst, a, b []byte) []byte {
 	x, y := new(setCursor), new(setCursor)
 	n, start := x.start(a)+y.start(b), len(dst)
 	dst = slices.Grow(dst, len(a)+len(b)) // the union is no larger
+	dst = appendUvarint(dst, n)           // for now; the true number mostly takes as many bytes
+	first := len(dst)
 	for x.own != nil && y.own != nil {
 		if x.shared != y.shared {
 			if x.shared < y.shared {
@@ -174,7 +250,7 @@ func appendUnion(dst, a, b []byte) []byte {
 			}
 			y.shared, y.own = y.shared+same, y.own[same:]
 		}
-		dst = x.write(dst)
+		dst = x.writeBelow(dst, y)
 	}
 	if x.own == nil {
 		x = y
@@ -183,5 +259,5 @@ func appendUnion(dst, a, b []byte) []byte {
 		dst = append(x.write(dst), rest...)
 	}
 	var head [binary.MaxVarintLen64]byte
-	return slices.Insert(dst, start, appendUvarint(head[:0], n)...)
+	return slices.Replace(dst, start, first, appendUvarint(head[:0], n)...)
 }
