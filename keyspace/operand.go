@@ -85,8 +85,9 @@ func cellMerger(large *largeSlots) *pebble.Merger {
 type valueMerger struct {
 	lo, hi uint64
 	parted bool
-	one    []byte     // the first operand, while there is no other
-	sum    *crdt.Cell // else
+	one    []byte     // the first operand, while there is no other; at the end, the result
+	sum    *crdt.Cell // of all operands, from the second on
+	used   *crdt.Cell // that of an earlier merge, or nil
 
 	large *largeSlots
 	hash  uint64 // of the key
@@ -141,11 +142,10 @@ func (m *valueMerger) add(next operand) error {
 		if err != nil {
 			return err
 		}
-		m.sum, err = crdt.DecodeCell(o.cell)
+		m.sum, err = decodeReusing(m.used, o.cell)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		m.one = nil // the sum may share its bytes
 	}
 	if err := m.sum.MergeEncoded(next.cell); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -155,11 +155,11 @@ func (m *valueMerger) add(next operand) error {
 
 // Finish implements pebble.ValueMerger.
 func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
-	value := m.one
 	if m.sum != nil {
 		head := operand{lo: m.lo, hi: m.hi, parted: m.parted}
-		value = m.sum.AppendTo(head.appendHead(nil))
+		m.one = m.sum.AppendTo(head.appendHead(m.one[:0]))
 	}
+	value := m.one
 	if m.parted || len(value) >= m.large.bytes {
 		m.large.add(m.hash)
 	}
@@ -168,6 +168,10 @@ func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
 
 // Close is called by the database when it no longer needs what Finish returned.
 func (m *valueMerger) Close() error {
+	if m.sum != nil {
+		m.sum.Reset() // what it holds may be large
+		m.used = m.sum
+	}
 	m.sum, m.large = nil, nil
 	idleMergers.Put(m)
 	return nil
