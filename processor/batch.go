@@ -27,6 +27,7 @@ type Batch struct {
 	tallies *crdt.Tallies // nil if an aggregate has no tally
 	keyAt   int           // words from a slot's head to its key
 	cells   []wideCell
+	bundles bundles
 	bytes   int
 	kept    int // bytes of the cells that keep a record
 	spare   *spare
@@ -39,6 +40,9 @@ const lengthShift, cellShift = 16, 32
 // keepsRecord marks the head of a slot that keeps one record. Its encoded cell follows the key, and the rest of the head's high half is
 // that cell's length. The table does not have such a slot, so a repeat gets another one, and Drain merges them.
 const keepsRecord = 1 << 63
+
+// keepsBundle marks the head of a bundle. The rest of its high half is the number of the last member.
+const keepsBundle = 1 << 62
 
 // wideCell is the cell of a slot that no tally holds.
 type wideCell struct {
@@ -118,6 +122,9 @@ func (b *Batch) add(c *contribution) {
 	head := int(c.guess)
 	if head == 0 || !b.holds(head, &c.slot) {
 		head = b.find(c.hash, &c.slot)
+		if b.tallies == nil && b.words[head]>>cellShift == 0 {
+			b.newCell(head)
+		}
 	}
 	taken := 0
 	if b.words[head]>>cellShift == 0 {
@@ -195,6 +202,16 @@ func (b *Batch) keep(s crdt.Slot, cell []byte) {
 	b.kept += copy(b.record(head), cell)
 }
 
+// bundle adds a record of some time to the slot of a bundle.
+func (b *Batch) bundle(s *crdt.Slot, time int64, member crdt.Value) {
+	head := b.find(hashOf(xxh3.Hash(s.Key), s.Time, s.Class), s)
+	last, size := b.bundles.add(b.lastMember(head), time, member)
+	b.words[head] = keepsBundle | uint64(last)<<cellShift | uint64(headOf(s))
+	b.bytes += size
+}
+
+func (b *Batch) lastMember(head int) uint32 { return uint32(b.words[head] &^ keepsBundle >> cellShift) }
+
 // newSlot adds a slot with room for so many bytes after its key, which is copied. It returns the head.
 func (b *Batch) newSlot(s *crdt.Slot, room int) int {
 	head, size := len(b.words)+1, 1+b.keyAt+wordsOf(len(s.Key)+room)
@@ -226,9 +243,6 @@ func (b *Batch) find(hash uint32, s *crdt.Slot) int {
 	b.table[i] = uint64(hash)<<32 | uint64(head)
 	if 2*b.slots > len(b.table) {
 		b.grow()
-	}
-	if b.tallies == nil {
-		b.measure(b.newCell(head))
 	}
 	return head
 }
@@ -309,6 +323,8 @@ func (b *Batch) cellSize(head int) int {
 		return 8 * b.keyAt
 	case b.words[head]&keepsRecord != 0:
 		return b.recordSize(head)
+	case b.words[head]&keepsBundle != 0:
+		return b.bundles.cellSize(b.lastMember(head))
 	}
 	return b.wide(head).size
 }
@@ -320,6 +336,8 @@ func (b *Batch) appendCell(dst []byte, head int) []byte {
 		return b.tallies.AppendTo(dst, b.tally(head))
 	case b.words[head]&keepsRecord != 0:
 		return append(dst, b.record(head)...)
+	case b.words[head]&keepsBundle != 0:
+		return b.bundles.appendCell(dst, b.schema, b.lastMember(head))
 	}
 	return b.wide(head).AppendTo(dst)
 }
@@ -355,6 +373,7 @@ func (b *Batch) Reset() {
 		b.words, b.cells = nil, nil
 		b.newTable(tableStart)
 	}
+	b.bundles.reset()
 	clear(b.words)
 	clear(b.cells)
 	clear(b.table)

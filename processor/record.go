@@ -32,7 +32,6 @@ type keeper struct {
 	source       []byte // the operator's, encoded
 	key          []byte
 	values, cell []byte
-	member       [1]crdt.Value
 }
 
 // lateRule says what becomes of a record whose own slice of time has closed.
@@ -174,9 +173,11 @@ func (k *keeper) applyLateRule(w *keyspace.Placer, time, watermark, slot int64, 
 
 // keptRecord is a record on its way into a batch. It is valid until the operator's next one.
 type keptRecord struct {
-	contribution        // its slot; for a bundle all of it
-	cell         []byte // nil for a bundle
-	keyHash      uint64 // chooses its shard
+	slot    crdt.Slot
+	at      crdt.Order
+	member  crdt.Value // of a bundle
+	cell    []byte     // nil for a bundle
+	keyHash uint64     // chooses its shard
 }
 
 // kept sets r to the last judged record, which must have been counted.
@@ -193,8 +194,8 @@ func (o *Operator) kept(r *keptRecord) {
 	key := record.Open(append(k.key[:0], o.slot.Key[:end]...))
 	if k.bundles && len(k.values) <= record.MaxBundled {
 		k.key = record.Close(record.AppendBundle(key, r.at, rank))
-		k.member[0], k.cell = record.AppendMember(k.cell[:0], r.at, k.values)
-		r.cell, r.values, r.column, r.hash = nil, k.member[:], record.BundleColumn, hashOf(xxh3.Hash(k.key), o.slot.Time, o.slot.Class)
+		r.member, k.cell = record.AppendMember(k.cell[:0], r.at, k.values)
+		r.cell = nil
 	} else {
 		k.key = record.Close(record.AppendRank(o.appendID(record.AppendHead(key, int(o.source.Input), o.at)), rank))
 		c := record.Cell{Copies: 1, Values: k.values, Time: o.at, Offset: r.at.Offset, Source: k.source}
@@ -219,7 +220,7 @@ func (o *Operator) appendID(name []byte) []byte {
 func (r *keptRecord) into(b *Batch) (grown int) {
 	before := b.Size()
 	if r.cell == nil {
-		b.add(&r.contribution)
+		b.bundle(&r.slot, r.at.Time, r.member)
 	} else {
 		b.keep(r.slot, r.cell)
 	}
