@@ -15,13 +15,18 @@ func marksSlots(stage *plan.Stage) bool { return stage.Needs().Pairs }
 func (s *Step) markSlots(deltas []crdt.Delta) {
 	stage := s.Stage.Source()
 	keys := stage.Keys()
+	idle := -1 // the last delta that no planned window reads; its neighbours mostly have the same windows
 	for i := range deltas {
 		slot := deltas[i].Slot
+		if idle >= 0 && sameWindows(deltas[idle].Slot, slot) {
+			continue
+		}
 		first, last := windowsOf(stage, s.Seams, slot)
 		if first <= s.Horizon {
 			first = stage.Window.NextEnd(s.Horizon)
 		}
 		if last = min(last, s.Planned()); first > last || s.Share.Skip(first-1) >= last {
+			idle = i
 			continue
 		}
 		slot.Key = keys.WithoutPart(slot.Key)
@@ -55,6 +60,11 @@ func markedSlot(key []byte) crdt.Slot {
 
 func isVersion(stage *plan.Stage, slot crdt.Slot) bool {
 	return slot.Time == rows.VersionsTime && stage.Needs().Versions
+}
+
+// sameWindows reports whether two slots have the same windowsOf, whatever their keys.
+func sameWindows(a, b crdt.Slot) bool {
+	return a.Time == b.Time && a.Class == b.Class && a.Time != rows.VersionsTime
 }
 
 // windowsOf returns the ends of the first and the last window that read a slot of a join. A version is read from its time on.
