@@ -9,6 +9,15 @@ import (
 	"pgregory.net/rapid"
 )
 
+func TestDeeperThanAgreesWithDepth(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		list := ListOf(rapid.SliceOfN(genNested(3), 0, 3).Draw(t, "items")...)
+		if depth := list.Depth(); list.DeeperThan(depth) || !list.DeeperThan(depth-1) {
+			t.Fatalf("it is wrong for %v, of depth %d", list, depth)
+		}
+	})
+}
+
 func TestListsAndTheirKeysCompareItemByItem(t *testing.T) {
 	items := rapid.SliceOfN(genNested(2), 0, 3)
 	rapid.Check(t, func(t *rapid.T) {

@@ -188,6 +188,16 @@ func TestOneMoreRecordOfABusyKeyCostsTheSameAtAnySize(t *testing.T) {
 	}
 }
 
+func TestChangedRecordsOfAKeyWithoutPartnersAreNotRead(t *testing.T) {
+	stage := joinOf(t, "window: {global: true}, join: {}", 0, 1)
+	for input := range 2 {
+		withdrawn, added, moves := costOf(t, stage, steady(1-input, 2, 1, 0, 0), steady(input, 1, 500, 0, 2000)...)
+		if withdrawn != 0 || added != 0 || moves > 20 {
+			t.Errorf("input %d withdraws %d rows and adds %d, in %d moves", input, withdrawn, added, moves)
+		}
+	}
+}
+
 func TestAKeyThatBecomesCrowdedLosesAllItsRows(t *testing.T) {
 	stage := joinOf(t, `window: {global: true}, join: {on: "l.v > r.v"}`, 0, 1)
 	earlier := slices.Concat(steady(0, 1, 1001, 0, 2000), steady(1, 1, 1000, 0, 2000))

@@ -144,6 +144,31 @@ sources: [{stage: y, key: [g], aggregates: {v: sum(v)}}]`), usualLimits)
 	}
 }
 
+// A shard jumps over the keys that the maxima lack, and a run reads them all.
+func TestAJoinOfManyKeysWithAFewFedOnesHasTheRowsOfARun(t *testing.T) {
+	for _, join := range []string{"join: {between: [0s, 2s], every: 1s}", "join: {}\nwindow: {tumbling: 2s}"} {
+		w := &graphWorld{rng: rand.New(rand.NewPCG(1, 3)), region: newRegion(t, 2, inGraphs.Replace(`name: a
+retention: forever
+stages:
+  x: {sources: [{topic: a, EVENTS, SUMS}], window: {tumbling: 2s}}
+  y: {sources: [{stage: x, key: [g], aggregates: {v: max(k)}}]}
+sources: [{as: a, topic: b, EVENTS}, {as: b, stage: y, key: {k: v}}]
+BOTH
+`)+join, usualLimits)}
+		for input := range 2 {
+			for i := range 1200 {
+				w.put(input, 100_000+5*int64(i), w.rng.IntN(300), i%4, i)
+			}
+			w.put(input, 200_000, -1, 0, 0)
+		}
+		w.pass(20 * time.Second)
+		for _, id := range keyspace.Shards(2) {
+			w.look(id, 150_000)
+		}
+		w.compare()
+	}
+}
+
 type graphWorld struct {
 	*region
 	rng   *rand.Rand
