@@ -42,7 +42,7 @@ func PutEntry(dst []byte, entry *raft.Log) {
 	copy(dst[entryHeaderSize+n:], entry.Data)
 }
 
-// DecodeEntry decodes value into entry, and copies its bytes. The caller sets the index.
+// DecodeEntry decodes value into entry, which shares its bytes. The caller sets the index.
 func DecodeEntry(value []byte, entry *raft.Log) error {
 	if len(value) < entryHeaderSize {
 		return fmt.Errorf("%w log entry: %d bytes", ErrCorrupt, len(value))
@@ -63,8 +63,11 @@ func DecodeEntry(value []byte, entry *raft.Log) error {
 	}
 	entry.Extensions = nil
 	if extensions > 0 {
-		entry.Extensions = append([]byte(nil), rest[:extensions]...)
+		entry.Extensions = rest[:extensions:extensions]
 	}
-	entry.Data = append([]byte(nil), rest[extensions:]...)
+	entry.Data = nil
+	if data := rest[extensions:]; len(data) > 0 {
+		entry.Data = data
+	}
 	return nil
 }

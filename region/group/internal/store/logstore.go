@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -276,7 +277,7 @@ func (l *ShardLog) read(index uint64, entry *raft.Log) error {
 		return err
 	}
 	defer closer.Close()
-	if err := codec.DecodeEntry(value, entry); err != nil {
+	if err := codec.DecodeEntry(bytes.Clone(value), entry); err != nil {
 		return err
 	}
 	entry.Index = index

@@ -42,7 +42,7 @@ func (t *Transport) pipelineTo(id raft.ServerID, target raft.ServerAddress, term
 // With the few requests that may be in progress it would wait forever: the follower would get nothing more, and the group
 // could not stop. So the answers pass through here, and the pipeline closes itself after such an answer.
 //
-// Small messages take the trunk, one at a time. A message never overtakes one on the other connection.
+// Messages take a trunk if they can, one at a time. A message never overtakes one on another connection.
 type pipeline struct {
 	under     raft.AppendPipeline
 	transport *Transport
@@ -54,7 +54,7 @@ type pipeline struct {
 	closeErr  error
 	sent      sentState                   // what AppendEntries sent last; only that uses it
 	term      atomic.Uint64               // of its messages; 0 before the first
-	onTrunk   chan struct{}               // holds a value while a message is on the trunk
+	onTrunk   chan struct{}               // holds a value while a message is on a trunk
 	onOwn     atomic.Int32                // messages on the pipeline's own connection
 	burst     atomic.Pointer[clock.Burst] // that the next message is expected in
 }

@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -17,108 +16,12 @@ import (
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
-// A trunk is a connection to another node that all groups share, for heartbeats and small AppendEntries. A message costs mostly
-// its system calls and wake-ups, so those of one moment travel in one write, and so do their answers. A trunk is only a short
-// cut: while there is none, each group uses its own connections.
-const (
-	// trunkShard is what a trunk's first frame names. A node of an older build refuses it.
-	trunkShard = NodeWide - 1
-	// maxTrunkCall bounds the bytes of one call. Larger ones would keep the other groups waiting.
-	maxTrunkCall = 32 << 10
-	// trunkPause is the pause between two tries to dial a node, and refusedPause that after a refusal.
-	trunkPause, refusedPause = 500 * time.Millisecond, 10 * time.Second
-)
-
 var errNoAnswer = errors.New("the group does not answer on that node")
-
-// Trunks are those that this node has dialled, and those that it answers.
-type Trunks struct {
-	stream  *stream
-	timeout time.Duration // of a call
-	soon    clock.Burst   // never complete, so that messages without entries wait a moment for each other
-	ended   atomic.Uint64 // dialled trunks that have ended
-	running sync.WaitGroup
-
-	mu struct {
-		sync.Mutex
-		to     map[raft.ServerAddress]*trunk // those that are up
-		next   map[raft.ServerAddress]time.Time
-		closed bool
-	}
-}
-
-// NewTrunks begins to answer at the node's listener. timeout bounds one call.
-func NewTrunks(l *Listener, timeout time.Duration) (*Trunks, error) {
-	s, err := newStream(l, trunkShard, func(conn net.Conn) { conn.Close() })
-	if err != nil {
-		return nil, err
-	}
-	t := &Trunks{stream: s, timeout: timeout}
-	t.mu.to, t.mu.next = map[raft.ServerAddress]*trunk{}, map[raft.ServerAddress]time.Time{}
-	t.running.Go(func() {
-		for {
-			conn, err := s.Accept()
-			if err != nil {
-				return
-			}
-			t.running.Go(func() { serveTrunk(conn, l, timeout) })
-		}
-	})
-	return t, nil
-}
-
-// Close ends all trunks, and waits.
-func (t *Trunks) Close() error {
-	t.mu.Lock()
-	t.mu.closed = true
-	t.mu.Unlock()
-	err := t.stream.Close()
-	t.running.Wait()
-	return err
-}
-
-// to returns the trunk to an address. If there is none, it returns nil, and dials one for later calls.
-func (t *Trunks) to(address raft.ServerAddress) *trunk {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if k := t.mu.to[address]; k != nil || t.mu.closed || time.Now().Before(t.mu.next[address]) {
-		return k
-	}
-	t.mu.next[address] = time.Now().Add(refusedPause) // longer than a dial takes
-	t.running.Go(func() { t.keep(address) })
-	return nil
-}
-
-// keep dials a trunk, and works it until it ends.
-func (t *Trunks) keep(address raft.ServerAddress) {
-	conn, err := t.stream.Dial(address, maxDial)
-	if errors.As(err, new(refusal)) {
-		return
-	}
-	var k *trunk
-	if err == nil {
-		k = newTrunk(conn, t.timeout)
-		t.mu.Lock()
-		t.mu.to[address] = k
-		t.mu.Unlock()
-		t.running.Go(k.write)
-		err = k.read()
-		t.ended.Add(1)
-	}
-	t.mu.Lock()
-	if t.mu.to[address] == k {
-		delete(t.mu.to, address)
-	}
-	t.mu.next[address] = time.Now().Add(trunkPause)
-	t.mu.Unlock()
-	if k != nil {
-		k.end(err)
-	}
-}
 
 // trunk is the end of a trunk that has dialled it.
 type trunk struct {
 	conn    net.Conn
+	kind    trunkKind
 	timeout time.Duration
 	due     chan struct{} // signalled when what is queued is to be written
 	ended   chan struct{}
@@ -138,8 +41,8 @@ type awaited struct {
 	late *time.Timer
 }
 
-func newTrunk(conn net.Conn, timeout time.Duration) *trunk {
-	k := &trunk{conn: conn, timeout: timeout, due: make(chan struct{}, 1), ended: make(chan struct{})}
+func newTrunk(conn net.Conn, kind trunkKind, timeout time.Duration) *trunk {
+	k := &trunk{conn: conn, kind: kind, timeout: timeout, due: make(chan struct{}, 1), ended: make(chan struct{})}
 	k.mu.waiting = map[uint32]awaited{}
 	return k
 }
@@ -177,10 +80,10 @@ func (k *trunk) write() {
 		k.mu.Unlock()
 		for len(calls) > 0 {
 			batch = append(batch[:0], 0, 0, 0, 0)
-			for ; len(calls) > 0 && len(batch)+maxTrunkCall <= maxBatch; calls = calls[1:] {
+			for ; len(calls) > 0 && len(batch)+k.kind.maxCall <= k.kind.maxBatch; calls = calls[1:] {
 				batch = calls[0].appendTo(batch)
 			}
-			binary.BigEndian.PutUint32(batch, uint32(len(batch)-4))
+			binary.BigEndian.PutUint32(batch, uint32(len(batch)-batchHead))
 			if _, err := k.conn.Write(batch); err != nil {
 				k.end(err)
 				return

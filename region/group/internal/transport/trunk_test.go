@@ -29,7 +29,7 @@ func newTrunked(t *testing.T) *trunked {
 		x.trunks[i] = must(NewTrunks(l, patience))
 		t.Cleanup(func() { x.trunks[i].Close() })
 	}
-	awaitCondition(t, "a trunk", func() bool { return x.trunks[0].to(x.address) != nil })
+	awaitCondition(t, "a trunk", func() bool { return x.trunks[0].small.to(x.address) != nil })
 	return x
 }
 
@@ -62,21 +62,25 @@ func entryAt(index uint64, size int) *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: index - 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: index, Term: 1, Data: make([]byte, size)}}}
 }
 
-func TestMessagesKeepTheirOrderOverBothConnections(t *testing.T) {
+func TestMessagesKeepTheirOrderOverAllConnections(t *testing.T) {
 	x := newTrunked(t)
 	_, calls := x.follower(1)
 	p := x.pipeline(x.transport(x.a, 1))
+	awaitCondition(t, "a trunk for large calls", func() bool { return x.trunks[0].large.to(x.address) != nil })
 	const n = unreadAnswers
 	for i := range uint64(n) {
-		must(p.AppendEntries(entryAt(i+2, []int{10, 10, 1 << 20, 10}[i%4]), new(raft.AppendEntriesResponse)))
+		must(p.AppendEntries(entryAt(i+2, []int{10, 10, 1 << 20, 10, 10, largeCalls.maxCall, 10, 10}[i%8]), new(raft.AppendEntriesResponse)))
 	}
 	for i := range uint64(n) {
 		if call, answer := <-calls, <-p.Consumer(); call.Entries[0].Index != i+2 || answer.Request().Entries[0].Index != i+2 || !answer.Response().Success {
 			t.Fatalf("message %d came as %d, and was answered as %d", i+2, call.Entries[0].Index, answer.Request().Entries[0].Index)
 		}
 	}
-	if k := x.trunks[0].to(x.address); k.mu.last == 0 || k.mu.last > n*3/4 {
+	if k := x.trunks[0].small.to(x.address); k.mu.last == 0 || k.mu.last > n*3/4 {
 		t.Errorf("%d of %d messages took the trunk, of which a quarter are large", k.mu.last, n)
+	}
+	if k := x.trunks[0].large.to(x.address); k.mu.last == 0 || k.mu.last > n/8 {
+		t.Errorf("%d of %d messages took the trunk for large calls, which an eighth fit", k.mu.last, n)
 	}
 }
 
@@ -86,7 +90,7 @@ func TestASlowGroupHoldsUpNoOtherOnATrunk(t *testing.T) {
 	x.follower(2)
 	answers := make(chan error, 100)
 	send := func(shard uint32) {
-		x.trunks[0].to(x.address).send(shard, entryAt(2, 10), nil, func(a trunkAnswer, err error) {
+		x.trunks[0].small.to(x.address).send(shard, entryAt(2, 10), nil, func(a trunkAnswer, err error) {
 			if shard != 1 {
 				answers <- err
 			}
@@ -164,7 +168,7 @@ func TestATrunkCarriesEveryField(t *testing.T) {
 		}
 	}
 	want := []trunkCall{fullCall, fullCall}
-	if got, err := readBatch(bytes.NewReader(batchOf(want...))); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := readBatch(bytes.NewReader(batchOf(want...)), smallCalls.maxBatch); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	for _, a := range []trunkAnswer{{id: 1, none: true}, {incarnation: 2, resp: raft.AppendEntriesResponse{Term: 3, LastLog: 4, Success: true}},
@@ -178,7 +182,7 @@ func TestATrunkCarriesEveryField(t *testing.T) {
 func FuzzTrunkBatch(f *testing.F) {
 	f.Add(batchOf(fullCall))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if calls, err := readBatch(bytes.NewReader(raw)); err == nil && !bytes.HasPrefix(raw, batchOf(calls...)) {
+		if calls, err := readBatch(bytes.NewReader(raw), smallCalls.maxBatch); err == nil && !bytes.HasPrefix(raw, batchOf(calls...)) {
 			t.Errorf("%x is read as %+v", raw, calls)
 		}
 	})

@@ -12,10 +12,10 @@ import (
 
 // trunkFor returns the trunk that a message to a follower can take, or nil.
 func (t *Transport) trunkFor(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) *trunk {
-	if t.trunks == nil || callSize(args) > maxTrunkCall {
+	if t.trunks == nil {
 		return nil
 	}
-	return t.trunks.to(t.addressOf(id, target))
+	return t.trunks.to(t.addressOf(id, target), callSize(args))
 }
 
 // call sends a message without entries and waits for the answer. It takes the trunk, and the group's own connection if that
@@ -55,7 +55,7 @@ func (t *Transport) call(id raft.ServerID, target raft.ServerAddress, args *raft
 func (t *Transport) ended() uint64 {
 	n := t.stream.ended.Load()
 	if t.trunks != nil {
-		n += t.trunks.ended.Load()
+		n += t.trunks.ended()
 	}
 	return n
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -12,13 +13,13 @@ import (
 
 // After its first frame, a trunk carries batches of calls one way and answers the other way. Numbers are big-endian.
 //
-//	batch:  4 bytes: the length of the rest, 1 to maxBatch; then calls, each with 4 bytes of length before it
+//	batch:  4 bytes: the length of the rest, 1 to trunkKind.maxBatch; then calls, each with 4 bytes of length before it
 //	call:    4 id; 4 shard; 1 Raft's protocol version; 8 each: term, previous index, previous term, commit index;
 //	         the leader's id, and its address in Raft's two fields; then the entries, as the log store has them.
 //	         Each of these has 4 bytes of length before it.
 //	answer:  4 id; 1 flags; 8 each: term, last index, incarnation
 const (
-	maxBatch   = 256 << 10
+	batchHead  = 4
 	callHead   = 4 + 4 + 1 + 4*8
 	answerSize = 4 + 1 + 3*8
 )
@@ -70,7 +71,8 @@ func (c trunkCall) appendTo(b []byte) []byte {
 	}
 	for _, e := range a.Entries {
 		size := codec.EntrySize(e)
-		b = append(binary.BigEndian.AppendUint32(b, uint32(size)), make([]byte, size)...)
+		b = binary.BigEndian.AppendUint32(b, uint32(size))
+		b = slices.Grow(b, size)[:len(b)+size]
 		codec.PutEntry(b[len(b)-size:], e)
 	}
 	return b
@@ -87,32 +89,45 @@ func cutSized(b []byte) (first, rest []byte, ok bool) {
 	return b[4:end:end], b[end:], true
 }
 
-// readBatch reads the calls of one batch.
-func readBatch(r io.Reader) (calls []trunkCall, err error) {
+// readLength reads a length of 1 to most.
+func readLength(r io.Reader, most int) (int, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return 0, err
+	}
+	size := int64(binary.BigEndian.Uint32(head[:]))
+	if size == 0 || size > int64(most) {
+		return 0, errBatch
+	}
+	return int(size), nil
+}
+
+// readBatch reads the calls of a batch of up to most bytes. Each call gets memory of its own, since its group keeps the entries.
+func readBatch(r io.Reader, most int) (calls []trunkCall, err error) {
+	left, err := readLength(r, most)
+	if err != nil {
 		return nil, err
 	}
-	size := binary.BigEndian.Uint32(head[:])
-	if size == 0 || size > maxBatch {
-		return nil, errBatch
-	}
-	rest := make([]byte, size)
-	if _, err := io.ReadFull(r, rest); err != nil {
-		return nil, codec.NoEOF(err)
-	}
-	for len(rest) > 0 {
-		var raw []byte
-		raw, rest, _ = cutSized(rest)
+	for left > 0 {
+		size, err := readLength(r, left-4)
+		if err != nil {
+			return nil, codec.NoEOF(err)
+		}
+		raw := make([]byte, size)
+		if _, err := io.ReadFull(r, raw); err != nil {
+			return nil, codec.NoEOF(err)
+		}
 		c, err := decodeCall(raw)
 		if err != nil {
 			return nil, err
 		}
 		calls = append(calls, c)
+		left -= 4 + size
 	}
 	return calls, nil
 }
 
+// decodeCall returns a call that shares b's bytes.
 func decodeCall(b []byte) (c trunkCall, err error) {
 	if len(b) < callHead {
 		return c, errBatch

@@ -14,8 +14,6 @@ import (
 const (
 	// trunkBacklog is how many calls from trunks may wait for one group. A leader has a heartbeat, entries and a commit notice under way.
 	trunkBacklog = 16
-	// maxBatches is how many batches of one trunk may be without all their answers. The next one is not read meanwhile.
-	maxBatches = 256
 	// answersWithin is how long the answers to a batch wait for each other.
 	answersWithin = 3 * time.Millisecond
 )
@@ -36,19 +34,19 @@ type dispatchedCall struct {
 }
 
 // serveTrunk answers the calls of a connection until it ends.
-func serveTrunk(conn net.Conn, l *Listener, timeout time.Duration) {
+func serveTrunk(conn net.Conn, kind trunkKind, l *Listener, timeout time.Duration) {
 	s := &trunkServer{conn: conn, timeout: timeout, ended: make(chan struct{})}
 	defer s.running.Wait()
 	defer close(s.ended)
 	defer conn.Close()
-	room := make(chan struct{}, maxBatches)
+	room := make(chan struct{}, kind.maxBatches)
 	for {
 		select {
 		case room <- struct{}{}:
 		case <-time.After(timeout): // the caller has given up
 			return
 		}
-		calls, err := readBatch(conn)
+		calls, err := readBatch(conn, kind.maxBatch)
 		if err != nil {
 			return // the caller finds out by itself
 		}
