@@ -3,10 +3,13 @@ package store
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 )
 
@@ -47,6 +50,42 @@ func TestAFlippedByteInTheWALIsFound(t *testing.T) {
 			t.Errorf("after a clean end and damage to the end of the WAL the log ends at %d", last)
 		}
 		s.Close()
+	}
+}
+
+// Pebble's tables of rows are cheaper to write than its columnar ones, but their footers have no checksum, and they fail this test.
+func TestAFlippedBitInATablesFooterIsFoundOrHarmless(t *testing.T) {
+	t.Parallel()
+	const footerSize = 61
+	data := bytes.Repeat([]byte("entry"), 200)
+	whole := vfs.NewCrashableMem()
+	s := must(openTestLog("/", whole, func(error) {}))
+	if err := errors.Join(must(s.Shard(testShard)).StoreLog(&raft.Log{Index: 1, Term: 1, Data: data}), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	table := slices.Max(slices.DeleteFunc(must(whole.List("/")), func(name string) bool { return filepath.Ext(name) != ".sst" }))
+	found := 0
+	for bit := range 8 * footerSize {
+		disk := whole.CrashClone(vfs.CrashCloneCfg{})
+		file := must(disk.OpenReadWrite(table, vfs.WriteCategoryUnspecified))
+		raw := must(io.ReadAll(file))
+		raw[len(raw)-1-bit/8] ^= 1 << (bit % 8)
+		must(file.WriteAt(raw, 0))
+		file.Close()
+		var got []byte
+		s, err := openTestLog("/", disk, func(error) {})
+		if err == nil {
+			got, _, err = s.Read(testShard, 1)
+			s.db.Close()
+		}
+		if err != nil {
+			found++
+		} else if !bytes.Equal(got, data) {
+			t.Errorf("with bit %d from the end flipped, the entry is %.20q", bit, got)
+		}
+	}
+	if found == 0 {
+		t.Error("no flipped bit was found")
 	}
 }
 
