@@ -247,11 +247,7 @@ func appendDeletions(b *pebble.Batch, t *memtable) error {
 func appendSlots(e *engine, b *pebble.Batch, t *memtable) error {
 	for c, ct := range t.copies {
 		for _, time := range slices.Sorted(maps.Keys(ct.times)) {
-			r, err := ct.times[time].merged()
-			if err == nil {
-				err = e.writeRun(&r, appendTime(appendCopy(nil, c), time), ct.inParts, batchWriter{b})
-			}
-			if err != nil {
+			if err := e.writeTime(ct.times[time], appendTime(appendCopy(nil, c), time), ct.inParts, batchWriter{b}); err != nil {
 				return err
 			}
 		}
@@ -272,14 +268,13 @@ func (w batchWriter) Merge(key, value []byte) error { return w.batch.Merge(key, 
 func (w batchWriter) Set(key, value []byte) error   { return w.batch.Set(key, value, nil) }
 func (w batchWriter) Delete(key []byte) error       { return w.batch.Delete(key, nil) }
 
-// writeRun hands each slot to w, and then the parts of the large ones, if they may have any. prefix is the key up to the tail.
-func (e *engine) writeRun(r *run, prefix []byte, inParts bool, w slotWriter) (err error) {
+// writeTime hands each slot to w, and then the parts of the large ones, if they may have any. prefix is the key up to the tail.
+func (e *engine) writeTime(tt *timeTable, prefix []byte, inParts bool, w slotWriter) error {
 	key, value, parts := prefix, []byte(nil), []partRow(nil)
-	for i := range r.summands {
-		o := r.operand(i)
-		key = append(key[:len(prefix)], r.tail(i)...)
+	err := eachSum(tt.all(), func(tail []byte, o operand) (err error) {
+		key = append(key[:len(prefix)], tail...)
 		if inParts && e.large.wantsParts(key, o.cell) {
-			if parts, err = o.takeParts(parts, prefix, r.tail(i)); err != nil {
+			if parts, err = o.takeParts(parts, prefix, tail); err != nil {
 				return err
 			}
 		}
@@ -292,9 +287,10 @@ func (e *engine) writeRun(r *run, prefix []byte, inParts bool, w slotWriter) (er
 		default:
 			err = w.Set(key, value)
 		}
-		if err != nil {
-			return err
-		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	return writeParts(parts, w)
 }

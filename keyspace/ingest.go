@@ -21,7 +21,7 @@ const defaultIngestBytes = 1 << 20
 // compactions.
 const ingestSublevels = 12
 
-// forIngest returns the memtables as one, with its runs merged, if that is to be ingested. Otherwise it returns nil.
+// forIngest returns the memtables as one, if that is to be ingested. Otherwise it returns nil.
 func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
 	size := int64(0)
 	for _, t := range tables {
@@ -42,20 +42,35 @@ func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
 			return nil, err
 		}
 	}
-	size = 0
-	for _, ct := range all.copies {
-		for _, tt := range ct.times {
-			r, err := tt.merged()
-			if err != nil {
-				return nil, err
-			}
-			size += r.size()
-		}
-	}
-	if size < e.ingestBytes || dbOf(e).Metrics().Levels[0].Sublevels >= ingestSublevels {
-		return nil, nil
+	if enough, err := all.mergesTo(e.ingestBytes); !enough || dbOf(e).Metrics().Levels[0].Sublevels >= ingestSublevels {
+		return nil, err
 	}
 	return all, nil
+}
+
+// mergesTo reports whether the slots of a frozen memtable still have a size once their runs are merged. Merging copies them, so it
+// merges only until it can tell.
+func (t *memtable) mergesTo(size int64) (bool, error) {
+	for _, ct := range t.copies {
+		for _, tt := range ct.times {
+			largest, _ := tt.sizes()
+			size -= largest
+		}
+	}
+	for _, ct := range t.copies {
+		for _, tt := range ct.times {
+			if size <= 0 {
+				return true, nil
+			}
+			largest, _ := tt.sizes()
+			r, err := tt.merged()
+			if err != nil {
+				return false, err
+			}
+			size -= r.size() - largest
+		}
+	}
+	return size <= 0, nil
 }
 
 // ingest writes a frozen memtable and its position into files, and has the database ingest them atomically. The slots are in
@@ -149,12 +164,9 @@ func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 	}
 	held := enough // by the current file; the deletion overlaps all older files, so it stays alone
 	for _, time := range slices.Sorted(maps.Keys(ct.times)) {
-		r, err := ct.times[time].merged()
-		if err != nil {
-			return err
-		}
+		_, size := ct.times[time].sizes()
 		// Files must not overlap each other, so none ends within the deletion.
-		if (held >= enough || r.size() >= enough) && (!ct.isCut || time > ct.cut) {
+		if (held >= enough || size >= enough) && (!ct.isCut || time > ct.cut) {
 			if err := endIf(true); err != nil {
 				return err
 			}
@@ -162,12 +174,12 @@ func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 		}
 		w, err := f.open()
 		if err == nil {
-			err = f.engine.writeRun(&r, appendTime(appendCopy(nil, c), time), ct.inParts, w)
+			err = f.engine.writeTime(ct.times[time], appendTime(appendCopy(nil, c), time), ct.inParts, w)
 		}
 		if err != nil {
 			return err
 		}
-		held += r.size()
+		held += size
 	}
 	return endIf(true)
 }

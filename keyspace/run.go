@@ -114,6 +114,15 @@ func (tt *timeTable) merged() (run, error) {
 	return tt.runs[0], nil
 }
 
+// sizes returns the size of a frozen timeTable's largest run, and that of all. Merged, they have about a size between these.
+func (tt *timeTable) sizes() (largest, all int64) {
+	for _, r := range tt.all() {
+		largest = max(largest, r.size())
+		all += r.size()
+	}
+	return largest, all
+}
+
 // find returns the sum of a slot in a frozen timeTable. It merges no runs: a read of one slot does not pay for all others.
 func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 	var sum adder
@@ -124,15 +133,18 @@ func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 			}
 		}
 	}
-	return operand{lo: sum.first.lo, hi: sum.hi, cell: sum.appendTo(nil), replaces: sum.first.replaces}, sum.parts > 0, nil
+	o = sum.result()
+	o.cell = bytes.Clone(o.cell)
+	return o, sum.parts > 0, nil
 }
 
 // adder sums the operands of a slot, oldest first, and is then reused for the next slot. A lone operand is not decoded.
 type adder struct {
-	parts int
-	first operand
-	hi    uint64
-	cell  *crdt.Cell // the sum from the second part on; kept for the next slot
+	parts   int
+	first   operand
+	hi      uint64
+	cell    *crdt.Cell // the sum from the second part on; kept for the next slot
+	encoded []byte     // likewise
 }
 
 func (a *adder) add(o operand) (err error) {
@@ -169,33 +181,57 @@ func decodeReusing(used *crdt.Cell, encoded []byte) (*crdt.Cell, error) {
 	return crdt.DecodeCell(encoded)
 }
 
-// appendTo appends the encoded sum.
-func (a *adder) appendTo(b []byte) []byte {
+// result returns the sum. Its cell must not be changed, and is valid until the next result.
+func (a *adder) result() operand {
+	o := a.first
+	o.hi = a.hi
 	if a.parts > 1 {
-		return a.cell.AppendTo(b)
+		a.encoded = a.cell.AppendTo(a.encoded[:0])
+		o.cell = a.encoded
 	}
-	return append(b, a.first.cell...)
+	return o
 }
 
 // mergeRuns returns one run that is equivalent to several, which are given oldest first.
 func mergeRuns(runs []run) (run, error) {
 	size, count := 0, 0
+	for i := range runs {
+		size += len(runs[i].data)
+		count += len(runs[i].summands)
+	}
+	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count), spans: make([]indexSpan, 0, count)}
+	err := eachSum(runs, func(tail []byte, o operand) error {
+		at := summandAt(len(out.data), len(tail))
+		if o.replaces {
+			at |= replacing
+		}
+		out.summands = append(out.summands, at)
+		out.spans = append(out.spans, indexSpan{o.lo, o.hi})
+		out.data = append(append(out.data, tail...), o.cell...)
+		return nil
+	})
+	if 2*len(out.summands) < count { // the runs had most slots in common
+		out = run{data: slices.Clone(out.data), summands: slices.Clone(out.summands), spans: slices.Clone(out.spans)}
+	}
+	return out, err
+}
+
+// eachSum calls visit with the sum of each slot of some runs, which are given oldest first. A cell is valid only during its call.
+func eachSum(runs []run, visit func(tail []byte, o operand) error) error {
 	next := make(heads, len(runs))
 	for i := range runs {
-		size, count = size+len(runs[i].data), count+len(runs[i].summands)
 		next[i] = head{tail: runs[i].tail(0), run: i}
 	}
 	for i := len(next)/2 - 1; i >= 0; i-- {
 		next.siftDown(i)
 	}
-	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count), spans: make([]indexSpan, 0, count)}
 	var sum adder
 	for len(next) > 0 {
 		tail := next[0].tail
 		for sum.parts = 0; len(next) > 0 && (sum.parts == 0 || bytes.Equal(next[0].tail, tail)); next.siftDown(0) {
 			h, r := &next[0], &runs[next[0].run]
 			if err := sum.add(r.operand(h.at)); err != nil {
-				return run{}, fmt.Errorf("add to slot %x: %w", tail, err)
+				return fmt.Errorf("add to slot %x: %w", tail, err)
 			}
 			h.at++
 			if h.at < len(r.summands) {
@@ -204,17 +240,11 @@ func mergeRuns(runs []run) (run, error) {
 				*h, next = next[len(next)-1], next[:len(next)-1]
 			}
 		}
-		at := summandAt(len(out.data), len(tail))
-		if sum.first.replaces {
-			at |= replacing
+		if err := visit(tail, sum.result()); err != nil {
+			return err
 		}
-		out.summands, out.spans = append(out.summands, at), append(out.spans, indexSpan{sum.first.lo, sum.hi})
-		out.data = sum.appendTo(append(out.data, tail...))
 	}
-	if 2*len(out.summands) < count { // the runs had most slots in common
-		out = run{data: slices.Clone(out.data), summands: slices.Clone(out.summands), spans: slices.Clone(out.spans)}
-	}
-	return out, nil
+	return nil
 }
 
 // head is the next summand of a run that is being merged.
