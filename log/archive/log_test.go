@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/internal/logtest"
@@ -81,6 +82,7 @@ func TestRetentionThatOvertakesAReaderLosesNothing(t *testing.T) {
 }
 
 func TestAFileThatIsMissingOrDamagedStopsItsPartitionAndIsNamed(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	for _, x := range []struct {
 		name, says string
 		change     func(old, other []byte) []byte

@@ -13,6 +13,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/internal/logtest"
 )
@@ -149,6 +150,7 @@ func (w *world) rewriteLast(change func(*file)) {
 }
 
 func TestAWriterDoesNotContinueAnotherHistory(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	for name, x := range map[string]struct {
 		change func(*file)
 		why    error

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -98,6 +99,7 @@ func TestABrokerMayLackTopicIDsAndSessions(t *testing.T) {
 }
 
 func TestReadersLearnOfABrokenDisk(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	fake := fakeCluster(t)
 	c := newCluster(t, fake.ListenAddrs())

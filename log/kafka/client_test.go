@@ -27,6 +27,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
@@ -178,6 +179,7 @@ func TestAnInvalidConfigIsRefusedWithoutShowingItsPassword(t *testing.T) {
 // TestProducerOutlivesItsBroker writes while the broker stops and starts. The log has the records of every successful call,
 // and the producer recovers by itself.
 func TestProducerOutlivesItsBroker(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	dir := t.TempDir()
 	b, err := embedded.Start(embedded.Config{DataDir: dir, Ports: []int{port.For(t)}})
@@ -223,6 +225,7 @@ func TestProducerOutlivesItsBroker(t *testing.T) {
 
 // This test polls compressed batches in small portions, and checks that no record changes before the next poll.
 func TestPooledRecordsDoNotChangeBeforeTheNextPoll(t *testing.T) {
+	long.Test(t, "it needs much data")
 	t.Parallel()
 	b, err := embedded.Start(embedded.Config{})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/internal/logtest"
@@ -141,6 +142,7 @@ func testContract(t *testing.T, addrs []string) {
 }
 
 func TestTheEmbeddedBrokerKeepsTheLogContract(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	b, err := embedded.Start(embedded.Config{})
 	check(t, "start a broker", err)
 	t.Cleanup(b.Close)

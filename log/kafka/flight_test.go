@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -58,6 +59,7 @@ func TestARefusedBatchFailsItsTransaction(t *testing.T) {
 }
 
 func TestAWriterFollowsLeadersThatMove(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	withBothProtocols(t, 3, func(t *testing.T, fake *kfake.Cluster, c *cluster) {
 		topic := c.topic(t, 3)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
@@ -63,6 +64,7 @@ var answers = map[string]struct {
 
 // An answer without records says nothing about the log: the client asks until records come, and no source stops.
 func TestAnEmptyFetchIsRetriedAndStopsNoSource(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	for name, how := range answers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,6 +107,7 @@ func TestAnEmptyFetchIsRetriedAndStopsNoSource(t *testing.T) {
 
 // A single answer that a log begins after what was read may be wrong: no source stops because of one answer.
 func TestOneAnswerThatALogBeginsLaterStopsNoSource(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {

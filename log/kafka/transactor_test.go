@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/internal/logtest"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -217,6 +218,7 @@ func failAnywhere(t *testing.T, versions *kversion.Versions, early bool, request
 
 // A coordinator that does not answer delays a writer only as long as allowed, and one that refuses the writer says so.
 func TestAHungCoordinatorTimesOutAndARefusalIsReported(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, "start a broker", err)

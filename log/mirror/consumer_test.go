@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -96,6 +97,7 @@ func read(t *testing.T, c Copies, pos log.Position, n int) ([]log.Record, error)
 // TestReaderFindsPositionsByOrigin: a copy with two lives can be read from any position of either, although its own offsets
 // say nothing about the origin's.
 func TestReaderFindsPositionsByOrigin(t *testing.T) {
+	long.Test(t, "it needs much data")
 	client := dial(t)
 	c := NewCopies(client, origin.Region)
 	pos := log.Position{Partition: origin.Partition}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -263,6 +264,7 @@ func TestMirrorsInBothDirectionsDoNotCopyCopies(t *testing.T) {
 // If a topic is deleted and created again, only its own copy stops. When the mirror gets the new id, the
 // copy continues with the new topic, and both can be read.
 func TestARecreatedTopicStopsOnlyItsCopyUntilItsNewIDIsGiven(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	old, other := log.Partition{Topic: "rides"}, log.Partition{Topic: "pings"}
@@ -315,6 +317,7 @@ func TestARecreatedTopicStopsOnlyItsCopyUntilItsNewIDIsGiven(t *testing.T) {
 
 // If a copy's topic is deleted, the running mirror creates it again from what the origin holds.
 func TestADeletedCopyIsRebuiltFromItsOrigin(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)
@@ -331,6 +334,7 @@ func TestADeletedCopyIsRebuiltFromItsOrigin(t *testing.T) {
 
 // Partitions that are added to the origin during copying are copied too.
 func TestPartitionsAddedToTheOriginAreCopiedToo(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)

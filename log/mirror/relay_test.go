@@ -122,6 +122,7 @@ func TestACopyGoesOnFromAnother(t *testing.T) {
 // A copy does not continue from another one that has a different record at its end. It says so until
 // the origin is back and decides.
 func TestACopyDoesNotContinueFromOneOfAnotherHistory(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	a, b, c := newRegion(t, "us-east"), newRegion(t, "eu-west"), newRegion(t, "ap-south")
 	p := log.Partition{Topic: "rides"}

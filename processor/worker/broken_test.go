@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -85,6 +86,7 @@ func TestWhatWasReadOfABrokenLogIsTaken(t *testing.T) {
 
 // A log was cut to an end that is below one shard's point, and above another's. New records do not pass for the lost ones.
 func TestNewRecordsOfATruncatedLogDoNotPassForTheLostOnes(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(20, event)

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -121,6 +122,7 @@ func TestFunctionsCountOnce(t *testing.T) {
 
 // TestASourceWaitsForItsFunction: while nothing answers, no point moves, the source is not idle, and says why.
 func TestASourceWaitsForItsFunction(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	f := &twice{}
@@ -147,6 +149,7 @@ func TestASourceWaitsForItsFunction(t *testing.T) {
 
 // TestASourceSaysThatItsFunctionHangs long before the call fails.
 func TestASourceSaysThatItsFunctionHangs(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 1)
 	b.file, b.functions = askingJob, &twice{calls: 1, gate: make(chan struct{})}
@@ -193,6 +196,7 @@ func (b *bench) hasTimeToFlush() {
 
 // What a function has answered before it fell silent is not flushed where it may differ from what a shard has taken.
 func TestUnverifiedAnswersOfAFunctionThatFellSilentAreNotFlushed(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	f := &twice{}
 	b := oneAhead(t, f)
@@ -215,6 +219,7 @@ func TestUnverifiedAnswersOfAFunctionThatFellSilentAreNotFlushed(t *testing.T) {
 // The sources of a worker whose function answers differently than the one before wait before any shard has taken
 // something of that, and go on when it answers as before.
 func TestAChangedFunctionIsDetectedBeforeAnyShardTakesItsRows(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	f := &twice{}
 	b := oneAhead(t, f)

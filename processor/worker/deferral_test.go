@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 func TestASourceIsLeftToARegionThatIsAhead(t *testing.T) {
@@ -59,6 +60,7 @@ func TestSourcesThatComeFromAnotherRegionHoldUpNoOther(t *testing.T) {
 
 // Sources of a lost region are read from the copy of their log, and never count as idle.
 func TestALostRegionsSourcesAreReadFromTheCopyAndNeverIdle(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(200, event)

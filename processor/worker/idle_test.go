@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
@@ -129,6 +130,7 @@ func testIdleFlagsGo(t *testing.T, read int64) {
 // An idle flag stays when a task begins again, as long as the log confirms it. It goes when the log is written to, even if
 // nothing can be read.
 func TestAnIdleFlagStandsWhileTheLogVouchesForIt(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	quick, slow := b.sources[0].ID, b.sources[1].ID
@@ -147,6 +149,7 @@ func TestAnIdleFlagStandsWhileTheLogVouchesForIt(t *testing.T) {
 
 // A topic that is written in transactions ends with markers. Its sources are read to the end, have no lag, and become idle.
 func TestTransactionalSourcesBecomeIdle(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	writer, err := kafka.NewTransactor(t.Context(), b.client, "writer", hclog.NewNullLogger())

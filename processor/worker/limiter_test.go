@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // readFor has some readers take records through a limiter for a while, and returns how many each got.
@@ -54,6 +56,7 @@ func TestAWaitEndsWhenTheLimitIsLifted(t *testing.T) {
 }
 
 func TestALimitedSourceIsReadButNotIdleWhileItsLogHasMore(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	b := newBench(t, 2)
 	b.produce(2000, event)
 	b.start(func(a *Assigned) { a.Rate = 4 })

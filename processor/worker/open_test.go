@@ -7,12 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 )
 
 // If a log's cluster sends nothing, because of a quota or slow remote storage, the worker waits for it. The source is not
 // stopped and not idle, and holds up no other.
 func TestALogThatIsSilentIsWaitedFor(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(10, event)

@@ -213,6 +213,7 @@ func TestASourceOfAPipeWaitsAlone(t *testing.T) {
 
 // TestATopicIsIdleWhenItsPipeIsThrough: the pipe's word counts only as far as the pipe's own log still ends there.
 func TestATopicIsIdleWhenItsPipeIsThrough(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 1)
 	b.file = strings.Replace(jobFile, "idle_after: 1s", "idle_after: 10ms", 1)

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
 // A stopped source continues by itself when its log fits again, but only if it fits the most advanced shard.
 func TestAStoppedSourceResumesWhenItsLogFitsTheFurthestShard(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	source, other := b.sources[0].ID, b.sources[1].ID

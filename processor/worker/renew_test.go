@@ -6,9 +6,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 func TestAnIdlePipeCommitsItsCursorAgain(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	defer func(d time.Duration) { renewEvery = d }(renewEvery)
 	renewEvery = time.Millisecond
 	b, _ := newPipeBench(t, 2)

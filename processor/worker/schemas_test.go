@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -46,6 +47,7 @@ func registryOf(t *testing.T, name string, highest int32) (*registry, processor.
 // TestASourceWaitsForItsSchema: with the registry down at the start and in the middle, no point moves, the source is not idle, and says why. Then
 // every record counts.
 func TestASourceWaitsForItsSchema(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	r, catalogs := registryOf(t, "Event", 0)

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
@@ -384,6 +385,7 @@ func (b *bench) withoutOne(offset int64) func() bool {
 }
 
 func TestAShardThatIsDownHoldsUpNobodyAndIsCaughtUp(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	for _, tasks := range []int{1, 3} { // one more than there are sources
 		t.Run(fmt.Sprint(tasks, " tasks"), func(t *testing.T) { leaveAShardBehind(t, tasks) })
@@ -412,6 +414,7 @@ func leaveAShardBehind(t *testing.T, tasks int) {
 
 // A shard that answers, and takes nothing, as where disks are full, is fed alone until it takes something: it would hold up the others again.
 func TestAShardThatOnlyAnswersStaysBehind(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 3)
 	b.memory = 1024
@@ -484,6 +487,7 @@ func TestAShardThatGoesDownAgainKeepsNoMemory(t *testing.T) {
 
 // Shards hear which sources are idle, and hear it again, since they forget it when their region was away.
 func TestSilentSourcesAreIdleAtTheirPoint(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 2)
 	b.start()
@@ -607,6 +611,7 @@ func (later) RetryAfter() time.Duration { return 20 * time.Millisecond }
 // TestARegionThatIsFullLosesNothing: if no shard accepts anything, none holds up another, and none is left behind to be fed
 // alone.
 func TestARegionThatIsFullLosesNothing(t *testing.T) {
+	long.Test(t, "it waits for timeouts")
 	t.Parallel()
 	b := newBench(t, 3)
 	b.memory = 512

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -70,6 +71,7 @@ func TestSelectedRowsAreAppendedOnceAheadOfTheWatermark(t *testing.T) {
 }
 
 func TestABacklogBehindTheCursorRepeatsNoAppendedRow(t *testing.T) {
+	long.Test(t, "it needs much data")
 	b := newStagedBench(t, appendsFile)
 	b.must(newWorker(t, b.id, b.j, "a")(9000, 0, 0, 1))
 	b.wantValues("of a first record", "1")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -273,6 +274,7 @@ func (p *pair) checkLastOf(outlet string) {
 // However often the shard is handed over as planned, while records come, late ones too, and writers die: each version of a row is in
 // one region's topic, once, and the last one is what the shard holds.
 func TestPlannedFlipsRepeatNothing(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -301,6 +303,7 @@ func TestPlannedFlipsRepeatNothing(t *testing.T) {
 // A region that takes the shard over while the owner is cut off, and sends on, can't know what that has sent: versions may repeat. The
 // last of each row, by epoch first, is what the shard holds anyway, and what having hides is taken back.
 func TestLatestRowsAreRightThoughADeposedOwnerKeepsSending(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

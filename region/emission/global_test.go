@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -127,6 +128,7 @@ func TestATriggerChangesInPlace(t *testing.T) {
 }
 
 func TestAGlobalWindowsRowsStayRightThroughFlipsAndTakeovers(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	for name, change := range map[string]func(*pair){"flips": (*pair).flip, "takeovers": (*pair).takeOver} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

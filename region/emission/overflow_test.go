@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 func TestTooManyChangesOfAGlobalWindowSendOnlyWhatHasChanged(t *testing.T) {
+	long.Test(t, "it needs much data")
 	b := newStagedBench(t, withWindow("{global: true, every: 1ms}", "true"))
 	b.advance("a", "x", 5, 5)
 	b.advance("b", "y", 5, 5)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -111,6 +112,7 @@ func TestARetractionIsSentOnceInAnEpoch(t *testing.T) {
 // A region on old disks sends a window incomplete, then complete. Both scans find x hidden, and the second finds y hidden, which is
 // also a dirty row. A commit that fails, with or without effect, neither loses a retraction nor repeats it.
 func TestAnOldCopyRetractsARowOnce(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	t.Parallel()
 	sessions := strings.Replace(lateFile, "tumbling: 10ms", "session: 10ms", 1)
 	for name, file := range map[string]string{"windows": lateFile, "sessions": sessions} {

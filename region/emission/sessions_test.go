@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/peer/peertest"
@@ -218,6 +219,7 @@ func (p *pair) checkOnce() {
 
 // Through planned flips and writers that die, every session that was sent and is gone is retracted by its own bounds, once.
 func TestAReplacedSessionIsRetractedOnceThroughFlips(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -237,6 +239,7 @@ func TestAReplacedSessionIsRetractedOnceThroughFlips(t *testing.T) {
 
 // After a takeover nobody knows the bounds of what the old owner has sent, and goes on sending. What overlaps them ranks above.
 func TestSessionsSentAfterATakeoverOutrankThoseTheyOverlap(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -76,6 +76,7 @@ func TestSinksFollowTheTimelineThroughSimulatedSwitches(t *testing.T) {
 
 // The same with repairs. Where the sink can be read, a consumer needs only the one rule, and a dry run finds nothing in the end.
 func TestSinksEqualTheQueryAfterAnySimulatedHistory(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	for _, sink := range []simSink{topics, oneTable, writeOnlyTopics} {
 		t.Run(string(sink), func(t *testing.T) {
 			t.Parallel()

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -33,6 +34,7 @@ func some(from, n, keys, pad int) (events []event) {
 
 // Entries and commits fail before and after they stand, and leaders change, while steps are written in many entries.
 func TestEveryRowIsSentOnceThroughFaults(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	t.Parallel()
 	r, s := newRig(t), &sink{}
 	rng, faults := rand.New(rand.NewPCG(1, 2)), 0
@@ -413,6 +415,7 @@ func TestADeletedJobLeavesNothing(t *testing.T) {
 
 // More keys than a step may hold have events of one time.
 func TestAStepIsPartedByKeys(t *testing.T) {
+	long.Test(t, "it needs much data")
 	t.Parallel()
 	r, s := newRig(t), &sink{}
 	for i := range 12 {

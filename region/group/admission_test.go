@@ -3,6 +3,8 @@ package group
 import (
 	"path/filepath"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // comesBack starts a node whose disk was lost.
@@ -27,6 +29,7 @@ func (c *cluster) comesBack(i int) {
 // Only n0 and n1 have the last command when n1 loses its disk. It is sent nothing while it counts as one of them: a part of the log
 // would let it elect n2, or be elected, without the rest.
 func TestAWipedMemberIsSentNothingUntilItIsAdmitted(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, nil)
 	c.propose("before")
 	c.leader()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/limit"
 )
 
@@ -129,6 +130,7 @@ func TestALeaderBehindItsLogRefuses(t *testing.T) {
 // A follower whose machine is behind takes no more entries than its bound and what one message holds, goes on following, and
 // gets the rest when it has caught up.
 func TestAFollowerBehindItsLogHoldsEntriesOff(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, func(cfg *Config) { cfg.MaxBacklog = 4 << 10 })
 	lead := c.leader()
 	behind := (lead + 1) % 3

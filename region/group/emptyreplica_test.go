@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // wipe has a node that doesn't run lose its disk.
@@ -36,6 +38,7 @@ func (c *cluster) nobodyLeads(a, b int) {
 // Only n0 and n1 have the last command when n1 loses its disk and n0 is away. n1 and
 // n2 are a majority, but must not elect one of them.
 func TestAWipedMemberElectsNobodyWhoLacksWhatItForgot(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, nil)
 	c.propose("before")
 	c.leader()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/limit"
 )
 
@@ -103,6 +104,7 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 }
 
 func TestWithoutAMajorityWritesAndReadsFail(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	group := c.nodes[leader].group
@@ -269,6 +271,7 @@ func TestARestartReplaysOnlyWhatFollowsTheSnapshot(t *testing.T) {
 }
 
 func TestALaggingFollowerCatchesUpFromASnapshot(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, func(cfg *Config) { cfg.TrailingEntries = 1 })
 	c.propose("first")
 	behind := (c.leader() + 1) % 3

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // TestDeposedLeaderDoesNotRead cuts a leader off whose lease is long: the others elect another one and write, while it still
 // takes itself for the leader. It must not answer.
 func TestDeposedLeaderDoesNotRead(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	const lease = 4 * time.Second
 	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = lease, lease })
 	c.nodes[0].group.Campaign()
@@ -68,6 +71,7 @@ func TestDeposedLeaderDoesNotRead(t *testing.T) {
 
 // A replica that is asked for a state at an index has it when it says so.
 func TestAFollowerReadWaitsUntilItsIndexIsApplied(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, nil)
 	c.propose("first")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -122,6 +126,7 @@ func TestUnappliedReadsEachEntryOnceUnlessTheLogHasChanged(t *testing.T) {
 // One member after the other is killed and comes back, the leader among them. Whoever answers a read has every command that was acknowledged before
 // it: by asking the others, and by the word of a member that has just come back.
 func TestReadsSeeAllAcknowledgedCommandsAfterRestarts(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, nil)
 	for round := range 9 {
 		command := fmt.Sprintf("%d.", round)

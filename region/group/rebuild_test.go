@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // Only n0 and n1 have the last command when n1 is rebuilt and n0
 // is away. n1 and n2 are a majority, but must not elect one of them.
 func TestRebuiltReplicaVotesForNobodyWhoLacksWhatItForgot(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, nil)
 	c.propose("before")
 	c.leader()

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // A group that was given a checkpoint to begin with continues from it, on every member, also after restarts; one
 // that has run is left alone.
 func TestASeededGroupContinuesFromItsCheckpoint(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	old := newCluster(t, 1, nil)
 	for i := range 20 {
 		old.propose(fmt.Sprintf("old%d", i))

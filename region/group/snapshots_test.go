@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // older is a listener that turns away what a build before the files of snapshots had a way of their own does not know.
@@ -104,6 +106,7 @@ func TestAnOlderNodeGetsTheWholeSnapshot(t *testing.T) {
 // The leader sends a snapshot slowly, and takes newer ones meanwhile. It keeps the log entries that the lagging member
 // needs after that snapshot, so the member needs no second one.
 func TestTheLogIsRetainedWhileASlowSnapshotIsSent(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c, behind := lag(t, func(cfg *Config) { cfg.SnapshotRate = 400 << 10 }, (*cluster).start)
 	leader := c.leader()
 	lead := c.nodes[leader]

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
@@ -78,6 +79,7 @@ func TestAStaleDiskGivesNoVoteToANodeThatRefusedItsQuestion(t *testing.T) {
 // All nodes of a group were replaced since their configurations were written, so that none names another one. After a power cut they find each
 // other by the addresses in the group's log, and exchange votes.
 func TestMembersFindEachOtherByTheAddressesInTheirLog(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
 	c := newCluster(t, 3, func(cfg *Config) { cfg.Starts = fixedStarts{own: 1, of: map[string]uint64{"n0": 1, "n1": 1, "n2": 1}} })
 	c.leader()
 	c.propose("a")

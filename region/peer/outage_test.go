@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/peer"
@@ -136,6 +137,7 @@ func TestAWaiverHoldsOnlyForItsPoints(t *testing.T) {
 
 // One source is stuck. Another one, which was quiet during the outage, moves between the operator's command and the next join.
 func TestAWaiverHoldsWhileOtherSourcesMove(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	o := newOutage(t, 2, func(context.Context, crdt.GenerationID, crdt.Source, crdt.Mark, crdt.Mark) (bool, error) {
 		return false, log.ErrRecordsGone
 	})

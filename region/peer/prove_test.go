@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 )
 
 // Two regions have worked one source at the same time, in pieces that fit nowhere: the log says that one's point lies on the
 // other's way, and its state is taken.
 func TestRegionsThatWorkedOneSourceAgreeAgain(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	asked := make(chan crdt.Mark, 64)
 	prove := func(_ context.Context, _ crdt.GenerationID, s crdt.Source, from, to crdt.Mark) (bool, error) {
 		select {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -53,6 +54,7 @@ func TestTwoRegionsConverge(t *testing.T) {
 
 // Two regions that cannot see each other converge through a third.
 func TestTwoRegionsConvergeThroughAThird(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	w := peertest.New(t, peertest.Options{}, "a", "b", "c")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j := begin(t, w)
@@ -89,6 +91,7 @@ func TestAnExpiryStaysInItsRegion(t *testing.T) {
 
 // A cut that breaks connections, and one that swallows everything without a word, end without anything lost.
 func TestNothingIsLostOverABrokenOrSilentLink(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	for name, cut := range map[string]func(*peertest.Proxy){"broken": (*peertest.Proxy).Cut, "silent": (*peertest.Proxy).Silence} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -114,6 +117,7 @@ func TestNothingIsLostOverABrokenOrSilentLink(t *testing.T) {
 
 // What the log no longer holds comes as state: also a source that nothing is added to any more.
 func TestWhatATruncatedLogLacksComesAsState(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j := begin(t, w)
@@ -305,6 +309,7 @@ func TestTheLeaderIsFollowed(t *testing.T) {
 
 // However ways are cut and logs truncated, all regions end alike, and with every record once.
 func TestRegionsConvergeWithEveryRecordOnceAfterRandomCuts(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 },
 		Timing: peer.Timing{Again: 100 * time.Millisecond, Patience: 200 * time.Millisecond}}, "a", "b", "c")

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -24,6 +25,7 @@ import (
 // TestARemovedRegionHearsOfIt: the owner was cut off while the other region removed it. The first refusal is enough for its shard to stand
 // down. Where it has removed the other one as well, the word of the higher epoch counts, and only the other side stands down.
 func TestARemovedRegionHearsOfIt(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	for _, test := range []struct {
 		name  string
 		own   uint64 // the counter of the epoch under which the owner has removed the other region; 0: it has not
@@ -63,6 +65,7 @@ func TestARemovedRegionHearsOfIt(t *testing.T) {
 // A region is cut off, goes on writing to tables, and is removed. When it is reached again what it took counts in
 // all others, once, also what a client has tried again elsewhere in between.
 func TestWritesOfARemovedRegionCountOnceWhenItIsReachedAgain(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	w := peertest.New(t, peertest.Options{Timing: peer.Timing{Apart: 50 * time.Millisecond}}, "a", "b", "c")
 	beginTables(t, w)
 	ra, rc := w.Region("a"), w.Region("c")
@@ -112,6 +115,7 @@ func (l late) Write(line []byte) (int, error) {
 
 // What an earlier leader has taken did not come too late when its session has ended since.
 func TestANewLeaderDoesNotCallARemovedRegionsTakenWritesTooLate(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	beginTables(t, w)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/peer"
@@ -64,6 +65,7 @@ func cellsOf(t *testing.T, r *peertest.Region, j *peertest.Job) (all []byte) {
 }
 
 func TestACellLargerThanAMessageConverges(t *testing.T) {
+	long.Test(t, "it needs much data")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{MaxMessage: smallMessage, Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
@@ -83,6 +85,7 @@ func TestACellLargerThanAMessageConverges(t *testing.T) {
 }
 
 func TestASetInPartsIsTakenAsState(t *testing.T) {
+	long.Test(t, "it needs much data")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{MaxMessage: smallMessage, Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
@@ -137,6 +140,7 @@ func manySources(t *testing.T, w *peertest.World) (jobs []*peertest.Job) {
 }
 
 func TestSummariesLargerThanAMessageArrive(t *testing.T) {
+	long.Test(t, "it needs much data")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{MaxMessage: maxEntries}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
@@ -151,6 +155,7 @@ func TestSummariesLargerThanAMessageArrive(t *testing.T) {
 }
 
 func TestAPullerOfAnOlderBuildGetsTheSummariesWhole(t *testing.T) {
+	long.Test(t, "it needs much data")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
@@ -188,6 +193,7 @@ func TestALargeEntryTravelsAlone(t *testing.T) {
 
 // The entry takes at least 640 ms, and a stream waits 300 ms for a message.
 func TestAMessageMayTakeLongOnASlowLink(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{Timing: peer.Timing{Silence: 300 * time.Millisecond, Heartbeat: 50 * time.Millisecond}}, "a", "b")
 	w.Between("a", "b", func(p *peertest.Proxy) { p.Throttle(10 * time.Millisecond) })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/long"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -159,6 +160,7 @@ func TestTablesConverge(t *testing.T) {
 
 // What the log no longer holds of tables comes as state, beside what the region has taken itself meanwhile.
 func TestTableWritesThatATruncatedLogLacksComeAsState(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	beginTables(t, w)
 	awaitTables(t, w)
@@ -197,6 +199,7 @@ func TestTableWritesThatATruncatedLogLacksComeAsState(t *testing.T) {
 
 // An operation whose stamp lies too far ahead waits until it does not any more, and so does what comes behind it.
 func TestATableOperationStampedFarAheadWaitsWithThoseBehindIt(t *testing.T) {
+	long.Test(t, "it waits for regions to converge")
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	beginTables(t, w)

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -98,6 +99,7 @@ func (s *oneJob) ended(snap *Snapshot, from int64, walk bool) (list []string) {
 }
 
 func TestACalendarFindsTheSessionsThatAWalkFinds(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	s, rng, found := newOneJob(t, jobFile("{session: 100ms}"), Format), rand.New(rand.NewPCG(1, 2)), 0
 	held := []*Snapshot{s.snapshot()}
 	defer func() { held[0].Close() }()

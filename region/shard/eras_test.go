@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -148,6 +149,7 @@ func (x *erasModel) check() {
 }
 
 func TestOffsetsAreFoundInTheLatestAndThePinnedEras(t *testing.T) {
+	long.Test(t, "it needs much data")
 	rapid.Check(t, func(rt *rapid.T) {
 		x := newErasModel(t, rt)
 		defer closeMachine(t, x.m)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -299,6 +300,7 @@ func (r *joinRig) play(rng *rand.Rand, logs [4][]joinRecord, highest int64) (dir
 }
 
 func TestNewWindowsAndDirtyRowsAddUpToTheJoinOfTheLogs(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	joins := []string{"join: {type: full}, window: {tumbling: 2s}", "join: {type: full}, window: {global: true}", "join: {type: left, lookup: r}",
 		"join: {type: full, between: [0s, 2500ms]}", "join: {type: full, between: [-3s, 1500ms]}", "join: {type: full, between: [-4s, -500ms]}"}
 	dirty := map[string]int{}

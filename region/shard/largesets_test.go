@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -69,6 +70,7 @@ func (s *oneJob) visitors(keys ...[]byte) (list []string, parted int) {
 }
 
 func TestLargeSetsCountAlikeInParts(t *testing.T) {
+	long.Test(t, "it needs much data")
 	want := []string{"large 80300 80300 60200 120400", "small 10 10 10 20"}
 	for _, c := range []struct {
 		window string

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -26,6 +27,7 @@ var stageSeeds = flag.Int("stages", 12, "how many runs TestStagesEndAsTheLogsSay
 // on feeding, replicas crash, origins are installed, and regions are restored or start from old disks. Settled rows must always be what
 // the logs say. In the end all rows must be, and so must each region's sink, which also has the rows that have expired.
 func TestStagesEndAsTheLogsSayThroughSimulatedFaults(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	stats := map[string]int{}
 	for seed := range *stageSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -26,6 +27,7 @@ var simSeeds = flag.String("sim.seeds", "0:30", "first and one past the last see
 //
 //	go test ./region/shard -run TestRegionsMatchTheirLogsAndConvergeUnderSimulatedFaults -sim.seeds 0:1000
 func TestRegionsMatchTheirLogsAndConvergeUnderSimulatedFaults(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	lo, hi, _ := strings.Cut(*simSeeds, ":")
 	from, err1 := strconv.Atoi(lo)
 	to, err2 := strconv.Atoi(hi)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -207,6 +208,7 @@ func TestLateVersionsCostTheRowsThatTheyChange(t *testing.T) {
 }
 
 func TestDirtyRowsFromBeforeTheRaiseAreFedWithTheMarks(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	for seed, first := range []string{table, joinOf(events, events, "join: {type: full, between: [-2s, 3s]}"),
 		joinOf(events, upserts, "join: {type: left, lookup: b}"), joinOf(events, upserts, "join: {type: full}")} {
 		r := newRegionAt(t, format.Marks-1, 2, fileOf(first, byKey), usualLimits)
@@ -228,6 +230,7 @@ func TestDirtyRowsFromBeforeTheRaiseAreFedWithTheMarks(t *testing.T) {
 }
 
 func TestARoundThatIsOpenAtTheRaiseIsFinishedByAnyLeader(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	for seed, first := range []string{table, joinOf(events, events, "join: {type: full, between: [-2s, 3s]}"),
 		joinOf(events, upserts, "join: {type: left, lookup: b}"), joinOf(events, upserts, "join: {type: full}")} {
 		for _, lead := range []func(*region, keyspace.ShardID){(*region).elect, (*region).restart} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -51,6 +52,7 @@ var tiny = limits{flush: 400, chunk: 300, held: 900, keys: 3, spans: 3}
 var errLost = errors.New("the message is lost")
 
 func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	tumbling, global := "{"+summed+"{tumbling: 2s}}", "{"+summed+"{global: true}}"
 	interval := "{" + joining + "join: {type: full, between: [-2s, 3s]}}"
 	for i, file := range []string{

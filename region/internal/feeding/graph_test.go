@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
@@ -103,6 +104,7 @@ select: {g: g, v: v}`},
 // Records come late and shards get them at different times, Feeds and their answers are lost, leaders change, origins are installed,
 // horizons pass and versions are trimmed. A row that is called final must be that of a run over the whole logs, and in the end all rows.
 func TestAGraphHasTheRowsOfARunThroughFaults(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	for i, graph := range graphs {
 		t.Run(graph.name, func(t *testing.T) {
 			for seed := range *graphSeeds {

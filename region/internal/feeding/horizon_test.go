@@ -12,6 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -29,6 +30,7 @@ func (r *region) expire(id keyspace.ShardID) {
 }
 
 func TestAboveItsHorizonAStageHasWhatItWouldHaveIfNothingExpired(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	sessions, interval := "{"+summed+"{session: 1s}}", "{"+joining+"join: {type: full, between: [-2s, 3s]}}"
 	lookup := `{sources: [{as: a, topic: a, ` + events + `}, {as: b, topic: b, format: json, table: true, envelope: upsert, key: [k]}], ` +
 		`select: {g: a.g, v: b.v}, join: {type: left, lookup: b}}`

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -62,6 +63,7 @@ func (r *region) outcome() (list []string, slots int) {
 }
 
 func TestAJobWithATTLHoldsWhatItWouldIfOldEventsHadNeverCome(t *testing.T) {
+	long.Test(t, "it plays many histories")
 	const (
 		pairs  = `select: {v: a.v, w: b.v}, sources: [{as: a, topic: a, IN}, {as: b, topic: b, IN`
 		sums   = `sources: [{topic: a, IN, aggregates: {v: sum(v), w: distinct(g)}`
