@@ -89,3 +89,25 @@ func BenchmarkCountAMillion(b *testing.B) {
 		c.Result(0)
 	}
 }
+
+// BenchmarkSmallSets takes the few ids of one key from values to cells, and adds these up.
+func BenchmarkSmallSets(b *testing.B) {
+	schema := &Schema{Ops: []Op{OpDistinct, OpDistinct}}
+	cell, sum := NewCell(schema), NewCell(schema)
+	var encoded []byte
+	for b.Loop() {
+		sum.Reset()
+		for batch := range int64(8) {
+			cell.Reset()
+			for id := 4 * batch; id < 4*batch+4; id++ {
+				cell.Add(0, Int(1000+id), Order{})
+				cell.Add(1, Int(id*7919%10007), Order{})
+			}
+			encoded = cell.AppendTo(encoded[:0])
+			if err := sum.MergeEncoded(encoded); err != nil {
+				b.Fatal(err)
+			}
+		}
+		encoded = sum.AppendTo(encoded[:0])
+	}
+}
