@@ -6,11 +6,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // commands are bench's subcommands. gen, scan, follow and zones are also what the others start as processes of their own.
@@ -49,7 +49,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 
 func main() {
 	if len(os.Args) < 2 || commands[os.Args[1]] == nil {
-		names := slices.Sorted(maps.Keys(commands))
+		names := lists.SortedKeys(commands)
 		fmt.Fprintf(os.Stderr, "usage: bench COMMAND [flags], one of %v\n", names)
 		os.Exit(2)
 	}

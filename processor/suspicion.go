@@ -3,10 +3,10 @@ package processor
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -92,7 +92,7 @@ func appendNames(names []string, prefix string, object []byte) []string {
 	if strings.Count(prefix, ".") >= maxSampleDepth || json.Unmarshal(object, &members) != nil {
 		return names
 	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
+	for _, name := range lists.SortedKeys(members) {
 		if path := prefix + name; len(names) < maxSampleNames && len(path) <= maxReason {
 			names = appendNames(append(names, path), path+".", members[name])
 		}

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"maps"
 	"runtime/debug"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/job"
@@ -57,7 +57,7 @@ func newVersion() *cobra.Command {
 			t.Add("revision", v.Revision)
 			t.Add("go", v.Go)
 			t.Add("api", v.API)
-			for _, name := range slices.Sorted(maps.Keys(v.Formats)) {
+			for _, name := range lists.SortedKeys(v.Formats) {
 				t.Add(name, strconv.Itoa(v.Formats[name]))
 			}
 			return t.Flush()

@@ -180,7 +180,7 @@ func (b *Faults) Repairs() (out []Order) {
 	for _, link := range slices.SortedFunc(maps.Keys(b.links), func(x, y [2]string) int { return slices.Compare(x[:], y[:]) }) {
 		out = append(out, Order{Heal, []string{link[0], link[1]}})
 	}
-	for _, node := range slices.Sorted(maps.Keys(b.nodes)) {
+	for _, node := range lists.SortedKeys(b.nodes) {
 		verb := Restart
 		if b.nodes[node] == Pause {
 			verb = Resume

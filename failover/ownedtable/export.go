@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Export returns a state in chunks for Log.Fill.
@@ -38,7 +38,7 @@ func (r *Reader) Export(at election.Position) (*Export, error) {
 			x.was[i.changes[n].key] = i.changes[n].value
 		}
 	}
-	x.keys = slices.Sorted(maps.Keys(x.was))
+	x.keys = lists.SortedKeys(x.was)
 	return x, nil
 }
 

@@ -3,9 +3,21 @@
 package lists
 
 import (
+	"cmp"
 	"slices"
+	"sort"
 	"sync"
 )
+
+// SortedKeys returns a map's keys in ascending order, or nil for an empty map. With slices.Sorted, each package that calls it would
+// compile a whole sort for each type of key.
+func SortedKeys[K cmp.Ordered, V any](m map[K]V) (keys []K) {
+	for key := range m {
+		keys = append(keys, key)
+	}
+	sort.Slice(keys, func(i, j int) bool { return keys[i] < keys[j] })
+	return keys
+}
 
 // Map returns what f makes of each element, in order, or nil for an empty list.
 func Map[E, T any](list []E, f func(E) T) []T {

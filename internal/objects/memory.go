@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Memory is a Store in memory, for tests. Its hook may look at calls and make them fail.
@@ -155,7 +155,7 @@ func (m *Memory) List(ctx context.Context, prefix string, each func(Info) bool) 
 	}
 	m.mu.Lock()
 	var list []Info
-	for _, key := range slices.Sorted(maps.Keys(m.objects)) {
+	for _, key := range lists.SortedKeys(m.objects) {
 		if o := m.objects[key]; strings.HasPrefix(key, prefix) {
 			list = append(list, Info{key, int64(len(o.body)), o.modified})
 		}

@@ -68,7 +68,7 @@ func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error
 		return nil, fmt.Errorf("the type %q is not defined", n.Type)
 	}
 	t := &Type{Kind: Kind(kind), Size: n.Size, Symbols: n.Symbols, Fallback: n.EnumDefault}
-	t.annotate(n)
+	annotate(t, n)
 	if t.Kind == Record || t.Kind == Enum || t.Kind == Fixed {
 		t.Name, t.Aliases = n.Name, n.Aliases
 		if n.Namespace != "" && !strings.Contains(n.Name, ".") {
@@ -95,13 +95,14 @@ func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error
 		}
 	}
 	if err == nil && all.version > 1 && t.Logical == "" {
-		t.annotateMore(n)
+		annotateMore(t, n)
 	}
 	return t, err
 }
 
 // annotate applies the logical type of n, if version 1 knows it and Avro allows it on the type.
-func (t *Type) annotate(n *avro.SchemaNode) {
+// It is no method: every package that uses a Type would then compile the generic code in the library's types again.
+func annotate(t *Type, n *avro.SchemaNode) {
 	switch l := Logical(n.LogicalType); {
 	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed) && n.Scale >= 0 && n.Scale <= MaxScale:
 		t.Logical, t.Scale, t.Precision = l, n.Scale, n.Precision
@@ -112,7 +113,7 @@ func (t *Type) annotate(n *avro.SchemaNode) {
 }
 
 // annotateMore applies what version 2 adds: Avro's other logical types, and those of Kafka Connect and Debezium.
-func (t *Type) annotateMore(n *avro.SchemaNode) {
+func annotateMore(t *Type, n *avro.SchemaNode) {
 	switch l := Logical(n.LogicalType); {
 	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed):
 		t.annotateDecimal(n.Scale)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // wellKnown are the types of google.protobuf that need no file in version 1. A file does not replace them.
@@ -88,7 +90,7 @@ var knownTypes = sync.OnceValue(func() map[string]*Type {
 	span := *wellKnown["google.protobuf.Duration"]
 	l.named[span.Name] = &span
 	var files []File
-	for _, name := range slices.Sorted(maps.Keys(knownFiles)) {
+	for _, name := range lists.SortedKeys(knownFiles) {
 		text, _ := KnownFile(name)
 		files = append(files, File{name, text})
 	}

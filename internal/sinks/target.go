@@ -2,10 +2,10 @@ package sinks
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
-	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Setting is a field of a target in a node's configuration.
@@ -48,7 +48,7 @@ func (t Targets) Lookup(kind, name string) (Target, error) {
 	case len(t) == 0:
 		return nil, fmt.Errorf("the node's configuration has no targets.%s, so none named %q", kind, name)
 	}
-	return nil, fmt.Errorf("targets.%s of the node's configuration has no %q, only %s", kind, name, strings.Join(slices.Sorted(maps.Keys(t)), ", "))
+	return nil, fmt.Errorf("targets.%s of the node's configuration has no %q, only %s", kind, name, strings.Join(lists.SortedKeys(t), ", "))
 }
 
 var targetPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,63}$`)

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -45,7 +44,7 @@ func (t *Transactor) Cursors(ctx context.Context) (list []log.Cursor, err error)
 	if err := t.readCursors(ctx); err != nil {
 		return nil, err
 	}
-	for _, topic := range slices.Sorted(maps.Keys(t.cursors)) {
+	for _, topic := range lists.SortedKeys(t.cursors) {
 		list = append(list, log.Cursor{Topic: topic, Text: t.cursors[topic]})
 	}
 	return list, nil
@@ -140,7 +139,7 @@ func (t *Transactor) cursorCommitted(ctx context.Context, beside []string, curso
 	}
 	t.failed++
 	if t.failed == removeTries {
-		t.client.logger.Warn("old cursors can't be removed: lag tools show them as lag", "group", t.id, "topics", slices.Sorted(maps.Keys(old)),
+		t.client.logger.Warn("old cursors can't be removed: lag tools show them as lag", "group", t.id, "topics", lists.SortedKeys(old),
 			"error", err)
 	}
 }

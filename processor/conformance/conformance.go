@@ -7,12 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -139,7 +139,7 @@ func (t *trial) describe(ctx context.Context) (string, error) {
 			}
 		}
 	}
-	return fmt.Sprintf("%s has %s; %s", d.Name, strings.Join(slices.Sorted(maps.Keys(seen)), ", "), d.Sdk), nil
+	return fmt.Sprintf("%s has %s; %s", d.Name, strings.Join(lists.SortedKeys(seen), ", "), d.Sdk), nil
 }
 
 func (t *trial) endOfInput(ctx context.Context) (string, error) {

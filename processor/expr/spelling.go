@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"hash"
-	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // spellingFunctions write a text in other characters.
@@ -46,7 +46,7 @@ func textResult(s string) (crdt.Value, string) {
 
 // pick returns the entry of a table that the second argument of a call names.
 func pick[T any](c *check, call *Node, table map[string]T) T {
-	expected := "one of " + strings.Join(slices.Sorted(maps.Keys(table)), ", ") + ", in quotes"
+	expected := "one of " + strings.Join(lists.SortedKeys(table), ", ") + ", in quotes"
 	name, written := c.literal(call, 1, crdt.KindText, expected)
 	entry, ok := table[name.Text()]
 	if written && !ok {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Progress identifies the events that have been folded: those before their source's offset whose place is before End.
@@ -112,7 +113,7 @@ const (
 // shed leaves the upper half of the keys for later, if the step is too large.
 func (s *Step) shed() {
 	for s.MaxBytes > 0 && s.Bytes > s.MaxBytes && len(s.keys) > 1 {
-		keys := slices.Sorted(maps.Keys(s.keys))
+		keys := lists.SortedKeys(s.keys)
 		s.Limit = []byte(keys[len(keys)/2])
 		for _, key := range keys[len(keys)/2:] {
 			for _, e := range s.keys[key].Events {

@@ -2,13 +2,12 @@ package job
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -22,7 +21,7 @@ var aggregators = func() map[string][]crdt.Op {
 	return byName
 }()
 
-var aggregatorNames = slices.Sorted(maps.Keys(aggregators))
+var aggregatorNames = lists.SortedKeys(aggregators)
 
 func isAggregate(name string) bool { return aggregators[name] != nil }
 

@@ -104,5 +104,5 @@ func (p Pinned) KeepsCells() bool {
 }
 
 func sortedPins(versions map[string]uint16) []Pinned {
-	return lists.Map(slices.Sorted(maps.Keys(versions)), func(name string) Pinned { return Pinned{name, versions[name]} })
+	return lists.Map(lists.SortedKeys(versions), func(name string) Pinned { return Pinned{name, versions[name]} })
 }

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -121,7 +120,7 @@ func (j Job) in1970() (warnings []string) {
 			latest[s.Input], topics[s.Input] = max(latest[s.Input], *s.Watermark), s.Topic
 		}
 	}
-	for _, input := range slices.Sorted(maps.Keys(latest)) {
+	for _, input := range lists.SortedKeys(latest) {
 		if at := latest[input]; at > "1970-01-08" && at < "1970-02-18" {
 			warnings = append(warnings, fmt.Sprintf("the latest event of topic %s is at %s: is time.unit in the job file too fine for its timestamps?",
 				topics[input], at))

@@ -2,10 +2,10 @@ package output
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -84,7 +84,7 @@ func NewReflects(shards []*watershedv1.ShardState) Reflects {
 	if len(shards) > 0 {
 		r.Watermark, r.Timeline = TimeOrNull(LeastWatermark(shards)), timelineOf(shards)
 	}
-	r.Missing = append([]string{}, slices.Sorted(maps.Keys(missing))...)
+	r.Missing = append([]string{}, lists.SortedKeys(missing)...)
 	r.Cut = Cuts(shards)
 	return r
 }

@@ -1,8 +1,6 @@
 package rows
 
 import (
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -10,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -120,7 +119,7 @@ func (f *Filters) set(time int64, s sliceKeys) {
 	if len(f.slices) <= f.most {
 		return
 	}
-	for _, time := range slices.Sorted(maps.Keys(f.slices))[:f.most/4] {
+	for _, time := range lists.SortedKeys(f.slices)[:f.most/4] {
 		f.memory.Shrink(f.slices[time].filter.bytes())
 		delete(f.slices, time)
 	}

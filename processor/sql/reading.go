@@ -2,9 +2,10 @@ package sql
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // This file has the syntax that only reads have.
@@ -235,4 +236,4 @@ func (p *parser) groupKeys(s *Select) (indexes []int) {
 }
 
 // Keywords lists the words that are names only in quotes.
-func Keywords() []string { return slices.Sorted(maps.Keys(reserved)) }
+func Keywords() []string { return lists.SortedKeys(reserved) }

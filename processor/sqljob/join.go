@@ -2,7 +2,6 @@ package sqljob
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -296,7 +295,7 @@ func (j *join) useOwn() error {
 		if side.next == nil {
 			continue
 		}
-		metadata := lists.Map(slices.Sorted(maps.Keys(side.in.metadata)), func(name string) *column { return side.in.metadata[name] })
+		metadata := lists.Map(lists.SortedKeys(side.in.metadata), func(name string) *column { return side.in.metadata[name] })
 		for _, c := range lists.Filter(slices.Concat(side.in.columns, metadata), func(c *column) bool { return c != nil && c.used }) {
 			handed, err := side.handOn(c.at(side), "")
 			if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/locked"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -34,8 +35,8 @@ const (
 type writer struct {
 	mu      sync.Mutex
 	tables  map[string]tableInfo
-	session *writeSession // nil: to be opened
-	leaders sync.Map      // by sequenceKey: the endpoint that answers have named as the shard's leader
+	session *writeSession                   // nil: to be opened
+	leaders locked.Map[sequenceKey, string] // the endpoint that answers have named as the shard's leader
 }
 
 // tableInfo is what a client must know of a table to number what it writes to it.
@@ -255,9 +256,7 @@ func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element 
 // pass the operation on, which costs as much as carrying it out.
 func (t *Table) send(ctx context.Context, k sequenceKey, in *watershedv1.WriteRequest) (out *watershedv1.WriteResponse, err error) {
 	maybe, leaders := false, &t.c.writer.leaders
-	known, _ := leaders.Load(k)
-	first, _ := known.(string)
-	err = t.c.callAt(ctx, first, quick, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+	err = t.c.callAt(ctx, leaders.Load(k), quick, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 		var at peer.Peer
 		out, err = watershedv1.NewStateServiceClient(cc).Write(ctx, in, grpc.Peer(&at))
 		if at.Addr != nil && !untaken(err) {

@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/durable"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/access/internal/provider"
 )
 
@@ -58,7 +58,7 @@ func (g *Guard) refuses(entry string) bool {
 func (g *Guard) allRefused() []string {
 	all := maps.Clone(g.heard.Load().refused)
 	maps.Copy(all, g.inForce().refused)
-	return slices.Sorted(maps.Keys(all))
+	return lists.SortedKeys(all)
 }
 
 func digestOf(entries []string) string { return sumOf(strings.Join(entries, "\n")) }
@@ -71,7 +71,7 @@ func (g *Guard) Standing(theirs string) Standing {
 	file := g.inForce()
 	s := Standing{File: file.digest, Refusing: digestOf(g.allRefused())}
 	if theirs != file.digest {
-		s.Refused = slices.Sorted(maps.Keys(file.refused))
+		s.Refused = lists.SortedKeys(file.refused)
 	}
 	return s
 }
@@ -112,7 +112,7 @@ func (g *Guard) Differences() (unconfirmed, otherFile []string) {
 	refused := g.allRefused()
 	digest := digestOf(refused)
 	nodes := g.heard.Load().nodes
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+	for _, name := range lists.SortedKeys(nodes) {
 		s := nodes[name]
 		if len(refused) > 0 && s.Refusing != digest {
 			unconfirmed = append(unconfirmed, name)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/shard"
@@ -130,7 +131,7 @@ func (c *Coordinator) builds(p *job.Process) (have map[string][]string, lack []s
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	have = map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(c.mu.members)) {
+	for _, name := range lists.SortedKeys(c.mu.members) {
 		functions := c.mu.members[name].functions
 		if build, ok := functions[p.Signature()]; ok {
 			have[build] = append(have[build], name)
@@ -167,7 +168,7 @@ func (c *Coordinator) functionWarnings(id crdt.GenerationID) (out []string) {
 		}
 		if len(have) > 1 {
 			var each []string
-			for _, build := range slices.Sorted(maps.Keys(have)) {
+			for _, build := range lists.SortedKeys(have) {
 				each = append(each, fmt.Sprintf("%q on %s", build, strings.Join(have[build], ", ")))
 			}
 			out = append(out, fmt.Sprintf("%s is of different builds (%s): if they answer differently, they need different versions", name,

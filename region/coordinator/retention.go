@@ -3,11 +3,11 @@ package coordinator
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -25,7 +25,7 @@ func (c *Coordinator) RetentionWarnings(ctx context.Context, id crdt.GenerationI
 	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	read := readOffsets(state, g, c.o.Region)
-	for _, topic := range slices.Sorted(maps.Keys(read)) {
+	for _, topic := range lists.SortedKeys(read) {
 		known, _ := c.o.Logs.Describe(ctx, topic)
 		spans, _ := c.o.Logs.Spans(ctx, topic)
 		now, kept := time.Now().UnixMilli(), known[topic].Retention

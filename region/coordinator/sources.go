@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -77,7 +77,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 	if len(wanted) == 0 {
 		return
 	}
-	known, fresh, err := c.topics.describe(ctx, c.o.Logs, slices.Sorted(maps.Keys(wanted)), c.o.Look)
+	known, fresh, err := c.topics.describe(ctx, c.o.Logs, lists.SortedKeys(wanted), c.o.Look)
 	if ctx.Err() != nil {
 		return
 	}
@@ -194,7 +194,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 	}
 	ask, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
-	spans, err := c.o.Logs.Spans(ask, slices.Sorted(maps.Keys(names))...)
+	spans, err := c.o.Logs.Spans(ask, lists.SortedKeys(names)...)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -101,7 +102,7 @@ func (a *attempts) mustReplace(o *outbox.State) bool {
 // why says what can't be read, or "".
 func (a *attempts) why() string {
 	all := []error{a.unread, a.failure}
-	for _, region := range slices.Sorted(maps.Keys(a.without)) {
+	for _, region := range lists.SortedKeys(a.without) {
 		all = append(all, &regionError{region, a.without[region]})
 	}
 	if err := errors.Join(all...); err != nil {

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -338,7 +337,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 				read[id] = worker.EmptyRange{From: s.GetReadFrom(), To: s.GetReadTo()}
 			}
 		}
-		for _, region := range slices.Sorted(maps.Keys(groups)) {
+		for _, region := range lists.SortedKeys(groups) {
 			w.Origin, w.Sources, w.Read, w.Rate = region, groups[region], read, rates[region]
 			out = append(out, w)
 		}

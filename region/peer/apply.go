@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/lists"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/shard"
@@ -289,7 +290,7 @@ func originsOf(s *Summary) []crdt.RegionID {
 	for _, region := range s.Declared {
 		set[region] = true
 	}
-	return slices.Sorted(maps.Keys(set))
+	return lists.SortedKeys(set)
 }
 
 // compare reports whether the peer's state of an origin can be taken and adds anything: the peer is ahead in some source

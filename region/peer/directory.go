@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -46,7 +45,7 @@ func NewDirectory(id Identity) *Directory {
 }
 
 // Regions returns the regions that it knows of, in order.
-func (d *Directory) Regions() []crdt.RegionID { return slices.Sorted(maps.Keys(d.regions)) }
+func (d *Directory) Regions() []crdt.RegionID { return lists.SortedKeys(d.regions) }
 
 // Addresses returns where to dial a region, in the order to be tried: the one that answered last, those that have
 // answered, the configured ones.

@@ -5,17 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Options says what a Prober works with.
@@ -140,7 +139,7 @@ func (p *Prober) pause() time.Duration {
 // tick decides, tells the others how things stand, and returns the shards to campaign for.
 func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []uint32 {
 	peers, own, stalled := p.o.Peers(), p.o.Groups(), p.o.Stalled()
-	names := slices.Sorted(maps.Keys(peers))
+	names := lists.SortedKeys(peers)
 	there := func(node string) bool { return peers[node] != "" }
 	p.mu.Lock()
 	defer p.mu.Unlock()

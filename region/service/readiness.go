@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -139,7 +138,7 @@ func (s *Server) sourceChecks(reading []*shard.Generation) []standby.Check {
 			topics[in.Topic] = true
 		}
 	}
-	return lists.Map(slices.Sorted(maps.Keys(topics)), func(topic string) standby.Check {
+	return lists.Map(lists.SortedKeys(topics), func(topic string) standby.Check {
 		try := func(ctx context.Context) error { return s.o.Logs.TrySource(ctx, topic) }
 		return standby.Check{Kind: standby.Source, Subject: topic, Action: "read topic " + topic, Try: try}
 	})
@@ -155,7 +154,7 @@ func (s *Server) mirrorChecks(origin crdt.RegionID, reading []*shard.Generation)
 			partitions[st.Source.Topic] = max(partitions[st.Source.Topic], st.Source.Partition+1)
 		}
 	}
-	return lists.Map(slices.Sorted(maps.Keys(partitions)), func(topic string) standby.Check {
+	return lists.Map(lists.SortedKeys(partitions), func(topic string) standby.Check {
 		name := string(origin) + "/" + topic
 		try := func(ctx context.Context) error {
 			found, err := s.o.Logs.TryCopy(ctx, origin, topic, partitions[topic])

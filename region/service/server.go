@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -23,6 +21,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -229,7 +228,7 @@ func (s *Server) serverOptions(maxMessage int) []grpc.ServerOption {
 }
 
 // Methods returns the full names of all methods that are served.
-func (s *Server) Methods() []string { return slices.Sorted(maps.Keys(s.isUnary)) }
+func (s *Server) Methods() []string { return lists.SortedKeys(s.isUnary) }
 
 // Serve answers calls on l until Stop, and closes l. With TLS, l is the listener of access.Guard.GRPC.
 func (s *Server) Serve(l net.Listener) error {

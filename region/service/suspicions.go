@@ -3,8 +3,6 @@ package service
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -25,7 +23,7 @@ func addSuspicions(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coo
 			byInput[input] = append(byInput[input], sight)
 		}
 	}
-	for _, input := range slices.Sorted(maps.Keys(byInput)) {
+	for _, input := range lists.SortedKeys(byInput) {
 		for _, what := range suspicionsOf(byInput[input]) {
 			j.Warnings = append(j.Warnings, doubtWarning+": "+what)
 			j.Doubts = append(j.Doubts, doubtWarning+": "+what)
@@ -50,7 +48,7 @@ func suspicionsOf(sights []*regionv1.Sight) (all []string) {
 		}
 	}
 	whole := lists.All(sights, (*regionv1.Sight).GetWhole)
-	for _, what := range slices.Sorted(maps.Keys(found)) {
+	for _, what := range lists.SortedKeys(found) {
 		e := found[what]
 		unanimous := e.sources == len(sights)
 		switch {

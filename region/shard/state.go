@@ -138,7 +138,7 @@ func (s *State) Told() *tables.Told { return s.tables.Told }
 func (s *State) Tables() *tables.State { return s.tables }
 
 // Origins lists the regions that have any state here, sorted.
-func (g *Generation) Origins() []crdt.RegionID { return slices.Sorted(maps.Keys(g.origins)) }
+func (g *Generation) Origins() []crdt.RegionID { return lists.SortedKeys(g.origins) }
 
 // Declared reports whether the sources of a region are known.
 func (g *Generation) Declared(region crdt.RegionID) bool {

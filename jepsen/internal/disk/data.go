@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 const (
@@ -103,7 +104,7 @@ func (f *dirtyFile) lose(random *rand.Rand) (lost int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	pages := slices.Sorted(maps.Keys(f.old))
+	pages := lists.SortedKeys(f.old)
 	for at := (f.size + pageSize - 1) / pageSize * pageSize; at < info.Size(); at += pageSize {
 		pages = append(pages, at)
 	}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
@@ -82,14 +82,14 @@ func (f *files) Read(ctx context.Context) (Contents, error) {
 	if err != nil {
 		return Contents{}, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+	for _, name := range lists.SortedKeys(sizes) {
 		if _, known := f.found[name]; !known && !strings.HasPrefix(name, "_manifests/") {
 			if err := f.readFile(ctx, name); err != nil {
 				return Contents{}, err
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(manifests)) {
+	for _, name := range lists.SortedKeys(manifests) {
 		if !f.manifests[name] {
 			if err := f.readManifest(ctx, name); err != nil {
 				return Contents{}, err
@@ -98,7 +98,7 @@ func (f *files) Read(ctx context.Context) (Contents, error) {
 	}
 	now := f.contents
 	now.Flaws = slices.Clone(now.Flaws)
-	for _, name := range slices.Sorted(maps.Keys(f.found)) {
+	for _, name := range lists.SortedKeys(f.found) {
 		if was := f.found[name].Bytes; sizes[name] != was {
 			now.flaw("%s has changed from %d to %d bytes", name, was, sizes[name])
 		}

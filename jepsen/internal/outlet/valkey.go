@@ -3,9 +3,8 @@ package outlet
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 )
@@ -28,7 +27,7 @@ type keys struct{ url, prefix string }
 // Read implements Reader.
 func (k keys) Read(ctx context.Context) (all Contents, err error) {
 	rows, err := valkey.Rows(ctx, k.url, k.prefix+":*")
-	for _, name := range slices.Sorted(maps.Keys(rows)) {
+	for _, name := range lists.SortedKeys(rows) {
 		all.add(name, []byte(rows[name]))
 	}
 	return all, err

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,7 +30,7 @@ func (p *Play) awaitService(ctx context.Context, since time.Duration) {
 		}
 		maps.DeleteFunc(waiting, func(_ string, waits bool) bool { return !waits })
 		if len(waiting) > 0 {
-			return fmt.Errorf("no success of %s", strings.Join(slices.Sorted(maps.Keys(waiting)), ", "))
+			return fmt.Errorf("no success of %s", strings.Join(lists.SortedKeys(waiting), ", "))
 		}
 		return nil
 	})

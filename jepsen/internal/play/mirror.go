@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/child"
@@ -51,7 +49,7 @@ type settings = map[string]any
 func (p *Play) mirrorSettings(r *cluster.Region) settings {
 	s := p.stage
 	file := settings{"deployment": s.Cluster.Name, "region": r.Name, "kafka": settings{"brokers": r.Kafka}, "interval": "500ms",
-		"topics": slices.Sorted(maps.Keys(s.Inputs()))}
+		"topics": lists.SortedKeys(s.Inputs())}
 	if s.Schedule.Has(schedule.Mirror) {
 		others := lists.Filter(s.Cluster.LogRegions(), func(other *cluster.Region) bool { return other != r })
 		file["origins"] = lists.Map(others, func(other *cluster.Region) settings {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
@@ -231,7 +232,7 @@ func (r *Run) sum() *summary {
 			s.Failing = append(s.Failing, d)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.faults)) {
+	for _, name := range lists.SortedKeys(r.faults) {
 		s.Faults = append(s.Faults, r.faults[name])
 	}
 	return s

@@ -3,12 +3,12 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 )
 
@@ -116,7 +116,7 @@ func draw(p *Play, gaps []journal.Gap) timeline {
 	for _, o := range p.Ops {
 		series[o.Series] = append(series[o.Series], o)
 	}
-	for _, name := range slices.Sorted(maps.Keys(series)) {
+	for _, name := range lists.SortedKeys(series) {
 		own := slices.DeleteFunc(slices.Clone(gaps), func(g journal.Gap) bool { return g.Series != name })
 		lane := measure(name, series[name])
 		lane.Shapes = availability(a, series[name], own)

@@ -2,8 +2,6 @@ package report
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,10 +54,10 @@ func (s *summary) Facts() []fact {
 	if s.Ops > 0 {
 		facts = append(facts, fact{"No service", s.withoutService()})
 	}
-	for _, mode := range slices.Sorted(maps.Keys(s.Networks)) {
+	for _, mode := range lists.SortedKeys(s.Networks) {
 		facts = append(facts, fact{"Network", mode + s.share(s.Networks[mode])})
 	}
-	for _, what := range slices.Sorted(maps.Keys(s.LeftOut)) {
+	for _, what := range lists.SortedKeys(s.LeftOut) {
 		facts = append(facts, fact{"Left out", what + s.share(s.LeftOut[what])})
 	}
 	if len(s.Run.Options) > 0 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -76,7 +77,7 @@ func Compare(t testing.TB, opener emit.Opener, spec emit.Spec, want Verdicts, ro
 		}
 	}
 	if got != want {
-		t.Errorf("the rows are %+v, want %+v; only the target has %.500s", got, want, fmt.Sprint(slices.Sorted(maps.Keys(current))))
+		t.Errorf("the rows are %+v, want %+v; only the target has %.500s", got, want, fmt.Sprint(lists.SortedKeys(current)))
 	}
 }
 

@@ -5,15 +5,14 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -244,7 +243,7 @@ type upload struct {
 // asked for, one at a time.
 func (o *outlet) uploads(last bool) (list []upload) {
 	var encoding sync.Mutex
-	for _, hour := range slices.Sorted(maps.Keys(o.hours)) {
+	for _, hour := range lists.SortedKeys(o.hours) {
 		file, i := o.hours[hour], len(o.files)
 		if file.rows == 0 {
 			continue

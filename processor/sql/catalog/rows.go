@@ -2,9 +2,9 @@ package catalog
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -65,7 +65,7 @@ func listKeywords(_ *Catalog, out func(facts) error) error {
 }
 
 func listSettings(c *Catalog, out func(facts) error) error {
-	return list(slices.Sorted(maps.Keys(c.Settings)), out, func(name string) facts {
+	return list(lists.SortedKeys(c.Settings), out, func(name string) facts {
 		return facts{"name": crdt.Text(name), "setting": crdt.Text(c.Settings[name])}
 	})
 }

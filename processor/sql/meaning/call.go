@@ -1,7 +1,6 @@
 package meaning
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -83,7 +82,7 @@ var commonRules = []rule{
 
 func (w *rewriting) call(e *sql.Call) Typed {
 	if rules[w.Engine][e.Name] == nil {
-		hint := strict.DidYouMean(e.Name, slices.Sorted(maps.Keys(rules[w.Engine])))
+		hint := strict.DidYouMean(e.Name, lists.SortedKeys(rules[w.Engine]))
 		return w.refuse(e, "a function of docs/reference/script-expressions.md"+hint, "function %q", strict.Shorten(e.Name))
 	}
 	c := *e

@@ -1,7 +1,6 @@
 package meaning
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -168,7 +167,7 @@ func jsonObject(w *rewriting, c *sql.Call, args []Typed) Typed {
 		members[w.constant(pair[0], "name")] = w.jsonMember(pair[1])
 	}
 	var sorted []Typed
-	for _, name := range slices.Sorted(maps.Keys(members)) {
+	for _, name := range lists.SortedKeys(members) {
 		sorted = append(sorted, quoted(c, name), members[name])
 	}
 	return with(c, textType, sorted...)

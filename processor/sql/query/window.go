@@ -3,7 +3,6 @@ package query
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unsafe"
@@ -73,7 +72,7 @@ func (w *windowing) add(c *sql.Call) (scalar.Expr, error) {
 		return w.place(&windowCall{window: over, at: c, args: args, value: f.value}, c.Name+idOf(args), f.gives), nil
 	}
 	if !isAggregate(&sql.Call{Name: c.Name}) {
-		return scalar.Expr{}, sql.Errorf(c, sql.UnknownFunction, "an aggregate, or one of "+strings.Join(slices.Sorted(maps.Keys(windowFunctions)), ", "),
+		return scalar.Expr{}, sql.Errorf(c, sql.UnknownFunction, "an aggregate, or one of "+strings.Join(lists.SortedKeys(windowFunctions), ", "),
 			"%s can't have OVER", strict.Shorten(c.Name))
 	}
 	return w.aggregate(c, false, func(a *aggregation) (scalar.Expr, error) {

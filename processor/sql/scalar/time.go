@@ -1,12 +1,12 @@
 package scalar
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -173,7 +173,7 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 		return Infix(Call("weekday", count, x), "%", Whole(7), count)
 	}
 	if timeParts[field] == "" {
-		return t.fail(c.Args[0], sql.Unsupported, "epoch, dow, second, milliseconds, "+strings.Join(slices.Sorted(maps.Keys(timeParts)), ", "),
+		return t.fail(c.Args[0], sql.Unsupported, "epoch, dow, second, milliseconds, "+strings.Join(lists.SortedKeys(timeParts), ", "),
 			"the field '%s' is not supported", strict.Shorten(field))
 	}
 	return Call(timeParts[field], count, x)

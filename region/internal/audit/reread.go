@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -163,7 +162,7 @@ func (c *recount) read(ctx context.Context, r reading) error {
 	err := c.o.Logs.Reread(ctx, c.id, r.source, r.from, r.stops, func(at crdt.Point, deltas []crdt.Delta) error {
 		c.out.done.Add(at.Offset - done)
 		done = at.Offset
-		for _, id := range slices.Sorted(maps.Keys(c.copies)) {
+		for _, id := range lists.SortedKeys(c.copies) {
 			held := c.copies[id].head.Points[r.source]
 			if !r.whole || held.Offset != at.Offset || held == at || held == at.End() {
 				continue
@@ -253,7 +252,7 @@ func (c *recount) compare(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, view.Close()) }()
-	for _, id := range slices.Sorted(maps.Keys(c.copies)) {
+	for _, id := range lists.SortedKeys(c.copies) {
 		x := c.copies[id]
 		found, err := digest.Compare(x.pages(ctx, x.inParts), func(r digest.Range, limit int) (digest.Page, error) {
 			cells, err := view.Iter(c.stored(id), r.Above, r.Through)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -106,7 +105,7 @@ type shardGroup struct {
 func (g *shardGroup) ID() string { return fmt.Sprint("state-", rankOf(g.letter)) }
 
 // Regions returns where the group's shards have its state.
-func (g *shardGroup) Regions() []string { return slices.Sorted(maps.Keys(g.regions)) }
+func (g *shardGroup) Regions() []string { return lists.SortedKeys(g.regions) }
 
 func loadShards(v *visit) (view, error) {
 	o, err := v.overview()

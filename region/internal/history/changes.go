@@ -2,9 +2,9 @@ package history
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -97,7 +97,7 @@ func shardChanges(region, node string, was, is map[uint32]Shard, caughtUp bool) 
 		list = append(list, Change{Kind: "leader", Text: fmt.Sprintf("Node %s of %s has become the leader of", node, region), Shards: led,
 			About: &watershedv1.Subject{Region: region, Node: node}})
 	}
-	for _, from := range slices.Sorted(maps.Keys(taken)) {
+	for _, from := range lists.SortedKeys(taken) {
 		list = append(list, Change{Kind: "owner", Text: fmt.Sprintf("Region %s has replaced %s as the owner of", region, from), Shards: taken[from],
 			About: &watershedv1.Subject{Region: region, Peer: from}})
 	}

@@ -6,8 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -62,7 +60,7 @@ func (c *session) start(b []byte) error {
 	if m.Decode(b) != nil {
 		return errorf(protocolViolation, "", "the startup message is malformed")
 	}
-	extensions := lists.Filter(slices.Sorted(maps.Keys(m.Parameters)), func(name string) bool { return strings.HasPrefix(name, "_pq_.") })
+	extensions := lists.Filter(lists.SortedKeys(m.Parameters), func(name string) bool { return strings.HasPrefix(name, "_pq_.") })
 	if minor > 0 || len(extensions) > 0 {
 		c.out.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: pgproto3.ProtocolVersion30, UnrecognizedOptions: extensions})
 	}

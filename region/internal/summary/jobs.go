@@ -3,7 +3,6 @@ package summary
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -54,7 +53,7 @@ func (s *Summary) judgeJobs() {
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(jobs)) {
+	for _, name := range lists.SortedKeys(jobs) {
 		j := jobs[name]
 		s.judgeWaits(j)
 		s.judgeStalls(j)
@@ -190,7 +189,7 @@ func (s *Summary) markIn(region string, shards []uint32) {
 }
 
 func (s *Summary) judgeStopped(j *job) {
-	for _, source := range slices.Sorted(maps.Keys(j.stopped)) {
+	for _, source := range lists.SortedKeys(j.stopped) {
 		region, _, _ := strings.Cut(source, "/")
 		about := &watershedv1.Subject{Region: region, Job: j.view.GetName(), Source: source}
 		s.find(decisions, "source", critical, about, "Source %s of %s is stopped%s", source, j.view.GetName(),

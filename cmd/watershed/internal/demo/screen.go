@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"math"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 const (
@@ -140,7 +139,7 @@ func (r *run) line(ctx context.Context, region string) regionLine {
 	if v.Watermark > 0 && v.Watermark < math.MaxInt64 {
 		l.watermark = max(time.Since(time.UnixMilli(v.Watermark)), 0)
 	}
-	l.missing = slices.Sorted(maps.Keys(v.Missing))
+	l.missing = lists.SortedKeys(v.Missing)
 	return l
 }
 

@@ -2,10 +2,8 @@ package dev
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -82,7 +80,7 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
 	}
 	folders := c.Targets.Folders()
-	for _, folder := range slices.Sorted(maps.Keys(folders)) {
+	for _, folder := range lists.SortedKeys(folders) {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
 			return "", fmt.Errorf("create the folder of target %s: %w", folders[folder], err)
 		}

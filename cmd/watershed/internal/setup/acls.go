@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -188,7 +187,7 @@ func (a acl) arguments() (calls []string) {
 		}
 		resources[kind] += fmt.Sprintf(" --%s %s", a.resource, quote(p))
 	}
-	for _, kind := range slices.Sorted(maps.Keys(resources)) {
+	for _, kind := range lists.SortedKeys(resources) {
 		calls = append(calls, fmt.Sprintf("--%s-principal %s --resource-pattern-type %s%s --operation %s",
 			a.verdict, quote(a.principal), kind, resources[kind], strings.ReplaceAll(a.operations, " ", " --operation ")))
 	}

@@ -7,12 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 )
 
@@ -83,7 +82,7 @@ func (f *folder) compare(stale []string) error {
 			f.Changes = append(f.Changes, Change{Verb: Deleted, Name: name, do: func() error { return f.delete(name) }})
 		}
 	}
-	for _, name := range append([]string{rosterFile}, except(slices.Sorted(maps.Keys(f.files)), rosterFile)...) {
+	for _, name := range append([]string{rosterFile}, except(lists.SortedKeys(f.files), rosterFile)...) {
 		old, want := f.read(name), f.files[name]
 		change := Change{Verb: Changed, Name: name, do: func() error { return f.write(name) }}
 		switch {

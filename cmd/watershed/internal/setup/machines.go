@@ -3,7 +3,6 @@ package setup
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -67,7 +66,7 @@ func (b *builder) addMachine(r *region, n *node) error {
 		return err
 	}
 	b.put(dir+"/node.yaml", render(b.withSecrets(n.file, home, found)))
-	unit := extend(fill("watershed.service", nil), append(slices.Sorted(maps.Keys(n.config.Targets.Folders())), n.config.Data))
+	unit := extend(fill("watershed.service", nil), append(lists.SortedKeys(n.config.Targets.Folders()), n.config.Data))
 	b.addService(n.ID, dir+"/watershed", unit, environment, fixed(n.file), []byte(strconv.Itoa(r.entry.Retargeted)))
 
 	if mirror := b.mirrorFile(r, n, r.entry.GRPC); mirror != nil && slices.Index(r.nodes, n) < mirrors {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -231,7 +230,7 @@ func (r *region) recordTargets() {
 // addRoster comes last, when all files are known.
 func (b *builder) addRoster() error {
 	before := lists.Filter(b.roster.Files, filepath.IsLocal)
-	b.roster.Files = slices.Sorted(maps.Keys(b.files))
+	b.roster.Files = lists.SortedKeys(b.files)
 	b.files[rosterFile] = file{text: render(treeOf(b.roster)), hidden: true}
 	return b.compare(except(before, b.roster.Files...))
 }

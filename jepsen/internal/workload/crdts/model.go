@@ -2,7 +2,6 @@ package crdts
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/failover/drill"
@@ -85,12 +84,12 @@ func seenFrom(region string, ops []op) []op {
 // judge compares the values, by op.path, with the operations.
 func judge(ops []op, values map[string]*watershedv1.TableValue) (flaws tables.Flaws) {
 	keys := groups(ops, op.path)
-	for _, path := range slices.Sorted(maps.Keys(values)) {
+	for _, path := range lists.SortedKeys(values) {
 		if keys[path] == nil {
 			flaws.Add(verdict.CRDTs, "nobody wrote a key that has a value", path)
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(keys)) {
+	for _, path := range lists.SortedKeys(keys) {
 		switch ops, v := keys[path], values[path]; ops[0].typ {
 		case counter, updown:
 			judgeCounter(&flaws, ops, v.GetCount().GetInt())
@@ -155,7 +154,7 @@ func judgeSet(flaws *tables.Flaws, ops []op, elements []string) {
 			flaws.Add(verdict.CRDTs, "nobody added an element that is in a set", fmt.Sprintf("%s has %q", ops[0].path(), e))
 		}
 	}
-	for _, e := range slices.Sorted(maps.Keys(of)) {
+	for _, e := range lists.SortedKeys(of) {
 		var mayBeIn, mayBeOut bool
 		if ops[0].typ == lwwSet {
 			mayBeIn, mayBeOut = mayBeLast(of[e], e), mayBeLast(of[e], "")

@@ -55,14 +55,14 @@ func checkDice(sink outlet.Contents, in input, forgetful bool) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, key := range slices.Sorted(maps.Keys(histories)) {
+	for _, key := range lists.SortedKeys(histories) {
 		if err := histories[key].checkSafety(in.events[key], forgetful); err != nil {
 			return 0, err
 		}
 	}
 	var unfinished error
 	var unfolded []string
-	for _, key := range slices.Sorted(maps.Keys(in.events)) {
+	for _, key := range lists.SortedKeys(in.events) {
 		unfolded = append(unfolded, histories[key].lacks(in.events[key])...)
 		unfinished = cmp.Or(unfinished, histories[key].checkWhole(key, len(in.events[key])))
 	}

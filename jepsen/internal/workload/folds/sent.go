@@ -110,7 +110,7 @@ func (m *model) checkInvalid(got []stream.Record, invalid map[string][]byte) (in
 	}
 	n, err := stream.CheckCopies(copies, invalid)
 	if err == nil && len(missing) > 0 {
-		err = fmt.Errorf("%d of %d refusals are missing, such as %s", len(missing), len(m.refused), slices.Sorted(maps.Keys(missing))[0])
+		err = fmt.Errorf("%d of %d refusals are missing, such as %s", len(missing), len(m.refused), lists.SortedKeys(missing)[0])
 	}
 	return n + len(m.refused), err
 }

@@ -3,10 +3,10 @@ package ledger
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/tables"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
@@ -72,7 +72,7 @@ func (a account) judge() (certain, open tables.Flaws) {
 			flaw(&open, verdict.Ledger, "an acknowledged write is not in the table, and some region has not caught up")
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(strangers)) {
+	for _, key := range lists.SortedKeys(strangers) {
 		certain.Add(verdict.Ledger, a.table+": nobody wrote a key that is in the table or in the ledger", fmt.Sprintf("key %.100q", key))
 	}
 	return certain, open

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/tables"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 )
@@ -77,7 +77,7 @@ func (p past) judge(items []*item, listed map[string]id) (flaws tables.Flaws, ri
 			right++
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(strangers)) {
+	for _, name := range lists.SortedKeys(strangers) {
 		flaws.Add(verdict.Durable, "nobody applied a job or table that is listed", name)
 	}
 	return flaws, right

@@ -22,15 +22,15 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	}
 	p := &pipeline{under: under, transport: t, id: id, target: target, done: make(chan raft.AppendFuture, unreadAnswers),
 		closed: make(chan struct{}), onTrunk: make(chan struct{}, 1)}
-	t.pipelines.Store(p, nil)
+	t.pipelines.Store(p, true)
 	go p.pass()
 	return p, nil
 }
 
 // pipelineTo returns the open pipeline to a follower that has sent at a term, or nil.
 func (t *Transport) pipelineTo(id raft.ServerID, target raft.ServerAddress, term uint64) *pipeline {
-	for key := range t.pipelines.Range {
-		if p := key.(*pipeline); p.id == id && p.target == target && p.term.Load() == term {
+	for _, p := range t.pipelines.Keys() {
+		if p.id == id && p.target == target && p.term.Load() == term {
 			return p
 		}
 	}

@@ -3,7 +3,6 @@ package transport
 import (
 	"errors"
 	"net"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/locked"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
@@ -30,9 +30,9 @@ const (
 type Transport struct {
 	*raft.NetworkTransport
 	stream        *stream
-	trunks        *Trunks  // nil for none
-	pipelines     sync.Map // the open ones, as keys
-	incarnations  sync.Map // of the followers' groups, as trunks last told them
+	trunks        *Trunks                           // nil for none
+	pipelines     locked.Map[*pipeline, bool]       // the open ones, as keys
+	incarnations  locked.Map[raft.ServerID, uint64] // of the followers' groups, as trunks last told them
 	acks          acks
 	heartbeat     *heartbeat
 	retryWithin   time.Duration // within which a failed request for a vote is worth repeating

@@ -44,7 +44,7 @@ func (t *Transport) call(id raft.ServerID, target raft.ServerAddress, args *raft
 			return t.NetworkTransport.AppendEntries(id, target, args, resp)
 		}
 	}
-	if was, _ := t.incarnations.Swap(id, answer.incarnation); was != answer.incarnation {
+	if was := t.incarnations.Store(id, answer.incarnation); was != answer.incarnation {
 		t.stream.ended.Add(1) // the follower's group has started again, which has closed its connections
 	}
 	*resp = answer.resp
@@ -62,8 +62,8 @@ func (t *Transport) ended() uint64 {
 
 // ExpectSends makes the group's next messages to its followers part of a burst, except those that have to wait for an answer first.
 func (t *Transport) ExpectSends(burst *clock.Burst) {
-	for key := range t.pipelines.Range {
-		if p := key.(*pipeline); len(p.onTrunk) == 0 && p.onOwn.Load() == 0 {
+	for _, p := range t.pipelines.Keys() {
+		if len(p.onTrunk) == 0 && p.onOwn.Load() == 0 {
 			burst.Expect()
 			p.burst.Swap(burst).Arrive(nil)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/fold"
 )
@@ -181,7 +182,7 @@ func (s *Sent) Least(outlets []string) Position {
 }
 
 func (s *Sent) encode() []byte {
-	return wire.AppendList(s.Removed.append([]byte{version}), slices.Sorted(maps.Keys(s.Outlets)), func(name string, b []byte) []byte {
+	return wire.AppendList(s.Removed.append([]byte{version}), lists.SortedKeys(s.Outlets), func(name string, b []byte) []byte {
 		return s.Outlets[name].append(wire.AppendBytes(b, name))
 	})
 }

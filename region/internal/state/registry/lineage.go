@@ -239,7 +239,7 @@ func (r *Registry) Lineages() []Lineage {
 }
 
 func sortedLineages(byName map[string]Lineage) []Lineage {
-	return lists.Map(slices.Sorted(maps.Keys(byName)), func(name string) Lineage { return byName[name] })
+	return lists.Map(lists.SortedKeys(byName), func(name string) Lineage { return byName[name] })
 }
 
 // Resolve says what a user means by a name: a job with all its generations, and then only is nil, or one generation.

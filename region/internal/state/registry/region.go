@@ -3,11 +3,11 @@ package registry
 import (
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Stage says how a region belongs to the deployment. The numbers are on disk.
@@ -58,7 +58,7 @@ func (r *Registry) Region(region crdt.RegionID) (Stage, bool) {
 
 // Regions lists what the registry says of regions, by name.
 func (r *Registry) Regions() (list []RegionStage) {
-	for _, region := range slices.Sorted(maps.Keys(r.regions)) {
+	for _, region := range lists.SortedKeys(r.regions) {
 		list = append(list, RegionStage{region, r.regions[region]})
 	}
 	return list

@@ -99,7 +99,7 @@ func (r *Registry) After(position uint64) []Entry {
 
 // Jobs lists the live generations by name, each as its last entry left it.
 func (r *Registry) Jobs() []Entry {
-	return lists.Map(slices.Sorted(maps.Keys(r.live)), func(name string) Entry { return r.live[name] })
+	return lists.Map(lists.SortedKeys(r.live), func(name string) Entry { return r.live[name] })
 }
 
 // Live returns how many jobs are live.

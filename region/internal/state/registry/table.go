@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -18,7 +16,7 @@ func (e *Entry) TableID() table.ID { return table.ID(e.Generation) }
 
 // Tables lists the live tables by name, each as it was added.
 func (r *Registry) Tables() []Entry {
-	return lists.Map(slices.Sorted(maps.Keys(r.tables)), func(name string) Entry { return r.tables[name] })
+	return lists.Map(lists.SortedKeys(r.tables), func(name string) Entry { return r.tables[name] })
 }
 
 // Table returns a live table.

@@ -3,8 +3,6 @@ package tables
 import (
 	"bytes"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -155,7 +153,7 @@ func (s *Step) Adopt(c *Adopt) {
 	tips.Join(t.Tips)
 	tips.Join(c.Tips)
 	tips.Sweep(t.Swept)
-	for _, actor := range slices.Sorted(maps.Keys(c.Tips)) {
+	for _, actor := range lists.SortedKeys(c.Tips) {
 		if tip, kept := tips[actor]; kept {
 			s.Set(tipKeyOf(actor), table.Tips{actor: tip}.Append(nil))
 		}
