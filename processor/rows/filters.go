@@ -69,6 +69,7 @@ type sliceKeys struct {
 	filter *filter // nil until a reader has made it
 	since  uint64  // it holds for views from this index on; without a filter, that of the last change
 	room   int     // for keys that come late
+	wanted int     // bytes that were refused for its filter, which then passes every key
 }
 
 // NeedsFilters reports whether a stage is a join with more slices in its reach than a reader has cursors.
@@ -130,7 +131,13 @@ func (f *Filters) set(time int64, s sliceKeys) {
 func (f *Filters) get(time int64, index uint64) *filter {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if s := f.slices[time]; s.since <= index {
+	s := f.slices[time]
+	if s.wanted > 0 && f.memory.Grow(s.wanted) { // there is memory again
+		f.memory.Shrink(s.wanted)
+		s = sliceKeys{since: f.latest} // a filter that passes every key has noted no change
+		f.set(time, s)
+	}
+	if s.since <= index {
 		return s.filter
 	}
 	return nil
@@ -148,9 +155,12 @@ func (f *Filters) put(time int64, index uint64, made *filter) {
 		return
 	}
 	if !f.memory.Grow(made.bytes()) { // one that passes every key spares later readers the walk
+		s.wanted = made.bytes()
 		made = new(filter)
 	}
-	f.set(time, sliceKeys{made, s.since, 1 + keysInWord*len(made.words)})
+	s.filter = made
+	s.room = 1 + keysInWord*len(made.words)
+	f.set(time, s)
 }
 
 // sieve has the filters of a reader's lanes.
