@@ -96,10 +96,16 @@ func (t *Tap) note(st *State, change *Change) (err error) {
 }
 
 // fits counts the marks, and the memtables that the earlier view keeps alive, against the memory of reads. As for any read, the first
-// sliceStep is free.
+// sliceStep is free. A memtable that several taps keep counts for the first of them.
 func (t *Tap) fits() bool {
-	pinned := t.m.o.Store.Pinned([]*keyspace.View{t.before.view})
-	return len(pinned) == 1 && t.memory.Resize(max(pinned[0]+int64(t.marks.Size())-sliceStep, 0))
+	var views []*keyspace.View
+	for _, other := range t.m.mu.taps[:slices.Index(t.m.mu.taps, t)+1] {
+		if other.before != nil {
+			views = append(views, other.before.view)
+		}
+	}
+	pinned := t.m.o.Store.Pinned(views)
+	return len(pinned) == len(views) && t.memory.Resize(max(pinned[len(views)-1]+int64(t.marks.Size())-sliceStep, 0))
 }
 
 // Moved reports whether Look has anything to tell.
