@@ -97,6 +97,9 @@ func (m *valueMerger) begin(o operand, value []byte) {
 	m.lo, m.hi, m.parted, m.one, m.sum = o.lo, o.hi, o.parted, append(m.one[:0], value...), nil
 }
 
+// maxIdleBytes bounds the buffer of an idle merger, which no budget counts.
+const maxIdleBytes = 4 << 20
+
 // idleMergers keeps the memory of merges that are over: the database begins one for every slot that it reads or compacts.
 var idleMergers = sync.Pool{New: func() any { return new(valueMerger) }}
 
@@ -171,6 +174,9 @@ func (m *valueMerger) Close() error {
 	if m.sum != nil {
 		m.sum.Reset() // what it holds may be large
 		m.used = m.sum
+	}
+	if cap(m.one) > maxIdleBytes {
+		m.one = nil
 	}
 	m.sum, m.large = nil, nil
 	idleMergers.Put(m)
