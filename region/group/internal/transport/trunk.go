@@ -65,6 +65,13 @@ func (k *trunk) send(shard uint32, args *raft.AppendEntriesRequest, burst *clock
 	}
 }
 
+// unanswered returns how many calls wait for their answers.
+func (k *trunk) unanswered() int {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.mu.waiting)
+}
+
 // write writes the queued calls until the trunk ends.
 func (k *trunk) write() {
 	var batch []byte

@@ -108,6 +108,19 @@ func TestASlowGroupHoldsUpNoOtherOnATrunk(t *testing.T) {
 	}
 }
 
+func TestLargeCallsAvoidATrunkThatSlowGroupsHaveFilled(t *testing.T) {
+	x := newTrunked(t)
+	x.transport(x.b, 1) // answers nothing
+	size := smallCalls.maxCall + 1
+	awaitCondition(t, "a trunk for large calls", func() bool { return x.trunks[0].to(x.address, size) != nil })
+	for range maxLargeCalls {
+		x.trunks[0].to(x.address, size).send(1, entryAt(2, size), nil, func(trunkAnswer, error) {})
+	}
+	if x.trunks[0].to(x.address, size) != nil {
+		t.Error("one more large call would wait behind the others")
+	}
+}
+
 // A follower that starts again has forgotten what is committed, and no connection that the leader uses need end by that.
 func TestARestartIsSeenThroughATrunk(t *testing.T) {
 	x := newTrunked(t)

@@ -27,6 +27,10 @@ var (
 	largeCalls = trunkKind{shard: NodeWide - 2, maxCall: 8 << 20, maxBatch: 8<<20 + batchHead, maxBatches: 32}
 )
 
+// maxLargeCalls is about how many may be under way on a trunk. Further groups use their own connections, so no call times out behind
+// a long queue, and slow groups hold up no other.
+const maxLargeCalls = 8
+
 // trunkPause is the pause between two tries to dial a node, and refusedPause that after a refusal.
 const trunkPause, refusedPause = 500 * time.Millisecond, 10 * time.Second
 
@@ -59,7 +63,9 @@ func (t *Trunks) to(address raft.ServerAddress, size int) *trunk {
 	case size <= smallCalls.maxCall:
 		return t.small.to(address)
 	case size <= largeCalls.maxCall:
-		return t.large.to(address)
+		if k := t.large.to(address); k != nil && k.unanswered() < maxLargeCalls {
+			return k
+		}
 	}
 	return nil
 }
