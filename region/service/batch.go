@@ -244,10 +244,10 @@ func (b batch) account(entered int, failed error) string {
 			outcome = "refused"
 		case i == entered:
 			outcome = "may or may not be applied"
-		case m.isNew:
-			outcome = "started; to take it back: watershed " + m.service.kind() + " delete " + m.file.Job
 		case !m.out.Changed:
 			outcome = "unchanged"
+		case m.isNew:
+			outcome = "started; to take it back: watershed " + m.service.kind() + " delete " + m.file.Job
 		default:
 			outcome = "changed; to take it back, apply its earlier file"
 		}
