@@ -90,7 +90,7 @@ func nextRound(from events, count int) []kgo.Record {
 	for _, e := range from.Markers() {
 		value := e.Value
 		for p := range uint64(partitions) {
-			// Equal bids would tie in the rankings of q7 and q18, and the order of arrival would decide in Flink.
+			// Equal bids would tie in the ranking of q18, and the order of arrival would decide in Flink.
 			e.Value = bytes.Replace(value, []byte(`"price":`), fmt.Append(nil, `"price":`, p+1), 1)
 			e.Value = bytes.Replace(e.Value, []byte(`"bidder":-`), fmt.Append(nil, `"bidder":-`, p+1), 1)
 			add(e, p)

@@ -65,7 +65,7 @@ func (s *script) shape(last *stage) (*stage, error) {
 		}
 	}
 	// PostgreSQL's sink gets every value of a row, beside columns of its own with the names of the bounds.
-	toTable := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return optionAt(c.Options, "postgres.form") != nil })
+	toTable := slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool { return optionAt(c.Options, "postgres.table") != nil })
 	s.outputs, err = last.outputs(s.view, bounds, !toTable)
 	return last, err
 }

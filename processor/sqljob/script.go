@@ -3,7 +3,6 @@ package sqljob
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"regexp"
 	"strings"
 
@@ -49,8 +48,8 @@ func mistakeOf(f *File, err error) error {
 	return err
 }
 
-// Import returns a script in Watershed's SQL, and the report of what that ignores or replaces. The error is a job.ErrorList.
-func Import(name string, written []byte) (text string, report []string, _ error) {
+// Import returns a script in Watershed's SQL, and the report of what that ignores or replaces. beside is as for OpenAll. The error is a job.ErrorList.
+func Import(name string, written []byte, beside func(name string) ([]byte, error)) (text string, report []string, _ error) {
 	text = decode(written)
 	t, err := dialect.Translate(text)
 	if err != nil {
@@ -59,7 +58,7 @@ func Import(name string, written []byte) (text string, report []string, _ error)
 	if !dialect.IsScript(text) {
 		return text, nil, nil
 	}
-	files, _ := OpenAll(name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist }) // what is invalid is printed too
+	files, _ := OpenAll(name, written, beside) // what is invalid is printed too
 	if f, ok := lists.Find(files, func(f *File) bool { return f.uncorrected }); ok {
 		if t, err = dialect.TranslateAs(dialect.First, text); err != nil {
 			return "", nil, inFile(name, err)

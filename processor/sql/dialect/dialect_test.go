@@ -56,7 +56,7 @@ func open(text string) (files []*sqljob.File, jobs []*job.Job, _ error) {
 // checkTwins checks that a script, what job import prints, and what is kept of it are the same jobs.
 func checkTwins(t *testing.T, text string, files []*sqljob.File) {
 	t.Helper()
-	printed, _, _ := sqljob.Import("x.sql", []byte(text))
+	printed, _, _ := sqljob.Import("x.sql", []byte(text), os.ReadFile)
 	for _, twin := range []string{printed, sourcemap.Of(files[0].Text).Text()} {
 		again, _, err := open(twin)
 		if !slices.EqualFunc(files, again, func(a, b *sqljob.File) bool { return sourcemap.Same(a.Text, b.Text) }) {
@@ -129,7 +129,7 @@ func TestScriptsKeepTheirTranslationsAndReports(t *testing.T) {
 			return err.Error()
 		}
 		checkTwins(t, d.Input, files)
-		printed, _, _ := sqljob.Import("x.sql", []byte(d.Input))
+		printed, _, _ := sqljob.Import("x.sql", []byte(d.Input), os.ReadFile)
 		first, err := dialect.TranslateAs(dialect.First, d.Input)
 		if err != nil {
 			t.Fatal(err)

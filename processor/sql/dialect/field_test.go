@@ -2,6 +2,7 @@ package dialect_test
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -49,8 +50,9 @@ func TestAFieldGivesTheEnginesValueOrIsInvalid(t *testing.T) {
 
 func TestRisingWavesBytesAreCountedAndPrintedAsBytes(t *testing.T) {
 	rows, leftOut := runOn(t, "é\n", `CREATE SOURCE t (b BYTEA) WITH (connector = 'kafka', topic = 't') FORMAT PLAIN ENCODE BYTES;
-		SELECT length(b) AS bytes, length(convert_from(b, 'utf8')) AS letters, b::varchar AS s FROM t`)
-	if rows != `(bytes=2 letters=1 s=\\xc3a9)` {
+		SELECT length(b) AS bytes, length(convert_from(b, 'utf8')) AS letters, b::varchar AS s,
+			concat('id:', b) AS t, length(coalesce(b, '')) AS u, length(b || b) AS v FROM t`)
+	if rows != `(bytes=2 letters=1 s=\\xc3a9 t=id:\\xc3a9 u=2 v=4)` {
 		t.Error(rows, leftOut)
 	}
 }
@@ -108,7 +110,7 @@ func TestAScriptThatHasNoRoomForCorrectionsRunsAndSaysSo(t *testing.T) {
 	if rows, leftOut := runOn(t, `{"v":1}`, script); rows != "(x=30)" {
 		t.Error(rows, leftOut)
 	}
-	_, report, err := sqljob.Import("x.sql", []byte(script))
+	_, report, err := sqljob.Import("x.sql", []byte(script), os.ReadFile)
 	if err != nil || !sqljob.IsReport(report[0]) || !strings.Contains(report[0], "NaN") {
 		t.Error(report, err)
 	}

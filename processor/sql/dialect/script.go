@@ -115,7 +115,8 @@ func (s *script) note(at sql.Node, format string, args ...any) {
 // noteFloats tells of -0, at the first float that is translated. Nearly any operator can make one, so no guard would do.
 func (s *script) noteFloats(at sql.Node) {
 	if !s.hasFloats {
-		s.note(at, "replaced: -0 by 0, in this float and all others. The engine prints the sign, and Flink groups by it")
+		s.note(at, "replaced: -0 by 0, in this float and all others. The engine prints the sign, and Flink groups by it. "+
+			"NaN and infinities make a record invalid, or are null within a cast that may give null")
 	}
 	s.hasFloats = true
 }

@@ -27,7 +27,7 @@ func (w *rewriting) cast(e *sql.Cast) Typed {
 	case e.Try && w.Engine == RisingWave:
 		return w.refuse(e, "CAST", "TRY_CAST")
 	case x.Type.bytes && to.kind == text && w.correctsRisingWave():
-		x = around(x, to, `'\x' || to_hex($1)`)
+		x = inHex(x, to)
 	case e.Try && x.Type.kind == text && to.kind != text:
 		return w.tryReading(x, to)
 	}
@@ -51,6 +51,9 @@ func (w *rewriting) printed(x Typed) Typed {
 	}
 	return w.convert(x, textType)
 }
+
+// inHex prints bytes as RisingWave does.
+func inHex(x Typed, to Type) Typed { return around(x, to, `'\x' || to_hex($1)`) }
 
 // convert casts as the engine does. It returns the same expression if no value changes.
 func (w *rewriting) convert(x Typed, to Type) Typed {

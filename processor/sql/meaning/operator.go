@@ -46,6 +46,9 @@ func (w *rewriting) binary(e *sql.Binary) Typed {
 	case "LIKE", "ILIKE":
 		return infix(e, booleanType, x, w.likePattern(y))
 	case "||":
+		if x.Type.bytes && y.Type.bytes {
+			return infix(e, textType.AsBytes(), x, y)
+		}
 		if x.Type.kind == text || y.Type.kind == text {
 			return infix(e, textType, w.printed(x), w.printed(y))
 		}

@@ -30,7 +30,9 @@ var risingWaveRules = []rule{
 	{"octet_length ascii", "text", same(intType)},
 	{"concat concat_ws", "any any*", func(w *rewriting, c *sql.Call, args []Typed) Typed {
 		for i, x := range args {
-			if x.Type.kind != boolean {
+			if x.Type.bytes && w.Edition >= Corrected {
+				args[i] = inHex(x, textType)
+			} else if x.Type.kind != boolean {
 				args[i] = w.printed(x)
 			}
 		}

@@ -252,6 +252,7 @@ func (e Engine) Common(a, b Type) Type {
 	case a.kind == b.kind, a.isTime():
 		b.size = max(a.size, b.size)
 		b.summed = a.summed || b.summed
+		b.bytes = a.bytes || b.bytes
 	}
 	return b
 }
