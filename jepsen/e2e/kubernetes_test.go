@@ -67,13 +67,13 @@ func oneRegion(t *testing.T) *statefulSet {
 	return newStatefulSet(t, "base", t.TempDir(), map[string]string{"kafka.example.org:9092": kafka.ListenAddrs()[0], "shards: 8": "shards: 3"})
 }
 
-// docs/operations/kubernetes.md, under writes.
+// docs/operations/kubernetes.md and kubernetes-changes.md, under writes.
 func TestAStatefulSetIsInstalledScaledAndUpdatedUnderWrites(t *testing.T) {
 	t.Parallel()
 	s := oneRegion(t)
 	p := s.pods
 	p[1].zone = "" // as before Kubernetes 1.35
-	install := s.podProcedure("Install a region")
+	install := s.podProcedure("operations/kubernetes.md", "Install a region")
 	s.start(p[:3]...)
 	s.waits(awaitsFounding, p[:3]...)
 	if said := install(); !strings.Contains(said, `"already":false`) {
@@ -92,7 +92,7 @@ func TestAStatefulSetIsInstalledScaledAndUpdatedUnderWrites(t *testing.T) {
 	s.start(p[1])
 	s.ready(p[1])
 
-	scale := s.podProcedure("Add and remove nodes")
+	scale := s.podProcedure("operations/kubernetes-changes.md", "Add and remove nodes")
 	s.start(p[3])
 	s.ready(p[3])
 	scale()
@@ -217,7 +217,7 @@ func TestTwoStatefulSetsFormOneDeployment(t *testing.T) {
 	}
 	a.start(a.pods[:3]...)
 	a.exec(a.pods[0], "region", "found", "--timeout", "3s").refused(t, 1, "--without eu-west")
-	a.podProcedure("Two regions")()
+	a.podProcedure("operations/kubernetes.md", "Two regions")()
 	b.start(b.pods[:3]...)
 	b.must(b.pods[0], "region", "found")
 	a.ready(a.pods[:3]...)

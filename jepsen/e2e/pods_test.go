@@ -292,9 +292,9 @@ func (s *statefulSet) must(p *pod, args ...string) string {
 var podCommand = regexp.MustCompile(`(?m)^kubectl exec watershed-0 -- watershed (.*)$`)
 
 // podProcedure returns a function that runs the next `kubectl exec` of a section of the manual. All of them have to be run.
-func (s *statefulSet) podProcedure(title string) (next func() string) {
+func (s *statefulSet) podProcedure(page, title string) (next func() string) {
 	s.t.Helper()
-	commands := podCommand.FindAllStringSubmatch(sections(s.t, "operations/kubernetes.md")[title], -1)
+	commands := podCommand.FindAllStringSubmatch(sections(s.t, page)[title], -1)
 	s.t.Cleanup(func() {
 		if len(commands) > 0 && !s.t.Failed() {
 			s.t.Errorf("%s: nobody has run %s", title, commands[0][0])

@@ -51,7 +51,7 @@ mirror:
     requests: {cpu: 250m, memory: 1Gi}
     limits: {memory: 1Gi}
 
-# Grow from `replicas` with the load: docs/operations/kubernetes.md#follow-the-load.
+# Grow from `replicas` with the load: docs/operations/kubernetes-changes.md#follow-the-load.
 autoscaling: {enabled: false, maxReplicas: 8}
 
 # The contents of Secrets. For one that is empty here, the pods mount yours of the same name, such as one of cert-manager.

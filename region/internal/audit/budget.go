@@ -2,7 +2,7 @@ package audit
 
 import "time"
 
-// What Sample may cost, however many jobs and cells there are. docs/operations/audit.md derives its times from these.
+// What Sample may cost, however many jobs and cells there are. docs/reference/audit.md derives its times from these.
 const (
 	// busyShare is the part of a node's cores for parts that take records, and idleShare that for the others. Only damage can
 	// change those.
