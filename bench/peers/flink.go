@@ -124,7 +124,9 @@ func (j FlinkJob) options(updates bool) []string {
 	if updates {
 		sink = append(sink, "key.format=json", "sink.buffer-flush.max-rows=100000", "sink.buffer-flush.interval=1s")
 	}
-	return slices.Concat([]string{"-Xmx4g", "-Xmn1g", "-XX:+UseParallelGC", "--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.base/java.lang=ALL-UNNAMED"},
+	// The heap has a fixed size, as Flink's own scripts give it: each step of growth would cost a full collection.
+	heap := []string{"-Xms4g", "-Xmx4g", "-Xmn1g", "-XX:+UseParallelGC"}
+	return slices.Concat(heap, []string{"--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.base/java.lang=ALL-UNNAMED"},
 		lists.Map(flink, func(o string) string { return "-Dflink." + o }), lists.Map(sink, func(o string) string { return "-Dsink." + o }))
 }
 
