@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/budget"
@@ -73,6 +74,7 @@ type Replica struct {
 	hasRoom  func() error                  // nil: always
 	entries  *semaphore.Weighted           // see HoldRegistry
 	guard    atomic.Pointer[RegistryGuard] // see GuardRegistry
+	shared   singleflight.Group            // see proposeShared
 
 	quit    chan struct{}
 	closing sync.Once
@@ -225,6 +227,9 @@ func (r *Replica) ProposeEncoded(ctx context.Context, raw []byte) (shard.Result,
 	c, err := shard.Decode(raw)
 	if err != nil {
 		return shard.Result{}, err
+	}
+	if shareable(c, raw) {
+		return r.proposeShared(ctx, c, raw)
 	}
 	return r.propose(ctx, c, raw)
 }

@@ -1,0 +1,40 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"unsafe"
+
+	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// minSharedBytes is the size from which a second copy of an Advance in the log costs more than sharing the first.
+const minSharedBytes = 16 << 10
+
+// shareable reports whether the tries of a command may share one proposal. An Advance with deltas moves a source, so
+// its second copy would change nothing.
+func shareable(c shard.Command, raw []byte) bool {
+	a, ok := c.(*shard.Advance)
+	return ok && len(a.Deltas) > 0 && len(raw) >= minSharedBytes
+}
+
+// proposeShared is propose, but it waits for an equal command that is in progress, and returns that one's result.
+//
+// Proposers retry after a few seconds. If each retry entered the log, a slow disk would get more to write the slower it is.
+// So the proposal outlives its caller, up to group.Config.ProposeTimeout.
+func (r *Replica) proposeShared(ctx context.Context, c shard.Command, raw []byte) (shard.Result, error) {
+	key := unsafe.String(unsafe.SliceData(raw), len(raw)) // nobody changes a proposed command
+	answers := r.shared.DoChan(key, func() (any, error) { return r.propose(context.WithoutCancel(ctx), c, raw) })
+	select {
+	case answer := <-answers:
+		return answer.Val.(shard.Result), answer.Err
+	case <-ctx.Done():
+		err := context.Cause(ctx)
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = group.ErrUnavailable
+		}
+		return shard.Result{}, fmt.Errorf("shard %d: %w: %w", r.id, group.ErrIndefinite, err)
+	}
+}
