@@ -49,6 +49,9 @@ public final class Session {
 
   private static Map<String, ?> answer(StreamTableEnvironment tables, JsonNode request) throws Exception {
     tables.getConfig().set("table.local-time-zone", request.path("Zone").asText("UTC"));
+    if (request.has("Before")) {
+      tables.executeSql(request.get("Before").asText());
+    }
     Table result = tables.sqlQuery(request.get("Query").asText());
     if (request.has("Stream")) { // so that the planner can't see the values
       Schema schema = Schema.newBuilder().watermark("ts", "ts - INTERVAL '1' DAY").build();

@@ -16,6 +16,7 @@ var sessionJava []byte
 // Request asks about a query.
 type Request struct {
 	Query  string
+	Before string `json:",omitempty"` // a statement that runs first, such as CREATE TABLE
 	Zone   string `json:",omitempty"` // of the session; UTC if empty
 	Run    bool   `json:",omitempty"` // else it is only checked
 	Stream string `json:",omitempty"` // a name under which later queries read its rows, with the event time ts
