@@ -295,10 +295,8 @@ func flipOne(ctx context.Context, w io.Writer, c *client.Client, f output.Format
 		if err != nil {
 			return err
 		}
-		for _, v := range view.GetRegions() {
-			if v.GetRegion() == to && v.GetOwner() == to && v.GetStanding() == "owning" {
-				return nil
-			}
+		if client.Owns(view, to) {
+			return nil
 		}
 	}
 	out, err := c.Flip(ctx, shard, to)

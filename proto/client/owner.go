@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
 
@@ -33,6 +34,17 @@ func (c *Client) Flip(ctx context.Context, shard uint32, to string) (out *waters
 // cost.
 func (c *Client) Force(ctx context.Context, shard uint32, to string, dry bool) (*watershedv1.ForceResponse, error) {
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Force, &watershedv1.ForceRequest{Shard: shard, To: to, Dry: dry})
+}
+
+// Owns reports whether a region says that it owns a shard, and no other region knows a later epoch. Its own word is not enough:
+// a deposed owner that has just started says the same, until it hears from the others.
+func Owns(views *watershedv1.OwnershipResponse, region string) bool {
+	for _, own := range views.GetRegions() {
+		if own.GetRegion() == region && own.GetOwner() == region && own.GetStanding() == "owning" {
+			return !slices.ContainsFunc(views.GetRegions(), func(v *watershedv1.ShardOwnership) bool { return v.GetEpoch() > own.GetEpoch() })
+		}
+	}
+	return false
 }
 
 // IsOwner reports whether a flip was refused since the region owns the shard already.

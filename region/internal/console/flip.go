@@ -101,9 +101,7 @@ func (v *visit) flipAll(first, end int, to string) (int64, error) {
 // flipOne asks for the owner first: the overview may be a second old, and a needless flip would be an error in the audit log.
 func (v *visit) flipOne(shard uint32, to string) (moved bool, _ error) {
 	views, err := v.cluster().Ownership(v.ctx, &watershedv1.OwnershipRequest{Shard: shard})
-	if err != nil || slices.ContainsFunc(views.Regions, func(r *watershedv1.ShardOwnership) bool {
-		return r.Region == to && r.Owner == to && r.Standing == "owning"
-	}) {
+	if err != nil || client.Owns(views, to) {
 		return false, err
 	}
 	out, err := v.cluster().Flip(v.ctx, &watershedv1.FlipRequest{Shard: shard, To: to})
