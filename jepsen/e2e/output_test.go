@@ -78,12 +78,14 @@ func (k *loadedDeployment) closed(job string) map[string]string {
 // logSink tells apart rows that the job has not sent from rows that an open transaction keeps from consumers.
 func (k *loadedDeployment) logSink(job, topic string) {
 	k.t.Helper()
-	admin := kadm.NewClient(k.clients[east])
-	ends, errEnds := admin.ListEndOffsets(k.t.Context(), topic)
-	stable, errStable := admin.ListCommittedOffsets(k.t.Context(), topic)
-	shown := watershed(k.t, nil, append([]string{"job", "show", job, "--output", "table"}, k.endpoint(east)...)...)
-	k.t.Logf("%s ends at %v, and consumers may read to %v (%v)\n%s%s", topic, ends.KOffsets(), stable.KOffsets(), errors.Join(errEnds, errStable),
-		shown.stdout, shown.stderr)
+	for _, region := range k.regions() {
+		admin := kadm.NewClient(k.clients[region])
+		ends, errEnds := admin.ListEndOffsets(k.t.Context(), topic)
+		stable, errStable := admin.ListCommittedOffsets(k.t.Context(), topic)
+		shown := watershed(k.t, nil, append([]string{"job", "show", job, "--output", "table"}, k.endpoint(region)...)...)
+		k.t.Logf("%s/%s ends at %v, and consumers may read to %v (%v)\n%s%s", region, topic, ends.KOffsets(), stable.KOffsets(), errors.Join(errEnds, errStable),
+			shown.stdout, shown.stderr)
+	}
 }
 
 // checkSink reads the topic in all regions, since an owner whose broker is down flips. In each, every

@@ -2,90 +2,82 @@ package kafka
 
 import (
 	"context"
-	"strings"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
-// finishWithin is how long a restarted broker is watched for hanging transactions.
-const finishWithin = 10 * time.Second
+// finishWithin bounds the time for ending hanging transactions.
+const finishWithin = time.Minute
 
-// started names a transaction that is open in a partition.
-type started struct {
-	topic     string
-	partition int32
-	producer  int64
-	offset    int64
-}
-
-// finish ends the transactions that the broker has left hanging. A broker that is killed after deciding to commit, but
-// before writing all markers to the partitions, considers the transaction complete after a restart (seen with Kafka 4.3.1
-// in a one-node cluster). Read-committed consumers then wait forever. An operator ends such transactions with
-// kafka-transactions.sh, and so does finish. It returns when no transaction that began before since is open, or after
-// finishWithin: the broker knows of any that are still open then, and they end with their writers.
-func (b *Broker) finish(ctx context.Context, since time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, finishWithin)
-	defer cancel()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
+// finish ends the transactions that a killed broker has left hanging, and stops the broker cleanly.
+//
+// A lone broker of Kafka 4.3.1 that is killed between deciding a transaction and writing its markers may skip them when it starts. The
+// writer's next marker then decides for those records too, so an abort removes committed records. That is why the broker runs on
+// a port that no writer knows.
+func (b *Broker) finish(ctx context.Context) (err error) {
+	hidden := *b
+	hidden.port, err = port.Reserve()
+	if err != nil {
+		return err
+	}
+	listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://127.0.0.1:%d", hidden.Addr(), b.control)
+	if err := hidden.run(ctx, "--override", listeners, "--override", "advertised."+listeners); err != nil {
+		return err
+	}
+	defer hidden.Stop()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(hidden.Addr()), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	adm := kadm.NewClient(cl)
-	for before := map[started]bool{}; ctx.Err() == nil; clock.Sleep(ctx, 200*time.Millisecond) {
-		open, err := adm.DescribeProducers(ctx, nil)
-		if err != nil {
-			continue
+	ctx, cancel := context.WithTimeout(ctx, finishWithin)
+	defer cancel()
+	for {
+		err := writeSkippedMarkers(ctx, kadm.NewClient(cl))
+		if err == nil || !clock.Sleep(ctx, 100*time.Millisecond) {
+			return err
 		}
-		// A transaction is hanging if it was open before the broker was asked which ones are complete, and still is.
-		now, hanging := map[started]bool{}, []kadm.TxnMarkers{}
-		for _, p := range open.SortedProducers() {
-			s := started{p.Topic, p.Partition, p.ProducerID, p.CurrentTxnStartOffset}
-			if s.offset < 0 || p.LastTimestamp >= since.UnixMilli() {
-				continue
-			}
-			now[s] = true
-			if commit, over := before[s]; over {
-				of := kadm.TopicsSet{}
-				of.Add(p.Topic, p.Partition)
-				hanging = append(hanging, kadm.TxnMarkers{ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit,
-					CoordinatorEpoch: max(p.CoordinatorEpoch, 0), Topics: of})
-			}
-		}
-		if len(now) == 0 {
-			return nil
-		}
-		if len(hanging) > 0 {
-			if _, err := adm.WriteTxnMarkers(ctx, hanging...); err != nil {
-				continue
-			}
-		}
-		before = b.complete(ctx, adm, now)
 	}
-	return nil
 }
 
-// complete returns the transactions whose producer the broker believes to be idle, and whether to commit each. All are
-// committed except those that it reports as aborted, because writers that are cut off are waiting for a commit.
-func (b *Broker) complete(ctx context.Context, adm *kadm.Client, open map[started]bool) map[started]bool {
-	out := map[started]bool{}
-	known, err := adm.DescribeTransactions(ctx)
+// writeSkippedMarkers ends the transactions that are complete for their coordinator, and still open in a partition. It fails
+// unless all that it finds open are undecided.
+func writeSkippedMarkers(ctx context.Context, admin *kadm.Client) error {
+	// The states come first: what was complete then had all the markers that the broker writes.
+	known, err := admin.ListTransactions(ctx, nil, nil)
 	if err != nil {
-		return out
+		return err
 	}
+	states := map[int64]string{}
 	for _, t := range known {
-		if t.State != "Empty" && !strings.HasPrefix(t.State, "Complete") {
+		states[t.ProducerID] = t.State
+	}
+	producers, err := admin.DescribeProducers(ctx, nil)
+	if err != nil {
+		return err
+	}
+	var failures []error
+	for _, partition := range producers.SortedPartitions() {
+		failures = append(failures, partition.Err)
+	}
+	for _, p := range producers.SortedProducers() {
+		state := states[p.ProducerID]
+		if p.CurrentTxnStartOffset < 0 || state == "Ongoing" {
 			continue
 		}
-		for s := range open {
-			if s.producer == t.ProducerID {
-				out[s] = t.State != "CompleteAbort"
-			}
+		failures = append(failures, fmt.Errorf("a transaction in the state %q is open in %s/%d", state, p.Topic, p.Partition))
+		if state == "CompleteCommit" || state == "CompleteAbort" {
+			_, err := admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
+				Commit: state == "CompleteCommit", CoordinatorEpoch: max(p.CoordinatorEpoch, 0), Topics: kadm.TopicsSet{p.Topic: {p.Partition: {}}}})
+			failures = append(failures, err)
 		}
 	}
-	return out
+	return errors.Join(failures...)
 }

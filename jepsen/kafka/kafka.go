@@ -154,10 +154,11 @@ func (b *Broker) choosePorts() error {
 	return os.WriteFile(name, fmt.Appendln(nil, b.port, b.control, b.login), 0o644)
 }
 
-// run starts the process and waits until the broker answers.
-func (b *Broker) run(ctx context.Context) error {
+// run starts the process and waits until the broker answers. The arguments are Kafka's own.
+func (b *Broker) run(ctx context.Context, arguments ...string) error {
 	cmd := exec.Command("bash", filepath.Join(b.scripts, "kafka.sh"), "run", strconv.Itoa(b.port), b.options.DataDir,
 		strconv.Itoa(b.control))
+	cmd.Args = append(cmd.Args, arguments...)
 	var properties strings.Builder
 	for _, set := range []map[string]string{b.logins(), b.advertised, b.options.Properties} {
 		for k, v := range set {
@@ -246,9 +247,8 @@ func (b *Broker) Stop() { b.process.Stop(stopTimeout) }
 // earlier transactions. A running broker is killed first.
 func (b *Broker) Restart(ctx context.Context) error {
 	b.Kill()
-	since := time.Now()
-	if err := b.run(ctx); err != nil {
-		return err
+	if err := b.finish(ctx); err != nil {
+		return fmt.Errorf("end kafka's hanging transactions: %w", err)
 	}
-	return b.finish(ctx, since)
+	return b.run(ctx)
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -27,7 +28,7 @@ func TestAKilledBrokerRestartsWithItsAddressAndRecords(t *testing.T) {
 	}
 	defer func() { b.Kill() }()
 	addr := b.Addr()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
 		"rides": {0: kgo.NewOffset().At(0)}}))
 	if err != nil {
 		t.Fatal(err)
@@ -36,22 +37,29 @@ func TestAKilledBrokerRestartsWithItsAddressAndRecords(t *testing.T) {
 	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, "rides"); err != nil {
 		t.Fatal(err)
 	}
-	write := func(n int) {
+	write := func(n int, end kgo.TransactionEndTry) {
 		t.Helper()
-		if err := cl.ProduceSync(ctx, &kgo.Record{Topic: "rides", Value: fmt.Append(nil, n)}).FirstErr(); err != nil {
+		writer, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("writer"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(writer.Close)
+		record := &kgo.Record{Topic: "rides", Value: fmt.Append(nil, n)}
+		if err := errors.Join(writer.BeginTransaction(), writer.ProduceSync(ctx, record).FirstErr(), writer.EndTransaction(ctx, end)); err != nil {
 			t.Fatalf("%v\n%s", err, b.Output())
 		}
 	}
-	write(0)
+	write(0, kgo.TryCommit)
 	if err := b.Restart(ctx); err != nil { // kills it first
 		t.Fatal(err)
 	}
-	write(1)
+	write(-1, kgo.TryAbort) // it would take the first record along, if that lacked its marker
+	write(1, kgo.TryCommit)
 	b.Stop()
 	if err := b.Restart(ctx); err != nil {
 		t.Fatal(err)
 	}
-	write(2)
+	write(2, kgo.TryCommit)
 	if b.Addr() != addr {
 		t.Errorf("listens on %s, was %s", b.Addr(), addr)
 	}
