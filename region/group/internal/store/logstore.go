@@ -73,6 +73,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	opts.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{}, splits.fileEnd(start), nil
 	}
+	var writesWait atomic.Bool // for a flush or a compaction
 	opts.EventListener = &pebble.EventListener{
 		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
 		BackgroundError: func(err error) { dog.fail(fmt.Errorf("log store background work: %w", err)) },
@@ -83,7 +84,14 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 			logger.Warn("disk is slow", "operation", info.OpType.String(), "path", info.Path, "duration", info.Duration)
 		},
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
+			writesWait.Store(true)
 			logger.Warn("log store stalls writes", "reason", info.Reason)
+		},
+		WriteStallEnd: func() { writesWait.Store(false) },
+		TableCreated: func(pebble.TableCreateInfo) {
+			if writesWait.Load() {
+				dog.progressed()
+			}
 		},
 	}
 	there, err := pebble.Peek(dir, cmp.Or[vfs.FS](fs, vfs.Default))

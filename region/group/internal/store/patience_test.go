@@ -2,6 +2,7 @@ package store
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -12,4 +13,30 @@ func TestTimeWithoutCPUHardlyCountsAgainstTheDisk(t *testing.T) {
 			t.Errorf("a step that took %v counts for %v; want %v", took, got, want)
 		}
 	}
+}
+
+func TestProgressRestartsOnlyTheSoftDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fatal := make(chan error, 1)
+		dog := NewWatchdog(time.Second, 10*time.Second, func(err error) { fatal <- err })
+		work := func(seconds int) {
+			for range 2 * seconds {
+				time.Sleep(time.Second / 2)
+				dog.progressed()
+			}
+		}
+		defer dog.begin("write")()
+		work(4)
+		if dog.Stalls() > 0 {
+			t.Error("a disk that makes progress counts as stalled")
+		}
+		time.Sleep(2 * time.Second)
+		if !dog.Stalled() {
+			t.Error("a disk that has stopped does not count as stalled")
+		}
+		work(5)
+		if len(fatal) == 0 {
+			t.Error("the call has outlived its hard deadline")
+		}
+	})
 }

@@ -27,6 +27,7 @@ type Watchdog struct {
 	fatal      func(error)
 	late       atomic.Int64  // calls past soft that have not returned
 	stalls     atomic.Uint64 // calls that ever exceeded it
+	progress   atomic.Uint64 // see progressed
 	broken     chan struct{} // closed when failed is set and fatal has returned
 
 	mu struct {
@@ -79,6 +80,10 @@ func (d *Watchdog) Stall() (stalled bool, changed <-chan struct{}) {
 	return d.Stalled(), d.mu.changed.Next()
 }
 
+// progressed says that the disk has done a part of the work that calls are waiting for. Their soft deadlines begin anew: another
+// leader would have the same load, and an election adds to it. The hard deadlines stay.
+func (d *Watchdog) progressed() { d.progress.Add(1) }
+
 // count adds to the calls that are late.
 func (d *Watchdog) count(by int64) {
 	d.mu.Lock()
@@ -91,7 +96,7 @@ func (d *Watchdog) count(by int64) {
 
 // begin puts the call that the caller is about to make under both deadlines, until the caller calls the returned function.
 func (d *Watchdog) begin(what string) (end func()) {
-	w := &watchedCall{watchdog: d, what: what, stalls: true}
+	w := &watchedCall{watchdog: d, what: what, stalls: true, progress: d.progress.Load()}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.watchLocked()
@@ -105,11 +110,13 @@ type watchedCall struct {
 	file     string // the file concerned, if any
 	stalls   bool   // the soft deadline applies too
 
-	mu      sync.Mutex // a leaf's only parent: held while the watchdog counts
-	timer   *time.Timer
-	waited  time.Duration // see countedOf
-	ended   bool
-	counted bool
+	mu       sync.Mutex // a leaf's only parent: held while the watchdog counts
+	timer    *time.Timer
+	waited   time.Duration // see countedOf
+	excused  time.Duration // the part of it before the disk's last progress
+	progress uint64        // the watchdog's, at the last step
+	ended    bool
+	counted  bool
 }
 
 // stepsToDeadline is the number of steps in which a call's time is counted up to its first deadline.
@@ -145,7 +152,11 @@ func (w *watchedCall) advance(by time.Duration) (hung bool) {
 		return false
 	}
 	w.waited += by
-	if w.stalls && !w.counted && w.waited >= w.watchdog.soft {
+	if now := w.watchdog.progress.Load(); now != w.progress {
+		w.progress = now
+		w.excused = w.waited
+	}
+	if w.stalls && !w.counted && w.waited-w.excused >= w.watchdog.soft {
 		w.counted = true
 		w.watchdog.stalls.Add(1)
 		w.watchdog.count(1)
