@@ -73,27 +73,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	opts.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{}, splits.fileEnd(start), nil
 	}
-	var writesWait atomic.Bool // for a flush or a compaction
-	opts.EventListener = &pebble.EventListener{
-		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
-		BackgroundError: func(err error) { dog.fail(fmt.Errorf("log store background work: %w", err)) },
-		DataCorruption: func(info pebble.DataCorruptionInfo) {
-			dog.fail(fmt.Errorf("%w: %s: %w", ErrLogDamaged, info.Path, info.Details))
-		},
-		DiskSlow: func(info pebble.DiskSlowInfo) {
-			logger.Warn("disk is slow", "operation", info.OpType.String(), "path", info.Path, "duration", info.Duration)
-		},
-		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
-			writesWait.Store(true)
-			logger.Warn("log store stalls writes", "reason", info.Reason)
-		},
-		WriteStallEnd: func() { writesWait.Store(false) },
-		TableCreated: func(pebble.TableCreateInfo) {
-			if writesWait.Load() {
-				dog.progressed()
-			}
-		},
-	}
+	opts.EventListener = logEvents(logger, dog)
 	there, err := pebble.Peek(dir, cmp.Or[vfs.FS](fs, vfs.Default))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("open log store: %w", err)
@@ -121,6 +101,31 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	})}
 	s.mu.shards = make(map[uint32]*ShardLog)
 	return s, nil
+}
+
+// logEvents passes the database's failures, stalls and progress to the watchdog and the log.
+func logEvents(logger hclog.Logger, dog *Watchdog) *pebble.EventListener {
+	var writesWait atomic.Bool // for a flush or a compaction
+	return &pebble.EventListener{
+		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
+		BackgroundError: func(err error) { dog.fail(fmt.Errorf("log store background work: %w", err)) },
+		DataCorruption: func(info pebble.DataCorruptionInfo) {
+			dog.fail(fmt.Errorf("%w: %s: %w", ErrLogDamaged, info.Path, info.Details))
+		},
+		DiskSlow: func(info pebble.DiskSlowInfo) {
+			logger.Warn("disk is slow", "operation", info.OpType.String(), "path", info.Path, "duration", info.Duration)
+		},
+		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
+			writesWait.Store(true)
+			logger.Warn("log store stalls writes", "reason", info.Reason)
+		},
+		WriteStallEnd: func() { writesWait.Store(false) },
+		TableCreated: func(pebble.TableCreateInfo) {
+			if writesWait.Load() {
+				dog.progressed()
+			}
+		},
+	}
 }
 
 // Syncs returns how long writes took until they were on disk.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -15,28 +14,28 @@ func TestTimeWithoutCPUHardlyCountsAgainstTheDisk(t *testing.T) {
 	}
 }
 
+// The deadlines are hours, so that only the test counts time.
 func TestProgressRestartsOnlyTheSoftDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		fatal := make(chan error, 1)
-		dog := NewWatchdog(time.Second, 10*time.Second, func(err error) { fatal <- err })
-		work := func(seconds int) {
-			for range 2 * seconds {
-				time.Sleep(time.Second / 2)
-				dog.progressed()
-			}
+	dog := NewWatchdog(time.Hour, 10*time.Hour, func(err error) { t.Error(err) })
+	call := &watchedCall{watchdog: dog, stalls: true}
+	defer call.end()
+	work := func(hours int) (hung bool) {
+		for range 2 * hours {
+			dog.progressed()
+			hung = call.advance(time.Hour / 2)
+			call.timer.Stop()
 		}
-		defer dog.begin("write")()
-		work(4)
-		if dog.Stalls() > 0 {
-			t.Error("a disk that makes progress counts as stalled")
-		}
-		time.Sleep(2 * time.Second)
-		if !dog.Stalled() {
-			t.Error("a disk that has stopped does not count as stalled")
-		}
-		work(5)
-		if len(fatal) == 0 {
-			t.Error("the call has outlived its hard deadline")
-		}
-	})
+		return hung
+	}
+	if work(4) || dog.Stalled() {
+		t.Error("a disk that makes progress counts as stalled")
+	}
+	call.advance(time.Hour)
+	call.timer.Stop()
+	if !dog.Stalled() {
+		t.Error("a disk that has stopped does not count as stalled")
+	}
+	if !work(5) {
+		t.Error("the call has outlived its hard deadline")
+	}
 }
