@@ -64,7 +64,7 @@ func TestAFlatTopicIsRightAfterKafkaHasCompactedIt(t *testing.T) {
 	}
 }
 
-// totalsInFlink is compacted, as Flink's upsert-kafka reads the topic.
+// totalsInFlink returns the rows that Flink's upsert-kafka reads from the topic, as "a=1 b=2".
 func totalsInFlink(t *testing.T, broker string) string {
 	answer := flink.Serve(t)(flink.Request{Run: true, Query: "SELECT team, n FROM totals", Before: `
 CREATE TABLE totals (team STRING PRIMARY KEY NOT ENFORCED, n BIGINT) WITH (

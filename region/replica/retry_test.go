@@ -44,20 +44,24 @@ func TestRetriesOfAnAdvanceInProgressDoNotEnterTheLog(t *testing.T) {
 	propose(t, r, &shard.AddSources{Generation: generation.ID, Origin: "a",
 		Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 
-	// The first try is held just before its answer, and its caller gives up.
+	// The first caller gives up before its command is in the log. That try is held just before its answer.
 	first, giveUp := context.WithCancel(t.Context())
-	defer giveUp()
+	giveUp()
+	index := r.State().Index + 1
 	release := make(chan struct{})
 	r.o.Observe = func(_ shard.Command, res shard.Result, _ time.Duration) {
 		if res.Code == shard.Applied {
-			giveUp()
 			<-release
 		}
 	}
 	if res, err := r.ProposeEncoded(first, largeAdvance(t, generation.ID, source)); !errors.Is(err, group.ErrIndefinite) {
 		t.Fatalf("the first try: %+v, %v", res, err)
 	}
-	index := r.State().Index
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	if err := r.WaitApplied(ctx, index); err != nil {
+		t.Fatalf("the proposal has ended with its caller: %v", err)
+	}
 
 	res, err := r.ProposeEncoded(onWait{t.Context(), sync.OnceFunc(func() { close(release) })}, largeAdvance(t, generation.ID, source))
 	if err != nil || res.Code != shard.Applied || res.Index != index {

@@ -3,6 +3,9 @@ package store
 import (
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/hashicorp/go-hclog"
 )
 
 func TestTimeWithoutCPUHardlyCountsAgainstTheDisk(t *testing.T) {
@@ -19,9 +22,11 @@ func TestProgressRestartsOnlyTheSoftDeadline(t *testing.T) {
 	dog := NewWatchdog(time.Hour, 10*time.Hour, func(err error) { t.Error(err) })
 	call := &watchedCall{watchdog: dog, stalls: true}
 	defer call.end()
+	events := logEvents(hclog.NewNullLogger(), dog)
+	events.WriteStallBegin(pebble.WriteStallBeginInfo{})
 	work := func(hours int) (hung bool) {
 		for range 2 * hours {
-			dog.progressed()
+			events.TableCreated(pebble.TableCreateInfo{})
 			hung = call.advance(time.Hour / 2)
 			call.timer.Stop()
 		}
@@ -30,11 +35,12 @@ func TestProgressRestartsOnlyTheSoftDeadline(t *testing.T) {
 	if work(4) || dog.Stalled() {
 		t.Error("a disk that makes progress counts as stalled")
 	}
-	call.advance(time.Hour)
-	call.timer.Stop()
+	events.WriteStallEnd()
+	work(1)
 	if !dog.Stalled() {
-		t.Error("a disk that has stopped does not count as stalled")
+		t.Error("files that no write waits for excuse a late call")
 	}
+	events.WriteStallBegin(pebble.WriteStallBeginInfo{})
 	if !work(5) {
 		t.Error("the call has outlived its hard deadline")
 	}
