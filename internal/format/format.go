@@ -6,7 +6,7 @@
 package format
 
 // Newest is the format that this code introduces.
-const Newest = 15
+const Newest = 16
 
 // Each constant is the first format that has a feature.
 const (
@@ -35,6 +35,7 @@ const (
 	Imports     = 14 // jobs have the types, functions and sinks that scripts of other engines need
 	Scopes      = 14 // a job's state may stay in its region
 	Recall      = 15 // a region takes back a dropped delete that hides a version in another
+	Segments    = 16 // Raft's log keeps the data of large entries in files of their own
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

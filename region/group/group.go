@@ -93,6 +93,9 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	if err != nil {
 		return nil, err
 	}
+	if m, ok := machine.(Upgradable); ok {
+		log.AllowSegments(m.AllowsSegments)
+	}
 	snapshots, err := snapshot.Open(vfs.Default, dir)
 	if err != nil {
 		return nil, err

@@ -35,6 +35,12 @@ type Machine interface {
 // more is applied, or a changed file of a snapshot.
 type Damageable interface{ Damaged(err error) }
 
+// Upgradable is a Machine that knows when no older build will open its log again. Any goroutine may ask it.
+type Upgradable interface {
+	// AllowsSegments reports whether the log may keep large entries in files of their own.
+	AllowsSegments() bool
+}
+
 var (
 	errReplaying = errors.New("commands that the state holds already are still being replayed")
 	errSkipped   = errors.New("the state holds the command already")

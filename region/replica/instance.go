@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
@@ -41,6 +42,9 @@ type machine struct {
 
 // Damaged implements group.Damageable.
 func (m machine) Damaged(err error) { m.damaged(err) }
+
+// AllowsSegments implements group.Upgradable.
+func (m machine) AllowsSegments() bool { return m.State().Format >= format.Segments }
 
 // start opens the store and joins the group.
 func (r *Replica) start() error {

@@ -73,7 +73,7 @@ func (s *Scrubber) Run(ctx context.Context, local *router.Local, logger hclog.Lo
 	}
 }
 
-// readLog compares the tables of the Raft log with their checksums. What is in its WAL is read when the node starts.
+// readLog compares the tables and segments of the Raft log with their checksums. What is in its WAL is read when the node starts.
 func (s *Scrubber) readLog(ctx context.Context, log *group.LogStore) error {
 	dir, tables, err := log.Tables()
 	if err != nil {
@@ -83,7 +83,10 @@ func (s *Scrubber) readLog(ctx context.Context, log *group.LogStore) error {
 	if keyspace.IsDamage(err) {
 		log.Damaged(err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return log.VerifySegments(ctx, s.pace)
 }
 
 // pace throttles a reader after the given number of bytes.

@@ -1,32 +1,28 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"math"
-	"math/bits"
+	"maps"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
 // LogStore holds the Raft logs of all groups of a node in one Pebble with a synced WAL. Groups that write at the same time share an
 // fsync. Its methods may be called concurrently, but the writes of one shard by one goroutine at a time.
 type LogStore struct {
 	db       io.Closer // see dbOf
+	fs       vfs.FS
 	dir      string
 	memory   int // see OpenLogStore
 	splits   *logSplits
@@ -48,6 +44,7 @@ func dbOf(s *LogStore) *pebble.DB { return s.db.(*pebble.DB) }
 // tables in memory (default 16 MiB).
 func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog *Watchdog) (*LogStore, error) {
 	memory = cmp.Or(memory, 16<<20)
+	files := cmp.Or[vfs.FS](fs, vfs.Default)
 	opts := &pebble.Options{
 		FS:                          fs,
 		FormatMajorVersion:          pebbleFormat,
@@ -74,7 +71,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 		return pebble.SpanPolicy{}, splits.fileEnd(start), nil
 	}
 	opts.EventListener = logEvents(logger, dog)
-	there, err := pebble.Peek(dir, cmp.Or[vfs.FS](fs, vfs.Default))
+	there, err := pebble.Peek(dir, files)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("open log store: %w", err)
 	}
@@ -95,7 +92,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 			return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
 		}
 	}
-	s := &LogStore{db: db, dir: dir, memory: int(memory), splits: splits, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
+	s := &LogStore{db: db, fs: files, dir: dir, memory: int(memory), splits: splits, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "watershed_raft_sync_seconds", Help: "Time until what was written to Raft's log was on disk.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 	})}
@@ -137,10 +134,21 @@ func (s *LogStore) Close() error {
 		return nil // a write may still hang in there; the process is on its way out
 	}
 	// What is in tables has checksums; at the end of a WAL damage and a torn write look alike.
-	if err := errors.Join(dbOf(s).Flush(), dbOf(s).Close()); err != nil {
+	err := errors.Join(dbOf(s).Flush(), dbOf(s).Close())
+	for _, l := range s.logs() {
+		err = errors.Join(err, l.segments.close())
+	}
+	if err != nil {
 		return fmt.Errorf("close log store: %w", err)
 	}
 	return nil
+}
+
+// logs returns those that have been opened.
+func (s *LogStore) logs() []*ShardLog {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.mu.shards))
 }
 
 // Shard returns the log of one shard, the same value for every call.
@@ -150,7 +158,7 @@ func (s *LogStore) Shard(shard uint32) (*ShardLog, error) {
 	if l, ok := s.mu.shards[shard]; ok {
 		return l, nil
 	}
-	l := &ShardLog{store: s, shard: shard}
+	l := &ShardLog{store: s, shard: shard, segments: segments{fs: s.fs, dir: s.dir, shard: shard}}
 	if err := s.watchdog.read("open log", l.load); err != nil {
 		return nil, fmt.Errorf("open log of shard %d: %w", shard, err)
 	}
@@ -183,224 +191,4 @@ func (s *LogStore) Read(shard uint32, index uint64) (command []byte, ok bool, er
 		return nil, false, err
 	}
 	return entry.Data, entry.Type == raft.LogCommand, nil
-}
-
-// ShardLog is the log of one shard. It is a raft.LogStore without gaps.
-type ShardLog struct {
-	store *LogStore
-	shard uint32
-
-	burst   atomic.Pointer[clock.Burst] // that its next write is expected in
-	inRound atomic.Bool
-	onRound atomic.Pointer[func(*clock.Burst)] // see AfterRounds
-
-	mu struct {
-		sync.RWMutex
-		first, last uint64 // bounds of what is stored, both 0 when nothing is
-		lastTerm    uint64 // of the entry at last, 0 if unknown
-		tail        tailCache
-	}
-}
-
-var (
-	_ raft.LogStore          = (*ShardLog)(nil)
-	_ raft.MonotonicLogStore = (*ShardLog)(nil)
-)
-
-func (l *ShardLog) load() error {
-	iter, err := dbOf(l.store).NewIter(&pebble.IterOptions{
-		LowerBound: appendShardKey(nil, l.shard),
-		UpperBound: upperBound(l.shard, math.MaxUint64),
-	})
-	if err != nil {
-		return err
-	}
-	defer iter.Close()
-	if iter.First() {
-		l.mu.first, err = logIndexOf(iter.Key())
-		if err != nil {
-			return err
-		}
-	}
-	if iter.Last() {
-		l.mu.last, err = logIndexOf(iter.Key())
-		if err != nil {
-			return err
-		}
-		var entry raft.Log
-		if err := codec.DecodeEntry(iter.Value(), &entry); err != nil {
-			return err
-		}
-		l.mu.lastTerm = entry.Term
-	}
-	return iter.Error()
-}
-
-// IsMonotonic is true: entries follow one another without a gap.
-func (l *ShardLog) IsMonotonic() bool { return true }
-
-// FirstIndex returns the first index stored, 0 when there is none.
-func (l *ShardLog) FirstIndex() (uint64, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.mu.first, nil
-}
-
-// LastIndex returns the last index stored, 0 when there is none.
-func (l *ShardLog) LastIndex() (uint64, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.mu.last, nil
-}
-
-// LastTerm returns the term of the last entry stored, 0 where that is not known: there is none, or a conflicting tail was
-// just dropped.
-func (l *ShardLog) LastTerm() uint64 {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.mu.lastTerm
-}
-
-// GetLog fills entry with what is stored at index, or returns raft.ErrLogNotFound. Its data must not be changed.
-func (l *ShardLog) GetLog(index uint64, entry *raft.Log) error {
-	l.mu.RLock()
-	within := index >= l.mu.first && index <= l.mu.last && l.mu.last != 0
-	recent := within && l.mu.tail.get(index, entry)
-	l.mu.RUnlock()
-	if !within {
-		return raft.ErrLogNotFound
-	}
-	if recent {
-		return nil
-	}
-	err := l.store.watchdog.read("read log entry", func() error { return l.read(index, entry) })
-	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
-		return fmt.Errorf("read log entry %d of shard %d: %w", index, l.shard, err)
-	}
-	return err
-}
-
-func (l *ShardLog) read(index uint64, entry *raft.Log) error {
-	var key [logKeySize]byte
-	value, closer, err := dbOf(l.store).Get(appendLogKey(key[:0], l.shard, index))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return raft.ErrLogNotFound // not wrapped: Raft compares it
-	}
-	if err != nil {
-		return err
-	}
-	defer closer.Close()
-	if err := codec.DecodeEntry(bytes.Clone(value), entry); err != nil {
-		return err
-	}
-	entry.Index = index
-	return nil
-}
-
-// StoreLog stores one entry durably.
-func (l *ShardLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
-
-// StoreLogs stores entries that follow the last one stored. They are durable when it returns nil; when it doesn't, the
-// process is about to end (see watchdog).
-func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
-	if len(entries) == 0 {
-		return nil
-	}
-	l.mu.RLock()
-	last := l.mu.last
-	l.mu.RUnlock()
-	if last != 0 && entries[0].Index != last+1 {
-		return fmt.Errorf("store log entry %d of shard %d: the last one is %d", entries[0].Index, l.shard, last)
-	}
-	size := 0
-	for i, entry := range entries {
-		if entry.Index != entries[0].Index+uint64(i) {
-			return fmt.Errorf("store log entries of shard %d: %d follows %d", l.shard, entry.Index, entries[i-1].Index)
-		}
-		size += logKeySize + codec.EntrySize(entry) + 16
-	}
-	if err := l.write(entries, size); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.mu.first == 0 {
-		l.mu.first = entries[0].Index
-	}
-	l.mu.last, l.mu.lastTerm = entries[len(entries)-1].Index, entries[len(entries)-1].Term
-	l.mu.tail.add(entries, l.store.tailLimit())
-	return nil
-}
-
-// batchHead is more than what a batch takes beside its entries.
-const batchHead = 64
-
-// write makes entries of about size bytes durable.
-func (l *ShardLog) write(entries []*raft.Log, size int) error {
-	if size <= maxRoundWrite {
-		return l.writeInRound(entries)
-	}
-	l.burst.Swap(nil).Arrive(nil)
-	// Pebble replaces a buffer that is smaller than the next power of two, and by itself reuses none above 1 MiB.
-	batch := dbOf(l.store).NewBatchWithSize(1<<bits.Len(uint(size+batchHead)), pebble.WithMaxRetainedSizeBytes(l.store.memory/2))
-	if err := appendEntries(batch, l.shard, entries); err != nil {
-		return l.store.watchdog.fail(err)
-	}
-	return commit(l.store, "store log entries", batch)
-}
-
-func appendEntries(batch *pebble.Batch, shard uint32, entries []*raft.Log) error {
-	for _, entry := range entries {
-		op := batch.SetDeferred(logKeySize, codec.EntrySize(entry))
-		appendLogKey(op.Key[:0], shard, entry.Index)
-		codec.PutEntry(op.Value, entry)
-		if err := op.Finish(); err != nil {
-			return fmt.Errorf("store log entries: %w", err)
-		}
-	}
-	return nil
-}
-
-// DeleteRange drops the entries from low to high, both included: from the log's start (compaction), to its end (a
-// follower's conflicting tail), or all. A range in the middle would leave a gap and is refused.
-func (l *ShardLog) DeleteRange(low, high uint64) error {
-	l.mu.RLock()
-	first, last := l.mu.first, l.mu.last
-	l.mu.RUnlock()
-	if last == 0 || high < first || low > last || low > high {
-		return nil
-	}
-	if low > first && high < last {
-		return fmt.Errorf("delete log entries %d to %d of shard %d: would leave a gap in %d to %d", low, high, l.shard, first, last)
-	}
-	// The bounds move before the entries go, so that no reader mistakes a deleted entry for a hole; a write that fails ends
-	// the process.
-	l.mu.Lock()
-	l.mu.tail = tailCache{}
-	switch {
-	case low <= first && high >= last:
-		l.mu.first, l.mu.last, l.mu.lastTerm = 0, 0, 0
-	case low <= first:
-		l.mu.first = high + 1
-	default:
-		l.mu.last, l.mu.lastTerm = low-1, 0 // the leader's entries follow at once
-	}
-	l.mu.Unlock()
-	batch := dbOf(l.store).NewBatch()
-	if err := batch.DeleteRange(appendLogKey(nil, l.shard, low), upperBound(l.shard, high), nil); err != nil {
-		return l.store.watchdog.fail(fmt.Errorf("delete log entries: %w", err))
-	}
-	return commit(l.store, "delete log entries", batch)
-}
-
-func commit(s *LogStore, what string, batch *pebble.Batch) error {
-	return s.watchdog.do(what, func() error {
-		durably := pebble.Sync
-		began := time.Now()
-		if err := batch.Commit(durably); err != nil {
-			return err
-		}
-		s.syncs.Observe(time.Since(began).Seconds())
-		return batch.Close()
-	})
 }

@@ -21,7 +21,7 @@ const (
 // Formats returns the versions of what the stores write, by name.
 func Formats() map[string]int {
 	return map[string]int{
-		"raft log store": storeVersion, "raft stable store": stableVersion, "raft log entry": codec.EntryVersion, "raft log database": int(pebbleFormat),
+		"raft log store": storeVersion, "raft stable store": stableVersion, "raft log entry": recordVersion, "raft log database": int(pebbleFormat),
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
 )
@@ -57,8 +56,8 @@ func (l *ShardLog) AfterRounds(call func(*clock.Burst)) {
 	l.onRound.Store(&call)
 }
 
-// writeInRound adds entries to the next round, and returns when that is durable.
-func (l *ShardLog) writeInRound(entries []*raft.Log) error {
+// writeInRound adds records to the next round, and returns when that is durable.
+func (l *ShardLog) writeInRound(records []record) error {
 	rs := &l.store.rounds
 	l.inRound.Store(true)
 	defer l.inRound.Store(false)
@@ -70,7 +69,7 @@ func (l *ShardLog) writeInRound(entries []*raft.Log) error {
 	}
 	r.logs = append(r.logs, l)
 	if r.err == nil {
-		r.err = appendEntries(r.batch.(*pebble.Batch), l.shard, entries)
+		r.err = appendRecords(r.batch.(*pebble.Batch), l.shard, records)
 	}
 	rs.mu.Unlock()
 	l.burst.Swap(nil).Arrive(func() { clock.Wake(r.due) })
