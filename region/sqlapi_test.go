@@ -1,13 +1,10 @@
 package region
 
 import (
-	"bytes"
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -82,67 +79,4 @@ func TestTheAPITakesSQLAndTheNamesOfViews(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-}
-
-// afterAudit is a logger that holds up the call which has applied view-2, once for each function that it is given.
-type afterAudit struct {
-	hclog.Logger
-	do chan func()
-}
-
-func (l afterAudit) Named(name string) hclog.Logger { return afterAudit{l.Logger.Named(name), l.do} }
-
-func (l afterAudit) With(args ...any) hclog.Logger { return afterAudit{l.Logger.With(args...), l.do} }
-
-func (l afterAudit) Log(_ hclog.Level, message string, args ...any) {
-	if message == "audit" && args[len(args)-1] == "view-2" && len(l.do) > 0 {
-		(<-l.do)()
-	}
-}
-
-func TestAFileThatStopsAtItsThirdResultIsCompletedEvenIfItsCallerLeaves(t *testing.T) {
-	t.Parallel()
-	midway := make(chan func(), 1)
-	c := newClustersWith(t, 1, 1, func(o *Options) { o.Logger = afterAudit{o.Logger, midway} }, "a")[0]
-	jobs := watershedv1.NewJobServiceClient(c.conn(0))
-	const sum = "sum(n)"
-	first := c.apply(0, string(views(sum))).GetJob().GetGeneration()
-	five := &watershedv1.ApplyJobRequest{File: views(sum, sum, sum, sum, sum)}
-
-	midway <- func() {
-		if _, err := jobs.Apply(t.Context(), &watershedv1.ApplyJobRequest{File: []byte(strings.Replace(toyJob, "toy", "view-3", 1))}); err != nil {
-			t.Error(err)
-		}
-	}
-	const account = `
-  view-1: unchanged
-  view-2: started; to take it back: watershed job delete view-2
-  view-3: refused
-  view-4: not tried
-  view-5: not tried
-`
-	if _, err := jobs.Apply(t.Context(), five); !strings.Contains(fmt.Sprint(err), account) {
-		t.Fatal(err)
-	}
-	if _, err := jobs.Delete(t.Context(), &watershedv1.DeleteJobRequest{Name: "view-3"}); err != nil {
-		t.Fatal(err)
-	}
-
-	ctx, leave := context.WithCancel(t.Context())
-	left := make(chan struct{})
-	midway <- func() {
-		leave()
-		<-left
-	}
-	if _, err := jobs.Apply(ctx, five); status.Code(err) != codes.Canceled {
-		t.Error(err)
-	}
-	close(left)
-	until(t, "all five jobs", func(ctx context.Context) error {
-		all, err := jobs.List(ctx, &watershedv1.ListJobsRequest{FilesOnly: true})
-		if err == nil && (len(all.GetJobs()) != 5 || !bytes.Equal(all.GetJobs()[0].GetGeneration(), first)) {
-			return fmt.Errorf("there are %v", all)
-		}
-		return err
-	})
 }

@@ -86,7 +86,7 @@ func (k registered) applyEach(cmd *cobra.Command, f output.Format, batches []bat
 	for _, b := range batches {
 		results, err := apply(b)
 		if b[0].Several && (errors.Is(err, client.ErrNoAnswer) || errors.Is(err, context.Canceled)) {
-			tell(cmd, b[0].Name+": some of its jobs may be applied, and others not: run the command again to complete it")
+			tell(cmd, b[0].Name+": it is not known whether its jobs are applied: run the command again to complete it")
 		}
 		if err != nil && len(batches) > 1 && b[0].Several {
 			err = fmt.Errorf("%w%s", err, sqljob.Stopped(slices.Concat(batches...), len(done), len(done)+len(b)))

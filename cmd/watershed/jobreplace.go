@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -226,16 +227,16 @@ func (o *replaceOptions) apply(ctx context.Context, cmd *cobra.Command, c *clien
 	for _, file := range b {
 		r, err := o.begin(ctx, cmd, c, f, file)
 		if err != nil {
-			return nil, stoppedAmong(ctx, cmd, b, all, err)
+			return nil, o.stopped(ctx, cmd, c, b, all, err)
 		}
 		all = append(all, r)
 	}
 	if err := o.takeOver(ctx, cmd, c, f, lists.Filter(all, (*replacement).replays)); err != nil {
-		return nil, stoppedAmong(ctx, cmd, b, all, err)
+		return nil, o.stopped(ctx, cmd, c, b, all, err)
 	}
 	results, err := ofJobs.applyBatch(ctx, c, b)
 	if err != nil {
-		return nil, stoppedAmong(ctx, cmd, b, all, err)
+		return nil, o.stopped(ctx, cmd, c, b, all, err)
 	}
 	for i, r := range all {
 		if r.replays() {
@@ -250,6 +251,39 @@ func (o *replaceOptions) apply(ctx context.Context, cmd *cobra.Command, c *clien
 }
 
 func (r *replacement) replays() bool { return r.generation != nil }
+
+// stopped switches a batch's jobs back after a refusal, so that none serves its new meaning without the others. Replays go on, since
+// they change no row. After an interrupt, or without an answer, it only says what stands.
+func (o *replaceOptions) stopped(ctx context.Context, cmd *cobra.Command, c *client.Client, b batch, all []*replacement, err error) error {
+	refused := ctx.Err() == nil && !unanswered(err) && !errors.Is(err, client.ErrNoAnswer)
+	var standing []*replacement
+	for _, r := range all {
+		if len(b) == 1 || !refused || !r.Switch.Changed {
+			standing = append(standing, r)
+		} else if failed := o.switchBack(ctx, cmd, c, r); failed != nil {
+			standing = append(standing, r)
+			err = fmt.Errorf("%w\n%s is not switched back: %w", err, r.Replay.Job, failed)
+		} else {
+			err = fmt.Errorf("%w\n%s is switched back", err, r.Replay.Job)
+		}
+	}
+	return stoppedAmong(ctx, cmd, b, standing, err)
+}
+
+func (o *replaceOptions) switchBack(ctx context.Context, cmd *cobra.Command, c *client.Client, r *replacement) error {
+	ctx, cancel := context.WithTimeout(ctx, o.giveUpAfter)
+	defer cancel()
+	shown, err := c.ShowJobBriefly(ctx, r.Replay.Job)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(shown.GetJob().GetGeneration(), r.generation.GetId()) {
+		return errors.New("another caller has switched it meanwhile")
+	}
+	back, err := switchJob(ctx, cmd, c, &watershedv1.SwitchRequest{Name: r.Replay.Job, Undo: true, Without: o.switchTo.GetWithout()}, true)
+	warn(cmd, r.Replay.Job, back.Warnings)
+	return err
+}
 
 // stoppedAmong says what an error leaves of a batch's replacements.
 func stoppedAmong(ctx context.Context, cmd *cobra.Command, b batch, all []*replacement, err error) error {

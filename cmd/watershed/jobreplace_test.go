@@ -21,10 +21,12 @@ import (
 type replayingNode struct {
 	watershedv1.UnimplementedLifecycleServiceServer
 	*fakeNode
-	shown func() // called when a replay is shown; may be nil
+	caughtUp bool   // its replay is not behind, but a switch to it is refused
+	shown    func() // called when a replay is shown; may be nil
 
-	mu    sync.Mutex
-	asked []string // the files of the replays that commands have asked for; dry runs are left out
+	mu       sync.Mutex
+	asked    []string // the files of the replays that commands have asked for; dry runs are left out
+	switches []string
 }
 
 var replayingLineage = &watershedv1.Lineage{
@@ -61,7 +63,7 @@ func (n *replayingNode) Show(_ context.Context, in *watershedv1.ShowJobRequest) 
 			n.shown()
 		}
 	}
-	if in.GetName() == "tips-v2" {
+	if in.GetName() == "tips-v2" || (n.caughtUp && in.GetName() == "surge-v3") {
 		j.State = "replaying"
 		j.Progress = &watershedv1.Progress{CaughtUp: true}
 	}
@@ -99,6 +101,16 @@ func (n *replayingNode) Validate(ctx context.Context, in *watershedv1.ValidateJo
 		out.Results = append(out.Results, &watershedv1.ValidateJobResponse{})
 	}
 	return out, err
+}
+
+func (n *replayingNode) Switch(_ context.Context, in *watershedv1.SwitchRequest) (*watershedv1.SwitchResponse, error) {
+	if in.GetName() == "surge" {
+		return nil, status.Error(codes.FailedPrecondition, "rows would be missed")
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.switches = append(n.switches, fmt.Sprintf("%s undo=%t", in.GetName(), in.GetUndo()))
+	return &watershedv1.SwitchResponse{Changed: true}, nil
 }
 
 func replaceFiles(t *testing.T) {
@@ -165,6 +177,15 @@ func TestReplaceSwitchesNoJobOfAFileWhileOneIsBehind(t *testing.T) {
 	execute(ctx, []string{"job", "apply", "two.sql", "--replace", "--endpoint", endpoint}, &out, &stderr)
 	if !strings.Contains(stderr.String(), "tips-v2 goes on") || !strings.Contains(stderr.String(), "surge-v3 goes on") {
 		t.Error(&stderr)
+	}
+}
+
+func TestReplaceSwitchesTheJobsOfAFileBackIfOneIsRefused(t *testing.T) {
+	n := &replayingNode{fakeNode: &fakeNode{}, caughtUp: true}
+	t.Chdir(files(t, map[string]string{"two.sql": twoViews}))
+	_, stderr, _ := watershed(t, "job", "apply", "two.sql", "--replace", "--endpoint", n.serve(t))
+	if fmt.Sprint(n.switches) != "[tips undo=false tips undo=true]" || !strings.Contains(stderr, "replaced: none; replaying: surge-v3.") {
+		t.Errorf("%v: %s", n.switches, stderr)
 	}
 }
 

@@ -159,7 +159,7 @@ func jobsOf(files []*File) string {
 
 // Stopped returns the words that follow an error, if files[:from] were applied and files[to:] were not tried.
 func Stopped(files []*File, from, to int) string {
-	return fmt.Sprintf("\napplied: %s; stopped at: %s; not tried: %s. Nothing is undone: apply the same again to complete it",
+	return fmt.Sprintf("\napplied: %s; stopped at: %s; not tried: %s. What is applied stays: apply the same again to complete it",
 		cmp.Or(jobsOf(files[:from]), "none"), jobsOf(files[from:to]), cmp.Or(jobsOf(files[to:]), "none"))
 }
 

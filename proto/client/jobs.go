@@ -37,8 +37,8 @@ func (c *Client) ValidateTogether(ctx context.Context, name string, files []*wat
 	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Validate, in)
 }
 
-// ApplyTogether is ApplyJob for several jobs and pipes. If one fails its checks, none is applied. After any other error some may be,
-// and the same call applies the rest.
+// ApplyTogether is ApplyJob for several jobs and pipes. If one is refused, none is applied. If the node can neither finish nor go
+// back, the error says what stands, and the same call applies the rest.
 func (c *Client) ApplyTogether(ctx context.Context, name string, files []*watershedv1.JobFile) (*watershedv1.ApplyJobResponse, error) {
 	in := &watershedv1.ApplyJobRequest{FileName: name, Together: files}
 	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Apply, in)

@@ -4,35 +4,21 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-const (
-	// batchWithin is how long a node goes on with a batch that it has begun to enter. That outlasts a takeover of the registry.
-	batchWithin = 45 * time.Second
-	// batchPause is the pause between two tries.
-	batchPause = 200 * time.Millisecond
-	// batchAtOnce is how many members are checked or awaited at once. Each may wait seconds for a region that is lost.
-	batchAtOnce = 16
-)
+// batchAtOnce is how many members are checked or awaited at once. Each may wait seconds for a region that is lost.
+const batchAtOnce = 16
 
-// batch is jobs and pipes that are applied together.
-//
-// The registry takes one at a time. So all that can refuse one is checked before the first is entered, and from then on the node goes
-// on to the last. Nothing is undone: a job that has begun may have sent rows, and a registry that takes no entry takes no deletion.
-// A late refusal means that another caller is applying these jobs, and that one may have been told that the earlier ones run.
+// batch is jobs and pipes that are applied together. All are checked before the first is entered.
 type batch struct {
 	*Server
 	members []*batchMember
@@ -44,8 +30,10 @@ type batchMember struct {
 
 	plan     *plan.Plan // once it is admitted
 	warnings []string
-	isNew    bool                          // nothing ran under its name then
+	before   []byte                        // the file that ran under its name then, if any
 	out      *watershedv1.ApplyJobResponse // once it is entered
+	stands   string                        // what the call has done to it so far; "" for nothing
+	copies   []string                      // the same for the pipes that copy its topics
 }
 
 // batchOf returns the batch of a file in SQL. It may have both jobs and pipes, and either service takes it.
@@ -142,7 +130,7 @@ func (b batch) validate(ctx context.Context) (*watershedv1.ValidateJobResponse, 
 
 func (b batch) apply(ctx context.Context) (*watershedv1.ApplyJobResponse, error) {
 	if err := b.admit(ctx); err != nil {
-		return nil, b.reworded("nothing was applied: ", err, "")
+		return nil, b.reworded(nothingApplied, err, "")
 	}
 	if err := b.enter(ctx); err != nil {
 		return nil, err
@@ -182,8 +170,8 @@ func (b batch) admit(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		_, runs := b.o.Router.State(0).Registry().Serving(j.Name)
-		m.isNew = !runs
+		live, _ := b.o.Router.State(0).Registry().Serving(j.Name)
+		m.before = live.File
 		m.plan = j
 		m.warnings = found.warnings
 		return b.sureRefusal(j)
@@ -192,85 +180,6 @@ func (b batch) admit(ctx context.Context) error {
 		return err
 	}
 	return cmp.Or(b.roomForAll(begins), ctx.Err())
-}
-
-// enter gives all members to the registry, even if the caller leaves.
-func (b batch) enter(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), batchWithin)
-	defer cancel()
-	go func() {
-		select {
-		case <-b.stopped:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	var failed error
-	entered := b.members
-	for i, m := range b.members {
-		err := m.enter(ctx)
-		for i > 0 && router.Temporary(b.o.Router.Status(err)) && clock.Sleep(ctx, batchPause) { // before the first, the caller decides
-			err = m.enter(ctx)
-		}
-		if err != nil {
-			failed = b.reworded(m.file.Job+": ", err, "")
-			entered = b.members[:i]
-			break
-		}
-	}
-	for _, m := range entered { // also after a failure: without its copies a job gets no records
-		switch err := b.addCopies(ctx, m.plan, m.out); {
-		case failed == nil:
-			failed = err
-		case err != nil:
-			failed = b.reworded("", failed, "\n"+status.Convert(err).Message())
-		}
-	}
-	if failed != nil {
-		return b.reworded("", failed, b.account(len(entered), failed))
-	}
-	return nil
-}
-
-// account says what has become of each member, after so many were entered, and how to go on or back.
-func (b batch) account(entered int, failed error) string {
-	lines := []string{""}
-	for i, m := range b.members {
-		var outcome string
-		switch {
-		case i > entered:
-			outcome = "not tried"
-		case i == entered && status.Code(failed) == codes.FailedPrecondition:
-			outcome = "refused"
-		case i == entered:
-			outcome = "may or may not be applied"
-		case !m.out.Changed:
-			outcome = "unchanged"
-		case m.isNew:
-			outcome = "started; to take it back: watershed " + m.service.kind() + " delete " + m.file.Job
-		default:
-			outcome = "changed; to take it back, apply its earlier file"
-		}
-		lines = append(lines, "  "+m.file.Job+": "+outcome)
-	}
-	return strings.Join(append(lines, "Remove the cause, and apply the same again to complete it"), "\n")
-}
-
-// enter leaves an audit line and an event of the member's own, since the call may yet fail.
-func (m *batchMember) enter(ctx context.Context) (err error) {
-	s := m.service
-	method := watershedv1.JobService_Apply_FullMethodName
-	if s.pipes {
-		method = watershedv1.PipeService_Apply_FullMethodName
-	}
-	in := &watershedv1.ApplyJobRequest{FileName: m.file.Name, File: m.file.Text}
-	ctx, audit := s.o.Guard.Audit(ctx, method, in)
-	m.out, err = s.enter(ctx, m.plan, m.warnings)
-	if audit != nil && err == nil {
-		audit(m.out, nil)
-		s.Reporter.recordCall(ctx, method, in, m.out, nil)
-	}
-	return err
 }
 
 // union adds to a list what it lacks of another.

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/grpc/status"
-
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -72,10 +70,14 @@ func (s *Server) startCopies(ctx context.Context, j *plan.Plan) (notes []string,
 	for i := range inputs {
 		name, file := inputs[i].pipe()
 		if _, err := (jobService{Server: s, pipes: true}).Apply(access.Checked(ctx), &watershedv1.ApplyJobRequest{FileName: name, File: file}); err != nil {
-			return nil, status.Errorf(status.Code(err), "job %s is applied, but not the pipe that copies topic %s; apply the job again: %s",
-				j.Name, inputs[i].CopyOf, status.Convert(err).Message())
+			return notes, s.reworded("the pipe that copies topic "+inputs[i].CopyOf+" can't be applied: ", err, "")
 		}
 		notes = append(notes, fmt.Sprintf("pipe %s now copies topic %s to %s, and stays when the job is deleted", name, inputs[i].CopyOf, inputs[i].Topic))
 	}
 	return notes, nil
+}
+
+// lacksCopies words an error of startCopies for a job that stays applied.
+func (s *Server) lacksCopies(j *plan.Plan, err error) error {
+	return s.reworded("job "+j.Name+" is applied, but ", err, "; apply the job again")
 }

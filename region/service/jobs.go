@@ -179,24 +179,29 @@ func (s jobService) apply(ctx context.Context, name string, file []byte) (*water
 	if err := s.roomForJob(j.Name); err != nil {
 		return nil, err
 	}
-	out, err := s.enter(ctx, j, found.warnings)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.addCopies(ctx, j, out); err != nil {
-		return nil, err
-	}
-	s.awaitRegions(ctx, j, out)
-	return out, nil
-}
-
-// enter gives an admitted file to the registry.
-func (s jobService) enter(ctx context.Context, j *plan.Plan, warnings []string) (*watershedv1.ApplyJobResponse, error) {
 	before, _ := s.o.Router.State(0).Registry().Serving(j.Name)
 	result, err := s.Workflows.Apply(ctx, j)
 	if err != nil {
 		return nil, err
 	}
+	out, err := s.entered(j, before, result, found.warnings)
+	if err != nil {
+		return nil, err
+	}
+	if l, _ := s.o.Router.State(0).Registry().Lineage(j.Name); l.Prepared() {
+		if err := s.startPrepared(ctx, out); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := s.addCopies(ctx, j, out); err != nil {
+		return nil, s.lacksCopies(j, err)
+	}
+	s.awaitRegions(ctx, j, out)
+	return out, nil
+}
+
+// entered returns the answer for a file that the registry was given. before is the job's entry until then.
+func (s jobService) entered(j *plan.Plan, before registry.Entry, result shard.Result, warnings []string) (*watershedv1.ApplyJobResponse, error) {
 	switch result.Code {
 	case shard.Applied, shard.Duplicate:
 	case shard.Refused:
@@ -212,12 +217,19 @@ func (s jobService) enter(ctx context.Context, j *plan.Plan, warnings []string) 
 	}, nil
 }
 
-// addCopies starts the copies that an entered job reads, and tells of them in its answer.
-func (s *Server) addCopies(ctx context.Context, j *plan.Plan, out *watershedv1.ApplyJobResponse) error {
-	notes, err := s.startCopies(ctx, j)
-	out.Changed = out.Changed || notes != nil
-	out.Warnings = append(notes, out.Warnings...)
+// startPrepared starts an entered job if it is prepared, and tells of that in its answer.
+func (s *Server) startPrepared(ctx context.Context, out *watershedv1.ApplyJobResponse) error {
+	started, err := s.Workflows.Start(ctx, out.Job.Name, crdt.GenerationID(out.Job.Generation))
+	out.Changed = out.Changed || started
 	return err
+}
+
+// addCopies is startCopies for an entered job, and tells of them in its answer.
+func (s *Server) addCopies(ctx context.Context, j *plan.Plan, out *watershedv1.ApplyJobResponse) (notes []string, err error) {
+	notes, err = s.startCopies(ctx, j)
+	out.Changed = out.Changed || notes != nil
+	out.Warnings = slices.Concat(notes, out.Warnings)
+	return notes, err
 }
 
 // awaitRegions waits until the regions that answer have an entered job, and completes its answer.
@@ -228,7 +240,7 @@ func (s jobService) awaitRegions(ctx context.Context, j *plan.Plan, out *watersh
 		if !ok || e.Generation != id || !slices.Equal(e.File, j.File) {
 			return 0
 		}
-		return e.Position
+		return max(e.Position, r.PositionOf(r.LineageOf(e).At))
 	})
 	out.Regions = running(j, out.Regions)
 	if s.o.Router.State(0).Registry().Paused(id) {

@@ -61,6 +61,9 @@ func (s *Server) addPauses(ctx context.Context, jobs ...*watershedv1.Job) {
 				src.Waits, src.Troubled = "it is paused", false
 			}
 		}
+		if l, _ := reg.Lineage(j.GetName()); l.Prepared() {
+			j.Warnings = append(j.Warnings, "it waits for the other results of its file: if that lasts, apply the file again")
+		}
 		j.Warnings = append(j.Warnings, s.o.Coordinator.RetentionWarnings(ctx, crdt.GenerationID(j.GetGeneration()), false)...)
 	}
 }

@@ -72,8 +72,11 @@ func (s lifecycleService) replay(ctx context.Context, in *watershedv1.ReplayRequ
 	}
 	if j, err := job.LoadJob(c.fileName(), in.GetFile()); err == nil && c.out.GetBegun() && !in.GetDryRun() { // without a file its pipes run already
 		copying, err := s.startCopies(ctx, j)
+		if err != nil {
+			return nil, s.lacksCopies(j, err)
+		}
 		c.out.Warnings = append(copying, c.out.Warnings...)
-		return c.out, err
+		return c.out, nil
 	}
 	return c.out, nil
 }

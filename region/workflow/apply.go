@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -13,19 +14,31 @@ import (
 // Apply enters a job's file into the registry. The start of a new job is resolved here, once, and entered with it. A region that hears
 // of the job later so has the same windows.
 func (w *Runner) Apply(ctx context.Context, j *plan.Plan) (shard.Result, error) {
-	apply := registry.JobApply{Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	for {
-		result, err := w.Submit(ctx, new(apply))
+		result, err := w.Submit(ctx, new(applying(j)))
 		if err != nil || result.Reason != registry.ErrNeedsStart.Error() {
 			return result, err
 		}
-		now := time.Now().UnixMilli()
-		first := registry.Generation{Number: 1, Name: j.Name, Rate: registry.Unlimited, Start: j.FirstWindow(j.Start.Resolve(now)), Applied: now}
-		result, err = w.Submit(ctx, &registry.JobBegin{
-			JobApplyTagged: registry.JobApplyTagged{JobApply: apply}, Lineage: registry.Lineage{Job: j.Name, Generations: []registry.Generation{first}},
-		})
+		result, err = w.Submit(ctx, beginning(j, registry.Unlimited))
 		if err != nil || result.Reason != registry.ErrEdited.Error() { // else somebody has just applied it too
 			return result, err
 		}
+	}
+}
+
+func applying(j *plan.Plan) registry.JobApply {
+	return registry.JobApply{Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+}
+
+// beginning returns the command that enters a new job with a rate.
+func beginning(j *plan.Plan, rate int64) *registry.JobBegin {
+	apply := applying(j)
+	first := registry.Generation{Number: 1, Name: j.Name, Rate: rate, Start: crdt.MinTime}
+	if apply.HasStart() {
+		first.Applied = time.Now().UnixMilli()
+		first.Start = j.FirstWindow(j.Start.Resolve(first.Applied))
+	}
+	return &registry.JobBegin{
+		JobApplyTagged: registry.JobApplyTagged{JobApply: apply}, Lineage: registry.Lineage{Job: j.Name, Generations: []registry.Generation{first}},
 	}
 }

@@ -97,6 +97,11 @@ func (c *JobApply) ReadBody(r *Reader) {
 // Pins implements Pinning.
 func (c *JobApply) Pins() (string, []job.Pinned) { return c.Name, c.Pinned }
 
+// HasStart reports whether the job's file names a start.
+func (c *JobApply) HasStart() bool {
+	return slices.ContainsFunc(c.Pinned, func(p job.Pinned) bool { return p.Name == plan.StartPin })
+}
+
 // Prepare checks the job's file, and draws its tag if the format in force has tags.
 func (c *JobApply) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
@@ -125,7 +130,7 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	switch other, taken := r.Job(c.Name); {
 	case !ok && taken:
 		return other, fmt.Errorf("that is the name of a generation of job %s", r.LineageOf(other).Job)
-	case !ok && slices.ContainsFunc(c.Pinned, func(p job.Pinned) bool { return p.Name == plan.StartPin }):
+	case !ok && c.HasStart():
 		return Entry{}, ErrNeedsStart
 	case !ok:
 		return e, nil

@@ -1,0 +1,124 @@
+package workflow
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// A job that is applied together with others is prepared, and then either started or taken back. Both swap the Lineage with which it
+// began, so of two callers only one succeeds: a job that has read a record is never taken back.
+
+var errOvertaken = status.Error(codes.Aborted, "another caller has changed it meanwhile")
+
+// Prepare is Apply, except that a new job reads nothing until Start. It needs format.Lineages.
+func (w *Runner) Prepare(ctx context.Context, j *plan.Plan) (shard.Result, error) {
+	result, err := w.Submit(ctx, beginning(j, 0))
+	if err != nil || result.Reason != registry.ErrEdited.Error() { // else the job is not new
+		return result, err
+	}
+	return w.Apply(ctx, j)
+}
+
+// Start lets a generation read if it is prepared, and reports whether it was.
+func (w *Runner) Start(ctx context.Context, name string, id crdt.GenerationID) (bool, error) {
+	if err := w.hear(ctx, func(r *registry.Registry) bool { return r.PositionOf(id) != 0 }); err != nil {
+		return false, err
+	}
+	l, _ := w.registry().Lineage(name)
+	if _, live := l.Generation(id); !live {
+		return false, errOvertaken
+	}
+	if !l.Prepared() {
+		return false, nil
+	}
+	l = l.Clone()
+	l.SetRate(nil, registry.Unlimited)
+	if _, err := w.Submit(ctx, &registry.SetLineage{Lineage: l}); err != nil {
+		return false, err
+	}
+	var now registry.Lineage
+	err := w.hear(ctx, func(r *registry.Registry) bool {
+		now, _ = r.Lineage(name)
+		return now.At != l.At
+	})
+	if g, live := now.Generation(id); err == nil && (!live || g.Rate == 0) { // it does not matter who has started it
+		err = errOvertaken
+	}
+	return err == nil, err
+}
+
+// TakeBack undoes the entry after a position that gave a generation its file. It returns the file that the job has again, or nil if it
+// was new and is gone.
+func (w *Runner) TakeBack(ctx context.Context, j *plan.Plan, id crdt.GenerationID, after uint64) (earlier []byte, _ error) {
+	var own registry.Entry
+	err := w.hear(ctx, func(r *registry.Registry) (found bool) {
+		own, found = lists.Find(r.After(after), func(e registry.Entry) bool { return e.Generation == id && bytes.Equal(e.File, j.File) })
+		return found
+	})
+	if err != nil {
+		return nil, err
+	}
+	r := w.registry()
+	if live, _ := r.Serving(j.Name); live.Position != own.Position || live.Epoch != own.Epoch {
+		return nil, errOvertaken
+	}
+	for _, e := range slices.Backward(r.After(0)[:own.Position-1]) {
+		if e.Generation == id {
+			return e.File, w.restore(ctx, j.Name, e, own)
+		}
+	}
+	return nil, w.deletePrepared(ctx, r.LineageOf(own))
+}
+
+// restore gives a job the file of an earlier entry in place of a later one's.
+func (w *Runner) restore(ctx context.Context, name string, earlier, later registry.Entry) error {
+	if err := w.submitOwn(ctx, &registry.JobApply{Name: name, File: earlier.File, Meaning: earlier.Meaning, Pinned: earlier.Pinned}); err != nil {
+		return err
+	}
+	w.awaitRegistry(ctx, func(r *registry.Registry) bool { // so that the caller sees it here
+		live, _ := r.Serving(name)
+		return live.Position != later.Position
+	})
+	return nil
+}
+
+// deletePrepared deletes a job if it is prepared.
+func (w *Runner) deletePrepared(ctx context.Context, l registry.Lineage) error {
+	if !l.Prepared() {
+		return status.Error(codes.Aborted, "it may have sent rows")
+	}
+	if err := w.submitOwn(ctx, &registry.SetLineage{Lineage: l}); err != nil { // a deletion compares nothing
+		return err
+	}
+	_, _, err := w.Delete(ctx, &registry.JobDelete{Name: l.Job}, registry.JobDeleted)
+	return err
+}
+
+// submitOwn is Submit for a command that only another caller's change can get refused.
+func (w *Runner) submitOwn(ctx context.Context, command registry.Command) error {
+	result, err := w.Submit(ctx, command)
+	if err == nil && result.Code != shard.Applied && result.Code != shard.Duplicate {
+		return errOvertaken
+	}
+	return err
+}
+
+// hear waits until this node has something that the registry's owner has entered.
+func (w *Runner) hear(ctx context.Context, entered func(*registry.Registry) bool) error {
+	ctx, cancel := context.WithTimeout(ctx, editedWithin)
+	defer cancel()
+	if !w.awaitRegistry(ctx, entered) {
+		return status.Errorf(codes.Unavailable, "region %s no longer hears from the registry's owner", w.Region)
+	}
+	return nil
+}
