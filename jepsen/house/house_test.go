@@ -207,11 +207,12 @@ var may = map[string][]string{
 
 	"processor/sql":         {"internal/strict"},
 	"processor/sql/catalog": {"crdt", "internal/strict", "processor/sql", "processor/sql/scalar"},
-	"processor/sql/query":   {"processor/frame", "processor/sql/catalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
+	"processor/sql/query":   {"processor/frame", "processor/pairing", "processor/plan", "processor/sql/catalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
 	"processor/sql/remote":  {"processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
 	"processor/sql/scalar":  {"processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":       {"crdt", "processor/plan"},
-	"processor/rows":        {"processor/frame", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
+	"processor/pairing":     {"processor/plan"},
+	"processor/rows":        {"processor/frame", "processor/pairing", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
 	"processor/decimal":     {"crdt"},
 	"processor/expr":        {"processor/times", "internal/zone", "crdt", "processor/decimal", "internal/strict"},
 	"processor/record":      {"crdt", "crdt/wire", "keyspace"},
@@ -394,7 +395,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"region/internal/summary", "region/internal/history", "processor/times", "region/internal/digest", "internal/sinks", "processor/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"region/internal/summary", "region/internal/history", "processor/times", "region/internal/digest", "internal/sinks", "processor/sql/scalar", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -426,7 +427,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
+	pure := []string{"region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "crdt", "crdt/table", "processor", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

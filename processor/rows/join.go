@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/pairing"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 )
@@ -64,7 +65,7 @@ type JoinReader struct {
 	within        within
 	records       Records
 	bundle        record.Bundle
-	matched       []bool // by record of the run that meets its partners
+	meeting       pairing.Run // of the records that meet their partners
 	sought, after []byte
 
 	pair  []crdt.Value // what is kept of the first input, then of the second
@@ -78,12 +79,10 @@ type JoinReader struct {
 
 // pass is one walk over the records of one input, in which each meets its partners in the other.
 type pass struct {
+	pairing.Rule
 	input     int
 	ago       int64 // it takes the records that are this much earlier than the window
 	low, high int64 // bound a partner's time minus the record's
-	pairs     bool  // each pair is a row
-	alone     bool  // a record without a partner is a row
-	semi      bool  // with alone: a record that has a partner is the row instead
 }
 
 // NewJoinReader returns a reader of the slots of a stage whose Join is not nil.
@@ -130,15 +129,16 @@ func (r *JoinReader) UpTo(p *Prefix) { r.upTo = p }
 
 // passesOf returns the passes of a join. Those that look for partners in the first input come first, as its slots do.
 func passesOf(j *plan.Join) (passes []pass) {
-	left, full := j.Type != plan.Inner, j.Type == plan.Full
-	pairs, semi := !j.Type.Filters(), j.Type == plan.Semi
+	first := pairing.RuleOf(j.Type, 0)
+	second := pairing.RuleOf(j.Type, 1).WithoutPairs()
+	pairs := pairing.Rule{Pairs: first.Pairs}
 	add := func(wanted bool, p pass) {
-		if wanted {
+		if wanted && (p.Pairs || p.Singles) {
 			passes = append(passes, p)
 		}
 	}
-	add(j.Kind == plan.InWindow, pass{input: 0, low: -2 * far, high: 2 * far, pairs: pairs, alone: left, semi: semi})
-	add(j.Kind == plan.InWindow && full, pass{input: 1, low: -2 * far, high: 2 * far, alone: true})
+	add(j.Kind == plan.InWindow, pass{input: 0, low: -2 * far, high: 2 * far, Rule: first})
+	add(j.Kind == plan.InWindow, pass{input: 1, low: -2 * far, high: 2 * far, Rule: second})
 	if j.Kind != plan.Interval {
 		return passes
 	}
@@ -146,10 +146,10 @@ func passesOf(j *plan.Join) (passes []pass) {
 	// the slice of its last chance.
 	before := int64(-1)
 	firstWaits, secondWaits := j.Wait(0), j.Wait(1)
-	add(pairs && j.High >= 0, pass{input: 1, low: -j.High, high: min(-j.Low, 0), pairs: true})
-	add(full, pass{input: 1, ago: secondWaits, low: -j.High, high: -j.Low, alone: true})
-	add(pairs && j.Low <= before, pass{input: 0, low: j.Low, high: min(j.High, before), pairs: true})
-	add(left, pass{input: 0, ago: firstWaits, low: j.Low, high: j.High, alone: true, semi: semi})
+	add(j.High >= 0, pass{input: 1, low: -j.High, high: min(-j.Low, 0), Rule: pairs})
+	add(second.Singles, pass{input: 1, ago: secondWaits, low: -j.High, high: -j.Low, Rule: second})
+	add(j.Low <= before, pass{input: 0, low: j.Low, high: min(j.High, before), Rule: pairs})
+	add(first.Singles, pass{input: 0, ago: firstWaits, low: j.Low, high: j.High, Rule: first.WithoutPairs()})
 	return passes
 }
 
@@ -273,7 +273,6 @@ func (r *JoinReader) own(p *pass) scan {
 // meet calls each with a record of a run and some of its partners, until it has had them all or returns false. It reads the partners of
 // the whole run once, so a hot key's pages are not read for each record.
 func (r *JoinReader) meet(p *pass, run []kept, each func(i int, partners []kept) bool) {
-	r.matched = append(r.matched[:0], make([]bool, len(run))...)
 	if r.null {
 		return
 	}
@@ -291,29 +290,26 @@ func (r *JoinReader) meet(p *pass, run []kept, each func(i int, partners []kept)
 func (r *JoinReader) run(p *pass) {
 	own := r.own(p)
 	for run := own.next(); len(run) > 0; run = own.next() {
-		if p.pairs {
+		if p.Pairs {
 			r.pairUp(p, run)
 		} else {
 			r.search(p, run, math.MaxInt)
 		}
-		for i := range run {
-			if p.alone && r.matched[i] == p.semi {
-				r.alone(p.input, &run[i])
-			}
+		for i := range r.meeting.Singles {
+			r.alone(p.input, &run[i])
 		}
 	}
 }
 
 // pairUp makes a row of each record of a run with each of its partners, and notes which have any.
 func (r *JoinReader) pairUp(p *pass, run []kept) {
+	r.meeting.Begin(p.Rule, len(run))
 	r.meet(p, run, func(i int, partners []kept) bool {
 		copy(r.side(p.input), run[i].values)
-		for j := range partners {
-			if r.pairWith(p, &run[i], &partners[j]) {
-				r.matched[i] = true
-			}
-		}
-		return r.err == nil
+		return r.meeting.Meet(i, len(partners), func(j int) (bool, error) {
+			paired := r.pairWith(p, &run[i], &partners[j])
+			return paired, r.err
+		}) == nil
 	})
 }
 
@@ -336,22 +332,23 @@ func (r *JoinReader) pairWith(p *pass, own, partner *kept) bool {
 func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 	left := len(run)
 	tells := limit == math.MaxInt && r.body.Join.Type.Filters() // other joins tell of an error where its pair belongs
+	r.meeting.Begin(p.WithoutPairs(), len(run))
 	r.meet(p, run, func(i int, partners []kept) bool {
 		copy(r.side(p.input), run[i].values)
-		for j := 0; j < len(partners) && !r.matched[i]; j++ {
+		err := r.meeting.Meet(i, len(partners), func(j int) (bool, error) {
 			copy(r.side(1-p.input), partners[j].values)
 			fits, err := r.fits()
 			if err != nil && tells {
 				r.leaveOut(fmt.Errorf("join.on: %w", err))
 			}
-			if fits && !r.parted(p, &run[i], &partners[j]) {
-				r.matched[i] = true
-				left--
-			} else {
+			if !fits || r.parted(p, &run[i], &partners[j]) {
 				rejected++
+				return false, nil
 			}
-		}
-		return left > 0 && rejected <= limit
+			left--
+			return true, nil
+		})
+		return err == nil && left > 0 && rejected <= limit
 	})
 	return rejected
 }
@@ -386,7 +383,7 @@ func (r *JoinReader) crowded() bool {
 	}
 	pairs := 0
 	for i := range r.passes {
-		if p := &r.passes[i]; p.pairs || r.body.Join.On != nil {
+		if p := &r.passes[i]; p.Pairs || r.body.Join.On != nil {
 			pairs += r.tries(p, MaxPairs-pairs)
 		}
 	}
@@ -403,7 +400,7 @@ func (r *JoinReader) partnerless() bool {
 func (r *JoinReader) tries(p *pass, limit int) (n int) {
 	own := r.own(p)
 	for run := own.next(); len(run) > 0 && n <= limit; run = own.next() {
-		if p.pairs {
+		if p.Pairs {
 			r.meet(p, run, func(_ int, partners []kept) bool {
 				n += len(partners)
 				return n <= limit

@@ -203,10 +203,10 @@ func (r *JoinReader) changeWindow() {
 	for i := range r.passes {
 		p := &r.passes[i]
 		from, to := r.ownTimes(p)
-		if p.alone { // first, so that a row is withdrawn before its pair may cancel it
+		if p.Singles { // first, so that a row is withdrawn before its pair may cancel it
 			r.changeAlone(p, from, to)
 		}
-		if p.pairs {
+		if p.Pairs {
 			r.changePairs(p, from, to)
 		}
 	}
@@ -373,12 +373,12 @@ func (r *JoinReader) singlesAt(m moment, p *pass, run []kept, list []bool) []boo
 		r.search(p, r.sample, math.MaxInt)
 		r.moment = always
 	}
-	matched := r.matched
+	sampled := 0
 	for i := range run {
 		exists := run[i].at(m) != nil
-		list = append(list, exists && matched[0] == p.semi)
+		list = append(list, exists && r.meeting.Single(sampled))
 		if exists {
-			matched = matched[1:]
+			sampled++
 		}
 	}
 	return list

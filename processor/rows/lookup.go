@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/pairing"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
@@ -30,11 +30,12 @@ func (r *JoinReader) lookUp() {
 func (r *JoinReader) giveLookup(k *kept, version *record.Cell) {
 	input := 1 - r.body.Join.Table
 	copy(r.side(input), k.values)
-	switch met, typ := r.meetsVersion(version), r.body.Join.Type; {
-	case met && typ != plan.Anti:
+	rule := pairing.RuleOf(r.body.Join.Type, 0)
+	switch met := r.meetsVersion(version); {
+	case met && rule.Pairs:
 		r.row.Key = append(r.openKey(), k.name...) // a correction then replaces the row
 		r.give(k, nil)
-	case !met && (typ == plan.Left || typ == plan.Anti):
+	case rule.Single(met):
 		r.alone(input, k)
 	}
 }

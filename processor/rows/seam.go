@@ -44,9 +44,9 @@ func (r *JoinReader) follow(seam *plan.Seam) {
 	both := seam.Union(r.body.Join)
 	for i := range r.passes {
 		switch p := &r.passes[i]; {
-		case p.alone && p.input == 0:
+		case p.Singles && p.input == 0:
 			p.low, p.high = both.Low, both.High
-		case p.alone:
+		case p.Singles:
 			p.low, p.high = -both.High, -both.Low
 		}
 	}
@@ -56,7 +56,7 @@ func (r *JoinReader) follow(seam *plan.Seam) {
 // the open records whose last chance has passed, and none takes those that are settled.
 func (r *JoinReader) firstOwn(p *pass) int64 {
 	from := max(r.start, -far) - p.ago
-	if r.seam == nil || !p.alone {
+	if r.seam == nil || !p.Singles {
 		return from
 	}
 	open := r.seam.Open(p.input)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/pairing"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -24,17 +26,23 @@ type node struct {
 
 	parts []*node
 	on    []*condition
-	keeps [2]bool // of an outer join: which parts keep their rows that have no partner
+	typ   plan.JoinType
 }
 
-func (n *node) isInner() bool { return n.table == nil && n.keeps == [2]bool{} }
+func (n *node) isInner() bool { return n.table == nil && n.typ == plan.Inner }
+
+// rule returns what a join gives for the rows of a part.
+func (n *node) rule(part int) pairing.Rule { return pairing.RuleOf(n.typ, part) }
+
+// outerJoins has the types of joins that are not inner. A right join is a left one with its parts swapped.
+var outerJoins = map[string]plan.JoinType{"left": plan.Left, "right": plan.Left, "full": plan.Full}
 
 // always returns conditions that all rows of the node meet.
 func (n *node) always() []*condition {
 	switch {
 	case n.isInner():
 		return n.on
-	case n.keeps == [2]bool{true, false}:
+	case n.typ == plan.Left:
 		return n.parts[0].always()
 	}
 	return nil
@@ -179,14 +187,13 @@ func (l *level) joinClause(j *sql.Join) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &node{at: j, has: left.has | right.has, parts: []*node{left, right}}
-	n.keeps = [2]bool{sql.MayLack(j.Type, 1), sql.MayLack(j.Type, 0)}
-	if n.keeps[1] && right.needs&left.has != 0 {
+	n := &node{at: j, has: left.has | right.has, parts: []*node{left, right}, typ: outerJoins[j.Type]}
+	if sql.MayLack(j.Type, 0) && right.needs&left.has != 0 {
 		return nil, sql.Errorf(j, wrongReference, "JOIN or LEFT JOIN", "the right side of this join can't read its left side")
 	}
-	for i, keeps := range n.keeps {
-		if keeps {
-			l.nullable |= n.parts[1-i].has
+	for i, part := range n.parts {
+		if sql.MayLack(j.Type, i) {
+			l.nullable |= part.has
 		}
 	}
 	on, err := l.nameColumns(n, j)
@@ -202,16 +209,15 @@ func (l *level) joinClause(j *sql.Join) (*node, error) {
 			l.equalities = append(l.equalities, e)
 		}
 	}
+	if j.Type == "right" {
+		slices.Reverse(n.parts)
+	}
 	n.normalize()
 	return n, err
 }
 
-// normalize makes one node of nested inner joins, and a left join of a right one.
+// normalize makes one node of nested inner joins.
 func (n *node) normalize() {
-	if n.keeps == [2]bool{false, true} {
-		slices.Reverse(n.parts)
-		slices.Reverse(n.keeps[:])
-	}
 	if !n.isInner() {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/pairing"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
@@ -60,13 +61,13 @@ func (l *level) arrange(n *node, where []*condition, again bool) producer {
 		return l.arrangeInner(n, slices.Concat(n.on, where), again)
 	case n.table == nil:
 		var early []*condition
-		if !n.keeps[1] {
+		if !n.rule(1).Singles {
 			early, where = divide(where, n.parts[0].has|outside)
 		}
-		left := side{rows: l.arrange(n.parts[0], early, again), has: n.parts[0].has, keeps: true}
-		return l.filtered(l.join(n.at, left, n.parts[1], n.keeps[1], n.on, again), where)
+		left := side{rows: l.arrange(n.parts[0], early, again), has: n.parts[0].has, Rule: n.rule(0)}
+		return l.filtered(l.join(n.at, left, n.parts[1], n.rule(1), n.on, again), where)
 	case again && n.needs == 0:
-		return l.join(n.at, side{rows: once}, n, false, where, again)
+		return l.join(n.at, side{rows: once, Rule: onlyPairs}, n, onlyPairs, where, again)
 	}
 	return l.filtered(l.scanner(n, where, again), where)
 }
@@ -81,7 +82,7 @@ func (l *level) arrangeInner(n *node, where []*condition, again bool) producer {
 			return (part.needs & n.has).within(has) && slices.ContainsFunc(where, func(c *condition) bool { return c.keys(has, part.has) != nil })
 		}))
 		on, where = divide(where, has|rest[i].has|outside)
-		rows = l.join(rest[i].at, side{rows: rows, has: has}, rest[i], false, on, again)
+		rows = l.join(rest[i].at, side{rows: rows, has: has, Rule: onlyPairs}, rest[i], onlyPairs, on, again)
 		has |= rest[i].has
 		rest = slices.Delete(rest, i, i+1)
 	}
@@ -117,17 +118,21 @@ func (l *level) scanner(n *node, where []*condition, again bool) producer {
 	}
 }
 
+// onlyPairs is the rule for either side of an inner join.
+var onlyPairs = pairing.Rule{Pairs: true}
+
 // side is one input of a join.
 type side struct {
-	rows  producer
-	has   origins
-	slots []int
-	keys  []*term
-	keeps bool // its rows without a partner come with nulls
+	pairing.Rule
+	rows    producer
+	has     origins
+	slots   []int
+	keys    []*term
+	meeting pairing.Run
 }
 
-// hashJoin holds the rows of one side by their keys, and streams the other. Without keys it tries all pairs.
-type hashJoin struct {
+// joiner finds the candidates of a join. It holds the rows of one side by their keys, and streams the other. Without keys all rows are candidates.
+type joiner struct {
 	*level
 	at           sql.Node
 	stream, held side
@@ -135,20 +140,19 @@ type hashJoin struct {
 	again        bool
 	lasting      bool // the held rows serve all runs
 
-	store  *store           // nil until the rows are held
-	index  map[string][]int // numbers of rows
-	paired []bool           // for each row, if the held side keeps
-	id     []byte
+	store *store           // nil until the rows are held
+	index map[string][]int // numbers of rows
+	id    []byte
 }
 
-func (l *level) join(at sql.Node, left side, right *node, keepsRight bool, on []*condition, again bool) producer {
+func (l *level) join(at sql.Node, left side, right *node, rule pairing.Rule, on []*condition, again bool) producer {
 	var early []*condition
-	if !keepsRight {
+	if !rule.Singles {
 		early, on = divide(on, right.has)
 	}
-	j := &hashJoin{level: l, at: at, stream: left, again: again, lasting: again && right.needs == 0}
+	j := &joiner{level: l, at: at, stream: left, again: again, lasting: again && right.needs == 0}
 	j.stream.slots = l.usedSlots(left.has)
-	j.held = side{rows: l.arrange(right, early, right.needs != 0), has: right.has, slots: l.usedSlots(right.has), keeps: keepsRight}
+	j.held = side{rows: l.arrange(right, early, right.needs != 0), has: right.has, slots: l.usedSlots(right.has), Rule: rule}
 	if right.needs&left.has != 0 {
 		j.on = on
 		return j.runLateral
@@ -164,7 +168,7 @@ func (l *level) join(at sql.Node, left side, right *node, keepsRight bool, on []
 	return j.run
 }
 
-func (j *hashJoin) run(next func() error) error {
+func (j *joiner) run(next func() error) error {
 	err := j.hold()
 	if errors.Is(err, errFull) && !j.again { // nothing tells the sizes of relations, but the other side may fit
 		j.stream, j.held = j.held, j.stream
@@ -176,21 +180,19 @@ func (j *hashJoin) run(next func() error) error {
 	if !j.lasting {
 		defer j.drop()
 	}
-	if len(j.store.rows) == 0 && !j.stream.keeps {
+	if len(j.store.rows) == 0 && !j.stream.Singles {
 		return nil
 	}
-	if j.held.keeps {
-		j.paired = make([]bool, len(j.store.rows))
+	if j.held.Singles {
+		j.held.meeting.Begin(j.held.Rule, len(j.store.rows))
 	}
 	if err := j.stream.rows(func() error { return j.probe(next) }); err != nil {
 		return err
 	}
-	for n, paired := range j.paired {
-		if !paired {
-			j.store.load(j.row, n)
-			if err := j.without(j.stream, next); err != nil {
-				return err
-			}
+	for n := range j.held.meeting.Singles {
+		j.store.load(j.row, n)
+		if err := j.without(&j.stream, next); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -199,7 +201,7 @@ func (j *hashJoin) run(next func() error) error {
 // numberBytes is about what a row's number takes in a list that grows.
 const numberBytes = 16
 
-func (j *hashJoin) hold() error {
+func (j *joiner) hold() error {
 	if j.store != nil {
 		return nil
 	}
@@ -207,7 +209,7 @@ func (j *hashJoin) hold() error {
 	j.index = map[string][]int{}
 	err := j.held.rows(func() error {
 		ok, err := j.identify(j.held.keys)
-		if err != nil || (!ok && !j.held.keeps) {
+		if err != nil || (!ok && !j.held.Singles) {
 			return err
 		}
 		size := numberBytes
@@ -226,15 +228,15 @@ func (j *hashJoin) hold() error {
 	return err
 }
 
-func (j *hashJoin) drop() {
+func (j *joiner) drop() {
 	j.store.memory.release()
 	j.store = nil
 	j.index = nil
-	j.paired = nil
+	j.held.meeting = pairing.Run{}
 }
 
 // identify sets the id of the row's keys. It reports whether they can equal any, which null can't.
-func (j *hashJoin) identify(keys []*term) (bool, error) {
+func (j *joiner) identify(keys []*term) (bool, error) {
 	j.id = j.id[:0]
 	for _, key := range keys {
 		v, err := key.eval(j.row)
@@ -250,35 +252,32 @@ func (j *hashJoin) identify(keys []*term) (bool, error) {
 }
 
 // probe pairs the row at hand with the held ones.
-func (j *hashJoin) probe(next func() error) error {
+func (j *joiner) probe(next func() error) error {
 	ok, err := j.identify(j.stream.keys)
 	if err != nil {
 		return err
 	}
-	var partners []int
+	var candidates []int
 	if ok {
-		partners = j.index[string(j.id)]
+		candidates = j.index[string(j.id)]
 	}
-	alone := true
-	for _, n := range partners {
-		j.store.load(j.row, n)
+	j.stream.meeting.Begin(j.stream.Rule, 1)
+	err = j.stream.meeting.Meet(0, len(candidates), func(i int) (bool, error) {
+		j.store.load(j.row, candidates[i])
 		paired, err := j.try(next)
-		if err != nil {
-			return err
+		if paired && j.held.Singles {
+			j.held.meeting.Met(candidates[i])
 		}
-		alone = alone && !paired
-		if paired && j.held.keeps {
-			j.paired[n] = true
-		}
+		return paired, err
+	})
+	if err == nil && j.stream.meeting.Single(0) {
+		return j.without(&j.held, next)
 	}
-	if alone && j.stream.keeps {
-		return j.without(j.held, next)
-	}
-	return nil
+	return err
 }
 
 // try passes on the pair at hand if it meets the conditions.
-func (j *hashJoin) try(next func() error) (paired bool, _ error) {
+func (j *joiner) try(next func() error) (paired bool, _ error) {
 	if err := j.spend(j.at); err != nil {
 		return false, err
 	}
@@ -289,7 +288,7 @@ func (j *hashJoin) try(next func() error) (paired bool, _ error) {
 }
 
 // without passes on the row at hand with nulls for one side.
-func (j *hashJoin) without(s side, next func() error) error {
+func (j *joiner) without(s *side, next func() error) error {
 	for _, i := range s.slots {
 		j.row[i] = crdt.Null()
 	}
@@ -300,16 +299,14 @@ func (j *hashJoin) without(s side, next func() error) error {
 }
 
 // runLateral makes the right side's rows anew for each row of the left, and holds none.
-func (j *hashJoin) runLateral(next func() error) error {
+func (j *joiner) runLateral(next func() error) error {
 	return j.stream.rows(func() error {
-		alone := true
+		j.stream.meeting.Begin(j.stream.Rule, 1)
 		err := j.held.rows(func() error {
-			paired, err := j.try(next)
-			alone = alone && !paired
-			return err
+			return j.stream.meeting.Meet(0, 1, func(int) (bool, error) { return j.try(next) })
 		})
-		if err == nil && alone && j.stream.keeps {
-			return j.without(j.held, next)
+		if err == nil && j.stream.meeting.Single(0) {
+			return j.without(&j.held, next)
 		}
 		return err
 	})
