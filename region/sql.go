@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
@@ -34,6 +35,10 @@ func (n *Node) newSQL() *pgwire.Server {
 	return pgwire.New(pgwire.Options{
 		Gate: sqlGate{n.env.Guard, n.server}, Version: n.o.Version, Registerer: n.metrics.Now, Logger: n.o.Logger.Named("sql"),
 		Connections: n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
+		BeforeDates: func() bool {
+			began := n.server.Workflows.InitialFormat()
+			return began != 0 && began < format.Imports
+		},
 	})
 }
 

@@ -44,6 +44,7 @@ type Session struct {
 	User, Database, Version string
 	Now                     time.Time
 	Zone                    *time.Location    // one of internal/zone; nil for UTC
+	Midnights               bool              // the text of a date has its time, 00:00:00
 	Settings                map[string]string // for current_setting and pg_settings
 	// Set runs set_config, and returns the new value. It may be nil.
 	Set func(name, value string, local bool) (string, error)

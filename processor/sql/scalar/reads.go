@@ -62,7 +62,8 @@ func (x Expr) Equated() []Expr {
 
 // Reader is the Newest version in a session, whose time zone says what the local time of an instant is.
 type Reader struct {
-	Zone string // "" for UTC
+	Zone      string // "" for UTC
+	Midnights bool   // the text of a date has its time
 }
 
 func (r Reader) translator(s Scope) *translator {
@@ -123,6 +124,9 @@ func (t *translator) inSession(e sql.Expr, want Type) (Expr, bool) {
 	if c, ok := e.(*sql.Call); ok {
 		return t.callInSession(*c)
 	}
+	if c, ok := e.(*sql.Cast); ok && t.reader.Midnights && kinds[c.To.Name] == Text {
+		return t.castInSession(*c)
+	}
 	if t.reader.Zone == "" {
 		return Null, false
 	}
@@ -162,8 +166,11 @@ func (t *translator) castInSession(e sql.Cast) (Expr, bool) {
 	return Choice(Infix(x, "matches", Quoted(withOffset.String()), boolean), cast, t.reader.meet(cast.As(LocalTime), to), cast.Type), true
 }
 
-// printed returns the text of an instant in the session's zone, and all else as it is. r is nil in a job.
+// printed returns the text of an instant in the session's zone, a date as the session prints it, and all else as it is. r is nil in a job.
 func (r *Reader) printed(x Expr) Expr {
+	if r != nil && r.Midnights {
+		x.Type.date = false
+	}
 	if r == nil || r.Zone == "" || x.Type.Kind != Time || x.Type.local {
 		return x
 	}
@@ -210,7 +217,9 @@ func (t *translator) callInSession(c sql.Call) (Expr, bool) {
 	x := t.expr(c.Args[i], instants)
 	switch c.Name {
 	case "date_trunc", "to_char":
-		if x.Type.date {
+		if r.Midnights {
+			x.Type.date = false
+		} else if x.Type.date {
 			x = r.meet(x, instants)
 		}
 	case "date_bin":

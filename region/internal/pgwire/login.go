@@ -66,7 +66,7 @@ func (c *session) start(b []byte) error {
 	}
 	c.user = m.Parameters["user"]
 	c.database = cmp.Or(m.Parameters["database"], c.user)
-	c.settings = newSettings(m.Parameters)
+	c.settings = newSettings(m.Parameters, c.server.o.BeforeDates())
 	return nil
 }
 

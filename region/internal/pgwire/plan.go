@@ -87,9 +87,16 @@ func (c *session) planSelect(ctx context.Context, s *sql.Select, params []scalar
 	if err != nil {
 		return nil, causeOf(ctx, err)
 	}
+	columns := c.settings.described(q.Columns)
+	instants := c.settings.hasOnlyInstants()
 	return &plan{
-		tag: "SELECT", columns: q.Columns, params: q.Params,
-		rows: func(ctx context.Context, args []crdt.Value) rows { return q.Rows(ctx, c.caller(), args) },
+		tag: "SELECT", columns: columns, params: q.Params,
+		rows: func(ctx context.Context, args []crdt.Value) rows {
+			if instants != c.settings.hasOnlyInstants() && !sameColumns(columns, c.settings.described(q.Columns)) {
+				return func(yield func([]crdt.Value, error) bool) { yield(nil, errOtherColumns) }
+			}
+			return q.Rows(ctx, c.caller(), args)
+		},
 	}, nil
 }
 

@@ -40,13 +40,15 @@ type port struct {
 	scans    atomic.Int64 // under way
 	busy     atomic.Bool  // listing the relations takes an hour, and can't be cancelled
 	remade   atomic.Int64 // how often the relation "remade" was made anew
+
+	beforeDates atomic.Bool
 }
 
 func serve(t testing.TB) *port {
 	p := &port{t: t, conns: make(chan net.Conn), closed: make(chan struct{})}
 	p.revoked, p.revoke = context.WithCancel(context.Background())
 	p.Server = New(Options{
-		Gate: p, Version: "test", Registerer: prometheus.NewRegistry(),
+		Gate: p, Version: "test", Registerer: prometheus.NewRegistry(), BeforeDates: p.beforeDates.Load,
 		Connections: limit.New("sql_connections", "connections", 3, time.Second),
 	})
 	ctx, cancel := context.WithCancel(context.Background())

@@ -54,6 +54,8 @@ type Options struct {
 	Connections *limit.Limit // of clients that have logged in
 	Registerer  prometheus.Registerer
 	Logger      hclog.Logger // default: none
+	// BeforeDates reports whether the deployment began with a build whose only type of times was timestamptz.
+	BeforeDates func() bool
 }
 
 // Server serves one port.

@@ -236,7 +236,7 @@ func (c *session) interruptible(cancel context.CancelCauseFunc) (done func()) {
 func (c *session) caller() query.Session {
 	return query.Session{
 		User: c.user, Database: c.database, Version: "PostgreSQL " + serverVersion + " (Watershed " + c.server.o.Version + ")",
-		Now: time.Now(), Zone: c.settings.zone(), Settings: c.settings.now, Set: c.settings.setConfig,
+		Now: time.Now(), Zone: c.settings.zone(), Midnights: c.settings.hasOnlyInstants(), Settings: c.settings.now, Set: c.settings.setConfig,
 		Notice: func(text string) {
 			c.out.send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: withoutZeros(text)})
 		},

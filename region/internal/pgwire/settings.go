@@ -33,7 +33,7 @@ type setting struct {
 
 func either(forms string) *regexp.Regexp { return regexp.MustCompile(`(?i)^(` + forms + `)$`) }
 
-// known has the settings that clients read or set. Of those that can change, only statement_timeout and TimeZone have an effect.
+// known has the settings that clients read or set. Of those that can change, only statement_timeout, TimeZone and onlyInstants have an effect.
 var known = []setting{
 	{"application_name", "", true, nil},
 	{"bytea_output", "hex", false, nil},
@@ -53,6 +53,7 @@ var known = []setting{
 	{"lock_timeout", "0", false, nil},
 	{"max_identifier_length", "255", false, either("255")},
 	{"max_index_keys", "32", false, either("32")},
+	{onlyInstants, "off", false, nil},
 	{"search_path", "public", false, nil},
 	{"server_encoding", "UTF8", true, either("utf8")},
 	{"server_version", serverVersion, true, either(serverVersion)},
@@ -84,10 +85,13 @@ var startOption = regexp.MustCompile(`(?:-c\s*|--)(\w+)=(\S*)`)
 
 // newSettings takes the settings of a startup message. It ignores those that can't be set, and a time zone outside `options`: drivers
 // send their machine's zone and encoding unasked, and follow what they are told.
-func newSettings(given map[string]string) *settings {
+func newSettings(given map[string]string, beforeDates bool) *settings {
 	s := &settings{now: map[string]string{}, told: map[string]string{}, hidden: map[string]string{}, location: time.UTC}
 	for _, k := range known {
 		s.now[k.name] = k.value
+	}
+	if beforeDates {
+		s.now[onlyInstants] = "on"
 	}
 	for _, m := range startOption.FindAllStringSubmatch(given["options"], -1) {
 		_ = s.assign(m[1], m[2])
@@ -204,6 +208,11 @@ func (s *settings) assign(name, value string) error {
 			return errorf(sql.WrongValue, "a name such as 'Europe/Zurich'", "unknown time zone %.64q", value)
 		}
 		value = known
+	case k.name == onlyInstants:
+		value = strings.ToLower(value)
+		if value != "on" && value != "off" {
+			return errorf(sql.WrongValue, "on or off", "invalid value for parameter %q: %.64q", k.name, value)
+		}
 	case k.same != nil:
 		return errorf(sql.Unsupported, "", "%s is always %s", k.name, k.value)
 	case len(value) > maxSetting || k.name == "statement_timeout" && !isTime:
