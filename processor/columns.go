@@ -28,13 +28,14 @@ type conversion struct {
 	ambiguous bool
 	lenient   bool // see isLenient
 
-	// rereads says that the column is nested, or converts what is mistyped. Only then does the rest matter.
-	rereads  bool
-	mistyped plan.Mistyped
-	written  *written
-	parts    conversions
-	places   map[string]int // of a row's members among the parts
-	clock    clock
+	// rereads says that the column is nested, converts what is mistyped, or looks for -0. Only then does the rest matter.
+	rereads     bool
+	mistyped    plan.Mistyped
+	signedZeros bool // as in plan.ReadAs
+	written     *written
+	parts       conversions
+	places      map[string]int // of a row's members among the parts
+	clock       clock
 }
 
 // conversions are those of some fields of an input. A job that declares nothing has none.

@@ -73,6 +73,9 @@ func newJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 		return decode.Verbatim{Slot: slices.IndexFunc(paths, func(p []string) bool { return strings.Join(p, ".") == whole })}, nil
 	}
 	d, err := newUnframedJSON(in, paths)
+	if reader := in.Reading.As.Value; reader != "" {
+		d = decode.NewForeign(d, reader, in.Reading.As.Instants, foreignColumns(in, paths))
+	}
 	if in.Reading.Framed {
 		d = decode.Framed{DigitKeeper: d}
 	}

@@ -46,7 +46,8 @@ func (all conversions) readFrom(w *written) {
 func (c *conversion) openNested(in *plan.Input, f plan.Field) {
 	c.mistyped = in.Reading.Mistyped
 	c.column.Nested = f.Nested
-	c.rereads = f.Nested != nil || (c.mistyped != "" && f.Type != plan.Untyped)
+	c.signedZeros = in.Reading.As.SignedZeros && f.Type == plan.Float
+	c.rereads = f.Nested != nil || c.signedZeros || (c.mistyped != "" && f.Type != plan.Untyped)
 	if f.Nested == nil {
 		return
 	}
@@ -63,6 +64,9 @@ func (c *conversion) openNested(in *plan.Input, f plan.Field) {
 
 // reread converts a field that may have to be looked at as it is written.
 func (c *conversion) reread(v *crdt.Value, state *decode.State) {
+	if c.signedZeros && c.isMinusZero(*v) {
+		*v = decode.MinusZero()
+	}
 	if c.column.Nested == nil && (v.Kind() == plainKinds[c.column.Type] || v.IsNull()) {
 		return
 	}
@@ -78,6 +82,15 @@ func (c *conversion) reread(v *crdt.Value, state *decode.State) {
 		return
 	}
 	*state = stateOf(*v)
+}
+
+// isMinusZero reports whether a field of floats is written as -0. A value can't tell.
+func (c *conversion) isMinusZero(v crdt.Value) bool {
+	if v.IsNull() || c.single(v) != crdt.Float(0) {
+		return false
+	}
+	d, err := c.written.find(c.slot)
+	return err == nil && d.HasMinus()
 }
 
 func stateOf(v crdt.Value) decode.State {
@@ -119,7 +132,11 @@ func (c *conversion) plain(d decode.Document) crdt.Value {
 	if c.mistyped != "" && c.column.Type == plan.Text && v.Kind() != crdt.KindText {
 		return d.Compact(expr.FloatText)
 	}
-	return c.single(v)
+	v = c.single(v)
+	if c.signedZeros && v == crdt.Float(0) && d.HasMinus() {
+		return decode.MinusZero()
+	}
+	return v
 }
 
 func (c *conversion) numeric(v crdt.Value) crdt.Value {

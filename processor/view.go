@@ -185,7 +185,7 @@ func (s *side) open(in *plan.Input, layout decode.Layout, paths wanted) (err err
 func newBinary(in *plan.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
 	e := in.Encoding
 	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First,
-		Noted: layout.Noted, Exact: in.KeepsDecimals}
+		Noted: layout.Noted, Exact: in.KeepsDecimals, SignedZeros: in.Reading.As.SignedZeros}
 	if schemas.Writer == nil && !e.Confluent {
 		schemas.Writer = e.Type
 	}

@@ -36,6 +36,7 @@ const (
 	Scopes      = 14 // a job's state may stay in its region
 	Recall      = 15 // a region takes back a dropped delete that hides a version in another
 	Segments    = 16 // Raft's log keeps the data of large entries in files of their own
+	Engines     = 16 // jobs read JSON and compute decimals as other engines do
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

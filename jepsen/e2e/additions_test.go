@@ -47,7 +47,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{repairTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{regionalTrial, nestedTrial}},
 	{}, // a command whose slots are those of format 13
-	{}, // largeSetTrial has entries that go to segments
+	{trials: []func(*upgradeRun) upgradeJob{foreignTrial}}, // and largeSetTrial has entries that go to segments
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -268,6 +268,13 @@ func nestedTrial(u *upgradeRun) upgradeJob {
 	return comparedJob{name: "nested", source: "format: json, columns: {items: {array: {map: int}}}, mistyped: convert, time: {of: n + 1, unit: ms}, " +
 		"explode: {of: items}, key: [who], aggregates: {latest: last(list($item))}",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d,"items":[{},{"n":"%[1]d"}]}`, n, n%7) }}.trial(u)
+}
+
+// foreignTrial reads and divides as RisingWave does.
+func foreignTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "foreign", source: "format: json, read_as: {value: risingwave, types: {who: int}}, time: {field: n, unit: ms}, " +
+		`key: [who], aggregates: {thirds: "sum(divide96(n, 3))"}`,
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"WHO":"%d"}`, n, n%7) }}.trial(u)
 }
 
 // syntaxTrial has an alias, and a list beyond the limits of an expression.

@@ -30,6 +30,8 @@ type Schemas struct {
 	Connect bool // and are read as Connect reads them
 	First   bool // the job has pinned version 1 of the format; Reader and Writer are of that version
 	Exact   bool // decimals stay decimals, as they do from version 3 on; else they become floats
+	// SignedZeros makes -0 unusable.
+	SignedZeros bool
 }
 
 // Binary decodes Avro or Protobuf records. For each writer's type it makes a plan once, which reads the wanted fields and steps over the others.
@@ -202,7 +204,7 @@ func (d *Binary) read(writer *schema.Type, previous *plan, record []byte, start 
 	row.Reset()
 	row.Remark = d.plan.remark
 	s := &d.scan
-	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record)), first: d.First, exact: d.Exact}
+	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record)), first: d.First, exact: d.Exact, signedZeros: d.SignedZeros}
 	if d.plan.message != nil {
 		s.enter(d.plan.message)
 		s.message(d.plan.message, len(record))
@@ -252,14 +254,15 @@ func misfit(w *schema.Want, writer, reader *schema.Type) error {
 
 // scan is a pass over one record. After an error it stands at the record's end, and reads zeros.
 type scan struct {
-	b       []byte
-	i       int
-	row     *Row
-	scratch []byte // texts that are not in the record as they are
-	steps   int    // that are left
-	first   bool   // see Schemas
-	exact   bool   // the same
-	err     error
+	b           []byte
+	i           int
+	row         *Row
+	scratch     []byte // texts that are not in the record as they are
+	steps       int    // that are left
+	first       bool   // see Schemas
+	exact       bool   // the same
+	signedZeros bool   // the same
+	err         error
 }
 
 // stepsFor bounds the values of an Avro record: some take no bytes, so a short record could claim any number of them.
@@ -322,6 +325,10 @@ func (s *scan) littleEndian(n uint64) (v uint64) {
 func (s *scan) float(slot int, f float64) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		s.row.spoil(slot, notFinite)
+		return
+	}
+	if s.signedZeros && f == 0 && math.Signbit(f) {
+		s.row.spoil(slot, minusZero)
 		return
 	}
 	s.row.set(slot, crdt.Float(f))

@@ -42,6 +42,7 @@ const (
 	anObject   = "an object"
 	anArray    = "an array"
 	notFinite  = "NaN or infinity"
+	minusZero  = "-0, whose sign would be lost"
 	notText    = "bytes that are not UTF-8"
 	outOfRange = "a time out of range"
 	mistyped   = "a text that is not of its column's type"
@@ -77,6 +78,9 @@ func (r *Row) Doubt(why string) {
 
 // NoValue returns the value of an Unusable field that holds bytes.
 func NoValue() crdt.Value { return crdt.Unusable(notText) }
+
+// MinusZero returns the value of an Unusable field that holds -0.
+func MinusZero() crdt.Value { return crdt.Unusable(minusZero) }
 
 // Row holds the wanted fields of one record, by their index among the wanted fields. Texts may share the record's bytes
 // and the decoder's scratch space: they are valid until either is used again.

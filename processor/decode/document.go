@@ -32,12 +32,14 @@ func DocumentOf(d Decoder, record []byte) (out Described, err error) {
 		if d.plan == nil {
 			return DocumentOf(d.json, record)
 		}
-		out.Document, err = writeWhole(d.Format, d.plan.writer, record[d.header:], true)
+		out.Document, err = writeWhole(d.Format, d.plan.writer, record[d.header:], true, d.SignedZeros)
 		if d.Format == schema.Avro { // Protobuf's document says all that its types do
 			out.t = soleBranch(d.plan.writer)
 		}
 	case Framed:
 		return DocumentOf(d.DigitKeeper, unframed(record))
+	case *Foreign:
+		return DocumentOf(d.DigitKeeper, d.out)
 	case *Connect:
 		out.Document = bytes.TrimSpace(record)
 		if p := d.planOf(record); p != nil {

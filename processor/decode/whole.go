@@ -21,15 +21,15 @@ const maxWhole = 4 * MaxRecord
 // a timestamp keeps all its digits. What a job can't use, such as NaN, becomes a text in brackets that says what it is. An error
 // wraps ErrMalformed.
 func ToJSON(format schema.Format, t *schema.Type, record []byte) ([]byte, error) {
-	return writeWhole(format, t, record, false)
+	return writeWhole(format, t, record, false, false)
 }
 
 // writeWhole returns a record as JSON, or as a Document. Nested columns are read from that, so a change is a new version of plan.FieldsPin.
-func writeWhole(format schema.Format, t *schema.Type, record []byte, document bool) ([]byte, error) {
+func writeWhole(format schema.Format, t *schema.Type, record []byte, document, signedZeros bool) ([]byte, error) {
 	if len(record) > MaxRecord {
 		return nil, tooLong(len(record))
 	}
-	w := &whole{scan: scan{b: record, row: NewRow(1), steps: stepsFor(len(record)), exact: true}, document: document}
+	w := &whole{scan: scan{b: record, row: NewRow(1), steps: stepsFor(len(record)), exact: true, signedZeros: signedZeros}, document: document}
 	if format == schema.Protobuf {
 		w.steps = math.MaxInt // fields that are not set take no bytes; each has a name, so maxWhole bounds them
 		w.protoMessage(t, record, 0)

@@ -41,7 +41,7 @@ type evaluator func(x, y, z crdt.Value) (v crdt.Value, reason string)
 // functions is the allow-list, beside coalesce, which compiles to control flow.
 //
 // lower, upper, the trims and regular expressions follow the Unicode tables of the Go release: another Unicode version is another version of them.
-var functions = together(basicFunctions, numberFunctions, spellingFunctions, jsonFunctions, calendarFunctions, collectedFunctions)
+var functions = together(basicFunctions, numberFunctions, spellingFunctions, jsonFunctions, calendarFunctions, collectedFunctions, foreignFunctions)
 
 func together(tables ...map[string]function) map[string]function {
 	all := map[string]function{}
@@ -193,15 +193,17 @@ const (
 	noCharacter   = "of a number that is no character"
 	noSeparator   = "has an empty separator"
 	cutList       = "finds more values than a list holds"
+	minusZero     = "is -0, whose sign would be lost"
 )
 
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces,
 	notWhole, negative, negativeCount, longText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout,
-	otherForm, notFinite, noCharacter, noSeparator, cutList, noList, noObject, noMembers, largeList}
+	otherForm, notFinite, noCharacter, noSeparator, cutList, noList, noObject, noMembers, largeList, minusZero}
 
 // functionCodes has the reasons whose code is not BadValue.
 var functionCodes = map[string]Code{
 	overflows: OutOfRange, tooLong: OutOfRange, noNumber: Misspelled, noOrder: NoNumber, byZero: ByZero, interrupted: Interrupted,
+	minusZero: Unusable, // so that try makes no null of it
 }
 
 func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {

@@ -26,7 +26,7 @@ func (v versions) readingMembers() []string {
 	if !v.has(plan.FieldsPin) {
 		return nil
 	}
-	return []string{"mistyped", "whole", "key_fields"}
+	return []string{"mistyped", "whole", "key_fields", "read_as"}
 }
 
 // reading reads where a source's fields are. It takes from m what has another meaning here than for Avro or for a table.
@@ -42,7 +42,7 @@ func (p *parser) reading(m map[string]strict.Pair, what string, in *Input) {
 		p.without(m, "a source that is not JSON", p.sourceMap.Say("format: json"), "whole")
 	}
 	if in.Format == CSV {
-		p.without(m, "a csv source", "json, avro or protobuf", "mistyped", "key_fields")
+		p.without(m, "a csv source", "json, avro or protobuf", "mistyped", "key_fields", "read_as")
 	}
 	if w := m["whole"]; w.Given() {
 		r.Whole, _ = p.Text(w.Value, what+".whole", "the name of a field")
@@ -51,6 +51,9 @@ func (p *parser) reading(m map[string]strict.Pair, what string, in *Input) {
 		r.Mistyped = plan.ConvertOrNull
 	} else {
 		r.Mistyped = plan.Mistyped(p.choice(t, what+".mistyped", string(plan.Convert), string(plan.ConvertOrNull)))
+	}
+	if as := m["read_as"]; as.Given() {
+		p.readAs(as, what+".read_as", in)
 	}
 	if k := m["key_fields"]; k.Given() {
 		p.keyFields(k.Value, m["key_format"], what, in)

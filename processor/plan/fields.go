@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
@@ -21,6 +22,7 @@ type Reading struct {
 	Framed   bool   // JSON may stand behind the header of Confluent's wire format
 	Whole    string // the field that is the record's value as a text, which is then not parsed
 	Mistyped Mistyped
+	As       ReadAs
 
 	FromKey    []KeyField // sorted by name
 	IntegerKey bool       // the whole key is a big-endian integer, and no text
@@ -28,6 +30,19 @@ type Reading struct {
 	Time  *expr.Program // computes the field of the event time; else nil
 	Items *expr.Program // computes the list that is exploded, whose element is Fields[0]; else nil
 }
+
+// ReadAsPin is the version of what a ReadAs does.
+const ReadAsPin = "read_as"
+
+// ReadAs says that records are read as another engine reads them.
+type ReadAs struct {
+	Value, Key  recordformat.Reader // of JSON; "" is Watershed's own
+	Instants    recordformat.Instants
+	Types       []recordformat.Declared
+	SignedZeros bool // -0 does not fit a column of floats, since the engine's rows would show its sign
+}
+
+func (as *ReadAs) isSet() bool { return as.Value != "" || as.Key != "" || as.SignedZeros }
 
 // Mistyped says what becomes of a value that has another type than its column. By default its record is invalid.
 type Mistyped string
@@ -87,6 +102,9 @@ func (r *Reading) isSet() bool {
 
 func (in *Input) describeReading(d *description, prefix string) {
 	r := &in.Reading
+	if as := &r.As; as.isSet() {
+		d.meaning(prefix+"read_as", "%q %q %q %q %t", as.Value, as.Key, as.Instants, as.Types, as.SignedZeros)
+	}
 	if !r.isSet() {
 		return
 	}
@@ -100,6 +118,7 @@ func (in *Input) describeReading(d *description, prefix string) {
 
 func (in *Input) pinReading(p *pins) {
 	p.useIf(in.Reading.isSet(), FieldsPin)
+	p.useIf(in.Reading.As.isSet(), ReadAsPin)
 	p.functions(in.Reading.Time, in.Reading.Items)
 	p.columns(in.Columns)
 }

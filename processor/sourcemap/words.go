@@ -21,7 +21,8 @@ var (
 		"columns": "columns in the parentheses after the source's name", "not_null": "NOT NULL after a column's type",
 		"time.field": WatermarkExample, "where": "WHERE in the view", "key": "GROUP BY in the view", "aggregates": "aggregates in the view's SELECT",
 		"time.of": "a WATERMARK for a computed column", "explode.of": "UNNEST", "key_fields": "METADATA FROM 'key.FIELD' after a column's type",
-		"table": "PRIMARY KEY", "as": "a name after the source in FROM", "stage": "CREATE VIEW", "select": "the list of the SELECT",
+		"read_as.types": "columns in the parentheses after the source's name",
+		"table":         "PRIMARY KEY", "as": "a name after the source in FROM", "stage": "CREATE VIEW", "select": "the list of the SELECT",
 	}
 	ViewSays = map[string]string{
 		"name": "the view's name", "sources": "CREATE SOURCE", "schemas": "schema = 'FILE' among the source's options",

@@ -146,6 +146,7 @@ func (s *source) declare(def sql.ColumnDef) (err error) {
 	default:
 		c, err = s.stored(def)
 	}
+	s.declareForReader(def)
 	if err == nil && scalar.IsPadded(def.Type) {
 		c.Expr = scalar.Unpadded(c.Expr)
 	}

@@ -43,6 +43,14 @@ var numberFunctions = map[string]function{
 	"saturate":       {"saturate(x, bits)", []Kind{Float, Int}, 0, toBits},
 	"divide":         {"divide(x, y, places)", []Kind{Float, Float, Int}, 0, divide},
 	"nullif_outside": {"nullif_outside(x, least, most)", []Kind{Float, Float, Float}, 0, keepingType("within")},
+
+	"decimal96":        {"decimal96(x) or decimal96(x, 32)", []Kind{Float, Int}, 1, in96Bits},
+	"add96":            {"add96(x, y)", []Kind{Float, Float}, 0, in96Bits},
+	"multiply96":       {"multiply96(x, y)", []Kind{Float, Float}, 0, in96Bits},
+	"divide96":         {"divide96(x, y)", []Kind{Float, Float}, 0, in96Bits},
+	"sqrt96":           {"sqrt96(x)", []Kind{Float}, 0, in96Bits},
+	"checked_product":  {"checked_product(x, y)", []Kind{Float, Float}, 0, as("checked_product", Float)},
+	"checked_quotient": {"checked_quotient(x, y)", []Kind{Float, Float}, 0, as("checked_quotient", Float)},
 }
 
 func ofFloat(name string) function { return function{name + "(x)", []Kind{Float}, 0, as(name, Float)} }
@@ -72,6 +80,27 @@ func trunc(t *translator, c *sql.Call, args []Expr) Expr {
 
 func toBits(t *translator, c *sql.Call, args []Expr) Expr {
 	return Call(c.Name, Type{Kind: Int, narrow: t.bounded(c, args, 1, 64) <= 32}, args...)
+}
+
+// in96Bits keeps the places that the types of a sum or a product give, since typed sinks need them.
+func in96Bits(_ *translator, c *sql.Call, args []Expr) Expr {
+	const mostPlaces = 28
+	x := Call(c.Name, Type{Kind: Decimal, Scale: -1}, args...)
+	places := 0
+	for _, arg := range args {
+		switch t := arg.Type; {
+		case c.Name == "divide96", c.Name == "sqrt96", t.Kind != Int && t.Kind != Decimal, t.Scale < 0:
+			return x
+		case c.Name == "multiply96":
+			places += t.Scale
+		default:
+			places = max(places, t.Scale)
+		}
+	}
+	if places > mostPlaces {
+		return x
+	}
+	return decimal(x, places)
 }
 
 func divide(t *translator, c *sql.Call, args []Expr) Expr {

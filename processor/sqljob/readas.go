@@ -1,0 +1,55 @@
+package sqljob
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
+)
+
+// declareForReader tells the reader of the option read_as, if there is one, the type of a column that a record's value or key has.
+func (s *source) declareForReader(def sql.ColumnDef) {
+	as := s.node.part("read_as")
+	if as == nil || (as.part("value") == nil && as.part("key") == nil) || def.As != nil {
+		return
+	}
+	if def.Metadata != nil && !strings.HasPrefix(def.Metadata.Text, "key.") {
+		return
+	}
+	if as.part("types") == nil {
+		as.add(mapping(def.Name, "types"))
+	}
+	n := s.foreignType(def.Name.Written, def.Type)
+	// Flink's job fails where an event time is null, so no other form of it can give other rows.
+	if reader := as.part("value"); def.Name.Text == s.watermarked && reader != nil && recordformat.Reader(reader.value).IsFlink() {
+		n = text(def.Type, def.Name.Written, string(recordformat.Any))
+	}
+	as.part("types").add(n)
+}
+
+// foreignType returns a type as read_as has it. Times and decimals stay as they are if the source says how they are written.
+func (s *source) foreignType(name string, written sql.Type) *node {
+	switch {
+	case written.Name == "row":
+		members := mapping(written, "row")
+		for _, part := range written.Parts {
+			members.add(s.foreignType(part.Name.Written, part.Type))
+		}
+		return mapping(written, name, members)
+	case written.Parts != nil:
+		return mapping(written, name, s.foreignType(written.Name, written.Parts[len(written.Parts)-1].Type))
+	}
+	t := meaning.Flink.TypeOf(written) // both engines have the same names
+	kind, _, _ := strings.Cut(t.String(), "(")
+	switch decimals := s.node.part("decimals"); {
+	case t.IsFloat():
+		kind = string(recordformat.Double)
+	case t.IsTimestamp() && slices.ContainsFunc(s.clock.parts, isTimeForm),
+		t.IsDecimal() && decimals != nil && decimals.value == "base64",
+		!slices.Contains(recordformat.SingleTypes, recordformat.Type(kind)):
+		kind = string(recordformat.Any)
+	}
+	return text(written, name, kind)
+}
