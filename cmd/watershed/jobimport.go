@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
@@ -32,7 +31,7 @@ func newJobImport() *cobra.Command {
 			if err := errInvalid(ofJobs.validateHere(args, [][]byte{written})); err != nil {
 				return err
 			}
-			text, report, err := sqljob.Import(args[0], written, dump.SchemaFilesBeside(args[0]))
+			text, report, err := sqljob.Import(args[0], written)
 			if err != nil {
 				return err
 			}

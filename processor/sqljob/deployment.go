@@ -29,7 +29,7 @@ func OfNode(inForce uint32, running func(name string) []byte) Deployment {
 	}
 }
 
-// OpenAt is OpenAll for a file that goes to a deployment. SQL gets its first translation if that is running, or if the nodes take no other.
+// OpenAt is OpenAll for a file that goes to a deployment. SQL gets an earlier translation if that is running, or if the nodes take no other.
 // They are asked only if the translations differ.
 func OpenAt(d Deployment, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
 	files, err := openEach(name, written, beside, d.open)
@@ -65,40 +65,43 @@ func checkTargets(files []*File) error {
 
 func (d Deployment) open(r result) (*File, error) {
 	newest, refusal := r.openNewest()
-	first, err := r.openFirst()
-	if err != nil || (refusal == nil && sourcemap.Same(first.Text, newest.Text)) {
-		return newest, refusal
-	}
-	old, err := first.Plan()
-	if err != nil {
-		return newest, refusal
-	}
-
-	switch runs, err := d.runs(old); {
-	case err != nil:
-		return nil, err
-	case runs && refusal != nil:
-		first.Warnings = []string{fmt.Sprintf("the %s runs on, but a new one would be refused: %v", old.Kind(), refusal)}
-		return first, nil
-	case runs:
-		how := "apply it under a new name"
-		if old.Needs().Shards {
-			how = fmt.Sprintf("watershed job replay %s --job %s", old.Name, r.file)
+	for _, earlier := range r.openEarlier() {
+		if refusal == nil && sourcemap.Same(earlier.Text, newest.Text) {
+			continue
 		}
-		first.Warnings = []string{fmt.Sprintf("the %s keeps an earlier translation of its SQL; for the corrected one, %s", old.Kind(), how)}
-		return first, nil
-	case refusal != nil:
-		return nil, refusal
-	case dialect.IsScript(r.text): // it keeps its engine's meaning, or the nodes refuse it
-		return newest, nil
+		old, err := earlier.Plan()
+		if err != nil {
+			continue
+		}
+		switch runs, err := d.runs(old); {
+		case err != nil:
+			return nil, err
+		case runs:
+			earlier.Warnings = []string{keptWarning(old, r.file, refusal)}
+			return earlier, nil
+		case refusal != nil, dialect.IsScript(r.text): // a script keeps its engine's meaning, or the nodes refuse it
+			continue
+		}
+		if only, err := d.acceptsOnly(old, newest); err != nil || !only {
+			return newest, err
+		}
+		earlier.Warnings = []string{fmt.Sprintf("the %s gets an earlier translation of its SQL; the corrected one needs format %d in every region (watershed upgrade)",
+			old.Kind(), format.Repair)}
+		return earlier, nil
 	}
+	return newest, refusal
+}
 
-	if only, err := d.acceptsOnly(old, newest); err != nil || !only {
-		return newest, err
+// keptWarning tells of a running job that keeps its translation. refusal is that of a new job, or nil.
+func keptWarning(old *plan.Plan, file string, refusal error) string {
+	if refusal != nil {
+		return fmt.Sprintf("the %s runs on, but a new one would be refused: %v", old.Kind(), refusal)
 	}
-	first.Warnings = []string{fmt.Sprintf("the %s gets an earlier translation of its SQL; the corrected one needs format %d in every region (watershed upgrade)",
-		old.Kind(), format.Repair)}
-	return first, nil
+	how := "apply it under a new name"
+	if old.Needs().Shards {
+		how = fmt.Sprintf("watershed job replay %s --job %s", old.Name, file)
+	}
+	return fmt.Sprintf("the %s keeps an earlier translation of its SQL; for the corrected one, %s", old.Kind(), how)
 }
 
 // runs reports whether a job runs with j's meaning.

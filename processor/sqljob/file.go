@@ -37,8 +37,6 @@ type File struct {
 	Several   bool     // what the user wrote has other jobs or pipes too
 	Columns   []Column // if the view declares them, or a primary key
 	OnlyOrder bool     // as of a dialect.Translation
-
-	uncorrected bool // see openScript
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -74,8 +72,12 @@ func openEach(name string, written []byte, beside func(name string) ([]byte, err
 	}
 	text := decode(written)
 	t, err := dialect.Translate(text)
-	if err != nil {
-		return nil, inFile(name, err)
+	if err != nil { // its jobs may be running, and open refuses those that are not
+		earlier, refusal := dialect.TranslateAs(dialect.Corrected, text)
+		if refusal != nil {
+			return nil, inFile(name, err)
+		}
+		t = earlier
 	}
 	kept := dialect.Redact(text)
 	results, err := resultsOf(t.Statements)
@@ -100,19 +102,22 @@ func openEach(name string, written []byte, beside func(name string) ([]byte, err
 }
 
 // openNewest returns the translation that a new job gets.
-func (r result) openNewest() (*File, error) {
-	if dialect.IsScript(r.text) {
-		return r.openScript()
-	}
-	return r.open(scalar.Newest, dialect.Corrected)
-}
+func (r result) openNewest() (*File, error) { return r.open(scalar.Newest, dialect.Faithful) }
 
-// openFirst returns the earliest translation that may be running.
-func (r result) openFirst() (*File, error) {
-	if dialect.IsScript(r.text) {
-		return r.open(scalar.Corrected, dialect.First)
+// openEarlier returns the earlier translations that may be running, the latest first.
+func (r result) openEarlier() (files []*File) {
+	add := func(v scalar.Version, edition dialect.Edition) {
+		if f, err := r.open(v, edition); err == nil {
+			files = append(files, f)
+		}
 	}
-	return r.open(scalar.First, dialect.First)
+	if dialect.IsScript(r.text) {
+		add(scalar.Newest, dialect.Corrected)
+		add(scalar.Corrected, dialect.First)
+	} else {
+		add(scalar.First, dialect.First)
+	}
+	return files
 }
 
 func (r result) open(v scalar.Version, edition dialect.Edition) (*File, error) {

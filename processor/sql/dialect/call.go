@@ -78,6 +78,9 @@ func isUTF8(e sql.Expr) bool {
 // unnested translates the argument of UNNEST. RisingWave would take all levels of an array apart, and Watershed takes one.
 func (sc *scope) unnested(e sql.Expr) meaning.Typed {
 	x := sc.expr(e)
+	if x.Type.IsHeaders() {
+		refuse(e, meaning.HeaderAdvice, "UNNEST of headers is not supported")
+	}
 	if !sc.isFlink() && x.Type.Element().IsArray() {
 		refuse(e, "an array of single values or of structs", "UNNEST of an array of arrays is not supported")
 	}

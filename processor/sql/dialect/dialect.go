@@ -112,10 +112,11 @@ type Edition = meaning.Edition
 const (
 	First     = meaning.First
 	Corrected = meaning.Corrected
+	Faithful  = meaning.Faithful
 )
 
 // Translate reads a text in any dialect. An error is an *sql.Error.
-func Translate(text string) (*Translation, error) { return TranslateAs(Corrected, text) }
+func Translate(text string) (*Translation, error) { return TranslateAs(Faithful, text) }
 
 // TranslateAs is Translate by the rules of an edition.
 func TranslateAs(edition Edition, text string) (_ *Translation, err error) {
@@ -140,7 +141,14 @@ func TranslateAs(edition Edition, text string) (_ *Translation, err error) {
 			panic(r)
 		}
 	}()
-	return newScript(name, edition, parsed).translate(), nil
+	s := newScript(name, edition, parsed)
+	t := s.translate()
+	if len(s.shown) == 0 || edition < Faithful {
+		return t, nil
+	}
+	again := newScript(name, edition, must(sql.ParseScript(text))) // now it is known which jobs must check for -0
+	again.checked = s.shown
+	return again.translate(), nil
 }
 
 // String returns the translation as a file.

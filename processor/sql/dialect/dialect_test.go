@@ -56,7 +56,7 @@ func open(text string) (files []*sqljob.File, jobs []*job.Job, _ error) {
 // checkTwins checks that a script, what job import prints, and what is kept of it are the same jobs.
 func checkTwins(t *testing.T, text string, files []*sqljob.File) {
 	t.Helper()
-	printed, _, _ := sqljob.Import("x.sql", []byte(text), os.ReadFile)
+	printed, _, _ := sqljob.Import("x.sql", []byte(text))
 	for _, twin := range []string{printed, sourcemap.Of(files[0].Text).Text()} {
 		again, _, err := open(twin)
 		if !slices.EqualFunc(files, again, func(a, b *sqljob.File) bool { return sourcemap.Same(a.Text, b.Text) }) {
@@ -129,13 +129,16 @@ func TestScriptsKeepTheirTranslationsAndReports(t *testing.T) {
 			return err.Error()
 		}
 		checkTwins(t, d.Input, files)
-		printed, _, _ := sqljob.Import("x.sql", []byte(d.Input), os.ReadFile)
-		first, err := dialect.TranslateAs(dialect.First, d.Input)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if first.String() != printed {
-			printed = first.String() + "-- corrected:\n" + printed
+		var printed, last string
+		for edition, heading := range []string{dialect.First: "", dialect.Corrected: "-- corrected:\n", dialect.Faithful: "-- faithful:\n"} {
+			translation, err := dialect.TranslateAs(dialect.Edition(edition), d.Input)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if translation.String() != last {
+				last = translation.String()
+				printed += heading + last
+			}
 		}
 		return strings.ReplaceAll(printed, "\n\n", "\n") + strings.Join(files[0].Warnings, "\n")
 	})

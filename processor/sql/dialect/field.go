@@ -27,11 +27,7 @@ func (s *source) readAsEngine(f *field) {
 	if typ.HasNanos() {
 		refuse(f.def.Type, "at most 6 places, which cuts the times", "%s has nanoseconds", strict.Shorten(f.def.Name.Written))
 	}
-	s.noteDifferences(f.def, typ)
-	if s.inKey(f.def) || (s.changes != "" && slices.ContainsFunc(s.table.Key, func(n sql.Name) bool { return n.Text == f.def.Name.Text })) {
-		if s.givesNulls() {
-			s.note(f.def.Name, "replaced: null for a key of another type by its value, where that can be converted")
-		}
+	if s.inKey(f.def) || (s.changes != "" && s.inPrimaryKey(f.def)) {
 		return
 	}
 	name := s.spelled(f.def.Name)
@@ -41,7 +37,7 @@ func (s *source) readAsEngine(f *field) {
 		return
 	}
 	e := sql.Fill(name, d.expr, reference(raw), text(name, s.nullText))
-	if s.format == "csv" {
+	if s.format == "csv" && d.typ == "text" {
 		e = must(s.Assign(meaning.Typed{Expr: e, Type: s.typeNamed("text")}, s.Engine.Declare(f.def.Type))).Expr
 	}
 	f.raw = &sql.ColumnDef{Name: raw, Type: sql.Type{Pos: f.def.Type.Pos, Name: d.typ}, NotNull: f.def.NotNull, Metadata: text(name, "field."+f.def.Name.Written)}
@@ -58,6 +54,8 @@ func (s *source) decodingOf(f *field, typ meaning.Type) (none decoding) {
 		return decoding{"text", "nullif(coalesce($1, ''), $2)"}
 	case s.nullText != "":
 		return decoding{"text", "nullif($1, $2)"}
+	case s.Edition >= Faithful:
+		return s.besideReader(f, typ)
 	case typ.IsTimestamp() && (saysTimes || f.hasWatermark()): // a record without its event time is invalid
 	case typ.IsFloat() && s.givesNulls() && s.Edition >= Corrected:
 		return decoding{"scalar", s.floatOrNull()}
@@ -68,6 +66,21 @@ func (s *source) decodingOf(f *field, typ meaning.Type) (none decoding) {
 	}
 	return none
 }
+
+// besideReader is decodingOf for what the option read_as does not cover.
+func (s *source) besideReader(f *field, typ meaning.Type) (none decoding) {
+	switch {
+	case s.format == "csv" && typ.IsFloat() && s.Checks != meaning.NoZeros: // its cast checks for -0
+		return decoding{"text", "$1"}
+	case s.reader != "" && f.def.Type.Name == "time": // it is handed on as a text, though it may be a number
+		return decoding{"text", "$1"}
+	case s.reader == "" && !s.isFlink() && typ.String() == "decimal":
+		return decoding{"numeric", "decimal96($1)"}
+	}
+	return none
+}
+
+// The rest of this file is for the editions before Faithful, which have no read_as.
 
 const (
 	datePattern   = `\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])`
@@ -141,37 +154,4 @@ func (s *source) floatOrNull() string {
 		onlyThere = `^\s*[-+]?(?:NaN|Infinity|\.?\d[-+\d.eE]*[dDfF]|[\d.]+[eE]\+?\d+|0[xX]\S+[pP]\S+)\s*$`
 	}
 	return "coalesce(TRY_CAST($1 AS double), TRY_CAST($1::text AS double), regexp_extract($1::text, '" + onlyThere + "')::double)"
-}
-
-// noteDifferences reports the values of a column that no decoding reads as the engine does.
-func (s *source) noteDifferences(def sql.ColumnDef, typ meaning.Type) {
-	note := func(format string) { s.note(def.Name, "replaced: "+format, strict.Shorten(def.Name.Written)) }
-	if typ.IsFloat() || typ.HasPart(meaning.Type.IsFloat) {
-		s.noteFloats(def.Name)
-	}
-	if s.format != "json" && bytesAsText(def.Type).String() != def.Type.String() {
-		note("the bytes of %s by a text, which a sink does not write in base64")
-	}
-	if s.isFlink() {
-		if def.Type.Name == "char" || def.Type.Name == "character" {
-			note("a cast of %s to its own type, which Flink skips, by one that pads or cuts it")
-		}
-		if s.skipsErrors && typ.HasPart(func(part meaning.Type) bool { return part.IsFloat() || s.flinkOrNull(part).expr != "" }) {
-			note("null within %s, for a time in another form or an integer beyond its type, by that value; and NaN there by null")
-		}
-		return
-	}
-	if typ.IsDecimal() || typ.HasPart(meaning.Type.IsDecimal) {
-		note("the 28 digits of %s, or the 17 of a fraction in JSON, by all that are written")
-	}
-	if s.format != "json" {
-		return
-	}
-	s.note(s.table.Name, "replaced: fields in any case by those that are spelled as their columns; and null for a number with spaces, or an integer such as 1e2, by that number")
-	if s.changes == "debezium" {
-		s.note(s.table.Name, "replaced: null for a field of another type by its value, where that can be converted")
-	}
-	if def.Type.Parts != nil {
-		note("null for all of %s, if a part has another type, by converting that part or making it null. NaN, a time as a number, and a STRUCT in quotes are null there")
-	}
 }

@@ -2,12 +2,11 @@ package dialect_test
 
 import (
 	"fmt"
-	"os"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -26,11 +25,24 @@ func TestAFieldGivesTheEnginesValueOrIsInvalid(t *testing.T) {
 		script, typ, expr string
 		want              values
 	}{
-		{lenientFlink, "DOUBLE", "v", values{`1.5`: "1.5", `2`: "2", `" +1."`: "1", `"x"`: "null", `true`: "null", `{}`: "null", `"nan"`: "null",
+		{lenientFlink, "DOUBLE", "v", values{`1.5`: "1.5", `2`: "2", `" +1."`: "1", `"x"`: "null", `true`: "null", `{}`: invalid, `"nan"`: "null",
 			`"NaN"`: invalid, `" -Infinity"`: invalid, `"1.5d"`: invalid, `"0x1p3"`: invalid}},
 		{lenientFlink, "CHAR(3)", "ARRAY[v = 'a', v = 'a  ', v > 'a']", values{`"a"`: "[true,false,false]", `"a  "`: "[false,true,true]"}},
 		{risingWaveJSON, "DOUBLE", "v", values{`"1.5"`: "1.5", `"x"`: "null", `"nan"`: invalid, `"-inf"`: invalid}},
 		{risingWaveJSON, "INT", "v", values{`-7`: "-7", `"+7"`: "7", `2.7`: "null", `5.0`: "null", `2147483648`: "null", `true`: "null", `[1]`: "null"}},
+		{risingWaveJSON, "INT", "v", values{`1e2`: "null", `" 7"`: "null"}},
+		{risingWaveJSON, "INT", "ARRAY[v * v, v - 1, -v, abs(v), v / -1, v::smallint]", values{`3`: "[9,2,-3,3,-3,3]", `-2147483648`: "[null,null,null,null,null,null]"}},
+		{risingWaveJSON, "INT[]", "v", values{`[1,"2",null]`: "[1,2,null]", `[1,2.5]`: "null"}},
+		{risingWaveJSON, "STRUCT<a INT, b BOOLEAN>", "(v).a", values{`{"a":1,"b":"true"}`: "null", `"{\"A\": 1}"`: "1", `"{"`: "null"}},
+		{risingWaveJSON, "DOUBLE[]", "v", values{`["NaN"]`: invalid}},
+		{risingWaveJSON, "NUMERIC", "v::varchar", values{`1.50`: "1.5", `"1.50"`: "1.50", `0.30000000000000004`: "0.3", `1e30`: "null", `"NaN"`: invalid}},
+		{risingWaveJSON, "NUMERIC", "v / 3 * 3 - 1", values{`1`: "-0.0000000000000000000000000001"}},
+		{risingWaveJSON, "DOUBLE", "round(v)::varchar", values{`0.2`: "0", `-0.2`: invalid, `"-0"`: invalid}},
+		{lenientFlink, "DOUBLE", "v * -1", values{`0`: "0", `-0.0`: "0"}},
+		{lenientFlink, "DOUBLE", "CAST(v AS DECIMAL(4, 1))", values{`"NaN"`: invalid}},
+		{risingWaveJSON, "TIMESTAMP", "v", values{`"2026-03-01T10:00:00+02:00"`: "10:00:00", `1772359507000001`: "10:05:07.000001Z", `"1772359507"`: "null"}},
+		{risingWaveJSON, "TIMESTAMPTZ", "v", values{`"2026-03-01 10:00:00 +02"`: "08:00:00", `"2026-03-01 10:00:00"`: "null", `1772359507`: "10:05:07"}},
+		{strings.Replace(risingWaveJSON, ";", " (timestamptz.handling.mode = 'milli');", 1), "TIMESTAMPTZ", "v", values{`1000`: "1970-01-01T00:00:01"}},
 		{risingWaveJSON, "BIGINT", "v", values{`9223372036854775807`: "9223372036854775807", `-9223372036854775809`: "null"}},
 		{risingWaveJSON, "VARCHAR", "v", values{`"{}"`: "{}", `{}`: "null", `[1]`: "null", `1.50`: "1.5", `true`: "true"}},
 		{risingWaveJSON, "TIMESTAMP", "v AT TIME ZONE 'Europe/Zurich'", values{
@@ -57,61 +69,84 @@ func TestRisingWavesBytesAreCountedAndPrintedAsBytes(t *testing.T) {
 	}
 }
 
-func TestWhatMayDifferIsReportedAtItsPlace(t *testing.T) {
-	for _, c := range []struct{ script, typ, expr, at, note string }{
-		{lenientFlink, "ARRAY<ROW<n INT>>", "v", "v ARRAY", "null within v"},
-		{lenientFlink, "INT", "v * -1e0", "-1e0", "-0 by 0"},
-		{lenientFlink, "CHAR(3)", "v", "v CHAR", "its own type"},
-		{risingWaveJSON, "INT", "v", "t (", "fields in any case"},
-		{risingWaveJSON, "INT", "v * v", "* v", "overflows"},
-		{risingWaveJSON, "INT[]", "v", "v INT", "null for all of v"},
-		{risingWaveJSON, "NUMERIC", "v", "v NUMERIC", "28 digits"},
-		{risingWaveJSON, "NUMERIC", "v * v", "* v", "28 digits"},
-		{risingWaveJSON, "NUMERIC", "v / 3", "/ 3", "28 digits"},
-	} {
-		script := fmt.Sprintf(c.script, c.typ, c.expr)
-		translation, err := dialect.Translate(script)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !slices.ContainsFunc(translation.Report, func(n dialect.Note) bool {
-			return strings.HasPrefix(script[n.Character-1:], c.at) && strings.Contains(n.Text, c.note)
-		}) {
-			t.Errorf("%s\nhas no %q at %q: %v", script, c.note, c.at, translation.Report)
-		}
+func TestRisingWaveFindsFieldsInAnyCase(t *testing.T) {
+	rows, leftOut := runOn(t, `{"E":1,"e":2,"USERID":3,"S":{"nAME":"x"},"Ts":1772359507000}`, `CREATE SOURCE t (E INT, "E" INT, userId INT, s STRUCT<Name VARCHAR>,
+		ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (connector = 'kafka', topic = 't') FORMAT PLAIN ENCODE JSON; SELECT e, "E" AS f, userId, (s).Name, ts FROM t`)
+	if rows != "(e=2 f=1 userid=3 name=x ts=10:05:07)" {
+		t.Error(rows, leftOut)
+	}
+}
+
+func TestRisingWaveConvertsLessInDebeziumsChanges(t *testing.T) {
+	rows, leftOut := runOn(t, `{"payload":{"op":"c","after":{"ID":1,"n":"7","s":7,"b":1,"j":"{\"a\":2}","d":20513,"ts":1772359507000}}}`+"\n"+`{"op":"c","after":{"id":"2"}}`,
+		`CREATE TABLE t (id INT PRIMARY KEY, n INT, s VARCHAR, b BOOLEAN, j JSONB, d DATE, ts TIMESTAMP) WITH (connector = 'kafka', topic = 't') FORMAT DEBEZIUM ENCODE JSON;
+		SELECT id, n, s, b, j ->> 'a' AS a, d::varchar, ts FROM t`)
+	if rows != "(id=1 n=null s=null b=true a=2 d=2026-03-01 ts=10:05:07)" || leftOut == "" {
+		t.Error(rows, leftOut)
+	}
+}
+
+func TestRisingWavesAveragesHave28Digits(t *testing.T) {
+	rows, leftOut := runOn(t, "{\"v\":1}\n{\"v\":2}\n{\"v\":2}", fmt.Sprintf(risingWaveJSON, "INT",
+		"avg(v), var_samp(v), left(stddev_pop(v)::varchar, 27), var_samp(v) FILTER (WHERE v > 2) AS none, avg(v) FILTER (WHERE v > 2) AS empty, sum(v / 3.0)"))
+	if rows != "(avg=1.6666666666666666666666666667 var_samp=0.3333333333333333333333333335 left=0.4714045207910316829338962 none=null empty=null x=1.6666666666666666666666666667)" {
+		t.Error(rows, leftOut)
+	}
+}
+
+func TestRisingWavesSinkHasBytesInBase64(t *testing.T) {
+	rows, leftOut := runOn(t, "abc\né\n", `CREATE SOURCE t (b BYTEA) WITH (connector = 'kafka', topic = 't') FORMAT PLAIN ENCODE BYTES;
+		CREATE SINK s AS SELECT b, substr(b, 2) AS rest FROM t WITH (connector = 'kafka', topic = 's') FORMAT PLAIN ENCODE JSON`)
+	if rows != "(b=YWJj rest=YmM=)" || !strings.Contains(leftOut, "counts bytes") {
+		t.Error(rows, leftOut)
+	}
+}
+
+func TestMinusZeroInCSVIsInvalidWhereItWouldShow(t *testing.T) {
+	rows, leftOut := runOn(t, "id,f\n1,-0.0\n2,0\n3,\n", "CREATE TABLE t (id INT, f DOUBLE) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'csv'); SELECT id, CAST(f AS STRING) AS s FROM t")
+	if rows != "(id=2 s=0.0) (id=3 s=null)" || !strings.Contains(leftOut, "-0") {
+		t.Error(rows, leftOut)
 	}
 }
 
 func TestARunningScriptKeepsItsEdition(t *testing.T) {
-	script := fmt.Sprintf(risingWaveJSON, "INT", "sum(v)")
-	first, err := dialect.TranslateAs(dialect.First, script)
-	if err != nil {
-		t.Fatal(err)
-	}
-	old, _, err := open(first.String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, running := range [][]byte{nil, old[0].Text} {
-		files, err := sqljob.OpenAt(sqljob.OfNode(format.Newest, func(string) []byte { return running }), "x.sql", []byte(script), nil)
-		if err != nil {
-			t.Fatal(err)
+	for expr, warning := range map[string]string{"sum(v)": "job replay", "sum(ln(v * 1.5))": "a new one would be refused"} {
+		script := fmt.Sprintf(risingWaveJSON, "INT", expr)
+		apply := func(running []byte) ([]*sqljob.File, error) {
+			return sqljob.OpenAt(sqljob.OfNode(format.Newest, func(string) []byte { return running }), "x.sql", []byte(script), nil)
 		}
-		kept := sourcemap.Same(files[0].Text, old[0].Text)
-		warned := strings.Contains(files[0].Warnings[0], "job replay")
-		if runs := running != nil; kept != runs || warned != runs {
-			t.Errorf("runs: %t, kept: %t, warned: %t", runs, kept, warned)
+		for edition := range dialect.Faithful {
+			earlier, err := dialect.TranslateAs(edition, script)
+			if err != nil {
+				t.Fatal(err)
+			}
+			old, _, err := open(earlier.String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if files, err := apply(old[0].Text); err != nil || !sourcemap.Same(files[0].Text, old[0].Text) || !strings.Contains(files[0].Warnings[0], warning) {
+				t.Errorf("%s does not keep edition %d with a warning: %v", expr, edition, err)
+			}
+			if files, err := apply(nil); err == nil && sourcemap.Same(files[0].Text, old[0].Text) {
+				t.Errorf("a new job of %s gets edition %d", expr, edition)
+			}
 		}
 	}
 }
 
-func TestAScriptThatHasNoRoomForCorrectionsRunsAndSaysSo(t *testing.T) {
-	script := fmt.Sprintf(lenientFlink, "DOUBLE", "v"+strings.Repeat(" + v", 29))
-	if rows, leftOut := runOn(t, `{"v":1}`, script); rows != "(x=30)" {
-		t.Error(rows, leftOut)
+func TestAScriptWaitsForTheFormatThatItsMeaningNeeds(t *testing.T) {
+	files, _, err := open(fmt.Sprintf(risingWaveJSON, "INT", "v"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	_, report, err := sqljob.Import("x.sql", []byte(script), os.ReadFile)
-	if err != nil || !sqljob.IsReport(report[0]) || !strings.Contains(report[0], "NaN") {
-		t.Error(report, err)
+	if _, err := job.Load("x.sql", files[0].Text, job.BuiltinsAt(format.Engines-1)); !strings.Contains(fmt.Sprint(err), "watershed upgrade") {
+		t.Error(err)
+	}
+}
+
+func TestALongExpressionReadsFieldsAsAShortOneDoes(t *testing.T) {
+	rows, leftOut := runOn(t, `{"v":1}`+"\n"+`{"v":"NaN"}`, fmt.Sprintf(lenientFlink, "DOUBLE", "v"+strings.Repeat(" + v", 59)))
+	if rows != "(x=60)" || leftOut == "" {
+		t.Error(rows, leftOut)
 	}
 }

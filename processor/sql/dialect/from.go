@@ -50,7 +50,7 @@ func (sc *scope) from(f *sql.From) *sql.From {
 		out.As = named(cmp.Or(f.As, f.Name), r.native)
 	}
 	if f.Window != nil {
-		out.Window = sc.cut(r, f.Window)
+		out = sc.cut(out, r, f.Window)
 	}
 	if f.AsOf != nil {
 		out.AsOf = sc.asOf(f.AsOf, r)
@@ -127,6 +127,7 @@ func (sc *scope) join(j *sql.Join) *sql.Join {
 		both.columns = append(both.columns, &column{name: left.name, typ: sc.Engine.Common(left.typ, right.typ)})
 		out.Using = append(out.Using, named(name, left.name))
 	}
+	sc.useAsKey(both.columns...)
 	sc.relations = slices.Insert(sc.relations, first, both)
 	return out
 }

@@ -115,7 +115,9 @@ func (sc *scope) selection(q *sql.Select) rows {
 			sc.measure(out.Items[i].Expr)
 			out.GroupBy = append(out.GroupBy, out.Items[i].Expr)
 		default:
-			out.GroupBy = append(out.GroupBy, sc.expr(e).Expr)
+			key := sc.expr(e)
+			sc.UseAsKey(key.Type)
+			out.GroupBy = append(out.GroupBy, key.Expr)
 		}
 	}
 	out.Having = sc.expr(q.Having).Expr
@@ -123,6 +125,7 @@ func (sc *scope) selection(q *sql.Select) rows {
 	sc.checkRegrouping(q, lists.Map(q.GroupBy, sc.columnOf))
 	if q.Distinct {
 		sc.checkRegrouping(q, out.columns)
+		sc.useAsKey(out.columns...)
 	}
 	out.arrival = sc.arrivalOf(out)
 	return out

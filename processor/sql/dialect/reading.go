@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -18,10 +19,11 @@ type reading struct {
 	format  string       // json, csv, avro, protobuf or raw
 	changes string       // upsert or debezium; "" for events
 
-	skipsErrors bool   // Flink's JSON gives null for a field that it can't read
-	isoTimes    bool   // it reads times with a T, and else those with a space
-	keepsEmpty  bool   // an empty field of CSV is an empty text
-	nullText    string // what else stands for null there
+	reader      recordformat.Reader // of its values; "" if Watershed's own does
+	skipsErrors bool                // Flink's JSON gives null for a field that it can't read
+	isoTimes    bool                // it reads times with a T, and else those with a space
+	keepsEmpty  bool                // an empty field of CSV is an empty text
+	nullText    string              // what else stands for null there
 
 	keyFormat string
 	keyFields []sql.Name // the columns that only the record's key has
@@ -93,7 +95,7 @@ func (o *options) flinkFormat(r *reading, upserts bool) {
 		o.take(ofValue(written + ".schema-include")...)
 		r.skipsErrors = o.isSet(ofValue(written + ".ignore-parse-errors")...)
 		if r.skipsErrors {
-			o.set("mistyped", "null")
+			o.readAs(r, flinkReader(r.isoTimes))
 		} else {
 			o.set("mistyped", "convert")
 		}
@@ -124,6 +126,24 @@ func (o *options) flinkFormat(r *reading, upserts bool) {
 	o.requireDefault("utf-8", ofValue("raw.charset")...)
 }
 
+func flinkReader(isoTimes bool) recordformat.Reader {
+	if isoTimes {
+		return recordformat.FlinkISO
+	}
+	return recordformat.Flink
+}
+
+// readAs has JSON read by an engine that gives null for what it can't read.
+func (o *options) readAs(r *reading, reader recordformat.Reader) {
+	if o.Edition < Faithful {
+		o.set("mistyped", "null")
+		return
+	}
+	r.reader = reader
+	o.set("mistyped", "convert")
+	o.set("read_as.value", string(reader))
+}
+
 func (o *options) setFormat(format string) {
 	switch format {
 	case "":
@@ -144,6 +164,9 @@ func (o *options) requireSchema(format string) {
 }
 
 func (o *options) setKeyFormat(r *reading) {
+	if r.keyFormat == "json" && o.Edition >= Faithful && o.isSet("key.json.ignore-parse-errors") {
+		o.set("read_as.key", string(flinkReader(o.oneOf([]string{"sql", "iso-8601"}, "key.json.timestamp-format.standard") != "sql")))
+	}
 	if r.keyFormat == "json" || r.keyFormat == "avro" {
 		if r.keyFormat != r.format || r.changes != "upsert" {
 			o.set("key_format", r.keyFormat)
@@ -186,10 +209,20 @@ func (o *options) risingWaveFormat(r *reading) {
 	registry := o.has("schema.registry")
 	switch r.format {
 	case "json":
-		o.set("mistyped", "null")
-		if unit := o.oneOf([]string{"guess_number_unit", "utc_string", "utc_without_suffix", "milli", "micro"}, "timestamptz.handling.mode"); unit == "milli" {
+		reader := recordformat.RisingWave
+		if r.changes == "debezium" {
+			reader = recordformat.RisingWaveDebezium
+		}
+		o.readAs(r, reader)
+		if r.reader != "" && r.changes != "" {
+			o.set("read_as.key", string(reader))
+		}
+		switch mode := o.oneOf([]string{"guess_number_unit", "utc_string", "utc_without_suffix", "milli", "micro"}, "timestamptz.handling.mode"); {
+		case r.reader != "" && mode != "guess_number_unit":
+			o.set("read_as.instants", mode)
+		case mode == "milli":
 			o.set("time.unit", "ms")
-		} else if unit == "micro" {
+		case mode == "micro":
 			o.set("time.unit", "us")
 		}
 		if registry {

@@ -52,6 +52,7 @@ func (s *script) resultOf(o *object) *result {
 	}
 	r := &result{script: s, name: o.name, inputs: map[*object]*input{}}
 	o.result = r
+	defer r.watchSigns()()
 	v := &sql.CreateView{Pos: o.name.Pos, Materialized: true, Name: o.name}
 	var q rows
 	if o.view != nil {
@@ -60,6 +61,8 @@ func (s *script) resultOf(o *object) *result {
 		q = r.inserted(o, v)
 	}
 	refuseUnlimited(q.columns...)
+	refuseHeaders(o.name, q.columns)
+	q = r.withEncodedBytes(o, q)
 	v.Select = q.Select
 	if v.Columns == nil {
 		v.Columns = lists.Map(q.columns, func(c *column) sql.ColumnDef {
@@ -82,6 +85,41 @@ func (s *script) resultOf(o *object) *result {
 		r.addSink(o)
 	}
 	return r
+}
+
+// watchSigns has expressions translated for this result, until done is called.
+func (r *result) watchSigns() (done func()) {
+	outer := r.Rewriter
+	var shown meaning.Zeros
+	r.Checks = r.checked[r.name.Text]
+	r.NoteSign = func(zeros meaning.Zeros) { shown = max(shown, zeros) }
+	if r.Checks != meaning.NoZeros {
+		r.note(r.name, "replaced: -0, whose sign %s would show in a text or a key. A record that has or gives one is invalid", r.name.Text)
+	}
+	return func() {
+		r.show(shown)
+		r.Rewriter = outer
+	}
+}
+
+// show notes that the sign of some zeros shows, also of those in the results that this one reads.
+func (r *result) show(zeros meaning.Zeros) {
+	if zeros <= r.shown[r.name.Text] {
+		return
+	}
+	r.shown[r.name.Text] = zeros
+	for o := range r.inputs {
+		if o.view == nil && o.result != nil {
+			o.result.show(zeros)
+		}
+	}
+}
+
+// useAsKey notes that rows are grouped or joined by some columns.
+func (s *script) useAsKey(columns ...*column) {
+	for _, c := range columns {
+		s.UseAsKey(c.typ)
+	}
 }
 
 // set gives the result an option.
@@ -220,6 +258,9 @@ func (r *result) inserted(o *object, v *sql.CreateView) (all rows) {
 		}
 		all = q
 	}
+	for _, name := range o.table.Key {
+		r.useAsKey(r.columnsNamed(all.columns, name)...)
+	}
 	if w := o.table.Watermark; w != nil { // its readers go by that time
 		for _, c := range r.columnsNamed(all.columns, w.Column) {
 			c.useAsTime()
@@ -244,6 +285,7 @@ func (r *result) assigned(q rows, in *sql.Insert, defs []sql.ColumnDef) rows {
 		refuse(in, "as many in both", "%s takes %d columns, and the query has %d", strict.Shorten(in.Into.Written), len(given), len(q.columns))
 	}
 	refuseUnlimited(q.columns...)
+	refuseHeaders(in, q.columns)
 	r.count(in, len(defs))
 	q = q.plain()
 	out := q.withoutItems()
@@ -252,6 +294,7 @@ func (r *result) assigned(q rows, in *sql.Insert, defs []sql.ColumnDef) rows {
 		var e sql.Expr = &sql.Cast{Pos: in.Pos, X: &sql.Literal{Pos: in.Pos}, To: r.Engine.Declare(def.Type)}
 		if at := slices.Index(given, c.name); at >= 0 {
 			e = must(r.Assign(meaning.Typed{Expr: q.Items[at].Expr, Type: q.columns[at].typ}, def.Type)).Expr
+			c.typ = c.typ.WithZerosOf(q.columns[at].typ)
 			c.fields = q.columns[at].fields
 		}
 		out.add(e, c)

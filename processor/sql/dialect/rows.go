@@ -140,7 +140,9 @@ func (s *script) combined(c sql.Compound, left, right rows) rows {
 		s.count(c, len(a.fields)+len(b.fields))
 		out.columns = append(out.columns, &column{name: a.name, typ: s.Engine.Common(a.typ, b.typ), fields: slices.Concat(a.fields, b.fields)})
 	}
-	if c.Op == "UNION" && c.All && s.Edition >= Corrected {
+	if c.Op != "UNION" || !c.All {
+		s.useAsKey(out.columns...)
+	} else if s.Edition >= Corrected {
 		out.arrival = arrivalOfUnion(left.arrival, right.arrival)
 	}
 	return out

@@ -221,7 +221,12 @@ func (sc *scope) part(e sql.Expr) (none meaning.Typed) {
 		q := sc.query(e.Query, sc.with, sc)
 		refuseUnlimited(q.columns...)
 		sc.sizes[q.Select] = sc.parts - before
-		x := meaning.Typed{Expr: &sql.Subquery{Pos: e.Pos, Exists: e.Exists, In: meaning.Unnamed(sc.expr(e.In).Expr), Query: q.Select}, Type: q.columns[0].typ}
+		in := sc.expr(e.In)
+		if e.In != nil {
+			sc.UseAsKey(in.Type)
+			sc.useAsKey(q.columns...)
+		}
+		x := meaning.Typed{Expr: &sql.Subquery{Pos: e.Pos, Exists: e.Exists, In: meaning.Unnamed(in.Expr), Query: q.Select}, Type: q.columns[0].typ}
 		if e.Exists || e.In != nil {
 			x.Type = sc.typeNamed("boolean")
 		}

@@ -33,10 +33,11 @@ type script struct {
 	sizes      map[*sql.Select]int // the parts of translated subqueries
 	statements []sql.Statement
 	notes      map[Note]bool
-	hasFloats  bool
-	stamped    bool // Kafka's timestamps are read
-	parts      int  // translated so far
-	depth      int  // of the queries and functions that are being translated
+	shown      map[string]meaning.Zeros // by result: those whose sign its rows would show
+	checked    map[string]meaning.Zeros // what an earlier pass has found of them
+	stamped    bool                     // Kafka's timestamps are read
+	parts      int                      // translated so far
+	depth      int                      // of the queries and functions that are being translated
 }
 
 // object is a table, a view or a sink of the script.
@@ -56,7 +57,7 @@ func newScript(dialect string, edition meaning.Edition, parsed *sql.Script) *scr
 	s := &script{
 		hints: map[sql.Pos][]sql.Option{}, objects: map[string][]*object{}, functions: map[string]*sql.CreateFunction{},
 		taken: map[string]bool{}, written: map[string]string{}, notes: map[Note]bool{},
-		spent: map[string]bool{}, withNames: map[*sql.CreateView]sql.Name{}, sizes: map[*sql.Select]int{},
+		spent: map[string]bool{}, withNames: map[*sql.CreateView]sql.Name{}, sizes: map[*sql.Select]int{}, shown: map[string]meaning.Zeros{},
 	}
 	s.Edition = edition
 	s.Engine = meaning.RisingWave
@@ -64,7 +65,6 @@ func newScript(dialect string, edition meaning.Edition, parsed *sql.Script) *scr
 		s.Engine = meaning.Flink
 	}
 	s.Note = func(at sql.Node, text string) { s.note(at, "replaced: %s", text) }
-	s.NoteFloat = s.noteFloats
 	for _, h := range parsed.Hints {
 		s.hints[h.After] = append(s.hints[h.After], h.Options...)
 		if h.Options == nil {
@@ -110,15 +110,6 @@ func (s *script) isFlink() bool { return s.Engine == meaning.Flink }
 
 func (s *script) note(at sql.Node, format string, args ...any) {
 	s.notes[Note{at.Place(), fmt.Sprintf(format, args...)}] = true
-}
-
-// noteFloats tells of -0, at the first float that is translated. Nearly any operator can make one, so no guard would do.
-func (s *script) noteFloats(at sql.Node) {
-	if !s.hasFloats {
-		s.note(at, "replaced: -0 by 0, in this float and all others. The engine prints the sign, and Flink groups by it. "+
-			"NaN and infinities make a record invalid, or are null within a cast that may give null")
-	}
-	s.hasFloats = true
 }
 
 func (s *script) add(statement sql.Statement) {

@@ -112,6 +112,11 @@ const recordTime = "$timestamp"
 
 // declare adds a column. It is translated when it is first read, so one that Watershed lacks does no harm until then.
 func (s *source) declare(def sql.ColumnDef) {
+	if s.reader != "" && !s.isFlink() {
+		def = s.folded(def)
+		// RisingWave leaves out a record whose primary key it can't read.
+		def.NotNull = def.NotNull || (s.dropsRepeats() && s.inPrimaryKey(def) && def.Metadata == nil)
+	}
 	written := def.Type.String()
 	if def.Metadata != nil || s.format == "raw" || (s.keyFormat == "raw" && s.inKey(def)) {
 		def.Type = bytesAsText(def.Type)
@@ -125,7 +130,10 @@ func (s *source) declare(def sql.ColumnDef) {
 		}
 		if def.Type.String() != written {
 			c.typ = c.typ.AsBytes()
-			s.note(def.Name, "replaced: the bytes of %s by the text that they are in UTF-8, also in sinks. Other bytes make a record invalid, or are null in a map", strict.Shorten(c.name))
+			s.note(def.Name, "replaced: the bytes of %s by the text that they are in UTF-8. Other bytes make a record invalid", strict.Shorten(c.name))
+		}
+		if def.Metadata != nil && def.Metadata.Text == "headers" && s.Edition >= Faithful {
+			c.typ = c.typ.AsHeaders(def.Type.String() != written)
 		}
 		if def.Metadata != nil && s.Zone != "" && c.typ.IsTimestamp() && !c.typ.IsInstant() {
 			s.addLocal(f)
@@ -151,6 +159,21 @@ func (s *source) declare(def sql.ColumnDef) {
 	}
 	s.columns = append(s.columns, c)
 	s.fields = append(s.fields, f)
+}
+
+// folded returns a column with the names that RisingWave looks for first.
+func (s *source) folded(def sql.ColumnDef) sql.ColumnDef {
+	if def.Name.Text != "" {
+		def.Name = s.spelled(def.Name)
+	}
+	if def.Type.Parts != nil {
+		def.Type.Parts = lists.Map(def.Type.Parts, s.folded)
+	}
+	return def
+}
+
+func (s *source) inPrimaryKey(def sql.ColumnDef) bool {
+	return slices.ContainsFunc(s.table.Key, func(n sql.Name) bool { return n.Text == def.Name.Text })
 }
 
 func (s *source) inKey(def sql.ColumnDef) bool {
@@ -185,6 +208,9 @@ func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	c.Options = append([]sql.Option{option(topic, "topic", topic.Text)}, s.reading.options...)
 	if c.Watermark != nil && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "max_future" }) {
 		c.Options = append(c.Options, option(c.Watermark.Column, "max_future", "none")) // no time is implausible to those engines
+	}
+	if s.Checks != meaning.NoZeros && s.format != "csv" {
+		c.Options = append(c.Options, option(topic, "read_as.minus_zero", "invalid"))
 	}
 	for _, n := range s.table.Key {
 		if c.Table {

@@ -94,14 +94,23 @@ func (w *rewriting) call(e *sql.Call) Typed {
 		c.Over.OrderBy = w.orders(e.Over.OrderBy)
 		c.Over.PartitionBy = nil
 		for _, by := range e.Over.PartitionBy {
-			c.Over.PartitionBy = append(c.Over.PartitionBy, Unnamed(w.expr(by).Expr))
+			key := w.expr(by)
+			w.UseAsKey(key.Type)
+			c.Over.PartitionBy = append(c.Over.PartitionBy, Unnamed(key.Expr))
+		}
+	}
+	for _, x := range args {
+		if e.Name == "atan2" {
+			w.ShowsSign(x.Type)
+		} else if e.Distinct || e.Name == "array_distinct" {
+			w.UseAsKey(x.Type)
 		}
 	}
 	for _, r := range rules[w.Engine][e.Name] {
 		if fitted, ok := w.fit(r, args); ok && w.err == nil {
-			x := r.write(w, &c, fitted)
+			x := w.ofBytes(r.write, &c, fitted)
 			w.noteDigits(e, x.Type)
-			return x
+			return w.checkedCall(e, x, args)
 		}
 	}
 	types := lists.Map(args, func(x Typed) string { return x.Type.String() })
@@ -184,15 +193,10 @@ func noting(text string, write writer) writer {
 // noteDigits tells the author of an aggregate whose last digits may not be the engine's.
 func (w *rewriting) noteDigits(c *sql.Call, t Type) {
 	divides := c.Name == "avg" || strings.HasPrefix(c.Name, "stddev") || strings.HasPrefix(c.Name, "var")
-	switch {
-	case t.kind == float && (divides || c.Name == "sum"):
+	if t.kind == float && (divides || c.Name == "sum") {
 		w.note(c, strings.ToUpper(c.Name)+": rounding after each float, which depends on the order of arrival, by rounding once")
-	case t.kind == decimal && divides && w.Engine == RisingWave:
-		w.note(c, strings.ToUpper(c.Name)+": "+fewerDigits)
 	}
 }
-
-const fewerDigits = "a decimal of 28 digits by one that is rounded earlier"
 
 const byEventTime = "the order of arrival by that of event time, or of Kafka's timestamp where the job has none"
 

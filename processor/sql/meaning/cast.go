@@ -29,19 +29,24 @@ func (w *rewriting) cast(e *sql.Cast) Typed {
 	case x.Type.bytes && to.kind == text && w.correctsRisingWave():
 		x = inHex(x, to)
 	case e.Try && x.Type.kind == text && to.kind != text:
-		return w.tryReading(x, to)
-	}
-	if to.kind == integer && (x.Type.kind != integer || x.Type.size > to.size) {
-		w.noteOverflow(e, to)
+		return w.checkedReading(w.tryReading(x, to), x)
 	}
 	x = w.convert(x, to)
-	switch {
-	case w.Engine == Flink && (e.To.Name == "char" || e.To.Name == "character"):
-		return around(x, to, "rpad($1, %d)", slices.Concat(e.To.Args, []int{1})[0])
-	case to.kind == text && e.To.Args != nil && e.To.Args[0] < math.MaxInt32:
-		return around(x, to, "left($1, %d)", e.To.Args[0])
+	var fitted Typed
+	switch l := to.length; {
+	case w.Engine == Flink && l.padded:
+		fitted = around(x, to, "rpad($1, %d)", l.most)
+	case to.kind == text && e.To.Args != nil && l.most < math.MaxInt32:
+		fitted = around(x, to, "left($1, %d)", l.most)
+	case to.kind == text && w.Edition >= Faithful:
+		return Typed{x.Expr, to}
+	default:
+		return x
 	}
-	return x
+	if w.Engine == Flink && w.Edition >= Faithful {
+		return flinkLength(x, fitted)
+	}
+	return fitted
 }
 
 // printed casts to text. A value of unknown type must be one.
@@ -75,7 +80,7 @@ func (w *rewriting) convert(x Typed, to Type) Typed {
 	case to.kind == text && from.kind != interval:
 		return w.toText(x)
 	case from.kind == text:
-		return w.reading(x, to)
+		return w.checkedReading(w.reading(x, to), x)
 	case from.kind == boolean && to.IsNumber():
 		return toNumber(around(x, Type{kind: integer, size: 8}, "$1::int"), to)
 	case from.IsNumber() && to.IsNumber():
@@ -121,6 +126,7 @@ func (w *rewriting) toText(x Typed) Typed {
 	case boolean:
 		return around(x, textType, "upper($1::text)")
 	case float:
+		w.ShowsSign(t)
 		return around(w.narrowed(x), textType, "float_text($1)")
 	case date:
 		return around(x, textType, "date_format($1, 'yyyy-MM-dd')")
@@ -208,7 +214,14 @@ func (w *rewriting) postgresCast(x Typed, to Type) Typed {
 	x = inAnySpelling(x) // a cast to text does not come here
 	from := x.Type
 	s, isWritten := written(x)
+	if to.kind == text {
+		w.ShowsSign(from)
+	}
 	switch {
+	case from.kind == integer && to.kind == integer && from.size > to.size:
+		return w.orNull(Typed{x.Expr, to})
+	case w.has96Bits(to) && to.size == 0 && (from.kind == float || from.kind == text):
+		return toDecimal96(x)
 	case from.kind == to.kind && (to.kind == integer || (to.kind == decimal && to.size == 0) || (to.kind == float && from.size == to.size)):
 		return Typed{x.Expr, to}
 	case to.kind == instant && w.zoned() && isWritten && !endsInOffset.MatchString(s):
@@ -229,7 +242,7 @@ func (w *rewriting) postgresCast(x Typed, to Type) Typed {
 	case from.isReal():
 		x = w.narrowed(x)
 	}
-	return w.narrowed(around(x, to, "$1::%s", to))
+	return w.checkedReading(w.narrowed(around(x, to, "$1::%s", to)), x)
 }
 
 // castNested casts a row, an array or a map. Watershed casts their parts by its own rules, so those must keep their values.

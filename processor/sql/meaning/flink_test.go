@@ -247,7 +247,7 @@ func spell(v any, typ string) string {
 		return strconv.Quote(s)
 	case "DOUBLE", "FLOAT":
 		f, _ := strconv.ParseFloat(s, map[string]int{"DOUBLE": 64, "FLOAT": 32}[name])
-		if f == 0 { // there is no -0
+		if f == 0 { // -0 is the same number. In a text its sign counts
 			return "0"
 		}
 		return fmt.Sprint(f)

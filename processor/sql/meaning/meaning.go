@@ -33,6 +33,7 @@ type Edition uint8
 const (
 	First Edition = iota
 	Corrected
+	Faithful
 )
 
 // Typed is an expression of Watershed's SQL, with the type that the other engine gives it.
@@ -51,8 +52,9 @@ type Rewriter struct {
 	Zone    string // of the session; "" is UTC
 	// Note is told where a result depends on what the engine leaves open. It may be nil.
 	Note func(at sql.Node, text string)
-	// NoteFloat is told of each float. It may be nil.
-	NoteFloat func(at sql.Node)
+	// NoteSign is told of each value in which the sign of a zero would show. It may be nil.
+	NoteSign func(Zeros)
+	Checks   Zeros // those that fail
 }
 
 // Rewrite rewrites an expression. Equal ones get equal results. Errors are *sql.Error, or those of the scope.
@@ -65,6 +67,7 @@ func (r Rewriter) Rewrite(e sql.Expr, s Scope) (Typed, error) {
 // Assign casts a value as INSERT does. It returns the same expression if no value changes.
 func (r Rewriter) Assign(x Typed, to sql.Type) (Typed, error) {
 	w := &rewriting{Rewriter: r}
+	from := x.Type
 	switch t := r.Engine.TypeOf(to); {
 	case x.Type.kind == unknown:
 		x.Type = t
@@ -75,6 +78,7 @@ func (r Rewriter) Assign(x Typed, to sql.Type) (Typed, error) {
 	default:
 		x = w.convert(x, t)
 	}
+	x.Type = x.Type.WithZerosOf(from)
 	return x, w.err
 }
 
@@ -90,8 +94,9 @@ func (r Rewriter) Order(o sql.Order) sql.Order {
 // rewriting keeps the first error. After it, all that is rewritten is null.
 type rewriting struct {
 	Rewriter
-	scope Scope
-	err   error
+	scope    Scope
+	err      error
+	operands []Type // a stack: of the nodes that are being rewritten
 }
 
 func (w *rewriting) refuse(at sql.Node, expected, format string, args ...any) Typed {
@@ -174,7 +179,10 @@ func (w *rewriting) expr(e sql.Expr) Typed {
 	x, ok, err := w.scope(e)
 	w.err = err
 	if !ok && err == nil {
+		first := len(w.operands)
 		x = w.node(e)
+		x.Type = w.computed(e, x.Type, w.operands[first:])
+		w.operands = w.operands[:first]
 	}
 	if w.err == nil && tooLarge(x.Expr) {
 		w.err = sql.Errorf(e, sql.TooComplex, "fewer calls within each other", "the expression is too large")
@@ -182,10 +190,26 @@ func (w *rewriting) expr(e sql.Expr) Typed {
 	if w.err != nil {
 		return nothing(e)
 	}
-	if x.Type.IsFloat() && w.NoteFloat != nil {
-		w.NoteFloat(e)
-	}
+	w.operands = append(w.operands, x.Type)
 	return x
+}
+
+// computed completes the type of a node by what its operands hand on.
+func (w *rewriting) computed(e sql.Expr, t Type, operands []Type) Type {
+	switch e.(type) {
+	case *sql.Cast, *sql.Index: // their lengths are declared
+	default:
+		if t.kind == text {
+			t.length = inferredLength(operands...)
+		}
+	}
+	if t.IsFloat() || t.HasPart(Type.IsFloat) {
+		t.zeros = w.zerosOf(e, operands)
+	}
+	if c, ok := e.(*sql.Call); !ok || (c.Name != "min" && c.Name != "max") {
+		t.ends = false
+	}
+	return t
 }
 
 func (w *rewriting) node(e sql.Expr) Typed {
@@ -290,7 +314,11 @@ func (w *rewriting) index(e *sql.Index) Typed {
 	if x.Type.kind == jsonb {
 		return fill(e, jsonType, "$1 -> $2", x, at)
 	}
-	return Typed{&sql.Index{Pos: e.Pos, X: x.Expr, At: at.Expr, Dot: e.Dot}, t}
+	part := Typed{&sql.Index{Pos: e.Pos, X: x.Expr, At: at.Expr, Dot: e.Dot}, t}
+	if x.Type.headers {
+		return header(part, x, at)
+	}
+	return part
 }
 
 var wholeHours = regexp.MustCompile(`^(?:GMT|UTC)?([+-])0?(\d\d?)(?::00)?$`)
@@ -322,6 +350,10 @@ func (w *rewriting) onClocks(x Typed) Typed {
 	if !w.zoned() {
 		return x
 	}
+	if x.Type.ends {
+		x.Type.ends = false
+		return fill(x.Expr, x.Type, "(($1::timestamptz - INTERVAL '1 ms') AT TIME ZONE $2) + INTERVAL '1 ms'", x, w.zone(x.Expr))
+	}
 	return fill(x.Expr, x.Type, "$1::timestamptz AT TIME ZONE $2", x, w.zone(x.Expr))
 }
 
@@ -348,6 +380,8 @@ func (w *rewriting) instantOf(at sql.Node, x, zone Typed) Typed {
 func (w *rewriting) correctsRisingWave() bool {
 	return w.Engine == RisingWave && w.Edition >= Corrected
 }
+
+func (w *rewriting) followsRisingWave() bool { return w.Engine == RisingWave && w.Edition >= Faithful }
 
 func (w *rewriting) note(at sql.Node, text string) {
 	if w.Note != nil {

@@ -92,7 +92,7 @@ func FuzzAnExpressionIsRewrittenOrRefused(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, lines string) {
 		for text := range strings.Lines(lines) {
-			for _, r := range []meaning.Rewriter{{Engine: meaning.Flink, Zone: "GMT+8"}, {Engine: meaning.RisingWave, Edition: meaning.Corrected}} {
+			for _, r := range []meaning.Rewriter{{Engine: meaning.Flink, Zone: "GMT+8"}, {Engine: meaning.RisingWave, Edition: meaning.Faithful}} {
 				x, err := rewrite(r, text)
 				if err == nil {
 					_, err = scalar.Translate(x.Expr, scalar.Type{}, anything)

@@ -22,6 +22,9 @@ func (w *rewriting) unary(e *sql.Unary) Typed {
 		return Typed{&sql.Interval{Pos: e.Pos, Months: -i.Months, Millis: -i.Millis}, x.Type}
 	}
 	out.Type = x.Type
+	if x.Type.IsFloat() && e.Op == "-" && w.Checks >= ComputedZeros {
+		out = fill(e, x.Type, "checked_product($1, -1)", x)
+	}
 	return w.narrowed(out)
 }
 
@@ -39,6 +42,9 @@ func (w *rewriting) binary(e *sql.Binary) Typed {
 		both := w.compared(e, widest([]Typed{x, y})...)
 		return infix(e, booleanType, both[0], both[1])
 	case "=", "<>", "IS DISTINCT FROM":
+		if e.Op != "<>" && !isConstant(x.Expr) && !isConstant(y.Expr) { // it may be that of a join
+			w.UseAsKey(w.Engine.Common(x.Type, y.Type))
+		}
 		both := w.compared(e, x, y)
 		return infix(e, booleanType, both[0], both[1])
 	case "+", "-", "*", "/", "%":
@@ -96,12 +102,13 @@ func (w *rewriting) compared(at sql.Node, list ...Typed) []Typed {
 // exactly returns the value that the engine computes with.
 func exactly(x Typed) Typed {
 	if x.Type.isReal() {
-		return around(x, doubleType, "float32($1)")
+		x.Type.size = 64
+		return around(x, x.Type, "float32($1)")
 	}
 	return x
 }
 
-// narrowed fits a result of 64 bits into its type. RisingWave fails where Flink's integers wrap around.
+// narrowed fits a result of 64 bits into its type. RisingWave has null where Flink's integers wrap around.
 func (w *rewriting) narrowed(x Typed) Typed {
 	switch {
 	case x.Type.isReal():
@@ -109,7 +116,7 @@ func (w *rewriting) narrowed(x Typed) Typed {
 	case x.Type.kind == integer && x.Type.size < 64 && w.Engine == Flink:
 		return around(x, x.Type, "wrap($1, %d)", x.Type.size)
 	}
-	return x
+	return w.orNull(x)
 }
 
 func (w *rewriting) arithmetic(e *sql.Binary, x, y Typed) Typed {
@@ -124,19 +131,17 @@ func (w *rewriting) arithmetic(e *sql.Binary, x, y Typed) Typed {
 	case !t.IsNumber():
 		return w.refuseOperands(e, x, y)
 	case t.isReal():
-		return w.narrowed(infix(e, t, exactly(Typed{x.Expr, t}), exactly(Typed{y.Expr, t})))
+		return w.narrowed(w.floatArithmetic(e, t, exactly(Typed{x.Expr, t}), exactly(Typed{y.Expr, t})))
 	case t.kind == decimal && w.Engine == Flink:
 		return decimalArithmetic(e, x, y)
+	case w.has96Bits(t) && e.Op != "%":
+		return fill(e, t, operators96[e.Op], asDecimal(x), asDecimal(y))
 	case t.kind == decimal && e.Op == "/": // Watershed may hold both as integers
-		w.note(e, "a quotient: "+fewerDigits)
 		return infix(e, t, around(x, t, "$1::numeric"), y)
-	case t.kind == decimal && e.Op == "*":
-		w.note(e, "a product that is rounded to 28 digits by an exact one")
+	case t.kind == decimal:
 		return infix(e, t, x, y)
-	case t.kind != integer:
-		return infix(e, t, exactly(x), exactly(y))
-	case e.Op == "/" && w.Engine == RisingWave:
-		return fill(e, t, "div($1, $2)", x, y)
+	case t.kind == float:
+		return w.floatArithmetic(e, t, exactly(x), exactly(y))
 	case e.Op == "/":
 		if n, ok := counted(y); ok && n > 0 {
 			return fill(e, t, "div($1, $2)", x, y)
@@ -144,18 +149,32 @@ func (w *rewriting) arithmetic(e *sql.Binary, x, y Typed) Typed {
 		return w.narrowed(fill(e, t, "div($1, $2)", x, y))
 	case e.Op == "%" && w.Engine == Flink:
 		return infix(e, y.Type, x, y)
-	}
-	if e.Op != "%" {
-		w.noteOverflow(e, t)
+	case e.Op == "%":
+		return infix(e, t, x, y)
 	}
 	return w.narrowed(infix(e, t, x, y))
 }
 
-// noteOverflow tells of an integer that may be too large for RisingWave, which then logs an error and goes on with null.
-func (w *rewriting) noteOverflow(at sql.Node, t Type) {
-	if w.Engine == RisingWave && t.size < 64 {
-		w.note(at, fmt.Sprintf("null where this %s overflows by the exact number", t))
+// orNull gives null for an integer that is too large for its type, as RisingWave does. A constant stays one, since RisingWave refuses that.
+func (w *rewriting) orNull(x Typed) Typed {
+	if !w.followsRisingWave() || x.Type.kind != integer || x.Type.size == 64 || isConstant(x.Expr) {
+		return x
 	}
+	most := 1<<(x.Type.size-1) - 1
+	return around(x, x.Type, "nullif_outside($1, %d, %d)", -most-1, most)
+}
+
+func isConstant(e sql.Expr) bool {
+	switch e := e.(type) {
+	case *sql.Unary:
+		return isConstant(e.X)
+	case *sql.Cast:
+		return isConstant(e.X)
+	case *sql.Binary:
+		return isConstant(e.X) && isConstant(e.Y)
+	}
+	_, ok := e.(*sql.Literal)
+	return ok
 }
 
 // leastPlaces is what Flink keeps of a quotient, and of a result that has too many digits.

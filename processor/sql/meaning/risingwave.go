@@ -11,7 +11,7 @@ import (
 // RisingWave follows PostgreSQL, as Watershed does. So most rules only say what type a function gives.
 var risingWaveRules = []rule{
 	{"greatest least", "any any*", oneOf},
-	{"abs", "number", likeFirst},
+	{"abs", "number", func(w *rewriting, c *sql.Call, args []Typed) Typed { return w.orNull(likeFirst(w, c, args)) }},
 	{"floor ceil ceiling round trunc sign", "number", func(w *rewriting, c *sql.Call, args []Typed) Typed {
 		if args[0].Type.kind == decimal {
 			return with(c, numericType, args...)
@@ -19,7 +19,9 @@ var risingWaveRules = []rule{
 		return around(with(c, doubleType, exactly(args[0])), doubleType, "$1::double")
 	}},
 	{"round trunc", "number int", same(numericType)},
-	{"log cbrt degrees", "double", same(doubleType)},
+	{"sqrt exp ln log log10", "double", postgresPower},
+	{"power pow", "double double", postgresPower},
+	{"cbrt degrees", "double", same(doubleType)},
 
 	{"length", "text", func(w *rewriting, c *sql.Call, args []Typed) Typed {
 		if args[0].Type.bytes && w.Edition >= Corrected {
@@ -96,12 +98,7 @@ var risingWaveRules = []rule{
 
 	{"sum avg", "interval", same(Type{kind: interval, summed: true})},
 	{"sum", "number", postgresSum},
-	{"avg stddev stddev_samp stddev_pop variance var_samp var_pop", "double", func(_ *rewriting, c *sql.Call, args []Typed) Typed {
-		if args[0].Type.kind == float {
-			return with(c, doubleType, args...)
-		}
-		return with(c, numericType, args...)
-	}},
+	{"avg stddev stddev_samp stddev_pop variance var_samp var_pop", "double", postgresMoment},
 	{"bool_and bool_or", "bool", same(booleanType)},
 	{"string_agg", "text text", noting(byEventTime, same(textType))},
 	{"first_value last_value", "any", orderedValue},
@@ -118,6 +115,8 @@ const equalsAny = `CASE WHEN array_contains($2, $1) THEN true
 // postgresOperator rewrites an operator that Flink lacks.
 func (w *rewriting) postgresOperator(e *sql.Binary, x, y Typed) Typed {
 	switch {
+	case e.Op == "^" && w.takesDecimals(x, y):
+		return postgresPower(w, &sql.Call{Pos: e.Pos, Name: "power"}, []Typed{x, y})
 	case e.Op == "^":
 		return infix(e, doubleType, exactly(x), exactly(y))
 	case e.Op == "= ANY" && y.Type.kind == array && x.Type.kind == y.Type.Element().kind && x.Type.HasOneSpelling():
@@ -187,6 +186,8 @@ func postgresSum(w *rewriting, c *sql.Call, args []Typed) Typed {
 		return w.narrowed(with(c, t, exactly(args[0])))
 	case t.kind == integer && t.size < 64:
 		return with(c, bigintType, args...)
+	case w.has96Bits(t):
+		return around(with(c, t, args...), numericType, "decimal96($1)")
 	}
 	return with(c, numericType, args...)
 }

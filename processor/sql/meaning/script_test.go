@@ -30,6 +30,8 @@ func writeRecords(t *testing.T) string {
 		for _, c := range columns {
 			switch v, ok := c.at(row); {
 			case !ok:
+			case strings.Contains(c.typ, "LTZ"):
+				record[c.name] = v + "Z"
 			case c.typ == "STRING", c.typ == "DATE", strings.HasPrefix(c.typ, "TIME"):
 				record[c.name] = v
 			default:

@@ -40,8 +40,12 @@ type Type struct {
 	parts []Type     // the members of a row, the element of an array, or the key and value of a map
 	names []sql.Name // of a row's members
 	// summed says that an interval may have more than 24 hours beside its days, which Watershed's never has.
-	summed bool
-	bytes  bool // a text stands for its bytes in UTF-8
+	summed  bool
+	bytes   bool   // a text stands for its bytes in UTF-8
+	headers bool   // see AsHeaders
+	ends    bool   // see AsEnd
+	zeros   Zeros  // of a float
+	length  length // of a text
 }
 
 // maxDigits bounds a decimal.
@@ -86,6 +90,12 @@ func (e Engine) TypeOf(written sql.Type) Type {
 		if len(written.Args) > 1 {
 			t.scale = min(written.Args[1], t.size)
 		}
+	}
+	switch t.kind {
+	case float:
+		t.zeros = WrittenZeros
+	case text:
+		t.length = lengthOf(written)
 	}
 	for _, part := range written.Parts {
 		t.parts = append(t.parts, e.TypeOf(part.Type))
@@ -183,12 +193,6 @@ func (t Type) IsFloat() bool { return t.kind == float }
 // IsDecimal reports whether the type is one of decimals.
 func (t Type) IsDecimal() bool { return t.kind == decimal }
 
-// AsBytes returns the type of a text that stands for bytes. Other types stay.
-func (t Type) AsBytes() Type {
-	t.bytes = t.kind == text
-	return t
-}
-
 // HasPart reports whether a type within this one matches.
 func (t Type) HasPart(matches func(Type) bool) bool {
 	return slices.ContainsFunc(t.parts, func(part Type) bool { return matches(part) || part.HasPart(matches) })
@@ -232,6 +236,15 @@ var widening = []kind{unknown, null, integer, decimal, float, date, timestamp, i
 
 // Common returns the type that the engine gives to a column with values of two types. It is zero if there is none.
 func (e Engine) Common(a, b Type) Type {
+	t := e.wider(a, b)
+	t.zeros = max(a.Zeros(), b.Zeros())
+	if a.length != b.length {
+		t.length = inferredLength(a, b)
+	}
+	return t
+}
+
+func (e Engine) wider(a, b Type) Type {
 	if a.kind != null && (b.kind == null || slices.Index(widening, a.kind) > slices.Index(widening, b.kind)) {
 		a, b = b, a
 	}

@@ -1,0 +1,53 @@
+package dialect
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
+)
+
+func (c *column) hasBytes() bool { return c.typ.IsBytes() || c.typ.HasPart(meaning.Type.IsBytes) }
+
+// withEncodedBytes returns the rows of a table or a view as its sinks take them. RisingWave's JSON has bytes in base64.
+func (r *result) withEncodedBytes(of *object, q rows) rows {
+	if r.Edition < Faithful || !slices.ContainsFunc(q.columns, (*column).hasBytes) {
+		return q
+	}
+	sinks := lists.Filter(r.all, func(o *object) bool {
+		return o.table != nil && (o == of || r.viewOfSink(o) == of) && !slices.Contains([]string{"print", "blackhole", ""}, r.optionsOf(o.table).connector().Text)
+	})
+	if len(sinks) == 0 {
+		return q
+	}
+	q = q.plain()
+	out := q.withoutItems()
+	for i, c := range q.columns {
+		e := q.Items[i].Expr
+		for _, sink := range sinks {
+			if c.hasBytes() && (!c.typ.IsBytes() || !r.optionsOf(sink.table).writesBase64()) {
+				refuse(sink.name, "a text, by convert_from or DECODE", "the bytes of %s are not supported in this sink", strict.Shorten(c.name))
+			}
+		}
+		if c.hasBytes() {
+			e = sql.Fill(e, "to_base64($1)", e)
+		}
+		out.add(e, *c)
+	}
+	return out
+}
+
+func (o *options) writesBase64() bool {
+	return !o.isFlink() && o.connector().Text == "kafka" && o.oneOf([]string{"json", "avro"}, "ENCODE") == "json" && !o.has("KEY ENCODE")
+}
+
+// refuseHeaders refuses a result with a whole map of headers, which would have null for those that are no texts.
+func refuseHeaders(at sql.Node, columns []*column) {
+	for _, c := range columns {
+		if c.typ.IsHeaders() || c.typ.HasPart(meaning.Type.IsHeaders) {
+			refuse(at, meaning.HeaderAdvice, "all headers in one column, %s, are not supported", strict.Shorten(c.name))
+		}
+	}
+}
