@@ -138,8 +138,11 @@ func (b batch) takeBack(ctx context.Context, position uint64) {
 	ctx, cancel := context.WithTimeout(ctx, takenBackWithin)
 	defer cancel()
 	_ = b.each(func(m *batchMember) error { // each notes its own failure
-		if m.stands != "" && m.out != nil {
+		switch l, _ := b.o.Router.State(0).Registry().Lineage(m.plan.Name); {
+		case m.stands != "" && m.out != nil:
 			m.takeBack(ctx, position)
+		case l.Prepared():
+			m.stands = "new, and left paused"
 		}
 		return nil
 	})
@@ -149,6 +152,9 @@ func (m *batchMember) takeBack(ctx context.Context, position uint64) {
 	s := m.service
 	earlier, err := s.Workflows.TakeBack(ctx, m.plan, crdt.GenerationID(m.out.Job.Generation), position)
 	why := status.Convert(s.o.Router.Status(err)).Message()
+	if router.Temporary(s.o.Router.Status(err)) {
+		why = "the registry does not answer"
+	}
 	switch {
 	case err != nil && m.before == nil:
 		m.stands = "new, and not taken back (" + why + "): see watershed " + s.kind() + " show " + m.file.Job
@@ -170,7 +176,11 @@ func (b batch) account(failed error) error {
 	}
 	lines := []string{""}
 	for _, m := range b.members {
-		lines = append(lines, m.file.Job+": "+cmp.Or(m.stands, "not applied"))
+		untouched := "not applied"
+		if bytes.Equal(m.before, m.plan.File) { // perhaps by the caller's last try
+			untouched = "applied earlier"
+		}
+		lines = append(lines, m.file.Job+": "+cmp.Or(m.stands, untouched))
 		lines = append(lines, m.copies...)
 	}
 	return b.reworded("", failed, strings.Join(lines, "\n  ")+"\nRemove the cause, and apply the same again to complete it")
