@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -73,6 +74,8 @@ func (s *situation) decide() action {
 		return action{verb: wait, pause: min(pause, repair.pause)}
 	case o.From != "":
 		return action{verb: inherit}
+	case unstarted(s.st, s.g) && !s.ordered:
+		return action{verb: wait, pause: checkEvery}
 	case !s.g.Plan.Emit.EveryRegion && !s.st.EpochConfirmed():
 		return action{verb: awaitQuorum}
 	case s.returned:
@@ -105,6 +108,21 @@ func (s *situation) decide() action {
 		return action{verb: wait, pause: s.lingerLeft(plan)}
 	}
 	return action{verb: openBatch, plan: plan}
+}
+
+// unstarted reports whether a new job is paused before its first record and its first batch, and nobody has asked for a repair. It may
+// yet be taken back, so it leaves its sinks alone: even the total of an empty table would replace a row there.
+func unstarted(st *shard.State, g *shard.OutletView) bool {
+	if g.Outbox.Last > 0 || g.Outbox.Debt.Causes&outbox.Requested != 0 {
+		return false
+	}
+	whole := st.Generation(g.ID)
+	if whole == nil || !st.Paused(whole) || st.Lineage(whole).Serving().Number > 1 || !st.Serves(whole) {
+		return false
+	}
+	return lists.All(whole.Origins(), func(origin crdt.RegionID) bool {
+		return lists.All(whole.SourceStates(origin), func(s shard.SourceState) bool { return s.Unread() })
+	})
 }
 
 // hasChores reports whether there is a step to take although no plan is due.

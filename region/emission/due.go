@@ -21,7 +21,7 @@ func (e *Emission) Due() (list []stall.Sight) {
 		}
 		for outlet := range whole.Outboxes() {
 			s, due := dueRows(whole.For(outlet), outlet)
-			if !due {
+			if !due || unstarted(st, whole.For(outlet)) {
 				continue
 			}
 			s.Cause = e.reasons.of(outletID{whole.ID, outlet})

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -270,4 +271,23 @@ func TestASinkThatIsAddedAgainIsSweptAsFarAsItWasSent(t *testing.T) {
 	st := b.State()
 	b.cursor = cursor{Epoch: uint64(st.Epoch()), Member: st.Ownership().Incarnation, Index: 1, Staged: true, Shown: 10}.String()
 	b.wantSent("10 1 1", "sweep 0-10")
+}
+
+func TestAJobThatBeginsPausedOpensNoSink(t *testing.T) {
+	b := newStagedBench(t, stagedFile("{global: true}", "true"))
+	b.feed(b.id)
+	expect := func(rate int64, want verb) {
+		t.Helper()
+		l := registry.PlainLineage("counts", b.id)
+		l.At = registry.GenerationOf(1, b.State().Index+2)
+		l.SetRate(nil, rate)
+		b.must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
+		if got := b.runner.observe(b.State(), b.generation()).decide().verb; got != want {
+			t.Errorf("at a rate of %d the next step is %d; want %d", rate, got, want)
+		}
+	}
+	expect(0, wait)
+	expect(registry.Unlimited, claim)
+	b.record("x", 5, 15)
+	expect(0, claim) // a later pause holds back no row
 }
