@@ -10,14 +10,22 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// minSharedBytes is the size from which a second copy of an Advance in the log costs more than sharing the first.
+// minSharedBytes is the size from which a second copy of a command in the log costs more than sharing the first.
 const minSharedBytes = 16 << 10
 
-// shareable reports whether the tries of a command may share one proposal. An Advance with deltas moves a source, so
-// its second copy would change nothing.
+// shareable reports whether the tries of a command may share one proposal. An Advance with deltas moves a source, and a Feed
+// moves a cursor, so a second copy would change nothing.
 func shareable(c shard.Command, raw []byte) bool {
-	a, ok := c.(*shard.Advance)
-	return ok && len(a.Deltas) > 0 && len(raw) >= minSharedBytes
+	if len(raw) < minSharedBytes {
+		return false
+	}
+	switch c := c.(type) {
+	case *shard.Advance:
+		return len(c.Deltas) > 0
+	case *shard.Feed:
+		return true
+	}
+	return false
 }
 
 // proposeShared is propose, but it waits for an equal command that is in progress, and returns that one's result.

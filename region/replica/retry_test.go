@@ -73,6 +73,20 @@ func TestRetriesOfAnAdvanceInProgressDoNotEnterTheLog(t *testing.T) {
 	}
 }
 
+func TestOnlyLargeAdvancesAndFeedsShareAProposal(t *testing.T) {
+	large := make([]byte, minSharedBytes)
+	for c, want := range map[shard.Command]bool{
+		&shard.Advance{Advance: crdt.Advance{Deltas: make([]crdt.Delta, 1)}}: true,
+		&shard.Feed{Deltas: make([]crdt.Delta, 1)}:                           true,
+		&shard.Advance{}: false,
+		&shard.Feeds{}:   false, // a poll needs an answer that is younger than itself
+	} {
+		if shareable(c, large) != want || shareable(c, large[1:]) {
+			t.Errorf("%T: want it shared only if it is large: %t", c, want)
+		}
+	}
+}
+
 // onWait is a context that calls a function when its user begins to wait.
 type onWait struct {
 	context.Context
