@@ -1,5 +1,5 @@
-// Package backlog spaces out the rows of a global window while a job catches up. The same rows change all the time then, so making them
-// at every trigger would take more time than reading the records.
+// Package backlog spaces out rows while a job catches up. Those of a global window change all the time then, and other windows close
+// all the time. Passing each change on would take longer than reading the records.
 //
 // A shard does not know where its sources end. It takes a watermark that runs much faster than the clock for a backlog.
 package backlog

@@ -17,7 +17,7 @@ import (
 const perBareFeed = perCommand / 6
 
 // Courier is the Shards of all of a node's feeders. Every shard tells every other of its progress, mostly at the same moment. The
-// Courier puts such bare Feeds into one command for each edge and shard.
+// Courier puts such bare Feeds into one command for each edge and shard, and sends these commands together.
 type Courier struct {
 	shards  Shards
 	count   int // of shards
@@ -26,6 +26,13 @@ type Courier struct {
 
 	mu   sync.Mutex
 	open map[address]*parcel
+	next departure
+}
+
+// departure is when the open parcels leave.
+type departure struct {
+	at    time.Time
+	burst *clock.Burst
 }
 
 type address struct {
@@ -37,6 +44,7 @@ type address struct {
 // parcel is one command. The feeder that begins it sends it.
 type parcel struct {
 	shard.Feeds
+	departure
 	full context.CancelFunc
 	sent chan struct{} // closed when the fields below are set
 	res  shard.Result
@@ -54,13 +62,14 @@ func (c *Courier) Propose(ctx context.Context, to keyspace.ShardID, command shar
 	if !ok || !f.Bare() || !c.allowed(to) {
 		return c.shards.Propose(ctx, to, command)
 	}
+	clock.BurstOf(ctx).Arrive(nil) // it leaves with its parcel instead
 	gathering, full := context.WithCancel(ctx)
 	defer full()
 	at := address{f.Generation, f.Edge, to}
 	p, place := c.put(at, f, full)
 	if place == 0 {
-		clock.Sleep(gathering, c.linger)
-		c.send(ctx, at, p)
+		clock.Sleep(gathering, time.Until(p.at))
+		c.send(clock.WithBurst(ctx, p.burst), at, p)
 	}
 	select {
 	case <-ctx.Done():
@@ -82,7 +91,11 @@ func (c *Courier) put(at address, f *shard.Feed, full context.CancelFunc) (p *pa
 	defer c.mu.Unlock()
 	p = c.open[at]
 	if p == nil {
-		p = &parcel{full: full, sent: make(chan struct{})}
+		if now := time.Now(); !now.Before(c.next.at) {
+			c.next = departure{now.Add(c.linger), &clock.Burst{Urgent: true}}
+		}
+		c.next.burst.Expect()
+		p = &parcel{departure: c.next, full: full, sent: make(chan struct{})}
 		c.open[at] = p
 	}
 	p.List = append(p.List, new(*f)) // its feeder may give up, and use it again

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
@@ -79,6 +80,34 @@ func TestEachFeederGetsItsOwnAnswerOrTheParcelsFailure(t *testing.T) {
 			feeders.Wait()
 		})
 	}
+}
+
+func TestTheParcelsOfAllEdgesAndShardsLeaveAsOneBurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const parcels = 4
+		start := time.Now()
+		var bursts [parcels]*clock.Burst
+		var left [parcels]time.Duration
+		courier := NewCourier(shardsFunc(func(ctx context.Context, to keyspace.ShardID, _ shard.Command) (shard.Result, error) {
+			bursts[to] = clock.BurstOf(ctx)
+			bursts[to].Arrive(func() { left[to] = time.Since(start) })
+			return shard.Result{Each: make([]shard.Result, 1)}, nil
+		}), 64, always)
+		var feeders sync.WaitGroup
+		for _, to := range keyspace.Shards(parcels) {
+			feeders.Go(func() {
+				if _, err := courier.Propose(t.Context(), to, &shard.Feed{Edge: 1 + int(to)%2}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		feeders.Wait()
+		for to, burst := range bursts {
+			if burst == nil || burst != bursts[0] || left[to] != courier.linger {
+				t.Errorf("parcel %d leaves after %v in burst %p, want %v and %p", to, left[to], burst, courier.linger, bursts[0])
+			}
+		}
+	})
 }
 
 func TestAShardThatIsNotRaisedYetGetsItsFeedsOneByOne(t *testing.T) {

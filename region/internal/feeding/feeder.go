@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -151,6 +152,7 @@ func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.
 	errs, lost := make([]error, len(f.targets)), make([]bool, len(f.targets))
 	for i := range f.targets {
 		asks.Go(func() {
+			stack.Grow()
 			t := &f.targets[i]
 			before := t.at
 			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Edge: f.edge, From: f.c.Replica.Config().Shard})
@@ -207,12 +209,15 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 	told := progressOf(g)
 	r.skipsEmpty = r.link.to.Kind == keyspace.Global && rows && taken.Before(f.schedule.pollAt()) &&
 		told.partial == f.schedule.told.partial && snap.Format >= format.Marks
+	position := positionOf(g, taken)
+	r.catchesUp = rows && position.Outruns(f.schedule.position)
 	if err := r.run(); err != nil {
 		return errors.Join(err, snap.Close())
 	}
 	f.schedule.fed(now(), r.cost)
 	if rows {
-		f.schedule.rest.Begin(taken, g.Stage(0).Watermark, now().Sub(taken))
+		f.schedule.position = position
+		f.schedule.rest.Begin(taken, position.Watermark, now().Sub(taken))
 	}
 	f.rest.Store(int64((share - 1) * r.cost.time))
 	f.skipped = r.skipsEmpty
@@ -221,6 +226,9 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 	} else {
 		f.schedule.told = told
 		f.schedule.heard(now(), rows && r.link.to.Kind != keyspace.Global || f.floor() != g.Outbox.Floor)
+	}
+	if r.catchesUp {
+		f.schedule.expectBeat()
 	}
 	if err := errors.Join(snap.KeepPlanned(g), snap.Close()); err != nil {
 		return err
@@ -272,13 +280,20 @@ func (f *feeder) send(ctx context.Context, to keyspace.ShardID, c *shard.Feed) e
 	return nil
 }
 
-// propose proposes a command to the feeder's own shard.
+// propose proposes a command to the feeder's own shard. It waits a millisecond for those of the node's other feeders.
 func (f *feeder) propose(ctx context.Context, c shard.Command) error {
-	res, err := f.c.Replica.Propose(ctx, c)
+	res, err := f.c.Replica.Propose(together(ctx, len(f.targets)), c)
 	if err != nil {
 		return err
 	}
 	return refusal(res)
+}
+
+// together returns the context of up to n commands that share messages and fsyncs.
+func together(ctx context.Context, n int) context.Context {
+	burst := clock.NewBurst(n)
+	burst.Urgent = true
+	return clock.WithBurst(ctx, burst)
 }
 
 func refusal(res shard.Result) error {

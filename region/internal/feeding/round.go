@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
@@ -43,6 +45,7 @@ type round struct {
 	link       link
 	feed       shard.Feed // without After and slots
 	skipsEmpty bool       // a shard that is at the last view gets no empty Feed
+	catchesUp  bool       // its rows are of a backlog
 	cost       cost
 	rows       int                 // that were added
 	read       int                 // these, and those that were withdrawn
@@ -230,32 +233,33 @@ func (r *round) drain() []change {
 
 // send begins to send changes as chunks. It waits for the ones before, so reading and sending overlap, and memory stays bounded.
 func (r *round) send(changes []change) error {
-	return r.start(func(id keyspace.ShardID) error {
-		if changes[id].empty() {
-			return nil
-		}
-		return r.deliver(id, changes[id], false)
-	})
+	return r.start(changes, false, func(id keyspace.ShardID) bool { return !changes[id].empty() })
 }
 
 // finish begins to send the last changes.
 func (r *round) finish(changes []change, skipsEmpty bool) error {
-	return r.start(func(id keyspace.ShardID) error {
+	if r.catchesUp {
+		clock.Sleep(r.ctx, finishEvery-time.Duration(r.now().UnixNano())%finishEvery)
+	}
+	return r.start(changes, true, func(id keyspace.ShardID) bool {
 		t := &r.targets[id]
-		if !skipsEmpty || !changes[id].empty() || t.at.Chunk != 0 || t.told.With(r.feed.Caveats) != t.told {
-			return r.deliver(id, changes[id], true)
-		}
-		return nil
+		return !skipsEmpty || !changes[id].empty() || t.at.Chunk != 0 || t.told.With(r.feed.Caveats) != t.told
 	})
 }
 
-func (r *round) start(each func(keyspace.ShardID) error) error {
+// start begins to deliver changes to those of the group that need theirs.
+func (r *round) start(changes []change, last bool, needs func(keyspace.ShardID) bool) error {
 	if err := r.await(); err != nil {
 		return err
 	}
 	r.feed.Caveats = r.snap.FeedCaveats(r.g.StageView)
-	for _, id := range r.group {
-		r.sending.Go(func() { r.errs[id] = each(id) })
+	to := lists.Filter(r.group, needs)
+	ctx := together(r.ctx, len(to))
+	for _, id := range to {
+		r.sending.Go(func() {
+			stack.Grow()
+			r.errs[id] = r.deliver(ctx, id, changes[id], last)
+		})
 	}
 	return nil
 }
@@ -266,7 +270,7 @@ func (r *round) await() error {
 }
 
 // deliver sends a change to a shard, in as many Feeds as it takes. last says that nothing follows in this round.
-func (r *round) deliver(id keyspace.ShardID, c change, last bool) error {
+func (r *round) deliver(ctx context.Context, id keyspace.ShardID, c change, last bool) error {
 	chunks, err := c.chunks(r.limits.chunk)
 	if err != nil {
 		return fmt.Errorf("cut a Feed: %w", err)
@@ -281,7 +285,7 @@ func (r *round) deliver(id keyspace.ShardID, c change, last bool) error {
 			continue
 		}
 		var wide *tooWide
-		switch err := r.feeder.send(r.ctx, id, &feed); {
+		switch err := r.feeder.send(ctx, id, &feed); {
 		case errors.As(err, &wide):
 			low, high := chunk.cut(wide.place)
 			chunks = slices.Replace(chunks, 0, 1, low, high)

@@ -17,6 +17,8 @@ const (
 	perCommand = 250 * time.Microsecond
 	// An idle feeder polls after firstPoll, and then at twice the distance up to lastPoll. Both are in units of the time between rounds.
 	firstPoll, lastPoll = 4, 128
+	// In a backlog rounds send their last Feeds at multiples of finishEvery, so that they share commands however long each has taken.
+	finishEvery = 200 * time.Millisecond
 	// share says that replacing, and looking for sessions, take one part in so many of a feeder's time.
 	share = 5
 	// manyDirty is the number of dirty rows from which a round waits for no more. An outbox that overflows has everything replaced.
@@ -84,7 +86,8 @@ type schedule struct {
 	rested   time.Time // when the last round's replacing is made up for
 	corrects bool      // it replaced because of dirty rows, and so may the next round that has some
 
-	rest backlog.Rest // after the last round with rows
+	position backlog.Position // of the last round with rows
+	rest     backlog.Rest     // after it
 }
 
 func newSchedule(shards int) schedule {
@@ -118,13 +121,38 @@ func (s *schedule) next(g *shard.OutletView) (at time.Time, rows bool) {
 
 // held returns how long a round that is due waits for the end of a backlog.
 func (s *schedule) held(g *shard.OutletView, now time.Time) time.Duration {
-	if g.Spec.Window.Kind != keyspace.Global || s.owed || g.Outbox.Open != nil || g.Outbox.Dirty() >= manyDirty {
+	if s.owed || g.Outbox.Open != nil || g.Outbox.Dirty() >= manyDirty {
 		return 0
 	}
-	return s.rest.Left(now, g.Stage(0).Watermark)
+	position := positionOf(g, now)
+	wait := position.UntilBeat(s.position)
+	if wait == 0 && g.Spec.Window.Kind == keyspace.Global {
+		return s.rest.Left(now, position.Watermark)
+	}
+	return wait
 }
 
-func (s *schedule) pollAt() time.Time { return s.polled.Add(time.Duration(s.polls) * s.pace) }
+func positionOf(g *shard.OutletView, now time.Time) backlog.Position {
+	p := backlog.Position{At: now, Watermark: g.Stage(0).Watermark}
+	for _, origin := range g.Origins() {
+		for source := range g.Sources(origin) {
+			for _, n := range source.Point.Counts {
+				p.Records += n
+			}
+		}
+	}
+	return p
+}
+
+// pollAt returns when the next poll is due. That is rounded, so that the polls of all feeders share commands.
+func (s *schedule) pollAt() time.Time {
+	at := s.polled.Add(time.Duration(s.polls) * s.pace)
+	rounded := at.Round(time.Duration(min(s.polls, firstPoll)) * s.pace)
+	return at.Add(rounded.Sub(at)) // keeps the monotonic clock
+}
+
+// expectBeat puts the next poll off in a backlog, whose next round tells as much.
+func (s *schedule) expectBeat() { s.polls = max(s.polls, int(2*backlog.Period/s.pace)) }
 
 // cost is what a round has spent on work that does not shrink with the changes.
 type cost struct {

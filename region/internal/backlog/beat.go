@@ -1,0 +1,36 @@
+package backlog
+
+import "time"
+
+const (
+	// Period is the time between two beats. Workers flush a backlog once a second.
+	Period = 2 * time.Second
+	// manyRecords are worth waiting for: fewer cost less than the commands that pass their rows on.
+	manyRecords = 10_000
+)
+
+// Position is how far a shard had read a job's sources at some time.
+type Position struct {
+	At        time.Time
+	Watermark int64
+	Records   uint64
+}
+
+// Outruns reports whether a backlog was read since an earlier position.
+func (p Position) Outruns(last Position) bool { return p.lead(last) > 0 }
+
+// lead returns for how much longer that holds if nothing more is read, up to a Period.
+func (p Position) lead(last Position) time.Duration {
+	if p.Records < last.Records+manyRecords {
+		return 0
+	}
+	ms := (float64(p.Watermark)-float64(last.Watermark))/speed - float64(p.At.Sub(last.At).Milliseconds())
+	return time.Duration(min(max(ms, 0), float64(Period.Milliseconds()))) * time.Millisecond
+}
+
+// UntilBeat returns how long rows wait for further ones, given the position at which the last ones were passed on. Beats are
+// multiples of Period, so all shards go on together.
+func (p Position) UntilBeat(last Position) time.Duration {
+	beat := last.At.Add(Period - last.At.Sub(last.At.Truncate(Period))) // keeps the monotonic clock
+	return max(min(beat.Sub(p.At), p.lead(last)), 0)
+}
