@@ -165,7 +165,7 @@ func doneCommand(snap *shard.Snapshot, g *shard.OutletView, c cursor) (*outbox.D
 		return nil, nil
 	}
 	done := &outbox.Done{Generation: g.ID, N: c.N, Index: c.Index}
-	done.All = (c.Staged || g.Plan.SendsAhead()) && !c.Bounded
+	done.All = !c.Bounded && (c.Staged || g.Plan.SendsAhead() || snap.Format >= format.Marks)
 	if done.All || g.Outbox.Pending == 0 {
 		return done, nil
 	}

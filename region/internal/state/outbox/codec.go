@@ -179,7 +179,7 @@ func Shared(c Body) bool {
 	return ok && inherit.shared()
 }
 
-// Staged reports whether an entry of a shard's log says what only the outbox of a later stage is told.
+// Staged reports whether an entry of a shard's log needs format.Stages.
 func Staged(c Body) bool {
 	done, ok := bare(c).(*Done)
 	return ok && done.All

@@ -23,7 +23,7 @@ type Done struct {
 	N          uint64
 	Index      uint64
 	Dirty      []DirtyRow // which dirty rows the batch covered; their own Index is not used
-	All        bool       // it covered all that the view had, so Dirty is empty. Only the outbox of a later stage is told so
+	All        bool       // it covered all that the view had, so Dirty is empty. It belongs to format.Stages
 	Written    bool       // the sink has committed it, which an empty batch does not need. It belongs to format.Repair
 }
 
