@@ -207,7 +207,7 @@ func (e *engine) write(tables []*memtable) error {
 		}
 	}
 	last := tables[len(tables)-1]
-	if err := errors.Join(appendMeta(b, sumOfMeta(tables, firstMeta, endOfMeta)), b.Set(keyApplied, last.position(), nil)); err != nil {
+	if err := errors.Join(appendMeta(b, sumOfAllMeta(tables)), b.Set(keyApplied, last.position(), nil)); err != nil {
 		return errors.Join(fmt.Errorf("gather batch up to index %d: %w", last.last, err), b.Close())
 	}
 	if err := b.Commit(pebble.NoSync); err != nil {

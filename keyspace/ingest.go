@@ -35,12 +35,9 @@ func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
 	if size < e.ingestBytes {
 		return nil, nil
 	}
-	all := tables[0]
-	for _, t := range tables[1:] {
-		var err error
-		if all, err = mergeMemtables(all, t, false); err != nil {
-			return nil, err
-		}
+	all, err := mergeMemtables(tables, false)
+	if err != nil {
+		return nil, err
 	}
 	if enough, err := all.mergesTo(e.ingestBytes); !enough || dbOf(e).Metrics().Levels[0].Sublevels >= ingestSublevels {
 		return nil, err

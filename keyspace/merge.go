@@ -6,28 +6,26 @@ import (
 	"slices"
 )
 
-// mergeMemtables returns one frozen memtable that is equivalent to two adjacent ones. It shares what only one of them touched, and
-// changes neither. The newer one's spans all lie above the older one's. Without mergeNow, runs are left for later.
-func mergeMemtables(older, newer *memtable, mergeNow bool) (*memtable, error) {
-	t := &memtable{
-		first: older.first, last: newer.last, chain: newer.chain,
-		copies:  make(map[Copy]*copyTable, len(older.copies)),
-		dropped: maps.Clone(older.dropped),
-		meta:    sumOfMeta([]*memtable{older, newer}, firstMeta, endOfMeta),
-		bytes:   older.bytes + newer.bytes,
-	}
-	for c, ct := range older.copies {
-		if _, gone := newer.dropped[c.Generation]; !gone {
-			t.copies[c] = ct
+// mergeMemtables returns one frozen memtable that is equivalent to adjacent ones, oldest first. It shares what only one of them
+// touched, and changes none. Without mergeNow, runs are left for later.
+func mergeMemtables(tables []*memtable, mergeNow bool) (*memtable, error) {
+	t := newMemtable()
+	t.first = tables[0].first
+	t.meta = sumOfAllMeta(tables)
+	for _, newer := range tables {
+		t.last, t.chain = newer.last, newer.chain
+		t.bytes += newer.bytes
+		for g := range newer.dropped {
+			maps.DeleteFunc(t.copies, func(c Copy, _ *copyTable) bool { return c.Generation == g })
 		}
-	}
-	maps.Copy(t.dropped, newer.dropped)
-	for c, ct := range newer.copies {
-		merged, err := mergeCopies(t.copies[c], ct, mergeNow)
-		if err != nil {
-			return nil, fmt.Errorf("fold %s: %w", c, err)
+		maps.Copy(t.dropped, newer.dropped)
+		for c, ct := range newer.copies {
+			merged, err := mergeCopies(t.copies[c], ct, mergeNow)
+			if err != nil {
+				return nil, fmt.Errorf("fold %s: %w", c, err)
+			}
+			t.copies[c] = merged
 		}
-		t.copies[c] = merged
 	}
 	return t, nil
 }

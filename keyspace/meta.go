@@ -107,20 +107,22 @@ func opsFrom(ops []metaOp, key []byte) []metaOp {
 
 // inOrder returns the last thing that a frozen memtable did to each key, unless it deleted a range with the key afterwards.
 func (m *metaTable) inOrder() []metaOp {
-	m.once.Do(func() {
-		var runs [][]metaOp
-		start := 0
-		for i := range m.log {
-			switch {
-			case m.hidesAt(m.log[i].key, i):
-				runs, start = appendRun(runs, m.log[start:i]), i+1
-			case i > start && m.log[i].key <= m.log[i-1].key:
-				runs, start = appendRun(runs, m.log[start:i]), i
-			}
-		}
-		m.sorted = mergeOps(appendRun(runs, m.log[start:]))
-	})
+	m.once.Do(func() { m.sorted = mergeOps(m.appendRuns(nil)) })
 	return m.sorted
+}
+
+// appendRuns appends the ascending stretches of the log, without what its own deletions of ranges have removed.
+func (m *metaTable) appendRuns(runs [][]metaOp) [][]metaOp {
+	start := 0
+	for i := range m.log {
+		switch {
+		case m.hidesAt(m.log[i].key, i):
+			runs, start = appendRun(runs, m.log[start:i]), i+1
+		case i > start && m.log[i].key <= m.log[i-1].key:
+			runs, start = appendRun(runs, m.log[start:i]), i
+		}
+	}
+	return appendRun(runs, m.log[start:])
 }
 
 func appendRun(runs [][]metaOp, run []metaOp) [][]metaOp {
@@ -161,12 +163,19 @@ func mergeOps(runs [][]metaOp) []metaOp {
 	return append(append(ops, older...), newer...)
 }
 
-// Bounds of all keys of small values.
-var firstMeta, endOfMeta = []byte{}, []byte{0xff}
-
 // sumOfMeta returns a frozen metaTable that is equivalent to those of some memtables, oldest first, for the keys in [from, to). Its
 // log is in order.
 func sumOfMeta(tables []*memtable, from, to []byte) *metaTable {
+	return sumOfRuns(tables, func(m *metaTable, runs [][]metaOp) [][]metaOp {
+		ops := opsFrom(m.inOrder(), from)
+		return appendRun(runs, ops[:len(ops)-len(opsFrom(ops, to))])
+	})
+}
+
+// sumOfAllMeta is sumOfMeta for all keys. It does not sort what a later memtable deletes as a range, as it does most marks.
+func sumOfAllMeta(tables []*memtable) *metaTable { return sumOfRuns(tables, (*metaTable).appendRuns) }
+
+func sumOfRuns(tables []*memtable, appendRuns func(*metaTable, [][]metaOp) [][]metaOp) *metaTable {
 	sum := new(metaTable)
 	var runs [][]metaOp
 	for _, t := range tables {
@@ -174,8 +183,7 @@ func sumOfMeta(tables []*memtable, from, to []byte) *metaTable {
 			sum.deleteRange(c.from, c.to)
 			runs = withoutRange(runs, c)
 		}
-		ops := opsFrom(t.meta.inOrder(), from)
-		runs = appendRun(runs, ops[:len(ops)-len(opsFrom(ops, to))])
+		runs = appendRuns(t.meta, runs)
 	}
 	sum.log = mergeOps(runs)
 	sum.once.Do(func() { sum.sorted = sum.log })

@@ -102,7 +102,7 @@ func (s *Store) mergeFrozen() {
 		if older == nil {
 			return
 		}
-		t, err := mergeMemtables(older, newer, true)
+		t, err := mergeMemtables([]*memtable{older, newer}, true)
 		if err != nil {
 			s.fail(fmt.Errorf("fold tables: %w", err))
 			return

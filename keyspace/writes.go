@@ -38,17 +38,22 @@ const (
 // write is one call. Its fields mean what its kind says.
 type write struct {
 	kind       writeKind
-	inParts    bool
-	copy       Copy
-	deltas     []crdt.Delta
-	cut        int64
+	*onCopy           // nil for small values, of which a command may have thousands
 	key, value []byte // value is the bound of a writeDeleteRange
+}
+
+// onCopy is what only a write of slots has.
+type onCopy struct {
+	copy    Copy
+	deltas  []crdt.Delta
+	inParts bool
+	cut     int64
 }
 
 // Add merges encoded cells into slots of a copy. Cells from outside must be validated first (crdt.Advance.Validate).
 func (w *Writes) Add(c Copy, deltas []crdt.Delta) {
 	if len(deltas) > 0 {
-		w.ops = append(w.ops, write{kind: writeAdd, copy: c, deltas: deltas})
+		w.ops = append(w.ops, write{kind: writeAdd, onCopy: &onCopy{copy: c, deltas: deltas}})
 	}
 }
 
@@ -56,20 +61,20 @@ func (w *Writes) Add(c Copy, deltas []crdt.Delta) {
 // since that leaves its parts.
 func (w *Writes) AddInParts(c Copy, deltas []crdt.Delta) {
 	if len(deltas) > 0 {
-		w.ops = append(w.ops, write{kind: writeAdd, copy: c, deltas: deltas, inParts: true})
+		w.ops = append(w.ops, write{kind: writeAdd, onCopy: &onCopy{copy: c, deltas: deltas, inParts: true}})
 	}
 }
 
 // Replace sets the cells of slots of a copy, whatever they held. A delta without a cell deletes its slot. It costs what Add does.
 func (w *Writes) Replace(c Copy, deltas []crdt.Delta) {
 	if len(deltas) > 0 {
-		w.ops = append(w.ops, write{kind: writeReplace, copy: c, deltas: deltas})
+		w.ops = append(w.ops, write{kind: writeReplace, onCopy: &onCopy{copy: c, deltas: deltas}})
 	}
 }
 
 // Cut deletes the slots of a copy whose time is at or below the horizon.
 func (w *Writes) Cut(c Copy, horizon int64) {
-	w.ops = append(w.ops, write{kind: writeCut, copy: c, cut: horizon})
+	w.ops = append(w.ops, write{kind: writeCut, onCopy: &onCopy{copy: c, cut: horizon}})
 }
 
 // DropCopy deletes all slots of a copy.
@@ -77,7 +82,7 @@ func (w *Writes) DropCopy(c Copy) { w.Cut(c, crdt.MaxTime) }
 
 // DropGeneration deletes all slots of all copies of a generation.
 func (w *Writes) DropGeneration(g crdt.GenerationID) {
-	w.ops = append(w.ops, write{kind: writeDropGeneration, copy: Copy{Generation: g}})
+	w.ops = append(w.ops, write{kind: writeDropGeneration, onCopy: &onCopy{copy: Copy{Generation: g}}})
 }
 
 // Put sets a small value. key is a MetaKey or a PeerEntryKey.

@@ -140,7 +140,8 @@ func apply(cfg *Config, st *State, stored storeReader, index uint64, raw []byte,
 	h := xxh3.New()
 	_, _ = h.Write(st.Chain[:])
 	_, _ = h.Write(raw)
-	_, _ = h.Write(a.appendTo(append(make([]byte, 0, sourceRecordBytes*(len(a.Sets)+1)), byte(a.res.Code))))
+	_, _ = h.Write([]byte{byte(a.res.Code)})
+	a.hashInto(h)
 	next.Chain = h.Sum128().Bytes()
 	return a.st, a.Writes, a.res, a.change
 }

@@ -55,7 +55,12 @@ type Clear struct{ From, To []byte }
 type Set struct{ Key, Value []byte }
 
 // Set stores a small value; nil removes it.
-func (w *Writes) Set(key, value []byte) { w.Sets = append(w.Sets, Set{key, value}) }
+func (w *Writes) Set(key, value []byte) {
+	if len(w.Sets) == cap(w.Sets) {
+		w.Sets = slices.Grow(w.Sets, len(w.Sets)) // append takes smaller steps, and copies more
+	}
+	w.Sets = append(w.Sets, Set{key, value})
+}
 
 // Clear removes small values whose keys are in [from, to).
 func (w *Writes) Clear(from, to []byte) { w.Clears = append(w.Clears, Clear{from, to}) }
@@ -66,9 +71,10 @@ func (w *Writes) Wipe(from, to []byte) {
 	w.Sets = slices.DeleteFunc(w.Sets, func(s Set) bool { return bytes.Compare(s.Key, from) >= 0 && bytes.Compare(s.Key, to) < 0 })
 }
 
-// appendTo appends the form of the writes that the hash chain covers. Added cells are the command's own bytes, so it
+// hashInto gives h the form of the writes that the hash chain covers. Added cells are the command's own bytes, so it
 // includes only where they go and how many survive the horizon. Replacing cells may be computed from stored ones, so it includes their hash.
-func (w *Writes) appendTo(b []byte) []byte {
+func (w *Writes) hashInto(h *xxh3.Hasher) {
+	b := make([]byte, 0, 1<<10)
 	for _, d := range w.Drops {
 		b = wire.AppendBytes(wire.AppendBool(append(append(b, 'd'), d.Generation[:]...), d.All), d.Origin)
 		b = binary.BigEndian.AppendUint64(appendUvarint(b, uint64(d.Copy)), uint64(d.UpTo))
@@ -84,10 +90,11 @@ func (w *Writes) appendTo(b []byte) []byte {
 		b = wire.AppendBytes(append(append(b, 'a'), a.Generation[:]...), a.Origin)
 		b = appendUvarint(appendUvarint(b, uint64(a.Copy)), uint64(len(a.Deltas)))
 	}
+	_, _ = h.Write(b)
 	for _, s := range w.Sets {
-		b = wire.AppendBytes(wire.AppendBytes(append(b, 's'), s.Key), s.Value)
+		b = wire.AppendBytes(wire.AppendBytes(append(b[:0], 's'), s.Key), s.Value)
+		_, _ = h.Write(b)
 	}
-	return b
 }
 
 func hashOfDeltas(deltas []crdt.Delta) (hash uint64) {
