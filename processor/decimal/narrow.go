@@ -1,6 +1,7 @@
 package decimal
 
 import (
+	"math"
 	"math/big"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -123,14 +124,15 @@ func Sqrt96(v crdt.Value) crdt.Value {
 	return crdt.Null()
 }
 
-// isShort reports whether OfFloat96 surely finds a decimal again in its float. That has too few bits to spare if the first digit is 4.
-func isShort(v crdt.Value) bool {
-	units, _ := v.Units()
-	first := magnitude(units)
-	for first > 9 {
-		first /= 10
+// isShort reports whether OfFloat96 surely finds v, the shortest decimal of a float, again. That keeps at most 4.51e15 units, and never
+// rounds up less than 0.44 of one.
+func isShort(v crdt.Value, f float64) bool {
+	if !Fits(v, 14) || v.Scale() > 12 {
+		return false
 	}
-	return Fits(v, 14) && v.Scale() <= 12 && first != 4
+	units, _ := v.Units()
+	off := math.FMA(f, float64(tens[v.Scale()]), -float64(units))
+	return math.Abs(off)*4.51e15 <= 0.44*math.Abs(float64(units))
 }
 
 // OfFloat96 returns a finite float of 32 or 64 bits as a decimal. Its digits are rounded off one by one, until the float's own bits hold them.
@@ -138,7 +140,7 @@ func OfFloat96(f float64, size int) crdt.Value {
 	bits := 52
 	if size == 32 {
 		bits = 24
-	} else if v, ok := crdt.Float(f).AsDecimal(); ok && isShort(v) {
+	} else if v, ok := crdt.Float(f).AsDecimal(); ok && isShort(v, f) {
 		return Trim(v)
 	}
 	scale := 2 * narrowPlaces
