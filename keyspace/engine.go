@@ -88,7 +88,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	}
 	opts.Levels[0].BlockSize = blockBytes // the other levels inherit it
 	// Most fresh files expire or are compacted soon, so only what a compaction writes is compressed.
-	compression := pebble.UniformDBCompressionSettings(sstable.FastestCompression)
+	compression := pebble.UniformDBCompressionSettings(sstable.SnappyCompression)
 	compression.Levels[0] = sstable.NoCompression
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return compression })
 	// The default scheduler checks ten times a second whether more compactions are allowed. Here that never changes, and
