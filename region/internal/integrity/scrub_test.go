@@ -15,7 +15,11 @@ import (
 )
 
 // TestColdLogTablesAreRead: all replicas of a node share the Raft log, so damage in it ends the process.
-func TestColdLogTablesAreRead(t *testing.T) {
+func TestColdLogTablesAreRead(t *testing.T) { scrubDamagedLog(t, "*.sst") }
+
+func TestTheLogsSegmentsAreRead(t *testing.T) { scrubDamagedLog(t, "*.segment") }
+
+func scrubDamagedLog(t *testing.T, files string) {
 	dir := filepath.Join(t.TempDir(), "log")
 	var fatal error
 	open := func() *group.LogStore {
@@ -30,7 +34,8 @@ func TestColdLogTablesAreRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := shard.StoreLog(&raft.Log{Index: 1, Term: 1, Data: make([]byte, 1000)}); err != nil {
+	shard.AllowSegments(func() bool { return true })
+	if err := shard.StoreLog(&raft.Log{Index: 1, Term: 1, Data: make([]byte, 100_000)}); err != nil {
 		t.Fatal(err)
 	}
 	if err := log.Close(); err != nil { // which leaves a table
@@ -42,7 +47,7 @@ func TestColdLogTablesAreRead(t *testing.T) {
 	if err := s.readLog(t.Context(), log); err != nil || fatal != nil {
 		t.Fatal(err, fatal)
 	}
-	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+	tables, err := filepath.Glob(filepath.Join(dir, files))
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}

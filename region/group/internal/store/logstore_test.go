@@ -28,6 +28,13 @@ func testEntry(index, term uint64) *raft.Log {
 	}
 }
 
+// sizedEntry returns a testEntry with more than size bytes of data.
+func sizedEntry(index, term uint64, size int) *raft.Log {
+	e := testEntry(index, term)
+	e.Data = bytes.Repeat(e.Data, 1+size/len(e.Data))
+	return e
+}
+
 // logStoreContract checks what Raft expects of a log store: random writes against a slice, with crashes in between.
 func logStoreContract(t *rapid.T, r reopener) {
 	var model []*raft.Log
@@ -37,7 +44,8 @@ func logStoreContract(t *rapid.T, r reopener) {
 		case "append":
 			var batch []*raft.Log
 			for range rapid.IntRange(1, 5).Draw(t, "entries") {
-				batch = append(batch, testEntry(next, term))
+				size := rapid.SampledFrom([]int{0, 0, 0, minSegmentData, maxRoundWrite}).Draw(t, "size")
+				batch = append(batch, sizedEntry(next, term, size))
 				next++
 			}
 			if err := r.store.StoreLogs(batch); err != nil {
@@ -126,6 +134,8 @@ func TestTheLogStoreKeepsRaftsContractAcrossCrashes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			allowed := rapid.Bool().Draw(t, "segments")
+			l.AllowSegments(func() bool { return allowed })
 			return l
 		}
 		defer func() { store.Close() }()

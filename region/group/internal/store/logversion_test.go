@@ -34,8 +34,9 @@ func newerLogEntry() error {
 	entry := testEntry(1, 1)
 	value := make([]byte, codec.EntrySize(entry))
 	codec.PutEntry(value, entry)
-	value[0] = codec.EntryVersion + 1
-	return codec.DecodeEntry(value, new(raft.Log))
+	value[0] = recordVersion + 1
+	_, err := decodeRecord(value, new(raft.Log))
+	return err
 }
 
 func newerLogStore(t *testing.T) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/clock"
 )
@@ -192,7 +193,7 @@ func (l *ShardLog) write(entries []*raft.Log) error {
 	records := recordsOf(entries)
 	if l.wantsSegment(records) {
 		l.burst.Swap(nil).Arrive(nil)
-		if err := l.store.watchdog.do("store log entries", func() error { return l.segments.write(records) }); err != nil {
+		if err := l.writeSegment(records); err != nil {
 			return err
 		}
 	}
@@ -221,6 +222,11 @@ func (l *ShardLog) wantsSegment(records []record) bool {
 	return size > maxRoundWrite && allowed != nil && (*allowed)()
 }
 
+func (l *ShardLog) writeSegment(records []record) error {
+	defer prometheus.NewTimer(l.store.syncs).ObserveDuration()
+	return l.store.watchdog.do("store log entries", func() error { return l.segments.write(records) })
+}
+
 // DeleteRange drops the entries from low to high, both included: from the log's start (compaction), to its end (a
 // follower's conflicting tail), or all. A range in the middle would leave a gap and is refused.
 func (l *ShardLog) DeleteRange(low, high uint64) error {
@@ -236,7 +242,9 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	// The bounds move before the entries go, so that no reader mistakes a deleted entry for a hole; a write that fails ends
 	// the process.
 	l.mu.Lock()
-	l.mu.tail = tailCache{}
+	if high >= last {
+		l.mu.tail = tailCache{}
+	}
 	switch {
 	case low <= first && high >= last:
 		l.mu.first, l.mu.last, l.mu.lastTerm = 0, 0, 0

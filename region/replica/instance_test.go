@@ -1,0 +1,27 @@
+package replica
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Until then a node must be able to go back to an older build.
+func TestTheLogHasSegmentsOnlyFromTheirFormatOn(t *testing.T) {
+	dir := t.TempDir()
+	r := alone(t, dir)
+	generation := add(t)
+	propose(t, r, generation)
+	for want, inForce := range []uint32{format.Segments - 1, format.Segments} {
+		propose(t, r, &shard.Raise{Format: inForce})
+		if _, err := r.ProposeEncoded(t.Context(), largeAdvance(t, generation.ID, crdt.Source{Region: "a", Topic: "events"})); err != nil {
+			t.Fatal(err)
+		}
+		if segments, _ := filepath.Glob(filepath.Join(dir, "raft", "log", "*.segment")); len(segments) != want {
+			t.Errorf("at format %d the segments are %v", inForce, segments)
+		}
+	}
+}
