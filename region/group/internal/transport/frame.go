@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -61,18 +62,21 @@ func (f *framed) Read(p []byte) (int, error) {
 	r.Lock()
 	defer r.Unlock()
 	if len(r.left) == 0 && r.err == nil {
-		r.err = f.next()
+		r.err = f.next(p)
 	}
 	if r.err != nil {
 		return 0, r.err
 	}
 	n := copy(p, r.left)
 	r.left = r.left[n:]
+	if len(r.left) == 0 {
+		r.left = nil // it may point into p
+	}
 	return n, nil
 }
 
-// next reads one frame.
-func (f *framed) next() error {
+// next reads one frame. If that fits into p, it goes there at once, and need not be moved.
+func (f *framed) next(p []byte) error {
 	r := &f.reading
 	var header [frameHeader]byte
 	if _, err := io.ReadFull(r.from, header[:]); err != nil {
@@ -82,10 +86,11 @@ func (f *framed) next() error {
 	if crc32.Checksum(header[:8], codec.Castagnoli) != binary.BigEndian.Uint32(header[8:]) || size == 0 || size > maxFrame {
 		return f.damage()
 	}
-	if cap(r.buf) < int(size) {
-		r.buf = make([]byte, size, max(int(size), 4<<10))
+	if len(p) < int(size) {
+		r.buf = slices.Grow(r.buf[:0], int(size))
+		p = r.buf
 	}
-	payload := r.buf[:size]
+	payload := p[:size]
 	if _, err := io.ReadFull(r.from, payload); err != nil {
 		return codec.NoEOF(err)
 	}
