@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -13,13 +12,9 @@ import (
 func TestTheLogHasSegmentsOnlyFromTheirFormatOn(t *testing.T) {
 	dir := t.TempDir()
 	r := alone(t, dir)
-	generation := add(t)
-	propose(t, r, generation)
 	for want, inForce := range []uint32{format.Segments - 1, format.Segments} {
 		propose(t, r, &shard.Raise{Format: inForce})
-		if _, err := r.ProposeEncoded(t.Context(), largeAdvance(t, generation.ID, crdt.Source{Region: "a", Topic: "events"})); err != nil {
-			t.Fatal(err)
-		}
+		propose(t, r, &shard.Note{Name: "large", Value: make([]byte, shard.MaxNote)})
 		if segments, _ := filepath.Glob(filepath.Join(dir, "raft", "log", "*.segment")); len(segments) != want {
 			t.Errorf("at format %d the segments are %v", inForce, segments)
 		}

@@ -118,7 +118,9 @@ func flipByte(a *act) error {
 	a.stop(node)
 	where, damaged := "", false
 	err := a.machine(node).offline(func(data string) error {
-		stored := func(path string) bool { return slices.Contains([]string{".sst", ".log", ".segment"}, filepath.Ext(path)) }
+		stored := func(path string) bool {
+			return slices.Contains([]string{".sst", ".log", ".segment"}, filepath.Ext(path))
+		}
 		file, at, err := disk.FlipByte(filepath.Join(data, []string{"shards", "shards", "raft"}[a.random.IntN(3)]), a.random, stored)
 		if err != nil { // the stores may have no file yet
 			file, at, err = disk.FlipByte(data, a.random, stored)

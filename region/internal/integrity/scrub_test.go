@@ -43,6 +43,9 @@ func scrubDamagedLog(t *testing.T, files string) {
 	}
 	log = open()
 	defer log.Close()
+	if _, err := log.Shard(0); err != nil { // as its group does
+		t.Fatal(err)
+	}
 	s := NewScrubber(prometheus.NewRegistry(), nil, time.Hour)
 	if err := s.readLog(t.Context(), log); err != nil || fatal != nil {
 		t.Fatal(err, fatal)
