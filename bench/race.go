@@ -24,8 +24,8 @@ import (
 const (
 	// countedRounds are the last ones, which make a system's figure.
 	countedRounds = 2
-	// The first system's turn ends when its new rows have stood for standFor. Rows that change are sent each second.
-	standFor = 2500 * time.Millisecond
+	// The first system's turn ends when its new rows have stood for standFor. Those of a backlog come every 2 s.
+	standFor = 3500 * time.Millisecond
 	// regionMiB is the memory of all nodes together: about what a Flink's JVM has.
 	regionMiB = 4608
 )
