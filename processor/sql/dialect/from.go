@@ -50,7 +50,7 @@ func (sc *scope) from(f *sql.From) *sql.From {
 		out.As = named(cmp.Or(f.As, f.Name), r.native)
 	}
 	if f.Window != nil {
-		out = sc.cut(out, r, f.Window)
+		out.Window = sc.cut(r, f.Window)
 	}
 	if f.AsOf != nil {
 		out.AsOf = sc.asOf(f.AsOf, r)

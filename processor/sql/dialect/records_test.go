@@ -28,16 +28,14 @@ func TestOddRecordsGiveWhatFlinkGivesOrAreInvalid(t *testing.T) {
 	tables := 0
 	datadriven.RunTest(t, "testdata/records", func(t *testing.T, d *datadriven.TestData) string {
 		tables++
-		zone := "UTC"
-		d.MaybeScanArgs(t, "zone", &zone)
 		lines := strings.Split(d.Input, "\n")
 		create := fmt.Sprintf("CREATE TABLE t%d (%s) WITH ('format' = 'json', 'json.ignore-parse-errors' = '%t', ", tables, lines[0], d.Cmd == "lenient")
 		query := strings.ReplaceAll(lines[1], "@", fmt.Sprint("t", tables))
 		valid := strings.Join(lists.Filter(lines[2:], func(line string) bool { return line[0] != '!' }), "\n")
 		if ask != nil {
-			return rowsInFlink(t, ask, flink.Request{Before: create, Query: query, Zone: zone, Run: true}, valid)
+			return rowsInFlink(t, ask, flink.Request{Before: create, Query: query, Zone: "UTC", Run: true}, valid)
 		}
-		script := "SET 'table.local-time-zone' = '" + zone + "';" + create + "'connector' = 'kafka', 'topic' = 't');" + query
+		script := create + "'connector' = 'kafka', 'topic' = 't');" + query
 		for _, line := range lines[2:] {
 			if record, invalid := strings.CutPrefix(line, "!"); invalid {
 				if rows, leftOut := runOn(t, record, script); rows != "" || leftOut == "" {

@@ -17,15 +17,15 @@ const windowStart, windowEnd, windowTime = "window_start", "window_end", "window
 func isBound(name string) bool { return name == windowStart || name == windowEnd || name == windowTime }
 
 // cut translates a window after FROM, and gives its relation the bounds.
-func (sc *scope) cut(f *sql.From, r *relation, w *sql.Window) *sql.From {
+func (sc *scope) cut(r *relation, w *sql.Window) *sql.Window {
 	alone := &scope{result: sc.result, relations: []*relation{r}}
 	by := alone.mustFind(reference(w.Time))
-	out, bound := sc.windowBy(f, by.column, *w)
-	out.Window.PartitionBy = nil
+	out, bound := sc.windowBy(by.column, *w)
+	out.PartitionBy = nil
 	for _, n := range w.PartitionBy {
-		out.Window.PartitionBy = append(out.Window.PartitionBy, named(n, alone.mustFind(reference(n)).name))
+		out.PartitionBy = append(out.PartitionBy, named(n, alone.mustFind(reference(n)).name))
 	}
-	added := []*column{{name: windowStart, typ: bound.start}, {name: windowEnd, typ: bound.end}}
+	added := []*column{{name: windowStart, typ: bound}, {name: windowEnd, typ: bound}}
 	if sc.isFlink() {
 		added = append(added, &column{name: windowTime, typ: by.typ})
 	}
@@ -34,12 +34,8 @@ func (sc *scope) cut(f *sql.From, r *relation, w *sql.Window) *sql.From {
 	return out
 }
 
-// bounds has the types of a window's bounds.
-type bounds struct{ start, end meaning.Type }
-
-// windowBy returns a relation with windows that go by a column.
-func (r *result) windowBy(f *sql.From, by *column, w sql.Window) (*sql.From, bounds) {
-	f.Window = &w
+// windowBy translates windows that go by a column, and returns the type of their bounds.
+func (r *result) windowBy(by *column, w sql.Window) (*sql.Window, meaning.Type) {
 	by.useAsTime()
 	w.Time = named(w.Time, by.name)
 	w.Args = lists.Map(w.Args, func(e sql.Expr) sql.Expr {
@@ -53,38 +49,21 @@ func (r *result) windowBy(f *sql.From, by *column, w sql.Window) (*sql.From, bou
 		r.note(w, "replaced: windows of processing time by those of Kafka's timestamps. A quiet topic closes none")
 	}
 	if !r.isFlink() {
-		return f, bounds{by.typ, by.typ}
+		return &w, by.typ
 	}
 	if w.Kind == "session" {
 		r.set(w, "window.inclusive", "true")
 	}
 	local := r.Zone != "" && by.typ.IsInstant()
 	r.align(&w, local)
-	if !local {
-		bound := r.typeNamed("timestamp", 3)
-		return f, bounds{bound, bound}
+	if local && w.Kind == "session" {
+		r.checkClocks(&w)
 	}
-	// Flink's bounds are local times. These instants become the same wherever they are shown.
-	if steady := r.withSteadyClocks(f); steady != nil {
-		return steady, bounds{by.typ, by.typ.AsEnd()}
+	if local { // Flink's bounds are local times. These instants become the same wherever they are shown
+		return &w, by.typ
 	}
-	return f, bounds{by.typ, by.typ}
+	return &w, r.typeNamed("timestamp", 3)
 }
-
-// lengthsOf returns after how many milliseconds a window begins, and how long it is at most. Both are the gap of a session.
-func lengthsOf(w *sql.Window) (period, size int64) {
-	period = w.Args[0].(*sql.Interval).Millis
-	size = period
-	if w.Kind != "tumble" && len(w.Args) > 1 {
-		size = w.Args[1].(*sql.Interval).Millis
-	}
-	if w.Kind == "cumulate" {
-		period = size
-	}
-	return period, size
-}
-
-func hasOffset(w *sql.Window) bool { return len(w.Args) > 2 || (w.Kind == "tumble" && len(w.Args) > 1) }
 
 const day = 24 * 3600 * 1000
 
@@ -93,7 +72,14 @@ func (r *result) align(w *sql.Window, local bool) {
 	if w.Kind == "session" || len(w.Args) == 0 {
 		return
 	}
-	period, size := lengthsOf(w)
+	period := w.Args[0].(*sql.Interval).Millis // after which a window begins
+	size := period
+	if w.Kind != "tumble" && len(w.Args) > 1 {
+		size = w.Args[1].(*sql.Interval).Millis
+	}
+	if w.Kind == "cumulate" {
+		period = size
+	}
 	switch {
 	case period%day == 0 && local:
 		r.set(w, "window.zone", r.Zone)
@@ -106,13 +92,22 @@ func (r *result) align(w *sql.Window, local bool) {
 	if !local || period%day == 0 {
 		return
 	}
+	r.checkClocks(w)
 	winter, summer := offsets(r.Zone)
-	switch {
+	switch hasOffset := len(w.Args) > 2 || (w.Kind == "tumble" && len(w.Args) > 1); {
 	case winter%period == 0 && summer%period == 0:
-	case winter == summer && !hasOffset(w):
+	case winter == summer && !hasOffset:
 		w.Args = append(w.Args, &sql.Interval{Pos: w.Pos, Millis: -winter % period})
 	default:
 		refuse(w, "whole days, or a length that divides the zone's offsets", "these windows in the time zone %s are not supported", r.Zone)
+	}
+}
+
+// checkClocks refuses local windows if their zone has summer time. Flink cuts them by its clocks, and Watershed by real time.
+func (r *result) checkClocks(w *sql.Window) {
+	if winter, summer := offsets(r.Zone); winter != summer && r.Edition >= Faithful {
+		refuse(w, "steps of whole days, or a time zone without summer time, such as UTC",
+			"these windows in the time zone %s are not supported, since Flink merges the hour that repeats", r.Zone)
 	}
 }
 
@@ -143,9 +138,8 @@ func checkSessions(q *sql.Select) {
 
 // groupWindow is TUMBLE, HOP or SESSION in GROUP BY.
 type groupWindow struct {
-	call  *sql.Call
-	bound bounds
-	time  meaning.Type
+	call        *sql.Call
+	bound, time meaning.Type
 }
 
 func isGroupWindow(e sql.Expr) bool { return isCall(e, "tumble", "hop", "session") }
@@ -193,7 +187,7 @@ func (sc *scope) cutByGroupWindow(q, out *sql.Select) {
 	last := name.Path[len(name.Path)-1]
 	by.name = last.Text
 	sc.window = &groupWindow{call: call, time: by.typ}
-	out.From, sc.window.bound = sc.windowBy(out.From, &by, sql.Window{Pos: call.Pos, Kind: call.Name, Time: last, Args: call.Args[1:]})
+	out.From.Window, sc.window.bound = sc.windowBy(&by, sql.Window{Pos: call.Pos, Kind: call.Name, Time: last, Args: call.Args[1:]})
 	out.GroupBy = []sql.Expr{reference(named(call, windowStart)), reference(named(call, windowEnd))}
 }
 
@@ -204,11 +198,8 @@ func (sc *scope) groupBound(c *sql.Call) meaning.Typed {
 	if w == nil || w.call.Name != kind || len(c.Args) == 0 || !slices.EqualFunc(c.Args[1:], w.call.Args[1:], sql.Equal) {
 		refuse(c, "GROUP BY "+strings.ToUpper(kind)+" with the same arguments", "%s has no window", strings.ToUpper(c.Name))
 	}
-	switch which {
-	case "start":
-		return meaning.Typed{Expr: reference(named(c, windowStart)), Type: w.bound.start}
-	case "end":
-		return meaning.Typed{Expr: reference(named(c, windowEnd)), Type: w.bound.end}
+	if which == "start" || which == "end" {
+		return meaning.Typed{Expr: reference(named(c, "window_"+which)), Type: w.bound}
 	}
 	return meaning.Typed{Expr: reference(named(c, windowTime)), Type: w.time}
 }

@@ -206,9 +206,6 @@ func (w *rewriting) computed(e sql.Expr, t Type, operands []Type) Type {
 	if t.IsFloat() || t.HasPart(Type.IsFloat) {
 		t.zeros = w.zerosOf(e, operands)
 	}
-	if c, ok := e.(*sql.Call); !ok || (c.Name != "min" && c.Name != "max") {
-		t.ends = false
-	}
 	return t
 }
 
@@ -349,10 +346,6 @@ func (w *rewriting) onClocks(x Typed) Typed {
 	x.Type.kind = timestamp
 	if !w.zoned() {
 		return x
-	}
-	if x.Type.ends {
-		x.Type.ends = false
-		return fill(x.Expr, x.Type, "(($1::timestamptz - INTERVAL '1 ms') AT TIME ZONE $2) + INTERVAL '1 ms'", x, w.zone(x.Expr))
 	}
 	return fill(x.Expr, x.Type, "$1::timestamptz AT TIME ZONE $2", x, w.zone(x.Expr))
 }

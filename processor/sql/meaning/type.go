@@ -43,7 +43,6 @@ type Type struct {
 	summed  bool
 	bytes   bool   // a text stands for its bytes in UTF-8
 	headers bool   // see AsHeaders
-	ends    bool   // see AsEnd
 	zeros   Zeros  // of a float
 	length  length // of a text
 }
