@@ -101,6 +101,7 @@ func (s *segments) write(records []record) error {
 	if err := s.mu.file.SyncData(); err != nil {
 		return err
 	}
+	evict(s.mu.file.Fd())
 	if s.mu.size >= segmentBytes {
 		return s.closeLocked()
 	}
@@ -133,7 +134,6 @@ func (s *segments) closeLocked() error {
 		return nil
 	}
 	s.mu.file = nil
-	evict(file.Fd())
 	return file.Close()
 }
 

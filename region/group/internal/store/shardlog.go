@@ -224,6 +224,7 @@ func (l *ShardLog) wantsSegment(records []record) bool {
 
 func (l *ShardLog) writeSegment(records []record) error {
 	defer prometheus.NewTimer(l.store.syncs).ObserveDuration()
+	defer l.store.watchdog.progressed() // the writes of other shards queue at the same disk
 	return l.store.watchdog.do("store log entries", func() error { return l.segments.write(records) })
 }
 

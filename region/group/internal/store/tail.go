@@ -10,7 +10,7 @@ import (
 const tailBytes = 1 << 20
 
 // tailLimit bounds the tail of each log. Few shards get large entries, which would otherwise be read back and copied at once.
-func (s *LogStore) tailLimit() int { return max(tailBytes, 2*s.memory/int(s.splits.shards.Load())) }
+func (s *LogStore) tailLimit() int { return max(tailBytes, 4*s.memory/int(s.splits.shards.Load())) }
 
 // tailCache holds the last entries of a log in memory: what was just stored is read at once by the machine, and on a leader for each
 // follower. Nobody changes the data of an entry.
