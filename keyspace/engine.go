@@ -72,7 +72,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		FormatMajorVersion: pebbleFormat,
 		// A window's slots lie in a few files that overlap. Compactions begin when six do, not two: most slots expire first.
 		L0CompactionThreshold: 12,
-		L0StopWritesThreshold: 36,
+		L0StopWritesThreshold: maxSublevels,
 		Logger:                pebbleLogger{o.logger, o.fatal},
 		ReadOnly:              o.readOnly,
 		ErrorIfExists:         o.create,

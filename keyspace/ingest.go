@@ -17,9 +17,9 @@ import (
 // its own file.
 const defaultIngestBytes = 1 << 20
 
-// ingestSublevels is the number of overlapping files in level 0 at which writes go through a batch: only a batch waits for
-// compactions.
-const ingestSublevels = 12
+// maxSublevels is the number of overlapping files in level 0 at which writes wait for compactions. They go through a batch then, since
+// only a batch waits.
+const maxSublevels = 36
 
 // forIngest returns the memtables as one, if that is to be ingested. Otherwise it returns nil.
 func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
@@ -39,7 +39,7 @@ func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
 	if err != nil {
 		return nil, err
 	}
-	if enough, err := all.mergesTo(e.ingestBytes); !enough || dbOf(e).Metrics().Levels[0].Sublevels >= ingestSublevels {
+	if enough, err := all.mergesTo(e.ingestBytes); !enough || dbOf(e).Metrics().Levels[0].Sublevels >= maxSublevels {
 		return nil, err
 	}
 	return all, nil
