@@ -100,6 +100,9 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	if err != nil {
 		return nil, err
 	}
+	if m, ok := machine.(Verifiable); ok {
+		snapshots.DeferSums(m.VerifyTable)
+	}
 	// Raft truncates the log up to a snapshot, so a snapshot's folder must survive whatever the log survives.
 	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(dir), dir, snapshots.Dir()} {
 		if err := store.SyncDir(vfs.Default, path); err != nil {

@@ -35,6 +35,9 @@ type Machine interface {
 // more is applied, or a changed file of a snapshot.
 type Damageable interface{ Damaged(err error) }
 
+// Verifiable is a Machine whose tables have checksums of their own. Any goroutine may have one of a checkpoint verified.
+type Verifiable interface{ VerifyTable(path string) error }
+
 // Upgradable is a Machine that knows when no older build will open its log again. Any goroutine may ask it.
 type Upgradable interface {
 	// AllowsSegments reports whether the log may keep large entries in files of their own.

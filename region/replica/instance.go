@@ -43,6 +43,16 @@ type machine struct {
 // Damaged implements group.Damageable.
 func (m machine) Damaged(err error) { m.damaged(err) }
 
+// VerifyTable implements group.Verifiable. Damage takes the replica out.
+func (m machine) VerifyTable(path string) error {
+	unpaced := func(context.Context, int) error { return nil }
+	err := keyspace.VerifyTables(context.Background(), vfs.Default, "", []string{path}, unpaced)
+	if keyspace.IsDamage(err) {
+		m.damaged(err)
+	}
+	return err
+}
+
 // AllowsSegments implements group.Upgradable.
 func (m machine) AllowsSegments() bool { return m.State().Format >= format.Segments }
 

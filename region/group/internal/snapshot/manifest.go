@@ -83,31 +83,6 @@ func walk(fsys vfs.FS, dir, prefix string, each func(name string, info vfs.FileI
 	return nil
 }
 
-// sumFiles lists the files under dir with their checksums. It does not read files again that an earlier snapshot shares with dir as
-// links: tables are never written to once they exist.
-func sumFiles(fsys vfs.FS, dir string, earlier []File) ([]File, error) {
-	files, err := listFiles(fsys, dir)
-	if err != nil {
-		return nil, err
-	}
-	known := make(map[string]File, len(earlier))
-	for _, f := range earlier {
-		known[f.Name] = f
-	}
-	for i := range files {
-		f := &files[i]
-		if was, ok := known[f.Name]; ok && isTable(f.Name) && was.Size == f.Size && was.Time.Equal(f.Time) {
-			f.Sum = was.Sum
-			continue
-		}
-		f.Sum, err = sumFile(fsys, filepath.Join(dir, filepath.FromSlash(f.Name)))
-		if err != nil {
-			return nil, err
-		}
-	}
-	return files, nil
-}
-
 // isTable reports whether a file is, by its name, one that a Pebble never writes to again.
 func isTable(name string) bool {
 	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")

@@ -188,8 +188,8 @@ func (s *Receiver) reuse(files []File) error {
 	if err != nil {
 		return err
 	}
-	held := make(map[digest]string, len(newest.Files))
-	for _, f := range newest.Files {
+	held := map[digest]string{}
+	for _, f := range newest.known() {
 		held[f.Sum] = s.fs.PathJoin(s.snapshots.dir, newest.Raft.ID, stateFolder, f.Name)
 	}
 	for _, f := range files {

@@ -8,7 +8,6 @@ import (
 	"io"
 	"math"
 	"net"
-	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -90,11 +89,17 @@ func (s *Sender) Install(id raft.ServerID, target raft.ServerAddress, args *raft
 
 func (s *Sender) sendAndInstall(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, r *snapshotReader) error {
-	manifest, err := r.manifest()
+	needs := func() { s.retention.need(id, args.LastLogIndex) }
+	manifest, err := r.manifest(func() error {
+		if !s.transport.Leads(args.Term) {
+			return raft.ErrNotLeader
+		}
+		needs()
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	needs := func() { s.retention.need(id, args.LastLogIndex) }
 	err = s.sendFiles(id, target, args.Term, manifest, r, needs)
 	if errors.Is(err, transport.ErrUnknownKind) {
 		end, err := s.awaitSlot(needs)
@@ -112,14 +117,17 @@ func (s *Sender) sendAndInstall(id raft.ServerID, target raft.ServerAddress, arg
 	return s.transport.InstallSnapshot(id, target, &short, resp, bytes.NewReader(manifest))
 }
 
-// manifest returns the archive that names the snapshot's files.
-func (r *snapshotReader) manifest() ([]byte, error) {
+// manifest returns the archive that names the snapshot's files. For proceed see sumDeferred.
+func (r *snapshotReader) manifest(proceed func() error) ([]byte, error) {
 	if r.sums == nil { // an older build has made it
 		var err error
-		r.sums, err = sumFiles(r.fs, r.dir, nil)
+		r.sums, err = sumFiles(r.fs, r.dir, nil, false)
 		if err != nil {
 			return nil, err
 		}
+	}
+	if err := r.store.sumDeferred(r.dir, r.sums, proceed); err != nil {
+		return nil, err
 	}
 	manifest := appendManifest(nil, r.index, r.sums)
 	if len(manifest) > maxManifest {
@@ -210,7 +218,7 @@ func (s *Sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint
 
 // sendFile sends a file from some byte on. It reads the whole file, so that it notices a changed one, and only then counts it as sent.
 func (s *Sender) sendFile(conn net.Conn, term uint64, r *snapshotReader, f File, from int64, needs func()) error {
-	path := filepath.Join(r.dir, filepath.FromSlash(f.Name))
+	path := f.pathIn(r.dir)
 	file, err := r.fs.Open(path)
 	if err != nil {
 		return fmt.Errorf("%w snapshot: %w", codec.ErrCorrupt, err)

@@ -97,7 +97,7 @@ func (m *mover) send(id string) ([]byte, error) {
 	}
 	defer archive.Close()
 	s := archive.(*snapshotReader)
-	manifest, err := s.manifest()
+	manifest, err := s.manifest(goOn)
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -334,7 +334,7 @@ func TestAMemberThatIsDownHoldsUpNoOther(t *testing.T) {
 	}
 	defer archive.Close()
 	s := archive.(*snapshotReader)
-	manifest, err := s.manifest()
+	manifest, err := s.manifest(goOn)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,8 +38,9 @@ const (
 type Meta struct {
 	Version    int               `json:"version"`
 	Raft       raft.SnapshotMeta `json:"raft"`
-	StateIndex uint64            `json:"state_index"` // last command in the state; at or below Raft.Index
-	Files      []File            `json:"files"`       // none in a snapshot that an older build has made
+	StateIndex uint64            `json:"state_index"`        // last command in the state; at or below Raft.Index
+	Files      []File            `json:"files"`              // none in a snapshot that an older build has made
+	Deferred   []File            `json:"deferred,omitempty"` // in place of Files, if tables may lack their sums; see DeferSums
 }
 
 // Store keeps a group's newest snapshot as a folder with the machine's checkpoint: a snapshot made here is moved
@@ -47,9 +48,14 @@ type Meta struct {
 type Store struct {
 	fs       vfs.FS
 	dir      string
-	incoming string        // holds the files that archives only name
-	made     atomic.Uint64 // snapshots that became whole, received ones too
+	incoming string                  // holds the files that archives only name
+	made     atomic.Uint64           // snapshots that became whole, received ones too
+	verify   func(path string) error // see DeferSums
 
+	sent struct {
+		sync.Mutex
+		files []File // of the last snapshot that was sent, with their sums
+	}
 	mu struct {
 		sync.Mutex                // held while snapshots are listed or removed
 		open       map[string]int // readers by snapshot; those are not removed
@@ -185,7 +191,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	}
 	meta.Raft.Size = size
 	return &meta.Raft, &snapshotReader{
-		archiveReader: archive, index: meta.StateIndex, sums: meta.Files, close: sync.OnceFunc(func() { s.release(id) }),
+		archiveReader: archive, store: s, index: meta.StateIndex, sums: meta.known(), close: sync.OnceFunc(func() { s.release(id) }),
 	}, nil
 }
 
@@ -201,8 +207,9 @@ func (s *Store) release(id string) {
 // snapshotReader reads a snapshot's archive, and knows the snapshot itself.
 type snapshotReader struct {
 	*archiveReader
+	store *Store
 	index uint64
-	sums  []File // with checksums; empty if none were kept
+	sums  []File // with checksums, unless deferred; empty if none were kept
 	close func()
 }
 
@@ -375,7 +382,13 @@ func (s *snapshotSink) sum(state string) error {
 	if err != nil {
 		return err
 	}
-	s.meta.Files, err = sumFiles(s.store.fs, state, earlier.Files)
+	deferred := s.store.verify != nil
+	files, err := sumFiles(s.store.fs, state, earlier.known(), deferred)
+	if deferred {
+		s.meta.Deferred = files
+	} else {
+		s.meta.Files = files
+	}
 	return err
 }
 
