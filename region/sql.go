@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
@@ -34,11 +33,8 @@ func (n *Node) listenForSQL() error {
 func (n *Node) newSQL() *pgwire.Server {
 	return pgwire.New(pgwire.Options{
 		Gate: sqlGate{n.env.Guard, n.server}, Version: n.o.Version, Registerer: n.metrics.Now, Logger: n.o.Logger.Named("sql"),
-		Connections: n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
-		BeforeDates: func() bool {
-			began := n.server.Workflows.InitialFormat()
-			return began != 0 && began < format.Imports
-		},
+		Connections:   n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
+		InitialFormat: func() uint32 { return n.server.Workflows.InitialFormat() },
 	})
 }
 

@@ -1,8 +1,11 @@
 package pgwire
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -15,13 +18,13 @@ func TestADeploymentFromBeforeDatesSendsThemAsMidnights(t *testing.T) {
 	)
 	p := serve(t)
 	for _, c := range []struct {
-		old           bool
+		began         uint32
 		options, want string
 	}{
-		{true, "", was}, {true, "-c only_timestamptz=off", is}, {true, "-c TimeZone=America/New_York", is},
-		{false, "", is}, {false, "-c only_timestamptz=ON", was},
+		{12, "", was}, {12, "-c only_timestamptz=off", is}, {12, "-c TimeZone=America/New_York", is},
+		{14, "", is}, {14, "-c only_timestamptz=ON", was},
 	} {
-		p.beforeDates.Store(c.old)
+		p.initialFormat.Store(c.began)
 		conn, err := p.pgx("options='" + c.options + "'")
 		if err != nil {
 			t.Fatal(err)
@@ -40,5 +43,25 @@ func TestADeploymentFromBeforeDatesSendsThemAsMidnights(t *testing.T) {
 			t.Errorf("%v, in another zone: %s, %v", c, r.Rows, r.Err)
 		}
 		conn.Close(t.Context())
+	}
+}
+
+func TestALoginWaitsUntilTheNodeKnowsHowItsDeploymentBegan(t *testing.T) {
+	for began, want := range map[uint32]string{12: "on", 14: "off", 0: "57P03"} {
+		synctest.Test(t, func(t *testing.T) {
+			p := serve(t)
+			p.initialFormat.Store(0)
+			time.AfterFunc(time.Second, func() { p.initialFormat.Store(began) })
+			c := newSession(p.Server, &script{in: bytes.NewReader(encode(t, startup))})
+			var got string
+			if _, err := c.logIn(t.Context()); err != nil {
+				got = response(err, "FATAL").Code
+			} else {
+				got = c.settings.now[onlyInstants]
+			}
+			if got != want {
+				t.Errorf("begun at format %d: %s; want %s", began, got, want)
+			}
+		})
 	}
 }

@@ -32,7 +32,7 @@ func (c *session) logIn(ctx context.Context) (context.Context, error) {
 		c.server.cancel(cancelKey([]byte(key)))
 		return nil, io.EOF
 	}
-	if err := c.start(first); err != nil {
+	if err := c.start(ctx, first); err != nil {
 		return nil, err
 	}
 	password, err := c.password()
@@ -50,7 +50,7 @@ func (c *session) logIn(ctx context.Context) (context.Context, error) {
 }
 
 // start takes a startup message. A client of a later minor version is told to speak 3.0.
-func (c *session) start(b []byte) error {
+func (c *session) start(ctx context.Context, b []byte) error {
 	if len(b) < 4 || binary.BigEndian.Uint16(b) != 3 {
 		return errorf(sql.Unsupported, "", "this port speaks version 3 of PostgreSQL's protocol")
 	}
@@ -66,7 +66,11 @@ func (c *session) start(b []byte) error {
 	}
 	c.user = m.Parameters["user"]
 	c.database = cmp.Or(m.Parameters["database"], c.user)
-	c.settings = newSettings(m.Parameters, c.server.o.BeforeDates())
+	beforeDates, err := c.server.beganBeforeDates(ctx)
+	if err != nil {
+		return err
+	}
+	c.settings = newSettings(m.Parameters, beforeDates)
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -41,14 +42,15 @@ type port struct {
 	busy     atomic.Bool  // listing the relations takes an hour, and can't be cancelled
 	remade   atomic.Int64 // how often the relation "remade" was made anew
 
-	beforeDates atomic.Bool
+	initialFormat atomic.Uint32
 }
 
 func serve(t testing.TB) *port {
 	p := &port{t: t, conns: make(chan net.Conn), closed: make(chan struct{})}
 	p.revoked, p.revoke = context.WithCancel(context.Background())
+	p.initialFormat.Store(format.Newest)
 	p.Server = New(Options{
-		Gate: p, Version: "test", Registerer: prometheus.NewRegistry(), BeforeDates: p.beforeDates.Load,
+		Gate: p, Version: "test", Registerer: prometheus.NewRegistry(), InitialFormat: p.initialFormat.Load,
 		Connections: limit.New("sql_connections", "connections", 3, time.Second),
 	})
 	ctx, cancel := context.WithCancel(context.Background())

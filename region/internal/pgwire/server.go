@@ -54,8 +54,8 @@ type Options struct {
 	Connections *limit.Limit // of clients that have logged in
 	Registerer  prometheus.Registerer
 	Logger      hclog.Logger // default: none
-	// BeforeDates reports whether the deployment began with a build whose only type of times was timestamptz.
-	BeforeDates func() bool
+	// InitialFormat returns the format that the deployment began with, or 0 while the node does not know it.
+	InitialFormat func() uint32
 }
 
 // Server serves one port.
