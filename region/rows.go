@@ -8,6 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -53,7 +54,7 @@ var errNoEntry = errors.New("this node's copy of the registry lacks the job")
 
 // Open implements emit.Opener.
 func (s taggingOpener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	if err := s.complete(&spec); err != nil {
+	if err := s.complete(ctx, &spec); err != nil {
 		return nil, err
 	}
 	return s.n.o.Parts.Sinks.Open(ctx, spec)
@@ -65,18 +66,33 @@ func (s taggingOpener) Read(ctx context.Context, spec emit.Spec) (emit.Target, e
 	if !ok {
 		return nil, emit.ErrUnreadable
 	}
-	if err := s.complete(&spec); err != nil {
+	if err := s.complete(ctx, &spec); err != nil {
 		return nil, err
 	}
 	return readable.Read(ctx, spec)
 }
 
-func (s taggingOpener) complete(spec *emit.Spec) error {
-	r := s.n.env.Router.State(0).Registry()
-	tag, known := r.Tag(spec.Generation)
-	if !known {
-		return errNoEntry
+// registryWith waits a moment for a generation's entry, since another shard may hear of a new job before this node's replica of shard 0.
+func (s taggingOpener) registryWith(ctx context.Context, id crdt.GenerationID) (*registry.Registry, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	for {
+		r := s.n.env.Router.State(0).Registry()
+		if _, known := r.Tag(id); known {
+			return r, nil
+		}
+		if !clock.Sleep(ctx, 10*time.Millisecond) {
+			return nil, errNoEntry
+		}
 	}
+}
+
+func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
+	r, err := s.registryWith(ctx, spec.Generation)
+	if err != nil {
+		return err
+	}
+	tag, _ := r.Tag(spec.Generation)
 	id, outlet := spec.Generation, job.OutletOf(spec.Sinks[0])
 	if spec.Tag == folding.RefusalsTag {
 		outlet = job.RefusalsOutlet
