@@ -9,11 +9,15 @@ import (
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // afterAudit is a logger that holds up the call which has entered view-2, once for each function that it is given.
@@ -146,4 +150,29 @@ func TestAFileIsCompletedEvenIfItsCallerLeaves(t *testing.T) {
 	}
 	close(left)
 	until(t, "all five jobs", func(context.Context) error { return f.are(allFiveRun) })
+}
+
+func TestBesideOlderBuildsNoResultIsPausedOrTakenBack(t *testing.T) {
+	t.Parallel()
+	absent := listen(t, "127.0.0.1:0") // a region that is yet to come keeps the format down
+	empty := grpc.NewServer()
+	go func() { _ = empty.Serve(absent) }()
+	t.Cleanup(empty.Stop)
+	midway := make(chan func(), 1)
+	c := newClustersWith(t, 1, 1, func(o *Options) {
+		o.Logger = afterAudit{o.Logger, midway}
+		o.Config.Regions = append(slices.Clone(o.Config.Regions), config.Region{Name: "b", Member: 2, GRPC: []string{absent.Addr().String()}})
+	}, "a")[0]
+	for _, command := range shard.Raising(format.Undo - 1) {
+		until(t, "the raise", func(ctx context.Context) error {
+			_, err := c.nodes[0].node.env.Router.Propose(ctx, 0, command)
+			return err
+		})
+	}
+	f := fiveViews{c, watershedv1.NewJobServiceClient(c.conn(0)), midway}
+	err := f.applyAround(t.Context(), f.takeThird)
+	if !strings.Contains(fmt.Sprint(err), "view-1: entered\n  view-2: entered\n  view-3: not applied") {
+		t.Error(err)
+	}
+	f.must(nil, f.are("1 running, 2 running, 3 running"))
 }

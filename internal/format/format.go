@@ -37,6 +37,7 @@ const (
 	Recall      = 15 // a region takes back a dropped delete that hides a version in another
 	Segments    = 16 // Raft's log keeps the data of large entries in files of their own
 	Engines     = 16 // jobs read JSON and compute decimals as other engines do
+	Undo        = 16 // the jobs of one file begin paused, and can be taken back; earlier builds send their rows and never start them
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

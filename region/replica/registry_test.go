@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/table"
@@ -146,8 +147,8 @@ func prepared(t *testing.T, epoch uint64) (list []registry.Command) {
 	return list
 }
 
-// exampleOf finds a command of a kind that the owner proposes, and that adds an entry to an empty registry or to one with a job and
-// a table.
+// exampleOf finds a command of a kind that the owner proposes, and that adds an entry to an empty registry, to one with a job and
+// a table, or to one with a prepared job.
 func exampleOf(t *testing.T, k registry.CommandKind, epoch uint64) example {
 	t.Helper()
 	values := samples(t)
@@ -155,8 +156,9 @@ func exampleOf(t *testing.T, k registry.CommandKind, epoch uint64) example {
 		filled(t, registry.CommandKind{New: func() registry.Command { return new(registry.JobApply) }}, values[0]),
 		filled(t, registry.CommandKind{New: func() registry.Command { return new(registry.RegisterTable) }}, values[1]),
 	}
+	paused := []shard.Command{filled(t, registry.CommandKind{New: func() registry.Command { return new(registry.JobBegin) }}, values[0])}
 	for _, c := range prepared(t, epoch) {
-		for _, history := range [][]shard.Command{nil, populated} {
+		for _, history := range [][]shard.Command{nil, populated, paused} {
 			if x := (example{k, c, history}); shard.Encode(c)[0] == k.Number && x.owner(t).apply(c) == shard.Applied {
 				return x
 			}
@@ -251,6 +253,13 @@ func (x example) belowItsFormat(t *testing.T) {
 		return
 	}
 	old := newTestShard(t, "a", 0, uint32(x.kind.Format)-1)
+	if _, ok := x.command.(*registry.JobUndo); ok { // only the command is new: its entry is a JobDelete's
+		if err := old.Validate(x.command); !errors.Is(err, shard.ErrInvalid) {
+			t.Errorf("in format %d: %v", old.State().Format, err)
+		}
+		old.expect(x.command, shard.Malformed)
+		old = newTestShard(t, "a", 0, format.Lineages-1)
+	}
 	for _, c := range []shard.Command{x.command, entry} {
 		if err := old.Validate(c); !errors.Is(err, shard.ErrInvalid) {
 			t.Errorf("%T in format %d: %v", c, old.State().Format, err)

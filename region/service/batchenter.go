@@ -21,7 +21,7 @@ import (
 )
 
 // The registry takes one job at a time, so a batch is entered in two phases. The first does all that can be refused, and can be taken
-// back, since new jobs read nothing yet. The second starts those.
+// back, since new jobs read nothing yet. The second starts those. Before format.Undo new jobs start at once, and nothing is taken back.
 
 const (
 	// phaseWithin is how long a node goes on with a phase. That outlasts a takeover of the registry.
@@ -46,8 +46,11 @@ func (b batch) enter(ctx context.Context) error {
 		}
 	}()
 	position := b.o.Router.State(0).Registry().Position()
-	if err := b.prepare(ctx); err != nil {
-		b.takeBack(ctx, position)
+	undoable := b.undoable(ctx)
+	if err := b.prepare(ctx, undoable); err != nil {
+		if undoable {
+			b.takeBack(ctx, position)
+		}
 		return b.account(err)
 	}
 	if err := b.start(ctx); err != nil {
@@ -56,11 +59,17 @@ func (b batch) enter(ctx context.Context) error {
 	return nil
 }
 
-// prepare enters the new members first, since a change of a running job takes effect at once.
-func (b batch) prepare(ctx context.Context) error {
+// undoable reports whether all regions can take a job back.
+func (b batch) undoable(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
 	defer cancel()
-	pauses := b.Workflows.CommonFormat(ctx) >= format.Lineages
+	return b.Workflows.CommonFormat(ctx) >= format.Undo
+}
+
+// prepare enters the new members first, since a change of a running job takes effect at once.
+func (b batch) prepare(ctx context.Context, pauses bool) error {
+	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
+	defer cancel()
 	fresh := lists.Filter(b.members, func(m *batchMember) bool { return m.before == nil })
 	running := lists.Filter(b.members, func(m *batchMember) bool { return m.before != nil })
 	for i, m := range slices.Concat(fresh, running) {

@@ -188,7 +188,9 @@ func (s jobService) apply(ctx context.Context, name string, file []byte) (*water
 	if err != nil {
 		return nil, err
 	}
-	if l, _ := s.o.Router.State(0).Registry().Lineage(j.Name); l.Prepared() {
+	// A duplicate may be of a prepared job that this node has yet to hear of, or that has just been taken back.
+	st := s.o.Router.State(0)
+	if l, _ := st.Registry().Lineage(j.Name); l.Prepared() || (result.Code == shard.Duplicate && st.Format >= format.Undo) {
 		if err := s.startPrepared(ctx, out); err != nil {
 			return nil, err
 		}

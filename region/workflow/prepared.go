@@ -3,7 +3,6 @@ package workflow
 import (
 	"bytes"
 	"context"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -20,7 +19,7 @@ import (
 
 var errOvertaken = status.Error(codes.Aborted, "another caller has changed it meanwhile")
 
-// Prepare is Apply, except that a new job reads nothing until Start. It needs format.Lineages.
+// Prepare is Apply, except that a new job reads nothing until Start. It needs format.Undo.
 func (w *Runner) Prepare(ctx context.Context, j *plan.Plan) (shard.Result, error) {
 	result, err := w.Submit(ctx, beginning(j, 0))
 	if err != nil || result.Reason != registry.ErrEdited.Error() { // else the job is not new
@@ -58,59 +57,33 @@ func (w *Runner) Start(ctx context.Context, name string, id crdt.GenerationID) (
 }
 
 // TakeBack undoes the entry after a position that gave a generation its file. It returns the file that the job has again, or nil if it
-// was new and is gone.
+// was new and is gone. It needs format.Undo.
 func (w *Runner) TakeBack(ctx context.Context, j *plan.Plan, id crdt.GenerationID, after uint64) (earlier []byte, _ error) {
-	var own registry.Entry
+	var own, replaced registry.Entry
 	err := w.hear(ctx, func(r *registry.Registry) (found bool) {
 		own, found = lists.Find(r.After(after), func(e registry.Entry) bool { return e.Generation == id && bytes.Equal(e.File, j.File) })
+		if found {
+			replaced, _ = r.Replaced(own)
+		}
 		return found
 	})
 	if err != nil {
 		return nil, err
 	}
-	r := w.registry()
-	if live, _ := r.Serving(j.Name); live.Position != own.Position || live.Epoch != own.Epoch {
-		return nil, errOvertaken
+	result, err := w.Submit(ctx, &registry.JobUndo{Name: j.Name, At: registry.GenerationOf(own.Epoch, own.Position)})
+	if err != nil {
+		return nil, err
 	}
-	for _, e := range slices.Backward(r.After(0)[:own.Position-1]) {
-		if e.Generation == id {
-			return e.File, w.restore(ctx, j.Name, e, own)
+	if result.Code != shard.Applied {
+		return nil, status.Error(codes.Aborted, result.Reason)
+	}
+	w.AwaitEntry(ctx, func(r *registry.Registry) uint64 { // so that the caller sees it
+		if live, _ := r.Serving(j.Name); live.Position == own.Position {
+			return 0
 		}
-	}
-	return nil, w.deletePrepared(ctx, r.LineageOf(own))
-}
-
-// restore gives a job the file of an earlier entry in place of a later one's.
-func (w *Runner) restore(ctx context.Context, name string, earlier, later registry.Entry) error {
-	if err := w.submitOwn(ctx, &registry.JobApply{Name: name, File: earlier.File, Meaning: earlier.Meaning, Pinned: earlier.Pinned}); err != nil {
-		return err
-	}
-	w.awaitRegistry(ctx, func(r *registry.Registry) bool { // so that the caller sees it here
-		live, _ := r.Serving(name)
-		return live.Position != later.Position
+		return r.Position()
 	})
-	return nil
-}
-
-// deletePrepared deletes a job if it is prepared.
-func (w *Runner) deletePrepared(ctx context.Context, l registry.Lineage) error {
-	if !l.Prepared() {
-		return status.Error(codes.Aborted, "it may have sent rows")
-	}
-	if err := w.submitOwn(ctx, &registry.SetLineage{Lineage: l}); err != nil { // a deletion compares nothing
-		return err
-	}
-	_, _, err := w.Delete(ctx, &registry.JobDelete{Name: l.Job}, registry.JobDeleted)
-	return err
-}
-
-// submitOwn is Submit for a command that only another caller's change can get refused.
-func (w *Runner) submitOwn(ctx context.Context, command registry.Command) error {
-	result, err := w.Submit(ctx, command)
-	if err == nil && result.Code != shard.Applied && result.Code != shard.Duplicate {
-		return errOvertaken
-	}
-	return err
+	return replaced.File, nil
 }
 
 // hear waits until this node has something that the registry's owner has entered.

@@ -21,6 +21,7 @@ var Commands = []CommandKind{
 	{Kind: Kind{128, format.Lineages, "set_lineage"}, New: newCommand[SetLineage]},
 	{Kind: Kind{129, format.Lineages, "job_begin"}, New: newCommand[JobBegin], Grows: true},
 	{Kind: Kind{171, format.Repair, "set_defaults"}, New: newCommand[SetDefaults]},
+	{Kind: Kind{176, format.Undo, "job_undo"}, New: newCommand[JobUndo]},
 }
 
 // Tells has a row for each part of the registry that every shard keeps as it was told.
