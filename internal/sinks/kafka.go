@@ -151,7 +151,7 @@ func checkAvro(at Field, columns []FlatColumn) {
 	}
 	for _, c := range columns {
 		if c.Type == "any" || (c.Type == "decimal" && c.Digits == 0) {
-			at.Fail("a declared one, such as bigint or decimal(12,2)", "Avro needs to know the type of the column %q", c.Name)
+			at.Fail("a declared one, such as bigint or decimal(12,2), or a decimal with fixed places, such as round(avg(n), 2)", "Avro needs to know the type of the column %q", c.Name)
 		}
 		checkAvro(at, c.Parts)
 	}

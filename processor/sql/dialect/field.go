@@ -27,6 +27,7 @@ func (s *source) readAsEngine(f *field) {
 	if typ.HasNanos() {
 		refuse(f.def.Type, "at most 6 places, which cuts the times", "%s has nanoseconds", strict.Shorten(f.def.Name.Written))
 	}
+	s.noteBase64(f, typ)
 	if s.inKey(f.def) || (s.changes != "" && s.inPrimaryKey(f.def)) {
 		return
 	}
@@ -42,6 +43,15 @@ func (s *source) readAsEngine(f *field) {
 	}
 	f.raw = &sql.ColumnDef{Name: raw, Type: sql.Type{Pos: f.def.Type.Pos, Name: d.typ}, NotNull: f.def.NotNull, Metadata: text(name, "field."+f.def.Name.Written)}
 	s.defs = append(s.defs, sql.ColumnDef{Name: name, As: e})
+}
+
+// noteBase64 tells the author that the engine has null for the decimals that Debezium writes by default.
+func (s *source) noteBase64(f *field, typ meaning.Type) {
+	hasDecimals := typ.IsDecimal() || typ.HasPart(meaning.Type.IsDecimal)
+	if hasDecimals && s.reader != "" && s.changes == "debezium" && !slices.ContainsFunc(s.reading.options, says("decimals", "base64")) {
+		s.note(f.def.Name, "replaced: a decimal in base64, which is Debezium's default, by null, as in %s. "+
+			"The option %sdecimals = 'base64' reads it, if its type has the database's scale, as DECIMAL(12, 2) does", s.Engine, ownPrefix)
+	}
 }
 
 // decodingOf returns nothing for a column that Watershed reads as the engine does. $2 is the text that stands for null.
@@ -70,7 +80,7 @@ func (s *source) decodingOf(f *field, typ meaning.Type) (none decoding) {
 // besideReader is decodingOf for what the option read_as does not cover.
 func (s *source) besideReader(f *field, typ meaning.Type) (none decoding) {
 	switch {
-	case s.format == "csv" && typ.IsFloat() && s.Checks != meaning.NoZeros: // its cast checks for -0
+	case s.format == "csv" && typ.IsFloat() && s.Checks.Written: // its cast checks for -0
 		return decoding{"text", "$1"}
 	case s.reader != "" && f.def.Type.Name == "time": // it is handed on as a text, though it may be a number
 		return decoding{"text", "$1"}

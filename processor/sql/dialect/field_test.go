@@ -37,7 +37,10 @@ func TestAFieldGivesTheEnginesValueOrIsInvalid(t *testing.T) {
 		{risingWaveJSON, "DOUBLE[]", "v", values{`["NaN"]`: invalid}},
 		{risingWaveJSON, "NUMERIC", "v::varchar", values{`1.50`: "1.5", `"1.50"`: "1.50", `0.30000000000000004`: "0.3", `1e30`: "null", `"NaN"`: invalid}},
 		{risingWaveJSON, "NUMERIC", "v / 3 * 3 - 1", values{`1`: "-0.0000000000000000000000000001"}},
-		{risingWaveJSON, "DOUBLE", "round(v)::varchar", values{`0.2`: "0", `-0.2`: invalid, `"-0"`: invalid}},
+		{risingWaveJSON, "DOUBLE", "round(v)::varchar", values{`0.2`: "0", `-0.2`: "-0", `"-0"`: invalid}},
+		{risingWaveJSON, "DOUBLE", "round(v)::varchar || (-v < 1)", values{`0`: "0true"}},
+		{risingWaveJSON, "DOUBLE", "round(v::numeric, 2)::varchar", values{`-0.001`: "0.00"}},
+		{risingWaveJSON, "DOUBLE", "sum(-v)::varchar", values{`0`: "0"}},
 		{lenientFlink, "DOUBLE", "v * -1", values{`0`: "0", `-0.0`: "0"}},
 		{lenientFlink, "DOUBLE", "CAST(v AS DECIMAL(4, 1))", values{`"NaN"`: invalid}},
 		{risingWaveJSON, "TIMESTAMP", "v", values{`"2026-03-01T10:00:00+02:00"`: "10:00:00", `1772359507000001`: "10:05:07.000001Z", `"1772359507"`: "null"}},
@@ -148,5 +151,91 @@ func TestALongExpressionReadsFieldsAsAShortOneDoes(t *testing.T) {
 	rows, leftOut := runOn(t, `{"v":1}`+"\n"+`{"v":"NaN"}`, fmt.Sprintf(lenientFlink, "DOUBLE", "v"+strings.Repeat(" + v", 59)))
 	if rows != "(x=60)" || leftOut == "" {
 		t.Error(rows, leftOut)
+	}
+}
+
+// reportOf returns the report of a script.
+func reportOf(t *testing.T, script string) string {
+	t.Helper()
+	files, _, err := open(script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Join(files[0].Warnings, "\n")
+}
+
+func TestTheReportNamesTheOptionThatReadsDebeziumsDecimals(t *testing.T) {
+	const record = `{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[{"field":"id","type":"int32"},` +
+		`{"field":"p","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}}]}]},"payload":{"op":"c","after":{"id":1,"p":"B88="}}}`
+	for option, script := range map[string]string{
+		", watershed.decimals = 'base64'": "CREATE TABLE t (id INT PRIMARY KEY, p NUMERIC(9, 2)) WITH (connector = 'kafka', topic = 't'%s) FORMAT DEBEZIUM ENCODE JSON; SELECT p FROM t",
+		", 'watershed.decimals' = 'base64'": `CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED, p DECIMAL(9, 2)) WITH ('connector' = 'kafka', 'topic' = 't',
+			'format' = 'debezium-json', 'debezium-json.schema-include' = 'true', 'debezium-json.ignore-parse-errors' = 'true'%s); SELECT p FROM t`,
+	} {
+		for given, want := range map[string]string{"": "(p=null)", option: "(p=19.99)"} {
+			text := fmt.Sprintf(script, given)
+			rows, leftOut := runOn(t, record, text)
+			if report := reportOf(t, text); rows != want || strings.Contains(report, "watershed.decimals") != (given == "") {
+				t.Error(text, rows, leftOut, report)
+			}
+		}
+	}
+}
+
+func TestTheReportAdvisesACastWhereSquaresOverflow(t *testing.T) {
+	for arg, want := range map[string]string{"v": "(x=0)", "v::numeric": "(x=35353)"} {
+		script := fmt.Sprintf(risingWaveJSON, "INT", "round(stddev("+arg+"))")
+		rows, _ := runOn(t, `{"v":50000}`+"\n"+`{"v":3}`, script)
+		if report := reportOf(t, script); rows != want || strings.Contains(report, "::numeric") != (arg == "v") {
+			t.Error(arg, rows, report)
+		}
+	}
+}
+
+func TestAnAverageInAvroIsRefusedWithAdviceThatWorks(t *testing.T) {
+	const advice = "round(avg(n), 2)"
+	script := preludes["risingwave"] + `CREATE SINK s AS SELECT id, %s AS a FROM orders GROUP BY id
+		WITH (connector = 'kafka', topic = 's', primary_key = 'id') FORMAT UPSERT ENCODE AVRO (schema.registry = 'http://registry')`
+	if _, _, err := open(fmt.Sprintf(script, "avg(n)")); !strings.Contains(fmt.Sprint(err), advice) {
+		t.Error(err)
+	}
+	if _, _, err := open(fmt.Sprintf(script, advice)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestMistypedNullIsIgnoredWhereTheEngineGivesNulls(t *testing.T) {
+	script := strings.Replace(fmt.Sprintf(lenientFlink, "DOUBLE", "CAST(v AS STRING)"), "WITH (", "WITH ('watershed.mistyped' = 'null', ", 1)
+	if rows, leftOut := runOn(t, `{"v":"x"}`, script); rows != "(x=null)" || !strings.Contains(reportOf(t, script), "ignored: watershed.mistyped") {
+		t.Error(rows, leftOut)
+	}
+	if _, _, err := open(strings.Replace(script, "'true'", "'false'", 1)); !strings.Contains(fmt.Sprint(err), "json.ignore-parse-errors") {
+		t.Error(err)
+	}
+}
+
+func TestOnlyTheEqualityOfAJoinChecksForMinusZero(t *testing.T) {
+	for condition, want := range map[string]bool{"-t.v = u.v": true, "t.id = u.id AND -t.v = t.v": false} {
+		translation, err := dialect.Translate(fmt.Sprintf(lenientFlink, "DOUBLE, id INT", "-t.v") + " JOIN t AS u ON " + condition)
+		if err != nil || strings.Contains(translation.String(), "checked_product") != want {
+			t.Error(translation, err)
+		}
+	}
+}
+
+func TestAPrintedFloatFitsIntoEveryKindOfGroup(t *testing.T) {
+	const sum = "SUM(CAST(n AS DOUBLE) * id)"
+	const negated = "CAST(-CAST(n AS DOUBLE) AS STRING)"
+	for _, query := range []string{
+		"SELECT CAST(" + sum + " AS STRING) FROM orders GROUP BY HOP(ts, INTERVAL '1' MINUTE, INTERVAL '1' HOUR) HAVING " + sum + " > 0",
+		"SELECT CAST(" + sum + " / COUNT(*) AS STRING), SUM(DISTINCT n) FROM orders GROUP BY shopId",
+		"SELECT CAST(" + sum + " FILTER (WHERE n > 1) AS STRING) FROM orders JOIN shops USING (shopId) GROUP BY ROLLUP (town)",
+		"SELECT CAST(" + sum + " OVER (ORDER BY ts) AS STRING) FROM orders",
+		"SELECT " + negated + ", COUNT(*) FROM orders WHERE n > 0 GROUP BY SESSION(ts, INTERVAL '1' MINUTE), " + negated,
+		"SELECT DISTINCT " + negated + " FROM orders",
+	} {
+		if _, _, err := open(preludes["flink"] + query); err != nil {
+			t.Error(query, err)
+		}
 	}
 }

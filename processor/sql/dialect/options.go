@@ -27,6 +27,11 @@ func (s *script) optionsOf(t *sql.Connected, hints ...sql.Option) *options {
 
 func nameOf(o sql.Option) string { return strings.Join(o.Path, ".") }
 
+// says matches an option by its name and value.
+func says(name, value string) func(sql.Option) bool {
+	return func(o sql.Option) bool { return nameOf(o) == name && o.Value.Text == value }
+}
+
 // has reports whether an option with one of some names is left.
 func (o *options) has(names ...string) bool {
 	return slices.ContainsFunc(o.left, func(option sql.Option) bool { return slices.Contains(names, nameOf(option)) })

@@ -139,6 +139,9 @@ func (o *options) readAs(r *reading, reader recordformat.Reader) {
 		o.set("mistyped", "null")
 		return
 	}
+	if slices.ContainsFunc(o.left, says(ownPrefix+"mistyped", "null")) {
+		o.note(o.take(ownPrefix+"mistyped"), "ignored: %smistyped. A field is null already where %s can't read it", ownPrefix, o.Engine)
+	}
 	r.reader = reader
 	o.set("mistyped", "convert")
 	o.set("read_as.value", string(reader))

@@ -92,9 +92,9 @@ func (r *result) watchSigns() (done func()) {
 	outer := r.Rewriter
 	var shown meaning.Zeros
 	r.Checks = r.checked[r.name.Text]
-	r.NoteSign = func(zeros meaning.Zeros) { shown = max(shown, zeros) }
-	if r.Checks != meaning.NoZeros {
-		r.note(r.name, "replaced: -0, whose sign %s would show in a text or a key. A record that has or gives one is invalid", r.name.Text)
+	r.NoteSign = func(zeros meaning.Zeros) { shown = shown.With(zeros) }
+	if r.Checks.Any() {
+		r.note(r.name, "replaced: -0, whose sign %s would show in a text or a key. A record is invalid if a field has one, or if that sign can't be kept", r.name.Text)
 	}
 	return func() {
 		r.show(shown)
@@ -104,10 +104,10 @@ func (r *result) watchSigns() (done func()) {
 
 // show notes that the sign of some zeros shows, also of those in the results that this one reads.
 func (r *result) show(zeros meaning.Zeros) {
-	if zeros <= r.shown[r.name.Text] {
+	if r.shown[r.name.Text].Includes(zeros) {
 		return
 	}
-	r.shown[r.name.Text] = zeros
+	r.shown[r.name.Text] = r.shown[r.name.Text].With(zeros)
 	for o := range r.inputs {
 		if o.view == nil && o.result != nil {
 			o.result.show(zeros)

@@ -179,7 +179,10 @@ func (sc *scope) expr(e sql.Expr) meaning.Typed {
 
 // rewrite has the engine's rules translate an expression. They ask part about each node but settled.
 func (sc *scope) rewrite(e, settled sql.Expr) meaning.Typed {
-	return must(sc.Rewrite(e, func(e sql.Expr) (x meaning.Typed, ok bool, _ error) {
+	r := sc.Rewriter
+	r.Joins = sc.mayJoin
+	r.MayBeKey = func(e sql.Expr) bool { return sc.grouped && !hasPart(e, isAggregate) }
+	return must(r.Rewrite(e, func(e sql.Expr) (x meaning.Typed, ok bool, _ error) {
 		if e != settled {
 			x = sc.part(e)
 		}
@@ -266,16 +269,7 @@ func (sc *scope) condition(e sql.Expr) sql.Expr {
 		if b, ok := e.(*sql.Binary); ok && b.Op == "AND" {
 			return true
 		}
-		var found []mention
-		sql.Walk(e, func(e sql.Expr) bool {
-			if name, ok := e.(*sql.Column); ok {
-				if m, ok := sc.lookUp(name); ok {
-					found = append(found, m)
-				}
-			}
-			return true
-		})
-		if slices.ContainsFunc(found, func(m mention) bool { return m.of != found[0].of }) {
+		if found := sc.mentions(e); ofSeveral(found) {
 			for _, m := range found {
 				m.useAsTime()
 			}
@@ -283,4 +277,30 @@ func (sc *scope) condition(e sql.Expr) sql.Expr {
 		return false
 	})
 	return sc.expr(e).Expr
+}
+
+// mayJoin reports whether an equality is between relations, or has a subquery.
+func (sc *scope) mayJoin(e *sql.Binary) bool {
+	return ofSeveral(sc.mentions(e)) || hasPart(e, func(part sql.Expr) bool {
+		_, ok := part.(*sql.Subquery)
+		return ok
+	})
+}
+
+// mentions returns the columns that an expression names.
+func (sc *scope) mentions(e sql.Expr) (found []mention) {
+	sql.Walk(e, func(e sql.Expr) bool {
+		if name, ok := e.(*sql.Column); ok {
+			if m, ok := sc.lookUp(name); ok {
+				found = append(found, m)
+			}
+		}
+		return true
+	})
+	return found
+}
+
+// ofSeveral reports whether columns are of more than one relation.
+func ofSeveral(found []mention) bool {
+	return slices.ContainsFunc(found, func(m mention) bool { return m.of != found[0].of })
 }

@@ -209,8 +209,12 @@ func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	if c.Watermark != nil && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "max_future" }) {
 		c.Options = append(c.Options, option(c.Watermark.Column, "max_future", "none")) // no time is implausible to those engines
 	}
-	if s.Checks != meaning.NoZeros && s.format != "csv" {
+	if s.Checks.Written && s.format != "csv" {
 		c.Options = append(c.Options, option(topic, "read_as.minus_zero", "invalid"))
+	}
+	nulls, ok := lists.Find(c.Options, says("mistyped", "null"))
+	if ok && slices.ContainsFunc(c.Options, func(o sql.Option) bool { return o.Path[0] == "read_as" }) {
+		refuse(nulls, "no such option; Flink's JSON has json.ignore-parse-errors", "%smistyped = 'null' is not supported where a key ignores errors, or the sign of -0 would show", ownPrefix)
 	}
 	for _, n := range s.table.Key {
 		if c.Table {

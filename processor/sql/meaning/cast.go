@@ -36,7 +36,7 @@ func (w *rewriting) cast(e *sql.Cast) Typed {
 	switch l := to.length; {
 	case w.Engine == Flink && l.padded:
 		fitted = around(x, to, "rpad($1, %d)", l.most)
-	case to.kind == text && e.To.Args != nil && l.most < math.MaxInt32:
+	case to.kind == text && e.To.Args != nil && l.most < unbounded:
 		fitted = around(x, to, "left($1, %d)", l.most)
 	case to.kind == text && w.Edition >= Faithful:
 		return Typed{x.Expr, to}
@@ -126,8 +126,7 @@ func (w *rewriting) toText(x Typed) Typed {
 	case boolean:
 		return around(x, textType, "upper($1::text)")
 	case float:
-		w.ShowsSign(t)
-		return around(w.narrowed(x), textType, "float_text($1)")
+		return w.floatText(x, "float_text($1)", "-0.0")
 	case date:
 		return around(x, textType, "date_format($1, 'yyyy-MM-dd')")
 	case timestamp, instant:
@@ -214,10 +213,9 @@ func (w *rewriting) postgresCast(x Typed, to Type) Typed {
 	x = inAnySpelling(x) // a cast to text does not come here
 	from := x.Type
 	s, isWritten := written(x)
-	if to.kind == text {
-		w.ShowsSign(from)
-	}
 	switch {
+	case from.kind == float && to.kind == text:
+		return w.floatText(x, "$1::text", "-0")
 	case from.kind == integer && to.kind == integer && from.size > to.size:
 		return w.orNull(Typed{x.Expr, to})
 	case w.has96Bits(to) && to.size == 0 && (from.kind == float || from.kind == text):

@@ -46,6 +46,10 @@ func postgresMoment(w *rewriting, c *sql.Call, args []Typed) Typed {
 	if c.Name == "avg" {
 		return fill(c, numericType, "divide96($1, $2)", sum, count)
 	}
+	if x.Type.kind == integer && x.Type.size < 64 {
+		w.note(c, strings.ToUpper(c.Name)+": a square that overflows by null, as in RisingWave. "+
+			"So an INT beyond 46340, or a SMALLINT beyond 181, makes the result wrong: cast the argument with ::numeric")
+	}
 	squares := renamed(c, "sum", numericType, operator("*")(w, c, []Typed{x, x}))
 	freedom := around(count, bigintType, "nullif($1, 0)")
 	if !strings.HasSuffix(c.Name, "_pop") {

@@ -117,6 +117,9 @@ func makeMap(w *rewriting, c *sql.Call, args []Typed) Typed {
 }
 
 func flinkSum(w *rewriting, c *sql.Call, args []Typed) Typed {
+	if sum, ok := checkedSum(c, exactly(args[0])); ok {
+		return sum
+	}
 	t := args[0].Type
 	if t.kind == decimal {
 		t.size = maxDigits

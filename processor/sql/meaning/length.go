@@ -1,16 +1,25 @@
 package meaning
 
-import "github.com/watershed-db/watershed/processor/sql"
+import (
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/watershed-db/watershed/processor/sql"
+)
+
+// unbounded is the length of a STRING.
+const unbounded = math.MaxInt32
 
 // length is what CHAR(n) or VARCHAR(n) declares. Flink does not hold records to it, and yet skips a cast that it would make needless.
 type length struct {
 	most     int  // 0 if nothing is declared
 	padded   bool // CHAR
-	inferred bool // the text is computed from one of this length, and its own is not known
+	inferred bool // the text is computed, and Flink gives it this length or more
 }
 
 func lengthOf(written sql.Type) length {
-	l := length{padded: written.Name == "char" || written.Name == "character"}
+	l := length{most: unbounded, padded: written.Name == "char" || written.Name == "character"}
 	if written.Args != nil {
 		l.most = written.Args[0]
 	} else if l.padded {
@@ -19,15 +28,51 @@ func lengthOf(written sql.Type) length {
 	return l
 }
 
-// inferredLength returns that of a text which is computed from some operands.
-func inferredLength(operands ...Type) (l length) {
+// computedLength returns that of the text which a node computes from some operands.
+func computedLength(e sql.Expr, operands []Type) length {
+	switch e := e.(type) {
+	case *sql.Binary:
+		return joinedLength(operands, e.X, e.Y)
+	case *sql.Case:
+		return inferredLength(slices.Max, operands...)
+	case *sql.Call:
+		switch e.Name {
+		case "concat":
+			return joinedLength(operands, e.Args...)
+		case "concat_ws", "coalesce", "ifnull", "if":
+			return inferredLength(slices.Max, operands...)
+		}
+	}
+	return inferredLength(slices.Min, operands...) // TRIM and others have the type of one operand
+}
+
+// joinedLength returns that of some texts in a row.
+func joinedLength(operands []Type, parts ...sql.Expr) length {
+	return inferredLength(func(lengths []int) (sum int) {
+		for _, n := range lengths {
+			sum += n
+		}
+		for _, part := range parts {
+			s, _ := written(Typed{Expr: part})
+			sum += utf8.RuneCountInString(s)
+		}
+		return min(sum, unbounded)
+	}, operands...)
+}
+
+// inferredLength combines the lengths that some operands declare.
+func inferredLength(combine func([]int) int, operands ...Type) (l length) {
+	var declared []int
 	for _, t := range operands {
-		if own := t.length; own.most > 0 && (l.most == 0 || own.most < l.most) {
-			l.most = own.most
+		if t.length.most > 0 {
+			declared = append(declared, t.length.most)
 		}
 		l.padded = l.padded || t.length.padded
 	}
-	l.inferred = l.most > 0
+	if declared != nil {
+		l.most = combine(declared)
+		l.inferred = true
+	}
 	return l
 }
 

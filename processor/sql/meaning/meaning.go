@@ -55,6 +55,10 @@ type Rewriter struct {
 	// NoteSign is told of each value in which the sign of a zero would show. It may be nil.
 	NoteSign func(Zeros)
 	Checks   Zeros // those that fail
+	// Joins reports whether an equality may be that of a join. It may be nil.
+	Joins func(*sql.Binary) bool
+	// MayBeKey reports whether a rewritten expression may be a key of GROUP BY. If it is nil, any may.
+	MayBeKey func(sql.Expr) bool
 }
 
 // Rewrite rewrites an expression. Equal ones get equal results. Errors are *sql.Error, or those of the scope.
@@ -200,10 +204,10 @@ func (w *rewriting) computed(e sql.Expr, t Type, operands []Type) Type {
 	case *sql.Cast, *sql.Index: // their lengths are declared
 	default:
 		if t.kind == text {
-			t.length = inferredLength(operands...)
+			t.length = computedLength(e, operands)
 		}
 	}
-	if t.IsFloat() || t.HasPart(Type.IsFloat) {
+	if t.hasFloats() {
 		t.zeros = w.zerosOf(e, operands)
 	}
 	return t

@@ -22,7 +22,7 @@ func (w *rewriting) unary(e *sql.Unary) Typed {
 		return Typed{&sql.Interval{Pos: e.Pos, Months: -i.Months, Millis: -i.Millis}, x.Type}
 	}
 	out.Type = x.Type
-	if x.Type.IsFloat() && e.Op == "-" && w.Checks >= ComputedZeros {
+	if x.Type.IsFloat() && e.Op == "-" && w.Checks.has(e) {
 		out = fill(e, x.Type, "checked_product($1, -1)", x)
 	}
 	return w.narrowed(out)
@@ -42,8 +42,8 @@ func (w *rewriting) binary(e *sql.Binary) Typed {
 		both := w.compared(e, widest([]Typed{x, y})...)
 		return infix(e, booleanType, both[0], both[1])
 	case "=", "<>", "IS DISTINCT FROM":
-		if e.Op != "<>" && !isConstant(x.Expr) && !isConstant(y.Expr) { // it may be that of a join
-			w.UseAsKey(w.Engine.Common(x.Type, y.Type))
+		if t := w.Engine.Common(x.Type, y.Type); e.Op != "<>" && t.hasFloats() && w.Joins != nil && w.Joins(e) {
+			w.UseAsKey(t)
 		}
 		both := w.compared(e, x, y)
 		return infix(e, booleanType, both[0], both[1])

@@ -92,7 +92,7 @@ func (e Engine) TypeOf(written sql.Type) Type {
 	}
 	switch t.kind {
 	case float:
-		t.zeros = WrittenZeros
+		t.zeros.Written = true
 	case text:
 		t.length = lengthOf(written)
 	}
@@ -138,7 +138,7 @@ func (t Type) Field(name sql.Name) (Type, bool) {
 	if i < 0 {
 		return Type{}, false
 	}
-	return t.parts[i], true
+	return t.part(i), true
 }
 
 // Element returns the type of an array's items, or of a map's values.
@@ -146,7 +146,7 @@ func (t Type) Element() Type {
 	if (t.kind != array && t.kind != mapping) || t.parts == nil {
 		return Type{}
 	}
-	return t.parts[len(t.parts)-1]
+	return t.part(len(t.parts) - 1)
 }
 
 func arrayOf(element Type) Type { return Type{kind: array, parts: []Type{element}} }
@@ -236,9 +236,9 @@ var widening = []kind{unknown, null, integer, decimal, float, date, timestamp, i
 // Common returns the type that the engine gives to a column with values of two types. It is zero if there is none.
 func (e Engine) Common(a, b Type) Type {
 	t := e.wider(a, b)
-	t.zeros = max(a.Zeros(), b.Zeros())
+	t.zeros = a.Zeros().With(b.Zeros())
 	if a.length != b.length {
-		t.length = inferredLength(a, b)
+		t.length = inferredLength(slices.Max, a, b)
 	}
 	return t
 }
@@ -274,5 +274,5 @@ func (t Type) Key() Type {
 	if t.kind != mapping || t.parts == nil {
 		return Type{}
 	}
-	return t.parts[0]
+	return t.part(0)
 }
