@@ -189,12 +189,22 @@ func (r *Replica) logDamage(d *Damage) {
 		"found", d.Time.Format(time.RFC3339))
 }
 
-// quarantine ends an instance: the group continues without this replica.
-func (r *Replica) quarantine(l *instance, d *Damage) {
+// recordDamage writes damage to the disk and the log, unless a rebuild has come first: its healthy store must not be marked.
+func (r *Replica) recordDamage(d *Damage) {
+	r.renewing.Lock()
+	defer r.renewing.Unlock()
+	if r.damage.Load() != d {
+		return
+	}
 	if err := writeDamage(r.o.Dir, d); err != nil {
 		r.logger.Warn("could not record that the replica is damaged", "error", err)
 	}
 	r.logDamage(d)
+}
+
+// quarantine ends an instance: the group continues without this replica.
+func (r *Replica) quarantine(l *instance, d *Damage) {
+	r.recordDamage(d)
 	select {
 	case <-l.begun:
 	case <-r.quit:

@@ -20,3 +20,20 @@ func TestTheLogHasSegmentsOnlyFromTheirFormatOn(t *testing.T) {
 		}
 	}
 }
+
+func TestALateQuarantineLeavesTheRebuiltReplicaAlone(t *testing.T) {
+	r := alone(t, t.TempDir())
+	old := r.instance.Load()
+	d := newDamage(r.o.Dir, shard.ErrDiverged)
+	r.damage.Store(d)
+	r.renewing.Lock()
+	_, err := r.renewLocked("it is being rebuilt", r.drop)
+	r.renewing.Unlock()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.quarantine(old, d)
+	if stored, err := readDamage(r.o.Dir); r.Damage() != nil || stored != nil || err != nil {
+		t.Errorf("it is out for %v, and marked with %v: %v", r.Damage(), stored, err)
+	}
+}
