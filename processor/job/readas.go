@@ -27,6 +27,9 @@ func (p *parser) readAs(member strict.Pair, what string, in *Input) {
 	as.Key = oneOf(p, m["key"], what+".key", recordformat.Readers)
 	as.Instants = oneOf(p, m["instants"], what+".instants", recordformat.AllInstants)
 	as.SignedZeros = p.choice(m["minus_zero"], what+".minus_zero", "invalid") != ""
+	if as.Value == "" && as.Key == "" && !as.SignedZeros {
+		p.Fail(member.Key, "value, key or minus_zero", "%s changes nothing", what)
+	}
 	if types := m["types"]; types.Given() {
 		as.Types = p.declaredMembers(types.Value, what+".types", 0)
 	}

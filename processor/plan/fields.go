@@ -117,7 +117,7 @@ func (in *Input) describeReading(d *description, prefix string) {
 }
 
 func (in *Input) pinReading(p *pins) {
-	p.useIf(in.Reading.isSet(), FieldsPin)
+	p.useIf(in.Reading.isSet() || in.Reading.As.isSet(), FieldsPin)
 	p.useIf(in.Reading.As.isSet(), ReadAsPin)
 	p.functions(in.Reading.Time, in.Reading.Items)
 	p.columns(in.Columns)
