@@ -58,5 +58,5 @@ var Commits = map[int]string{
 	13: "ca25dc2",
 	14: "3dcb4c9",
 	15: "fd332c9",
-	16: "1bfaf8f",
+	16: "84d6e0e",
 }
