@@ -55,10 +55,10 @@ func (r *result) windowBy(by *column, w sql.Window) (*sql.Window, meaning.Type) 
 		r.set(w, "window.inclusive", "true")
 	}
 	local := r.Zone != "" && by.typ.IsInstant()
-	r.align(&w, local)
-	if local && w.Kind == "session" {
+	if local {
 		r.checkClocks(&w)
 	}
+	r.align(&w, local)
 	if local { // Flink's bounds are local times. These instants become the same wherever they are shown
 		return &w, by.typ
 	}
@@ -92,7 +92,6 @@ func (r *result) align(w *sql.Window, local bool) {
 	if !local || period%day == 0 {
 		return
 	}
-	r.checkClocks(w)
 	winter, summer := offsets(r.Zone)
 	switch hasOffset := len(w.Args) > 2 || (w.Kind == "tumble" && len(w.Args) > 1); {
 	case winter%period == 0 && summer%period == 0:
@@ -103,8 +102,12 @@ func (r *result) align(w *sql.Window, local bool) {
 	}
 }
 
-// checkClocks refuses local windows if their zone has summer time. Flink cuts them by its clocks, and Watershed by real time.
+// checkClocks refuses local windows if their zone has summer time, unless they step by whole days.
+// Flink cuts them by its clocks, and Watershed by real time.
 func (r *result) checkClocks(w *sql.Window) {
+	if len(w.Args) == 0 || (w.Kind != "session" && w.Args[0].(*sql.Interval).Millis%day == 0) {
+		return
+	}
 	if winter, summer := offsets(r.Zone); winter != summer && r.Edition >= Faithful {
 		refuse(w, "steps of whole days, or a time zone without summer time, such as UTC",
 			"these windows in the time zone %s are not supported, since Flink merges the hour that repeats", r.Zone)
