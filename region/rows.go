@@ -76,15 +76,13 @@ func (s taggingOpener) Read(ctx context.Context, spec emit.Spec) (emit.Target, e
 func (s taggingOpener) registryWith(ctx context.Context, id crdt.GenerationID) (*registry.Registry, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	for {
+	for range clock.Rounds(ctx, 10*time.Millisecond) {
 		r := s.n.env.Router.State(0).Registry()
 		if _, known := r.Tag(id); known {
 			return r, nil
 		}
-		if !clock.Sleep(ctx, 10*time.Millisecond) {
-			return nil, errNoEntry
-		}
 	}
+	return nil, errNoEntry
 }
 
 func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {

@@ -22,14 +22,12 @@ const caughtUpWithin = 10 * time.Second
 func (s *Server) beganBeforeDates(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, caughtUpWithin)
 	defer cancel()
-	for {
+	for range clock.Rounds(ctx, 50*time.Millisecond) {
 		if began := s.o.InitialFormat(); began != 0 {
 			return began < format.Imports, nil
 		}
-		if !clock.Sleep(ctx, 50*time.Millisecond) {
-			return false, errStarting
-		}
 	}
+	return false, errStarting
 }
 
 // hasOnlyInstants reports whether that setting has its effect. Such programs know no zone but UTC.
