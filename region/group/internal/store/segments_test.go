@@ -62,6 +62,15 @@ func TestSegmentsWaitUntilTheyAreAllowed(t *testing.T) {
 	wantSegments(t, fs, "1-3.segment")
 }
 
+func TestASyncedSegmentCountsAsTheDisksProgress(t *testing.T) {
+	s := openMemLog(t, vfs.NewMem())
+	defer s.Close()
+	succeed(t, logWithSegments(t, s).StoreLog(sizedEntry(1, 1, maxRoundWrite)))
+	if s.watchdog.progress.Load() == 0 {
+		t.Error("the watchdog was not told")
+	}
+}
+
 func TestSegmentsGoWithTheirEntries(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	s := openMemLog(t, fs)
