@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/bench/peers"
 )
 
 func TestEachBuildIsComparedWithTheFastestFlink(t *testing.T) {
@@ -14,5 +16,22 @@ func TestEachBuildIsComparedWithTheFastestFlink(t *testing.T) {
 	cells, _ := c.row([]*system{took("three", 4*time.Second), took("one", time.Second), took("rocksdb", 5*time.Second), took("heap", 2*time.Second)})
 	if got := strings.Join(cells, " "); got != "250 1000 500 heap 200 0.50 2.00" {
 		t.Error(got)
+	}
+}
+
+func TestASystemThatWorksWithoutNewRowsDoesNotRest(t *testing.T) {
+	earlier := sample{digest: peers.Digest{Rows: 5}, used: time.Minute}
+	for _, c := range []struct {
+		name  string
+		now   sample
+		rests bool
+	}{
+		{"idle", sample{earlier.digest, earlier.used + restFor/10}, true},
+		{"busy", sample{earlier.digest, earlier.used + restFor}, false},
+		{"idle after more rows", sample{peers.Digest{Rows: 6}, earlier.used + restFor/10}, false},
+	} {
+		if got := c.now.restsSince(earlier); got != c.rests {
+			t.Errorf("%s: rests is %v", c.name, got)
+		}
 	}
 }

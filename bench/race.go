@@ -24,8 +24,10 @@ import (
 const (
 	// countedRounds are the last ones, which make a system's figure.
 	countedRounds = 2
-	// The first system's turn ends when its new rows have stood for standFor. Those of a backlog come every 2 s.
-	standFor = 3500 * time.Millisecond
+	// The first system's turn ends when it has sent no row for restFor, and has used less than restCores. A backlog's rows come every 2 s,
+	// or later on a slow machine.
+	restFor   = 3500 * time.Millisecond
+	restCores = 0.4
 	// regionMiB is the memory of all nodes together: about what a Flink's JVM has.
 	regionMiB = 4608
 )
@@ -42,7 +44,6 @@ type system struct {
 	mu     sync.Mutex
 	digest peers.Digest
 	used   time.Duration // its processor time when its last row came
-	seen   time.Time     // then
 	err    error
 }
 
@@ -101,7 +102,7 @@ func (c *comparison) race(ctx context.Context, q nexmark.Query) ([]*system, erro
 	stopReading()
 	last := r.systems[0].digest
 	r.stops = append(r.stops, r.read(ctx, kgo.ReadCommitted()))
-	if err := r.await(ctx, 0, func(d peers.Digest) bool { return d == last }, r.systems...); err != nil {
+	if err := r.await(ctx, func(d peers.Digest) bool { return d == last }, r.systems...); err != nil {
 		return nil, fmt.Errorf("committed rows: %w", err)
 	}
 	return r.systems, nil
@@ -215,7 +216,7 @@ func (s *system) read(ctx context.Context, tally *peers.Tally, options ...kgo.Op
 			}
 		}
 		s.mu.Lock()
-		s.digest, s.used, s.seen = tally.Digest, used, time.Now()
+		s.digest, s.used = tally.Digest, used
 		s.mu.Unlock()
 	}
 }
@@ -223,9 +224,9 @@ func (s *system) read(ctx context.Context, tally *peers.Tally, options ...kgo.Op
 // round gives each system the same events in its turn, in one transaction. It measures from the commit to the system's last row.
 func (r *race) round(ctx context.Context, producer *kgo.Client, records []kgo.Record) error {
 	first := r.systems[0]
-	old, _, _ := first.look()
+	old, _ := first.look()
 	agrees := func(d peers.Digest) bool {
-		want, _, _ := first.look() // await reports a failure
+		want, _ := first.look() // await reports a failure
 		return d == want
 	}
 	before := make([]time.Duration, len(r.systems))
@@ -239,9 +240,9 @@ func (r *race) round(ctx context.Context, producer *kgo.Client, records []kgo.Re
 			return err
 		}
 		if s == first {
-			err = r.await(ctx, standFor, func(d peers.Digest) bool { return d != old }, s)
+			err = r.awaitRest(ctx, s, old)
 		} else {
-			err = r.await(ctx, 0, agrees, r.systems[:i+1]...)
+			err = r.await(ctx, agrees, r.systems[:i+1]...)
 		}
 		if err != nil {
 			return err
@@ -255,27 +256,62 @@ func (r *race) round(ctx context.Context, producer *kgo.Client, records []kgo.Re
 	return nil
 }
 
-// look returns a system's rows, and when they last changed.
-func (s *system) look() (peers.Digest, time.Time, error) {
+// look returns a system's rows.
+func (s *system) look() (peers.Digest, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.digest, s.seen, errors.Join(s.failure(), s.err)
+	return s.digest, errors.Join(s.failure(), s.err)
 }
 
-// await waits until each of the systems has had wanted rows for a while.
-func (r *race) await(ctx context.Context, while time.Duration, wanted func(peers.Digest) bool, systems ...*system) error {
+// awaitRest waits until a system has other rows than the old ones, and rests.
+func (r *race) awaitRest(ctx context.Context, s *system, old peers.Digest) error {
+	ctx, cancel := context.WithTimeout(ctx, r.within)
+	defer cancel()
+	var last sample
+	for range clock.Rounds(ctx, restFor) {
+		now, err := s.sample()
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+		if now.digest != old && now.restsSince(last) {
+			return nil
+		}
+		last = now
+	}
+	return fmt.Errorf("%s has not come to rest with new rows within %s", s.name, r.within)
+}
+
+// sample is a system's rows and processor time at one moment.
+type sample struct {
+	digest peers.Digest
+	used   time.Duration
+}
+
+func (s *system) sample() (sample, error) {
+	digest, failure := s.look()
+	used, err := s.cpu()
+	return sample{digest, used}, errors.Join(failure, err)
+}
+
+// restsSince reports whether a system has rested since a sample that was taken restFor earlier.
+func (s sample) restsSince(earlier sample) bool {
+	return s.digest == earlier.digest && (s.used-earlier.used).Seconds() < restCores*restFor.Seconds()
+}
+
+// await waits until each of the systems has the wanted rows.
+func (r *race) await(ctx context.Context, wanted func(peers.Digest) bool, systems ...*system) error {
 	ctx, cancel := context.WithTimeout(ctx, r.within)
 	defer cancel()
 	digests := map[string]peers.Digest{}
 	for range clock.Rounds(ctx, 100*time.Millisecond) {
 		done := true
 		for _, s := range systems {
-			digest, seen, err := s.look()
+			digest, err := s.look()
 			if err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
 			digests[s.name] = digest
-			done = done && wanted(digest) && time.Since(seen) >= while
+			done = done && wanted(digest)
 		}
 		if done {
 			return nil
