@@ -26,6 +26,10 @@ const pebbleFormat = pebble.FormatValueSeparation
 // blockBytes is the size of the blocks of the database's files. Writing one wakes another goroutine, and slots are mostly read in order.
 const blockBytes = 16 << 10
 
+// compactSublevels is the number of overlapping files in level 0 at which a compaction begins. Each one rewrites what its files overlap
+// in the level below, so twice as many files halve that work. A seek pays for it: it looks into each file.
+const compactSublevels = 12
+
 // ErrFormat marks a store written by a newer version of Watershed than this one.
 var ErrFormat = errors.New("store of a newer format")
 
@@ -64,14 +68,13 @@ type engineOptions struct {
 func openEngine(dir string, o engineOptions) (*engine, error) {
 	large := &largeSlots{bytes: cmp.Or(o.largeBytes, defaultLargeBytes)}
 	opts := &pebble.Options{
-		FS:                 bufferedFS{o.fs},
-		Cache:              blocksOf(o.cache),
-		DisableWAL:         true,
-		Merger:             cellMerger(large),
-		MemTableSize:       o.pebbleMemtable,
-		FormatMajorVersion: pebbleFormat,
-		// A window's slots lie in a few files that overlap. Compactions begin when six do, not two: most slots expire first.
-		L0CompactionThreshold: 12,
+		FS:                    bufferedFS{o.fs},
+		Cache:                 blocksOf(o.cache),
+		DisableWAL:            true,
+		Merger:                cellMerger(large),
+		MemTableSize:          o.pebbleMemtable,
+		FormatMajorVersion:    pebbleFormat,
+		L0CompactionThreshold: 2 * compactSublevels, // the database halves it
 		L0StopWritesThreshold: maxSublevels,
 		Logger:                pebbleLogger{o.logger, o.fatal},
 		ReadOnly:              o.readOnly,
