@@ -22,7 +22,7 @@ const (
 	segmentName = "%d-%d.segment"
 	// segmentBytes is the size at which a segment is full.
 	segmentBytes = 8 << 20
-	// minSegmentData is the least data that an entry has in a segment. Less is not worth a system call.
+	// minSegmentData is the least data that an entry has in a segment. Less is not worth a read of its own.
 	minSegmentData = 4 << 10
 )
 
@@ -77,6 +77,8 @@ func (s *segments) load(first, last uint64) error {
 func (s *segments) write(records []record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var pieces [][]byte
+	var size uint64 // of the pieces
 	for i := range records {
 		entry := records[i].entry
 		if !fitsSegment(entry) {
@@ -90,14 +92,16 @@ func (s *segments) write(records []record) error {
 		open := &s.mu.list[len(s.mu.list)-1]
 		open.last = entry.Index
 		records[i].place = place{
-			segment: open.name, offset: s.mu.size, size: uint32(len(entry.Data)), sum: crc32.Checksum(entry.Data, codec.Castagnoli),
+			segment: open.name, offset: s.mu.size + size, size: uint32(len(entry.Data)), sum: crc32.Checksum(entry.Data, codec.Castagnoli),
 		}
-		// Unlike Write, WriteAt leaves the data unchanged in every vfs.File.
-		if _, err := s.mu.file.WriteAt(entry.Data, int64(s.mu.size)); err != nil {
-			return err
-		}
-		s.mu.size += uint64(len(entry.Data))
+		pieces = append(pieces, entry.Data)
+		size += uint64(len(entry.Data))
 	}
+	end, err := writePages(s.mu.file, s.mu.size, pieces)
+	if err != nil {
+		return err
+	}
+	s.mu.size = end
 	if err := s.mu.file.SyncData(); err != nil {
 		return err
 	}
@@ -116,6 +120,7 @@ func (s *segments) createLocked(index uint64) error {
 	if err != nil {
 		return err
 	}
+	bypassCache(file.Fd())
 	s.mu.file = file
 	s.mu.size = 0
 	s.mu.list = append(s.mu.list, segment{name: index, first: index, last: index})
