@@ -73,9 +73,9 @@ func (t *memtable) apply(w *Writes) {
 		case writeAdd:
 			ct := t.copyTable(op.copy)
 			ct.inParts = ct.inParts || op.inParts
-			t.add(ct, op.deltas, w.Index, 0)
+			t.add(ct, op.deltas, w, 0)
 		case writeReplace:
-			t.add(t.copyTable(op.copy), op.deltas, w.Index, replacing)
+			t.add(t.copyTable(op.copy), op.deltas, w, replacing)
 		case writeCut:
 			t.cutCopy(op.copy, op.cut)
 		case writeDropGeneration:
@@ -100,7 +100,7 @@ func (t *memtable) copyTable(c Copy) *copyTable {
 	return ct
 }
 
-func (t *memtable) add(c *copyTable, deltas []crdt.Delta, index uint64, flag summand) {
+func (t *memtable) add(c *copyTable, deltas []crdt.Delta, w *Writes, flag summand) {
 	for len(deltas) > 0 {
 		time := deltas[0].Slot.Time
 		tt := c.times[time]
@@ -109,7 +109,7 @@ func (t *memtable) add(c *copyTable, deltas []crdt.Delta, index uint64, flag sum
 			c.times[time] = tt
 			t.bytes += holderBytes
 		}
-		r := runOf(deltas, index, flag)
+		r := runOf(deltas, w, flag)
 		tt.runs = append(tt.runs, r)
 		tt.bytes += r.size()
 		t.bytes += r.size()

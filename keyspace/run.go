@@ -17,7 +17,13 @@ type run struct {
 	summands []summand
 	spans    []indexSpan // by summand; nil in the run of one command,
 	index    uint64      // which has this applied index
+
+	lent      [][]byte // nil, or the cells by summand, in their command's memory. Then data has only the tails
+	lentBytes int
 }
+
+// wideCell is the mean size from which cells cost more to copy than to point to.
+const wideCell = 256
 
 // summand locates the sum of what some commands added to a slot: where its tail begins in the run's data, and in the lowest 16 bits how long
 // that is. The cell follows, up to the next summand.
@@ -35,20 +41,30 @@ func (s summand) cell() int { return s.tail() + int(uint16(s)) }
 type indexSpan struct{ lo, hi uint64 }
 
 // summandBytes is the size of a summand with the span that a merge gives it, and runBytes that of a run without any.
-const summandBytes, runBytes = 24, 80
+const summandBytes, runBytes = 24, 112
 
-// runOf copies the longest run that deltas begin with. flag is 0 or replacing.
-func runOf(deltas []crdt.Delta, index uint64, flag summand) run {
-	n, size := 0, 0
+// runOf returns the longest run that some deltas of a command begin with. flag is 0 or replacing.
+func runOf(deltas []crdt.Delta, w *Writes, flag summand) run {
+	n, tails, cells := 0, 0, 0
 	for ; n < len(deltas) && (n == 0 || ascends(deltas[n-1].Slot, deltas[n].Slot)); n++ {
-		size += len(deltas[n].Slot.Key) + classSize + len(deltas[n].Cell)
+		tails += len(deltas[n].Slot.Key) + classSize
+		cells += len(deltas[n].Cell)
 	}
-	r := run{data: make([]byte, 0, size), summands: make([]summand, n), index: index}
+	r := run{summands: make([]summand, n), index: w.Index}
+	if w.LendsCells && cells >= n*wideCell {
+		r.lent = make([][]byte, n)
+		r.lentBytes = cells
+	}
+	r.data = make([]byte, 0, tails+cells-r.lentBytes)
 	for i := range r.summands {
 		tail := len(r.data)
 		r.data = appendTail(r.data, deltas[i].Slot)
 		r.summands[i] = summandAt(tail, len(r.data)-tail) | flag
-		r.data = append(r.data, deltas[i].Cell...)
+		if r.lent != nil {
+			r.lent[i] = slices.Clip(deltas[i].Cell)
+		} else {
+			r.data = append(r.data, deltas[i].Cell...)
+		}
 	}
 	return r
 }
@@ -65,19 +81,29 @@ func ascends(a, b crdt.Slot) bool {
 	return len(a.Key) == len(b.Key) && a.Class < b.Class
 }
 
-func (r *run) size() int64 { return int64(runBytes + len(r.data) + summandBytes*len(r.summands)) }
+func (r *run) size() int64 {
+	return int64(runBytes + len(r.data) + r.lentBytes + summandBytes*len(r.summands))
+}
 
 func (r *run) tail(i int) []byte { return r.data[r.summands[i].tail():r.summands[i].cell()] }
 
 func (r *run) operand(i int) operand {
-	s, end := indexSpan{r.index, r.index}, len(r.data)
+	s := indexSpan{r.index, r.index}
 	if r.spans != nil {
 		s = r.spans[i]
 	}
+	return operand{lo: s.lo, hi: s.hi, cell: r.cell(i), replaces: r.summands[i]&replacing != 0}
+}
+
+func (r *run) cell(i int) []byte {
+	if r.lent != nil {
+		return r.lent[i]
+	}
+	end := len(r.data)
 	if i+1 < len(r.summands) {
 		end = r.summands[i+1].tail()
 	}
-	return operand{lo: s.lo, hi: s.hi, cell: r.data[r.summands[i].cell():end:end], replaces: r.summands[i]&replacing != 0}
+	return r.data[r.summands[i].cell():end:end]
 }
 
 // search returns the number of the first summand whose tail is at or above tail.
@@ -196,7 +222,7 @@ func (a *adder) result() operand {
 func mergeRuns(runs []run) (run, error) {
 	size, count := 0, 0
 	for i := range runs {
-		size += len(runs[i].data)
+		size += len(runs[i].data) + runs[i].lentBytes
 		count += len(runs[i].summands)
 	}
 	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count), spans: make([]indexSpan, 0, count)}

@@ -29,7 +29,7 @@ func TestRunsAddUpAsAMapDoes(t *testing.T) {
 				}
 				want[tail] = sum
 			}
-			tab.add(tab.copyTable(c), deltas, index, 0)
+			tab.add(tab.copyTable(c), deltas, &Writes{Index: index}, 0)
 		}
 		tt := tab.copies[c].times[0]
 		same := func(how, tail string, got operand) {
@@ -56,10 +56,42 @@ func TestRunsAddUpAsAMapDoes(t *testing.T) {
 	})
 }
 
+// wideDeltas returns slots of one time with cells of over a kilobyte.
+func wideDeltas(n int) []crdt.Delta {
+	deltas, cell := make([]crdt.Delta, n), setOf(0, 500)
+	for i := range deltas {
+		deltas[i] = crdt.Delta{Slot: crdt.Slot{Key: fmt.Appendf(nil, "%06d", i)}, Cell: bytes.Clone(cell)}
+	}
+	return deltas
+}
+
+func TestAMemtableKeepsOnlyWideCellsThatAreLent(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		deltas       []crdt.Delta
+		lends, keeps bool
+	}{
+		{"wide and lent", wideDeltas(3), true, true},
+		{"wide", wideDeltas(3), false, false},
+		{"narrow and lent", []crdt.Delta{{Cell: cellOf(1)}}, true, false},
+	} {
+		r, size := runOf(c.deltas, &Writes{Index: 1, LendsCells: c.lends}, 0), 0
+		for i, d := range c.deltas {
+			size += len(d.Cell)
+			if cell := r.cell(i); !bytes.Equal(cell, d.Cell) || (&cell[0] == &d.Cell[0]) != c.keeps {
+				t.Errorf("%s: cell %d is %x at %p, and was given as %x at %p", c.name, i, cell, cell, d.Cell, d.Cell)
+			}
+		}
+		if r.size() < int64(size) {
+			t.Errorf("%s: cells of %d bytes count as %d", c.name, size, r.size())
+		}
+	}
+}
+
 func TestCellsThatDoNotAddUpFailAWalk(t *testing.T) {
 	tab, c := newMemtable(), testCopies[0]
 	for i, cell := range [][]byte{cellOf(1), {0xff}} {
-		tab.add(tab.copyTable(c), []crdt.Delta{{Slot: crdt.Slot{Key: []byte("k")}, Cell: cell}}, uint64(i+1), 0)
+		tab.add(tab.copyTable(c), []crdt.Delta{{Slot: crdt.Slot{Key: []byte("k")}, Cell: cell}}, &Writes{Index: uint64(i + 1)}, 0)
 	}
 	it := &Iter{cursors: []*memtableCursor{newMemtableCursor(tab.copies[c], 0, 0)}}
 	if it.Next() || !errors.Is(it.Err(), ErrCorrupt) {

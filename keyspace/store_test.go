@@ -168,6 +168,7 @@ func drawDeltas(t *rapid.T) []crdt.Delta {
 func genWrites(index uint64) *rapid.Generator[*Writes] {
 	return rapid.Custom(func(t *rapid.T) *Writes {
 		w := &Writes{Index: index, Chain: crdt.Hash{0: byte(index), 15: byte(rapid.Byte().Draw(t, "chain"))}}
+		w.LendsCells = index%2 == 0
 		for range rapid.IntRange(0, 4).Draw(t, "ops") {
 			c := rapid.SampledFrom(testCopies).Draw(t, "copy")
 			key := rapid.SampledFrom(metaKeys).Draw(t, "meta key")
@@ -181,7 +182,7 @@ func genWrites(index uint64) *rapid.Generator[*Writes] {
 				deltas := drawDeltas(t)
 				for i := range deltas {
 					from := rapid.IntRange(0, 20).Draw(t, "first member")
-					deltas[i].Cell = setOf(from, from+rapid.IntRange(0, 6).Draw(t, "members"))
+					deltas[i].Cell = setOf(from, from+rapid.SampledFrom([]int{0, 1, 2, 3, 4, 5, 6, wideCell}).Draw(t, "members"))
 				}
 				rapid.SampledFrom([]func(Copy, []crdt.Delta){w.AddInParts, w.AddInParts, w.Add}).Draw(t, "how")(c, deltas)
 			case "add":

@@ -15,6 +15,9 @@ type Writes struct {
 	Index uint64
 	// Chain is the hash chain over the logical writes and effects of all commands up to this one.
 	Chain crdt.Hash
+	// LendsCells lets the store keep wide cells instead of copying them. They must never change, and should fill most of the memory
+	// that they lie in: the store counts only them.
+	LendsCells bool
 
 	ops    []write
 	purged map[Copy]uint64 // bytes of keys; see Purge

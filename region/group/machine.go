@@ -18,7 +18,7 @@ import (
 // the log still holds the difference. One goroutine calls Apply, Checkpoint and Restore; any may call AppliedIndex.
 type Machine interface {
 	// Apply applies the command at index; indexes rise, and not every index is a command's. The result goes to the proposer
-	// if that is this node, and is dropped elsewhere. Apply must not retain or change command, and must be deterministic.
+	// if that is this node, and is dropped elsewhere. Apply may retain command. It must not change it, and must be deterministic.
 	Apply(index uint64, command []byte) any
 	// AppliedIndex returns the index of the last command that the machine holds. It is asked after the machine was
 	// opened and after Restore: commands at or below it are not applied again.

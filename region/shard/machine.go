@@ -111,8 +111,8 @@ func (m *Machine) publish(st *State) {
 	m.mu.changed = make(chan struct{})
 }
 
-// Apply applies the command at index, which must be above all earlier ones, and returns its Result. It does not retain
-// command. After a fatal failure it does nothing and returns that error.
+// Apply applies the command at index, which must be above all earlier ones, and returns its Result. It may retain
+// command, which must never change. After a fatal failure it does nothing and returns that error.
 func (m *Machine) Apply(index uint64, command []byte) any {
 	if m.failed != nil {
 		return m.failed
@@ -154,7 +154,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	if stored.close(); stored.err != nil {
 		return Result{}, Change{}, stored.err
 	}
-	batch := keyspace.Writes{Index: index, Chain: next.Chain}
+	batch := keyspace.Writes{Index: index, Chain: next.Chain, LendsCells: w.fill(raw)}
 	w.into(&batch)
 
 	m.mu.Lock()

@@ -106,3 +106,20 @@ func hashOfDeltas(deltas []crdt.Delta) (hash uint64) {
 	}
 	return hash
 }
+
+// minLent is the size from which a command lends its cells to the store. A smaller one may share its memory with many others.
+const minLent = 32 << 10
+
+// fill reports whether the cells that are added take most of a large command.
+func (w *Writes) fill(command []byte) bool {
+	if len(command) < minLent {
+		return false
+	}
+	size := 0
+	for _, a := range w.Adds {
+		for i := range a.Deltas {
+			size += len(a.Deltas[i].Cell)
+		}
+	}
+	return size >= len(command)*3/4
+}
