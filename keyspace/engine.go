@@ -26,9 +26,13 @@ const pebbleFormat = pebble.FormatValueSeparation
 // blockBytes is the size of the blocks of the database's files. Writing one wakes another goroutine, and slots are mostly read in order.
 const blockBytes = 16 << 10
 
-// compactSublevels is the number of overlapping files in level 0 at which a compaction begins. Each one rewrites what its files overlap
-// in the level below, so twice as many files halve that work. A seek pays for it: it looks into each file.
-const compactSublevels = 12
+// A compaction of level 0 begins when compactSublevels of its files overlap, or when it has compactFiles. It rewrites what they overlap in
+// the level below, so twice as many files halve that work. A seek pays for it: it looks into each file.
+const compactSublevels, compactFiles = 12, 64
+
+// baseFileBytes is the size of the files that such a compaction writes. The database lets it take neighbours along, up to 25 times that size.
+// So it also takes the files of ascending keys, which seldom overlap, from as many writes as compactSublevels.
+const baseFileBytes = 8 << 20
 
 // ErrFormat marks a store written by a newer version of Watershed than this one.
 var ErrFormat = errors.New("store of a newer format")
@@ -68,18 +72,19 @@ type engineOptions struct {
 func openEngine(dir string, o engineOptions) (*engine, error) {
 	large := &largeSlots{bytes: cmp.Or(o.largeBytes, defaultLargeBytes)}
 	opts := &pebble.Options{
-		FS:                    bufferedFS{o.fs},
-		Cache:                 blocksOf(o.cache),
-		DisableWAL:            true,
-		Merger:                cellMerger(large),
-		MemTableSize:          o.pebbleMemtable,
-		FormatMajorVersion:    pebbleFormat,
-		L0CompactionThreshold: 2 * compactSublevels, // the database halves it
-		L0StopWritesThreshold: maxSublevels,
-		Logger:                pebbleLogger{o.logger, o.fatal},
-		ReadOnly:              o.readOnly,
-		ErrorIfExists:         o.create,
-		ErrorIfNotExists:      !o.create,
+		FS:                        bufferedFS{o.fs},
+		Cache:                     blocksOf(o.cache),
+		DisableWAL:                true,
+		Merger:                    cellMerger(large),
+		MemTableSize:              o.pebbleMemtable,
+		FormatMajorVersion:        pebbleFormat,
+		L0CompactionThreshold:     2 * compactSublevels, // the database halves it
+		L0CompactionFileThreshold: compactFiles,
+		L0StopWritesThreshold:     maxSublevels,
+		Logger:                    pebbleLogger{o.logger, o.fatal},
+		ReadOnly:                  o.readOnly,
+		ErrorIfExists:             o.create,
+		ErrorIfNotExists:          !o.create,
 		// A database that can't write stops its process: an fsync that failed is never retried, and another replica leads.
 		EventListener: &pebble.EventListener{
 			BackgroundError: o.fatal,
@@ -90,6 +95,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		},
 	}
 	opts.Levels[0].BlockSize = blockBytes // the other levels inherit it
+	opts.TargetFileSizes[1] = baseFileBytes
 	// Most fresh files expire or are compacted soon, so only what a compaction writes is compressed.
 	compression := pebble.UniformDBCompressionSettings(sstable.SnappyCompression)
 	compression.Levels[0] = sstable.NoCompression

@@ -111,3 +111,17 @@ func TestIngestionOnAFullDiskIsFatalOnce(t *testing.T) {
 		t.Errorf("%v, and %d calls of Fatal", err, fatal.Load())
 	}
 }
+
+func TestFilesThatHardlyOverlapDoNotPileUp(t *testing.T) {
+	s := must[*Store](t)(Open(ingesting(t, vfs.NewMem())))
+	defer func() { check(t, s.Close()) }()
+	for index := uint64(1); index <= 2; index++ { // the first files go to the lowest level
+		w := &Writes{Index: index}
+		for time := range int64(compactFiles) {
+			w.ops = append(w.ops, window(index, time).ops...)
+		}
+		check(t, s.Apply(w))
+		must[uint64](t)(s.awaitWritten())
+	}
+	awaitBelow(t, "files in level 0", compactFiles, func() uint64 { return uint64(dbOf(s.mu.engine).Metrics().Levels[0].TablesCount) })
+}

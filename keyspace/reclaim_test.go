@@ -32,11 +32,45 @@ func TestPurgedSlotsLeaveTheDiskOfAQuietStore(t *testing.T) {
 	w = &Writes{Index: 2}
 	w.Purge(c, gone[1:])
 	check(t, s.Apply(w))
+	awaitBelow(t, "bytes", full/10, used)
+}
+
+// awaitBelow waits for compactions, until a measure is below a bound.
+func awaitBelow(t *testing.T, unit string, bound uint64, measure func() uint64) {
+	t.Helper()
 	poll := time.NewTicker(time.Millisecond)
 	defer poll.Stop()
-	for late := time.Now().Add(30 * time.Second); used() >= full/10; <-poll.C {
+	for late := time.Now().Add(30 * time.Second); measure() >= bound; <-poll.C {
 		if time.Now().After(late) {
-			t.Fatalf("%d of %d bytes are left", used(), full)
+			t.Fatalf("%d %s are left, want fewer than %d", measure(), unit, bound)
 		}
+	}
+}
+
+// By itself the database keeps a deletion and the files below it in level 0, as long as few of them overlap.
+func TestDroppedSlotsLeaveTheDiskOfAQuietStore(t *testing.T) {
+	c := testCopies[0]
+	for name, drop := range map[string]func(*Writes){
+		"copy":       func(w *Writes) { w.DropCopy(c) },
+		"generation": func(w *Writes) { w.DropGeneration(c.Generation) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := must[*Store](t)(Open(ingesting(t, vfs.NewMem())))
+			defer func() { check(t, s.Close()) }()
+			for index := uint64(1); index <= 3; index++ {
+				w := &Writes{Index: index}
+				w.Add(c, wideDeltas(400))
+				check(t, s.Apply(w))
+				must[uint64](t)(s.awaitWritten())
+			}
+			used := func() uint64 { return must[uint64](t)(s.DiskBytesOf(c.Generation)) }
+			if used() < minDropped {
+				t.Fatalf("the slots take only %d bytes", used())
+			}
+			w := &Writes{Index: 4}
+			drop(w)
+			check(t, s.Apply(w))
+			awaitBelow(t, "bytes", minDropped/10, used)
+		})
 	}
 }

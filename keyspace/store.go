@@ -95,12 +95,12 @@ type Store struct {
 		active  *memtable
 		// frozen holds the memtables not yet written, oldest first. The slice's elements are never written to in place.
 		frozen  []*memtable
-		purged  map[Copy]uint64 // bytes of keys, since each copy was last compacted for them
-		writing int             // how many of the oldest the writer has taken
-		bytes   int64           // of frozen
-		applied position        // of the newest command
-		written uint64          // the last index the database has
-		want    uint64          // the index up to which the writer is to write
+		purged  map[string]uint64 // bytes by prefix, since that was last compacted for them
+		writing int               // how many of the oldest the writer has taken
+		bytes   int64             // of frozen
+		applied position          // of the newest command
+		written uint64            // the last index the database has
+		want    uint64            // the index up to which the writer is to write
 		closed  bool
 
 		stalls, batches, merges uint64
@@ -129,7 +129,7 @@ func Open(o Options) (*Store, error) {
 	}
 	s.installLocked(e, at)
 	s.purges = make(chan struct{}, 1)
-	s.mu.purged = map[Copy]uint64{}
+	s.mu.purged = map[string]uint64{}
 	s.tasks.Go(s.reclaim)
 	s.tasks.Go(s.run)
 	s.tasks.Go(s.tellFailure)

@@ -20,7 +20,7 @@ type Writes struct {
 	LendsCells bool
 
 	ops    []write
-	purged map[Copy]uint64 // bytes of keys; see Purge
+	purged map[string]uint64 // see notePurged
 }
 
 // Grow makes room for n more writes.
@@ -80,11 +80,15 @@ func (w *Writes) Cut(c Copy, horizon int64) {
 	w.ops = append(w.ops, write{kind: writeCut, onCopy: &onCopy{copy: c, cut: horizon}})
 }
 
-// DropCopy deletes all slots of a copy.
-func (w *Writes) DropCopy(c Copy) { w.Cut(c, crdt.MaxTime) }
+// DropCopy deletes all slots of a copy, and frees their disk space.
+func (w *Writes) DropCopy(c Copy) {
+	w.Cut(c, crdt.MaxTime)
+	w.notePurged(appendCopy(nil, c), allPurged)
+}
 
-// DropGeneration deletes all slots of all copies of a generation.
+// DropGeneration is DropCopy for all copies of a generation.
 func (w *Writes) DropGeneration(g crdt.GenerationID) {
+	w.notePurged(appendGeneration(nil, g), allPurged)
 	w.ops = append(w.ops, write{kind: writeDropGeneration, onCopy: &onCopy{copy: Copy{Generation: g}}})
 }
 
