@@ -131,6 +131,26 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 	}
 }
 
+func TestARunningJobKeepsItsJoinWithASubquery(t *testing.T) {
+	text := []byte(fileOf("SELECT id FROM a WHERE x = (SELECT max(x) FROM b) AND x / 3.0 > 0"))
+	for _, v := range []scalar.Version{scalar.First, scalar.Corrected} {
+		running, err := open(v, "x.sql", text, beside)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(running.Translation()), "join: {type: left}") {
+			t.Errorf("version %d has changed:\n%s", v, running.Translation())
+		}
+		f, err := only(OpenAt(OfNode(format.Repair, func(string) []byte { return running.Text }), "x.sql", text, beside))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if string(f.Translation()) != string(running.Translation()) || !strings.Contains(fmt.Sprint(f.Warnings), "job replay v") {
+			t.Errorf("a job of version %d is applied again as\n%s%v", v, f.Translation(), f.Warnings)
+		}
+	}
+}
+
 func TestAMessageLeavesTheUsersTextAlone(t *testing.T) {
 	_, _, err := parse("stages.v2.sql", fileOf("SELECT count(*) FROM a; CREATE SINK FROM v WITH (kafka.topic = 'stages.eu.sources[0] x')"))
 	if got := fmt.Sprint(err); !strings.HasPrefix(got, "stages.v2.sql:2:") || !strings.Contains(got, `"stages.eu.sources[0] x"`) {

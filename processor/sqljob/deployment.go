@@ -82,12 +82,14 @@ func (d Deployment) open(r result) (*File, error) {
 		case refusal != nil, dialect.IsScript(r.text): // a script keeps its engine's meaning, or the nodes refuse it
 			continue
 		}
-		if only, err := d.acceptsOnly(old, newest); err != nil || !only {
-			return newest, err
+		switch only, err := d.acceptsOnly(old, newest); {
+		case err != nil:
+			return nil, err
+		case only:
+			earlier.Warnings = []string{fmt.Sprintf("the %s gets an earlier translation of its SQL; the corrected one needs format %d in every region (watershed upgrade)",
+				old.Kind(), format.Repair)}
+			return earlier, nil
 		}
-		earlier.Warnings = []string{fmt.Sprintf("the %s gets an earlier translation of its SQL; the corrected one needs format %d in every region (watershed upgrade)",
-			old.Kind(), format.Repair)}
-		return earlier, nil
 	}
 	return newest, refusal
 }

@@ -111,8 +111,9 @@ func (r result) openEarlier() (files []*File) {
 			files = append(files, f)
 		}
 	}
+	add(scalar.Corrected, dialect.Faithful)
 	if dialect.IsScript(r.text) {
-		add(scalar.Newest, dialect.Corrected)
+		add(scalar.Corrected, dialect.Corrected)
 		add(scalar.Corrected, dialect.First)
 	} else {
 		add(scalar.First, dialect.First)

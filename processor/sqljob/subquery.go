@@ -119,7 +119,26 @@ func (o outer) where(e sql.Expr) error {
 	if err != nil {
 		return err
 	}
-	return o.filter(o.operand, e)
+	if err := o.filter(o.operand, e); err != nil {
+		return err
+	}
+	if o.version >= scalar.Keyed && o.rows.equatesValue() {
+		o.rows.join.typ = "inner"
+	}
+	return nil
+}
+
+// equatesValue reports whether the left join with a subquery keeps only rows that equal the subquery's value, as in x = (SELECT max(x) ...).
+// An inner join gives the same rows, and has the equality in its key. So a new value meets only the rows that have it.
+func (s *stage) equatesValue() bool {
+	pair, ok := s.join.pair(s.where)
+	if !ok || columnOf(pair[1]) == nil || s.join.sides[0].in.needsFunction(pair[0]) != nil {
+		return false
+	}
+	a, errA := s.typeOf(pair[0])
+	b, errB := s.typeOf(pair[1])
+	short := slices.Contains([]scalar.Kind{scalar.Int, scalar.Float, scalar.Decimal, scalar.Time}, a.Kind) // a text may be too long for a key
+	return errA == nil && errB == nil && short && a.Kind == b.Kind && a.Scale == b.Scale
 }
 
 // isTest reports whether a subquery asks if there is a row. IN of a total compares with its one value instead.

@@ -25,7 +25,8 @@ type Version uint8
 const (
 	First     Version = iota + 1
 	Corrected         // its files may need format 13
-	Newest    = Corrected
+	Keyed             // an equality with a subquery's value is in the key of its join
+	Newest    = Keyed
 )
 
 // Translate translates an expression. A constant without a type of its own takes the type want; anything else keeps its type. Errors
