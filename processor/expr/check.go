@@ -83,6 +83,7 @@ type Checker struct {
 	listed      int // numbers and texts in lists; see MaxListItems
 	patterns    int // see MaxPatterns
 	readsTotals bool
+	matchers    map[string]*matcher // by pattern; see sharedMatcher
 }
 
 // MaxProblems bounds what is reported of one expression, since an inner error often causes outer ones.

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -25,10 +26,33 @@ type matcher struct {
 	interrupt func() error // may be nil
 	// behind matches any character, and then re as group 1. It continues a search, since ^ and \b look at that character.
 	behind *regexp.Regexp
+	// recent is nil unless several calls share the matcher. A pool gives a goroutine its own last search back, as a rule.
+	recent *sync.Pool
+}
+
+// search is a text, and its first match.
+type search struct {
+	text  []byte // a copy: a record's texts are overwritten by the next one's
+	match []int
 }
 
 func (c *check) matcher(re *regexp.Regexp) *matcher {
 	return &matcher{re: re, interrupt: c.job.Interrupt}
+}
+
+// sharedMatcher returns the same matcher for equal patterns. So calls that take several groups from one text search it once.
+func (c *check) sharedMatcher(re *regexp.Regexp) *matcher {
+	if m := c.job.matchers[re.String()]; m != nil {
+		if m.recent == nil {
+			m.recent = &sync.Pool{New: func() any { return &search{match: m.re.FindStringSubmatchIndex("")} }}
+		}
+		return m
+	}
+	if c.job.matchers == nil {
+		c.job.matchers = map[string]*matcher{}
+	}
+	c.job.matchers[re.String()] = c.matcher(re)
+	return c.job.matchers[re.String()]
 }
 
 func (m *matcher) matches(s string) (matches, ended bool) {
@@ -39,8 +63,16 @@ func (m *matcher) matches(s string) (matches, ended bool) {
 	return match != nil, ended
 }
 
-// first is FindStringSubmatchIndex.
+// first is FindStringSubmatchIndex. The match must not be changed.
 func (m *matcher) first(s string) (match []int, ended bool) {
+	if m.recent != nil && len(s) < longSearch {
+		last := m.recent.Get().(*search)
+		defer m.recent.Put(last)
+		if string(last.text) != s {
+			last.text, last.match = append(last.text[:0], s...), m.re.FindStringSubmatchIndex(s)
+		}
+		return last.match, true
+	}
 	if m.interrupt == nil || len(s) < longSearch {
 		return m.re.FindStringSubmatchIndex(s), true
 	}

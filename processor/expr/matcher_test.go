@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unsafe"
+
+	"github.com/watershed-db/watershed/crdt"
 )
 
 func FuzzASearchThatCanBeInterruptedFindsTheSame(f *testing.F) {
@@ -39,4 +42,29 @@ func TestASearchOfHoursEndsWhenItIsInterrupted(t *testing.T) {
 	if _, ended := m.all(strings.Repeat("a", 1<<20), -1); ended || checks != 10 {
 		t.Errorf("ended: %v, after %d checks", ended, checks)
 	}
+}
+
+func TestCallsWithOnePatternShareTheirSearchOfAText(t *testing.T) {
+	p, _, err := compile(`extract(t, "(.)=(.)", 2) + extract(t, "(.)=(.)", 1) + (extract(u, "(.)=(.)") ?? "-")`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := make([]byte, 3) // as a decoder's buffer, it is overwritten
+	for _, c := range []struct{ t, u, want string }{{"a=b", "a=b", "baa"}, {"c=d", "", "dc-"}, {"e=f", "x=y", "fex"}, {"e=f", "e=f", "fee"}, {"=g=", "", ""}} {
+		copy(text, c.t)
+		got, err := p.Eval([]crdt.Value{crdt.Text(unsafe.String(&text[0], len(text))), crdt.Text(c.u)})
+		if err != nil || got.IsNull() != (c.want == "") || (!got.IsNull() && got.Text() != c.want) {
+			t.Errorf("%+v: %v, %v", c, got, err)
+		}
+	}
+
+	c := &check{job: new(Checker)}
+	one, other := c.sharedMatcher(regexp.MustCompile("b")), c.sharedMatcher(regexp.MustCompile("b"))
+	for range 100 { // a pool may drop what it is given
+		first, _ := one.first("abc")
+		if second, _ := other.first("abc"); &first[0] == &second[0] {
+			return
+		}
+	}
+	t.Error("each call searches the text again")
 }

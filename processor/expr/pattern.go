@@ -102,7 +102,7 @@ func prepareExtract(c *check, call *Node) evaluator {
 		}
 	}
 	mark := landmarkOf(re)
-	m := c.matcher(re)
+	m := c.sharedMatcher(re)
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		s, ok := mark.skip(x.Text())
 		if !ok {
