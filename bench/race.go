@@ -24,9 +24,9 @@ import (
 const (
 	// countedRounds are the last ones, which make a system's figure.
 	countedRounds = 2
-	// The first system's turn ends when it has sent no row for restFor, and has used less than restCores. A backlog's rows come every 2 s,
-	// or later on a slow machine.
-	restFor   = 3500 * time.Millisecond
+	// The first system's turn ends when it has sent no row for restFor, and has used less than restCores. A backlog's last rows
+	// come within 4 s of its end.
+	restFor   = 4 * time.Second
 	restCores = 0.4
 	// regionMiB is the memory of all nodes together: about what a Flink's JVM has.
 	regionMiB = 4608

@@ -10,7 +10,7 @@ const MaxWait = 3 * time.Second
 
 const (
 	// backlogWait is how long records gather, at least, while their logs have more. Nobody can see the newest state before all is read.
-	backlogWait = time.Second
+	backlogWait = 2 * time.Second
 	// unwatchedIntervals is for how many intervals records gather, at least, while nobody waits for them.
 	unwatchedIntervals = 5
 

@@ -126,9 +126,10 @@ func TestASmallJobMeetsItsDeadlines(t *testing.T) {
 			t.Errorf("%+v, want a flush every %v", *shards[7], want)
 		}
 	}
-	for _, b := range []Batch{{Flushed: epoch, Watched: true, News: true}, {Flushed: epoch, Watched: true, Live: true}} {
-		if at, _ := newRule().Due(b); at.Sub(epoch) != time.Second {
-			t.Errorf("%+v is due after %v, want a second", b, at.Sub(epoch))
+	for want, b := range map[time.Duration]Batch{2 * time.Second: {News: true}, time.Second: {Live: true}} {
+		b.Flushed, b.Watched = epoch, true
+		if at, _ := newRule().Due(b); at.Sub(epoch) != want {
+			t.Errorf("%+v is due after %v, want %v", b, at.Sub(epoch), want)
 		}
 	}
 }

@@ -1,16 +1,18 @@
 // Package backlog spaces out rows while a job catches up. Those of a global window change all the time then, and other windows close
 // all the time. Passing each change on would take longer than reading the records.
 //
-// A shard does not know where its sources end. It takes a watermark that runs much faster than the clock for a backlog.
+// A shard does not know where its sources end. It takes a watermark that runs faster than the clock for a backlog.
 package backlog
 
 import "time"
 
 const (
-	// speed is how many times faster than the clock the watermark of a backlog runs, at least.
-	speed = 4
-	// look is the time over which that is measured. So rows wait little longer than this after the end of a backlog.
+	// speed is how many times faster than the clock the watermark of a backlog runs, at least. That of a job which keeps up is as fast as the clock.
+	speed = 2
+	// look is the time between two looks at the watermark.
 	look = 500 * time.Millisecond
+	// maxLead is the longest that a watermark which stands still counts as that of a backlog. It moves only with a flush, once a Period.
+	maxLead = Period + 2*look
 	// A rest is restShare times as long as the work before it, and at most maxRest, which is well below the time of a stall.
 	restShare, maxRest = 20, 10 * time.Second
 )
@@ -20,13 +22,13 @@ type Rest struct {
 	ends time.Time
 
 	looked    time.Time
-	watermark int64 // then
-	catchesUp bool  // as that look found
+	watermark int64     // then
+	racing    time.Time // until when the looks so far show a backlog
 }
 
 // Begin begins a rest after work that began at a time and a watermark, and cost that much.
 func (r *Rest) Begin(began time.Time, watermark int64, cost time.Duration) {
-	*r = Rest{ends: began.Add(min(restShare*cost, maxRest)), looked: began, watermark: watermark}
+	*r = Rest{ends: began.Add(min(restShare*cost, maxRest)), looked: began, watermark: watermark, racing: r.racing}
 }
 
 // Left returns how long work that is due has to wait before it asks again; 0 if it may begin.
@@ -35,11 +37,19 @@ func (r *Rest) Left(now time.Time, watermark int64) time.Duration {
 		return 0
 	}
 	if passed := now.Sub(r.looked); passed >= look {
-		r.catchesUp = float64(watermark)-float64(r.watermark) > speed*float64(passed.Milliseconds())
+		if ahead := lead(r.watermark, watermark, passed); ahead > 0 {
+			r.racing = now.Add(ahead)
+		}
 		r.looked, r.watermark = now, watermark
 	}
-	if !r.catchesUp {
+	if !now.Before(r.racing) {
 		return 0
 	}
 	return min(r.ends.Sub(now), r.looked.Add(look).Sub(now))
+}
+
+// lead returns for how much longer a watermark's move counts as that of a backlog, if nothing more is read. It is at most maxLead.
+func lead(from, to int64, passed time.Duration) time.Duration {
+	ms := (float64(to)-float64(from))/speed - float64(passed.Milliseconds())
+	return time.Duration(min(max(ms, 0), float64(maxLead.Milliseconds()))) * time.Millisecond
 }

@@ -20,7 +20,9 @@ func TestRowsWaitOnlyWhileABacklogIsRead(t *testing.T) {
 		"cheap rows":           {10 * time.Millisecond, racing, time.Second},
 		"costly rows":          {210 * time.Millisecond, racing, 4200 * time.Millisecond},
 		"very costly rows":     {time.Second, racing, maxRest},
-		"the backlog runs out": {time.Second, func(ms int64) int64 { return racing(min(ms, 3000)) + ms }, 3*time.Second + look},
+		"the backlog runs out": {time.Second, func(ms int64) int64 { return racing(min(ms, 3000)) + ms }, 3*time.Second + maxLead},
+		"a flush in a period":  {time.Second, func(ms int64) int64 { return racing((ms + 1000) / 2000 * 2000) }, maxRest},
+		"a slow backlog":       {time.Second, func(ms int64) int64 { return 3 * ms }, maxRest},
 	} {
 		var r Rest
 		began, at := time.Unix(1e9, 0), time.Second

@@ -3,7 +3,7 @@ package backlog
 import "time"
 
 const (
-	// Period is the time between two beats. Workers flush a backlog once a second.
+	// Period is the time between two beats. Workers flush a backlog as often.
 	Period = 2 * time.Second
 	// manyRecords are worth waiting for: fewer cost less than the commands that pass their rows on.
 	manyRecords = 10_000
@@ -19,13 +19,12 @@ type Position struct {
 // Outruns reports whether a backlog was read since an earlier position.
 func (p Position) Outruns(last Position) bool { return p.lead(last) > 0 }
 
-// lead returns for how much longer that holds if nothing more is read, up to a Period.
+// lead returns for how much longer that holds if nothing more is read.
 func (p Position) lead(last Position) time.Duration {
 	if p.Records < last.Records+manyRecords {
 		return 0
 	}
-	ms := (float64(p.Watermark)-float64(last.Watermark))/speed - float64(p.At.Sub(last.At).Milliseconds())
-	return time.Duration(min(max(ms, 0), float64(Period.Milliseconds()))) * time.Millisecond
+	return lead(last.Watermark, p.Watermark, p.At.Sub(last.At))
 }
 
 // UntilBeat returns how long rows wait for further ones, given the position at which the last ones were passed on. Beats are

@@ -17,7 +17,7 @@ func TestOnlyTheRowsOfABacklogWaitForTheBeat(t *testing.T) {
 		"a backlog":              {Position{at(500), 60_000, 1e6}, 1500 * time.Millisecond},
 		"at the beat":            {Position{at(2000), 60_000, 1e6}, 0},
 		"after it":               {Position{at(2100), 60_000, 1e6}, 0},
-		"a short backlog":        {Position{at(500), 2000, 1e6}, 300 * time.Millisecond},
+		"a short backlog":        {Position{at(500), 1000, 1e6}, 300 * time.Millisecond},
 		"no source left":         {Position{at(500), crdt.MaxTime, 1e6}, 1500 * time.Millisecond},
 		"busy and caught up":     {Position{at(500), 200, 1e6}, 0},
 		"few records, far apart": {Position{at(500), 60_000, 50_100}, 0},

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -88,7 +89,7 @@ func TestACostlyRoundOfAGlobalStageWaitsForTheEndOfABacklog(t *testing.T) {
 			t.Errorf("minute %d of the backlog sends %+v", minute, got)
 		}
 	}
-	if got := r.pass(time.Second); got.added != 1 {
+	if got := r.pass(2 * backlog.Period); got.added != 1 {
 		t.Errorf("after the backlog it sends %+v", got)
 	}
 	r.check()
