@@ -51,6 +51,9 @@ func (a *auctionEvents) Next() nexmark.Event {
 		return a.Relabel(a.labels - 1)
 	}
 	for {
+		if !slices.Contains(a.topics, nexmark.Bid) {
+			a.SkipBids()
+		}
 		if e := a.Generator.Next(); slices.Contains(a.topics, e.Topic) {
 			return e
 		}

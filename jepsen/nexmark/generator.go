@@ -104,6 +104,13 @@ func (g *Generator) Next() Event {
 	return g.bid(firstID+auction, firstID+bidder, now)
 }
 
+// SkipBids leaves out the bids up to the next person. Their time passes.
+func (g *Generator) SkipBids() {
+	if place := g.n % period; place > auctionsPerPeriod {
+		g.n += period - place
+	}
+}
+
 // Relabel returns a new version of a row of q13's table, which holds from the next event on.
 func (g *Generator) Relabel(id int64) Event {
 	now := g.now()
