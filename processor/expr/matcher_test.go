@@ -2,6 +2,7 @@ package expr
 
 import (
 	"context"
+	"math"
 	"reflect"
 	"regexp"
 	"strings"
@@ -58,13 +59,24 @@ func TestCallsWithOnePatternShareTheirSearchOfAText(t *testing.T) {
 		}
 	}
 
-	c := &check{job: new(Checker)}
-	one, other := c.sharedMatcher(regexp.MustCompile("b")), c.sharedMatcher(regexp.MustCompile("b"))
-	for range 100 { // a pool may drop what it is given
-		first, _ := one.first("abc")
-		if second, _ := other.first("abc"); &first[0] == &second[0] {
-			return
+	// Each search that finds a match allocates it. A pool may drop what it is given, so the least of many runs counts.
+	allocations := func(src string) float64 {
+		p, _, err := compile(src)
+		if err != nil {
+			t.Fatal(err)
 		}
+		records := [][]crdt.Value{{crdt.Text("a=b")}, {crdt.Text("c=d")}}
+		least := math.Inf(1)
+		for range 200 {
+			least = min(least, testing.AllocsPerRun(1, func() {
+				_, _ = p.Eval(records[0])
+				_, _ = p.Eval(records[1])
+			}))
+		}
+		return least
 	}
-	t.Error("each call searches the text again")
+	one, two := allocations(`extract(t, "(.)=(.)", 1)`), allocations(`extract(t, "(.)=(.)", 1) == extract(t, "(.)=(.)", 2)`)
+	if one == 0 || two != one {
+		t.Errorf("one call allocates %v times, and two calls %v times", one, two)
+	}
 }

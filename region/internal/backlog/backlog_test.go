@@ -35,3 +35,14 @@ func TestRowsWaitOnlyWhileABacklogIsRead(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNextRestKnowsOfTheBacklogBeforeItsFirstLook(t *testing.T) {
+	var r Rest
+	began := time.Unix(1e9, 0)
+	r.Begin(began, 0, time.Second)
+	r.Left(began.Add(time.Second), 100_000)
+	r.Begin(began.Add(time.Second), 100_000, time.Second)
+	if left := r.Left(began.Add(time.Second+look/2), 100_000); left != look/2 {
+		t.Errorf("rows wait %v, want %v", left, look/2)
+	}
+}
