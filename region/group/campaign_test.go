@@ -82,9 +82,14 @@ func TestACandidateSaysWhetherItCanStillWin(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = 2*patience, 2*patience })
 	c.nodes[0].group.Campaign()
 	c.propose("first")
+	c.await("all hold it", func() bool {
+		return c.nodes[1].toy.count("first") > 0 && c.nodes[2].toy.count("first") > 0
+	})
 	g, before := c.nodes[1].group, c.nodes[2].group.raft.CurrentTerm()
 	g.Campaign()
 	c.await("a third member to learn of the newer term", func() bool { return c.nodes[2].group.newestTerm("another") > before })
+	// The leader dies last. Otherwise the third member campaigns while a second voter lives, and wins.
+	c.await("the third member to follow the new leader", func() bool { return c.nodes[2].group.Leader().ID == c.configs[1].NodeID })
 	c.kill(0)
 	c.kill(1)
 	g = c.nodes[2].group
