@@ -199,7 +199,7 @@ func (e *engine) release() error {
 
 // write commits frozen memtables, oldest first, in one batch or ingestion with their last one's position.
 func (e *engine) write(tables []*memtable) error {
-	e.splits.note(tables)
+	e.splits.note(tables, e.ingestBytes)
 	if t, err := e.forIngest(tables); err != nil {
 		return fmt.Errorf("merge tables: %w", err)
 	} else if t != nil {

@@ -13,8 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// defaultIngestBytes is the size of slots at which a write makes database files itself, and at which a copy or a time gets
-// its own file.
+// defaultIngestBytes is the size of slots at which a write makes database files itself, and at which a time gets its own file.
 const defaultIngestBytes = 1 << 20
 
 // maxSublevels is the number of overlapping files in level 0 at which writes wait for compactions. They go through a batch then, since
@@ -96,6 +95,17 @@ type sstableWriter struct {
 	engine *engine
 	paths  []string
 	writer *sstable.Writer // nil between two files
+	bound  []byte          // the current file ends before this key, if it is not nil
+}
+
+// moveTo ends the current file if a split lies between it and a key.
+func (f *sstableWriter) moveTo(key []byte) error {
+	bound := f.engine.splits.fileEnd(key)
+	if bytes.Equal(bound, f.bound) {
+		return nil
+	}
+	f.bound = bound
+	return f.end()
 }
 
 // open returns the current file, or begins one.
@@ -141,19 +151,12 @@ func (f *sstableWriter) addSlots(t *memtable) error {
 	return nil
 }
 
-// addCopy gives a large copy files of its own, and ends them between times. Most of those overlap no other file, so they are never compacted.
+// addCopy ends the files of a copy that has its own between times. Most of those overlap no other file, so they are never compacted.
 func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
-	enough := f.engine.ingestBytes
-	large := ct.size() >= enough
-	endIf := func(ok bool) error {
-		if ok && large {
-			return f.end()
-		}
-		return nil
-	}
-	if err := endIf(true); err != nil {
+	if err := f.moveTo(appendCopy(nil, c)); err != nil {
 		return err
 	}
+	enough, own := f.engine.ingestBytes, f.engine.splits.ownsFiles(c)
 	if ct.isCut {
 		if err := f.deleteRange(appendCopy(nil, c), copyEnd(c, ct.cut)); err != nil {
 			return err
@@ -163,8 +166,8 @@ func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 	for _, time := range slices.Sorted(maps.Keys(ct.times)) {
 		_, size := ct.times[time].sizes()
 		// Files must not overlap each other, so none ends within the deletion.
-		if (held >= enough || size >= enough) && (!ct.isCut || time > ct.cut) {
-			if err := endIf(true); err != nil {
+		if own && (held >= enough || size >= enough) && (!ct.isCut || time > ct.cut) {
+			if err := f.end(); err != nil {
 				return err
 			}
 			held = 0
@@ -178,11 +181,14 @@ func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 		}
 		held += size
 	}
-	return endIf(true)
+	return nil
 }
 
 // addMeta adds the small values and the position.
 func (f *sstableWriter) addMeta(t *memtable) error {
+	if err := f.moveTo([]byte{rowMeta}); err != nil {
+		return err
+	}
 	// A file takes its range deletions in order, and none that overlap.
 	cuts := slices.SortedFunc(slices.Values(t.meta.cuts), func(a, b metaCut) int { return bytes.Compare(a.from, b.from) })
 	var done []byte

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -96,38 +95,5 @@ func TestCellsThatDoNotAddUpFailAWalk(t *testing.T) {
 	it := &Iter{cursors: []*memtableCursor{newMemtableCursor(tab.copies[c], 0, 0)}}
 	if it.Next() || !errors.Is(it.Err(), ErrCorrupt) {
 		t.Errorf("the walk ends with %v", it.Err())
-	}
-}
-
-func TestACopyThatIsWrittenMuchHasFilesOfItsOwn(t *testing.T) {
-	o := testOptions(t, vfs.NewMem())
-	o.TableBytes = 8 << 20
-	s := must[*Store](t)(Open(o))
-	defer func() { check(t, s.Close()) }()
-	deltas := make([]crdt.Delta, 10_000)
-	for i := range deltas {
-		deltas[i] = crdt.Delta{Slot: crdt.Slot{Key: fmt.Appendf(nil, "%06d", i)}, Cell: cellOf(1)}
-	}
-	w := &Writes{Index: 1}
-	w.Add(testCopies[0], deltas)
-	w.Add(testCopies[1], deltas[:1])
-	w.Put(MetaKey([]byte("a")), []byte("b"))
-	check(t, s.Apply(w))
-	must[uint64](t)(s.awaitWritten())
-	check(t, s.mu.engine.db.Flush())
-
-	levels, err := dbOf(s.mu.engine).SSTables()
-	check(t, err)
-	prefix, own := appendCopy(nil, testCopies[0]), 0
-	for _, f := range slices.Concat(levels...) {
-		if !bytes.HasPrefix(f.Smallest.UserKey, prefix) {
-			continue
-		}
-		if own++; !bytes.HasPrefix(f.Largest.UserKey, prefix) {
-			t.Errorf("a file reaches from %x to %x", f.Smallest.UserKey, f.Largest.UserKey)
-		}
-	}
-	if own == 0 {
-		t.Error("no file holds the copy")
 	}
 }
