@@ -99,3 +99,20 @@ func TestACopyThatHasBecomeQuietSharesFilesAgain(t *testing.T) {
 		t.Errorf("its files end before %x, and %d copies are remembered", end, len(splits.recent))
 	}
 }
+
+// Each file costs an fsync.
+func TestManySmallCopiesShareAFile(t *testing.T) {
+	s := must[*Store](t)(Open(ingesting(t, vfs.NewMem())))
+	defer func() { check(t, s.Close()) }()
+	w := &Writes{Index: 1}
+	for n := range uint32(4 * ownFilesShare) {
+		c := testCopies[0]
+		c.Number = n
+		w.Add(c, slotsOf(0, 10))
+	}
+	check(t, s.Apply(w))
+	must[uint64](t)(s.awaitWritten())
+	if files := dbOf(s.mu.engine).Metrics().Total().TablesIngested; files != 1 {
+		t.Errorf("%d files are ingested, want one", files)
+	}
+}
