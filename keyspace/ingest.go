@@ -151,7 +151,7 @@ func (f *sstableWriter) addSlots(t *memtable) error {
 	return nil
 }
 
-// addCopy ends the files of a copy that has its own between times. Most of those overlap no other file, so they are never compacted.
+// addCopy writes a copy. If it has files of its own, they end between times. Most of those overlap no other file, so they are never compacted.
 func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 	if err := f.moveTo(appendCopy(nil, c)); err != nil {
 		return err
