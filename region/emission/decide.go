@@ -27,7 +27,7 @@ const (
 	openBatch                 // propose a plan
 	sendBatch                 // write and commit the open batch
 	closeBatch                // record that the sink has it
-	askRepair                 // add to the debt
+	askRepair                 // add to the pending repair
 	noteOthers                // record that other regions have sent more
 	beginPass                 // begin to compare the sink with the shard
 	settlePass                // act on what a pass has found or written
@@ -82,13 +82,13 @@ func (s *situation) decide() action {
 		return action{verb: askRescan}
 	case o.Open == nil && s.mustFence:
 		return action{verb: fenceOnly}
-	case o.Debt.Unsure && s.others == ahead: // else it would repeat or undo their last rows
+	case o.PendingRepair.Unsure && s.others == ahead: // else it would repeat or undo their last rows
 		return action{verb: wait, pause: accountPause}
 	case repair.verb == noteOthers:
 		return repair
 	case !s.open:
 		return action{verb: claim}
-	case o.Debt.Unsure || (s.stale(s.st, s.g) && !s.written(s.g)):
+	case o.PendingRepair.Unsure || (s.stale(s.st, s.g) && !s.written(s.g)):
 		return action{verb: release}
 	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.g) && !s.written(s.g): // it looks only below the cursors
 		return action{verb: retractHidden}
@@ -128,7 +128,7 @@ func lacksEpoch(st *shard.State, g *shard.OutletView) error {
 // unstarted reports whether a new job is paused before its first record and its first batch, and nobody has asked for a repair. It may
 // yet be taken back, so it leaves its sinks alone: even the total of an empty table would replace a row there.
 func unstarted(st *shard.State, g *shard.OutletView) bool {
-	if g.Outbox.Last > 0 || g.Outbox.Debt.Causes&outbox.Requested != 0 {
+	if g.Outbox.Last > 0 || g.Outbox.PendingRepair.Causes&outbox.Requested != 0 {
 		return false
 	}
 	whole := st.Generation(g.ID)
@@ -186,7 +186,7 @@ func (s *situation) duePlan() (*outbox.Plan, time.Duration) {
 // wait for a repair instead, and may return nil.
 func (s *situation) reorder(plan *outbox.Plan) *outbox.Plan {
 	o := &s.g.Outbox
-	if o.Debt.Lacks() && (o.PassDue() || o.Partial < o.Debt.Skip) && keepsOrder(s.g) {
+	if o.PendingRepair.Lacks() && (o.PassDue() || o.Partial < o.PendingRepair.Skip) && keepsOrder(s.g) {
 		plan.To = min(plan.To, begin(s.g, plan.Partial))
 		if plan.To <= cursorFor(o, plan.Partial) && o.Pending == 0 {
 			return nil
@@ -209,7 +209,7 @@ func keepsOrder(g *shard.OutletView) bool {
 func (s *situation) repairStep() action {
 	o := &s.g.Outbox
 	switch {
-	case o.Debt.Unsure || !s.g.Fed():
+	case o.PendingRepair.Unsure || !s.g.Fed():
 	case s.othersSentMore && o.Compares(s.st.Format):
 		return action{verb: noteOthers}
 	case s.ordered:
@@ -231,13 +231,13 @@ func (s *situation) repairStep() action {
 	return action{verb: wait, pause: checkEvery}
 }
 
-// mayCompare reports whether a pass would be of use now: the cursors have passed all that they can of the debt's windows, and no origin's
+// mayCompare reports whether a pass would be of use now: the cursors have passed all that they can of the pending repair's windows, and no origin's
 // state is being replaced.
 func (s *situation) mayCompare() bool {
 	o := &s.g.Outbox
 	if plan, _ := next(s.g); plan != nil && s.reorder(plan) != nil {
-		skips := cursorFor(o, plan.Partial) < min(plan.To, o.Debt.Skip)
-		if skips || o.Partial < min(plan.To, o.Debt.UpTo) {
+		skips := cursorFor(o, plan.Partial) < min(plan.To, o.PendingRepair.Skip)
+		if skips || o.Partial < min(plan.To, o.PendingRepair.UpTo) {
 			return false
 		}
 	}
@@ -273,5 +273,5 @@ func (s *situation) lingerLeft(plan *outbox.Plan) time.Duration {
 
 // skipsOnly reports whether all of a plan's windows are left to a repair.
 func skipsOnly(g *shard.OutletView, plan *outbox.Plan) bool {
-	return plan.To > cursorFor(&g.Outbox, plan.Partial) && plan.To <= g.Outbox.Debt.Skipped()
+	return plan.To > cursorFor(&g.Outbox, plan.Partial) && plan.To <= g.Outbox.PendingRepair.Skipped()
 }

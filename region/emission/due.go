@@ -51,7 +51,7 @@ func dueRows(g *shard.OutletView, outlet string) (s stall.Sight, due bool) {
 		s.What = fmt.Sprintf("region %s has yet to tell what it sent as the owner", o.From)
 	case o.Open != nil:
 		s.Done, s.What = s.Done-1, "the batch with "+content(g, o.Open.To, o.Open.Partial)+" is not committed"
-	case o.Debt.Unsure:
+	case o.PendingRepair.Unsure:
 		s.What = "the new owner has yet to read the sink's cursor"
 	default:
 		s.What = "no batch has begun for " + content(g, plan.To, plan.Partial)

@@ -187,7 +187,7 @@ func (p *pair) settle() {
 			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != outbox.LastEnd(p.j.Stage(), g.Watermark) {
 				return false
 			}
-			if o.Debt.Lacks() || o.PassDue() || o.Away { // batches have skipped what is left to a repair
+			if o.PendingRepair.Lacks() || o.PassDue() || o.Away { // batches have skipped what is left to a repair
 				return false
 			}
 		}

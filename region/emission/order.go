@@ -69,7 +69,7 @@ type orders struct {
 
 type order struct {
 	Order
-	accepted bool // the debt has it, or it is a dry run
+	accepted bool // the pending repair has it, or it is a dry run
 	report   Report
 	expiry   *time.Timer
 	cancel   context.CancelFunc
@@ -77,8 +77,8 @@ type order struct {
 
 func (x *order) running() bool { return x.report.State == Running }
 
-// inDebt reports whether the runner's next pass carries the order out.
-func (x *order) inDebt() bool { return x.accepted && !x.DryRun && x.running() }
+// repairPending reports whether the runner's next pass carries the order out.
+func (x *order) repairPending() bool { return x.accepted && !x.DryRun && x.running() }
 
 func (r *runner) order(o Order) Report {
 	all := &r.orders
@@ -162,7 +162,7 @@ func (all *orders) forget(x *order) {
 	all.list = slices.DeleteFunc(all.list, func(other *order) bool { return other == x })
 }
 
-// waiting reports whether an order is not in the debt yet.
+// waiting reports whether an order is not in the pending repair yet.
 func (all *orders) waiting() (found bool) {
 	all.each(func(x *order) { found = found || !x.accepted })
 	return found
@@ -176,7 +176,7 @@ func (all *orders) accept() {
 // without lists the regions that the next pass is to leave out.
 func (all *orders) without() (regions []crdt.RegionID) {
 	all.each(func(x *order) {
-		if x.inDebt() {
+		if x.repairPending() {
 			regions = append(regions, x.Without...)
 		}
 	})
@@ -186,7 +186,7 @@ func (all *orders) without() (regions []crdt.RegionID) {
 // finish answers the orders that a pass has carried out.
 func (all *orders) finish(report Report) {
 	all.each(func(x *order) {
-		if x.inDebt() {
+		if x.repairPending() {
 			x.report = report
 		}
 	})

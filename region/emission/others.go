@@ -75,7 +75,7 @@ type chase struct {
 func (r *runner) standing(st *shard.State, g *shard.OutletView, now time.Time) standing {
 	o := &g.Outbox
 	unread := func(region crdt.RegionID) bool { return g.AbsentSources(region) > 0 }
-	if !(o.Debt.Unsure || o.Away) || len(r.peers().Silent(silentAfter)) > 0 || (o.Debt.Unsure && slices.ContainsFunc(r.otherRegions(st), unread)) {
+	if !(o.PendingRepair.Unsure || o.Away) || len(r.peers().Silent(silentAfter)) > 0 || (o.PendingRepair.Unsure && slices.ContainsFunc(r.otherRegions(st), unread)) {
 		r.chase = chase{}
 		return absent
 	}
@@ -92,7 +92,7 @@ func (r *runner) standing(st *shard.State, g *shard.OutletView, now time.Time) s
 			r.chase.at = at
 		}
 	}
-	if (r.chase.at != nil && g.Reached(r.chase.at)) || waited > levelWithin || (o.Debt.Unsure && waited > yieldWithin) {
+	if (r.chase.at != nil && g.Reached(r.chase.at)) || waited > levelWithin || (o.PendingRepair.Unsure && waited > yieldWithin) {
 		return level
 	}
 	return ahead

@@ -162,7 +162,7 @@ func (w *writer) restateRow(row job.Row, full int64) error {
 	return w.put(row, row.Hidden)
 }
 
-// sweepPage sweeps the windows that a page completes. Rows came over many batches, so the sweep ranks below them all: at the debt, or at
+// sweepPage sweeps the windows that a page completes. Rows came over many batches, so the sweep ranks below them all: at the pending repair, or at
 // the beginning of the epoch if the pass has left rows of this epoch as it found them. A clock ranks it at the beginning of the pass.
 func (w *writer) sweepPage(p *pass) error {
 	if !p.sweeps() {
@@ -173,7 +173,7 @@ func (w *writer) sweepPage(p *pass) error {
 	if p.tick > 0 {
 		revision = p.tick + was.Count*outbox.RevisionStep
 	} else if p.unread {
-		revision = p.base + was.Debt.Asked + was.Count*outbox.RevisionStep
+		revision = p.base + was.PendingRepair.Asked + was.Count*outbox.RevisionStep
 	}
 	last := was.Partial
 	if p.restates { // the topic that is gone may have had windows that are still open here

@@ -39,7 +39,7 @@ const (
 	settling        // the shard has to hear of it
 )
 
-// pass is one try to pay a debt: a survey, and the pages that write its differences. It lives in one leader, and the next one begins anew.
+// pass is one try to complete a pending repair: a survey, and the pages that write its differences. It lives in one leader, and the next one begins anew.
 type pass struct {
 	*survey
 	cancel   context.CancelFunc
@@ -66,9 +66,9 @@ func (p *pass) phase() phase {
 	return writing
 }
 
-// attempts is what the failed passes for one debt have taught a runner.
+// attempts is what the failed passes for one pending repair have taught a runner.
 type attempts struct {
-	asked    uint64                  // the debt's
+	asked    uint64                  // the pending repair's
 	unread   error                   // why the region's own target is left out, or nil
 	without  map[crdt.RegionID]error // and why those of others are
 	replaced bool                    // the shard has heard of that
@@ -96,7 +96,7 @@ func (a *attempts) leftOut(except ...error) bool {
 // mustReplace reports whether a repair that can't read sends all rows. Otherwise it gives up, or waits for the region.
 func (a *attempts) mustReplace(o *outbox.State) bool {
 	hopeless := !a.leftOut(emit.ErrUnreadable, errLeftOut)
-	return o.Debt.Lacks() || (hopeless && o.Debt.Causes.Has(outbox.Requested)) || (hopeless && o.Away && a.unread == nil)
+	return o.PendingRepair.Lacks() || (hopeless && o.PendingRepair.Causes.Has(outbox.Requested)) || (hopeless && o.Away && a.unread == nil)
 }
 
 // why says what can't be read, or "".
@@ -113,13 +113,13 @@ func (a *attempts) why() string {
 
 // notePass drops a pass that is out of date, and notes a page that the sink has.
 func (r *runner) notePass(st *shard.State, g *shard.OutletView) {
-	debt := &g.Outbox.Debt
-	if p := r.pass; p != nil && (p.g.Outbox.Debt.Asked != debt.Asked || p.epoch != uint64(st.Epoch()) || p.g.Spec != g.Spec) {
+	pending := &g.Outbox.PendingRepair
+	if p := r.pass; p != nil && (p.g.Outbox.PendingRepair.Asked != pending.Asked || p.epoch != uint64(st.Epoch()) || p.g.Spec != g.Spec) {
 		r.dropPass()
 	}
-	if r.attempts.asked != debt.Asked {
-		r.forgetAttempts(debt.Asked)
-		if debt.Causes.Has(^(outbox.Overflowed | outbox.Remainder)) {
+	if r.attempts.asked != pending.Asked {
+		r.forgetAttempts(pending.Asked)
+		if pending.Causes.Has(^(outbox.Overflowed | outbox.Remainder)) {
 			r.nextPass = time.Time{}
 		}
 	}
@@ -167,7 +167,7 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Outlet
 	s.blind = a.blind()
 	s.unread = a.unread != nil
 	if !s.bySessions() {
-		s.after = max(s.after, o.Debt.After)
+		s.after = max(s.after, o.PendingRepair.After)
 	}
 	p := &pass{survey: s, surveyed: make(chan struct{}), reached: s.after, recorded: s.after}
 	if a.first != nil { // both are reported as one
@@ -190,8 +190,8 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Outlet
 // replace tells the shard that all rows are sent again. Those that the sink may hold under the same rank get a higher one.
 func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	o := &g.Outbox
-	c := &outbox.Repair{Step: outbox.RepairReplace, Asked: o.Debt.Asked, Unreadable: r.attempts.unread != nil}
-	sameRank := o.Debt.Causes.Has(outbox.Requested|outbox.OldState) && !o.Debt.Causes.Has(outbox.NewOwner)
+	c := &outbox.Repair{Step: outbox.RepairReplace, Asked: o.PendingRepair.Asked, Unreadable: r.attempts.unread != nil}
+	sameRank := o.PendingRepair.Causes.Has(outbox.Requested|outbox.OldState) && !o.PendingRepair.Causes.Has(outbox.NewOwner)
 	if c.Unreadable && sameRank && !outbox.Sweeps(g.Spec) && !g.Plan.SendsBeside() {
 		c.Count = o.Count + 1
 	}
@@ -222,7 +222,7 @@ func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.Outle
 		return nil
 	case p.reached < crdt.MaxTime: // the next leader can't read how far this one has come
 		p.recorded = p.reached
-		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairProgress, Asked: g.Outbox.Debt.Asked, Full: p.reached})
+		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairProgress, Asked: g.Outbox.PendingRepair.Asked, Full: p.reached})
 	case p.excused && p.tally[repair.Extra] > 0 && r.attempts.first == nil:
 		// A target that keeps each key's latest row takes an earlier one only after the later one is retracted.
 		r.attempts.first = p
@@ -278,7 +278,7 @@ func (r *runner) surveyFailed(ctx context.Context, g *shard.OutletView, err erro
 func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.OutletView, c *outbox.Repair) error {
 	a := &r.attempts
 	c.Step = outbox.RepairEnd
-	c.Asked = g.Outbox.Debt.Asked
+	c.Asked = g.Outbox.PendingRepair.Asked
 	c.Unreadable = a.unread != nil
 	c.Away = a.leftOut(emit.ErrUnreadable) && !c.Unreadable
 	if err := r.proposeRepair(ctx, st, c); err != nil {
@@ -294,13 +294,13 @@ func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.OutletVi
 		report.State = Done
 	}
 	now := r.in(r.e.c.Replica.State())
-	if now != nil && !(now.Outbox.Debt.Fresh && now.Outbox.Debt.Causes.Has(outbox.Requested)) { // else the debt has grown meanwhile
+	if now != nil && !(now.Outbox.PendingRepair.Fresh && now.Outbox.PendingRepair.Causes.Has(outbox.Requested)) { // else the pending repair has grown meanwhile
 		r.orders.finish(report)
 	}
 	rest := maxPause
 	if p := r.pass; p != nil {
 		rest = max(linger, restShare*p.took)
-		if c.Away || (now != nil && now.Outbox.Debt.Lacks()) {
+		if c.Away || (now != nil && now.Outbox.PendingRepair.Lacks()) {
 			rest = linger
 		}
 		r.e.c.Metrics.bySink.repairs.WithLabelValues(r.job, r.sink).Inc()
@@ -318,7 +318,7 @@ func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.OutletVi
 	return nil
 }
 
-// askRepair adds to the debt.
+// askRepair adds to the pending repair.
 func (r *runner) askRepair(ctx context.Context, st *shard.State, causes outbox.Causes) error {
 	err := r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairAsk, Causes: causes})
 	if err == nil && causes.Has(outbox.Requested) {

@@ -17,7 +17,7 @@ import (
 // the state.
 func next(g *shard.OutletView) (plan *outbox.Plan, open bool) {
 	o := &g.Outbox
-	if o.Open != nil || o.From != "" || o.Debt.Unsure {
+	if o.Open != nil || o.From != "" || o.PendingRepair.Unsure {
 		return nil, true
 	}
 	if !g.Fed() {

@@ -73,7 +73,7 @@ func (r *runner) tick(st *shard.State) uint64 {
 // restates reports whether a pass sends all rows again, also those that its topics have. Consumers then hold versions from a topic
 // that is gone: that of a removed region, or one that a regional job wrote before its region was rebuilt.
 func restates(st *shard.State, g *shard.OutletView) bool {
-	causes := g.Outbox.Debt.Causes
+	causes := g.Outbox.PendingRepair.Causes
 	switch {
 	case !writesOwnTopics(st, g) || g.Plan.Emit.AppendTopics() != nil:
 		return false

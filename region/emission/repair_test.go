@@ -192,7 +192,7 @@ func TestARepairLeavesOutWhatABatchHasSentSinceItsRead(t *testing.T) {
 		s.work(s.a)
 	}
 	before := len(s.sent())
-	if s.drain(s.a, nil); len(s.sent()) > before || s.outbox(s.a).Debt.Owed() {
+	if s.drain(s.a, nil); len(s.sent()) > before || s.outbox(s.a).PendingRepair.Owed() {
 		t.Errorf("the repair repeats %v, or has not ended", s.sent()[before:])
 	}
 }

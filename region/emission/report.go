@@ -60,7 +60,7 @@ func repairState(o *outbox.State) string {
 		return Running
 	case o.Away:
 		return Waiting
-	case o.Debt.Owed():
+	case o.PendingRepair.Owed():
 		return Open
 	case o.Unreadable && sinks.KindOf(o.Outlet).Readable:
 		return Unreadable
@@ -69,7 +69,7 @@ func repairState(o *outbox.State) string {
 }
 
 func (r *runner) describeRepair(g *shard.OutletView) Report {
-	report := Report{Sink: r.sink, State: repairState(&g.Outbox), Causes: g.Outbox.Debt.Causes.Names(), Detail: r.attempts.why()}
+	report := Report{Sink: r.sink, State: repairState(&g.Outbox), Causes: g.Outbox.PendingRepair.Causes.Names(), Detail: r.attempts.why()}
 	switch {
 	case report.State != Running:
 		report.Detail = cmp.Or(report.Detail, r.lastWhy)
@@ -118,7 +118,7 @@ func (e *Emission) Repairs(id crdt.GenerationID) (list []Report) {
 		}
 		report.Sink = outlet
 		report.State = repairState(box)
-		report.Causes = box.Debt.Causes.Names()
+		report.Causes = box.PendingRepair.Causes.Names()
 		if report.State != "" {
 			list = append(list, report)
 		}

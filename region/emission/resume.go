@@ -36,10 +36,10 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	if len(e.found) == 0 { // it may have the open batch
 		c.UpTo = o.Planned()
 	}
-	if (sent > o.MayHaveShown() && !o.Debt.Unsure) || e.forgotten(st, o) {
+	if (sent > o.MayHaveShown() && !o.PendingRepair.Unsure) || e.forgotten(st, o) {
 		c.Causes |= outbox.OldState
 	}
-	if o.Debt.Unsure {
+	if o.PendingRepair.Unsure {
 		c.Causes |= outbox.NewOwner
 		c.Shown = e.told
 	}
@@ -47,9 +47,9 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	complete := outbox.LastEnd(g.Spec, first.WatermarkOf(g.Number(), first.Watermark))
 	switch {
 	case shared:
-	case o.Debt.Unsure && e.told > crdt.MinTime:
+	case o.PendingRepair.Unsure && e.told > crdt.MinTime:
 		sent = max(sent, outbox.LastEnd(g.Spec, min(e.told, first.WatermarkOf(g.Number(), first.Partial))))
-	case (o.Debt.Unsure && !e.alone) || (c.Causes.Has(outbox.OldState) && e.last != nil && !e.last.Tells):
+	case (o.PendingRepair.Unsure && !e.alone) || (c.Causes.Has(outbox.OldState) && e.last != nil && !e.last.Tells):
 		sent = max(sent, complete)
 	}
 	c.UpTo = max(c.UpTo, sent)
@@ -118,7 +118,7 @@ func (e *evidence) forgotten(st *shard.State, o *outbox.State) bool {
 	return addedAgain || e.last.Behind || e.last.Member != st.Ownership().Incarnation || e.last.N > o.Last || e.last.Index > st.Index
 }
 
-// resumeRepairing is resume from format.Repair on. The debt is recorded before the cursor is written, so a crash between the two asks again.
+// resumeRepairing is resume from format.Repair on. The pending repair is recorded before the cursor is written, so a crash between the two asks again.
 func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.OutletView, found []string, c cursor, begin bool) error {
 	others, err := r.otherCursors(ctx)
 	if err != nil {

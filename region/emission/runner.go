@@ -82,10 +82,10 @@ type shortcuts struct {
 	own  sent      // the most that it has seen sent
 }
 
-// repairing is a runner's work on the debt. All that the next leader needs is in the outbox.
+// repairing is a runner's work on the pending repair. All that the next leader needs is in the outbox.
 type repairing struct {
-	pass     *pass    // nil, or for the present debt, epoch and job
-	attempts attempts // for the present debt
+	pass     *pass    // nil, or for the present pending repair, epoch and job
+	attempts attempts // for the present pending repair
 	raises   int      // since a pass last ended
 	returns  int      // repairs in a row that have failed to read a healthy region's target
 	lastWhy  string   // what the last pass could not read

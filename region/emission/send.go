@@ -66,7 +66,7 @@ func cursorFor(o *outbox.State, partial bool) int64 {
 
 // begin returns the window end above which a plan sends whole windows.
 func begin(g *shard.OutletView, partial bool) int64 {
-	cursor := max(cursorFor(&g.Outbox, partial), g.Outbox.Debt.Skipped())
+	cursor := max(cursorFor(&g.Outbox, partial), g.Outbox.PendingRepair.Skipped())
 	if served := g.Outbox.Share.Skip(cursor); served < crdt.MaxTime {
 		return served
 	}

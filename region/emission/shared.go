@@ -19,7 +19,7 @@ func (r *runner) mustFence(st *shard.State, g *shard.OutletView) bool {
 		return false
 	}
 	return slices.ContainsFunc(st.Rivals(g), func(rival *shard.OutletView) bool {
-		return g.Outbox.Shown > crdt.MinTime || rival.Outbox.Debt.Causes.Has(outbox.NewOwner)
+		return g.Outbox.Shown > crdt.MinTime || rival.Outbox.PendingRepair.Causes.Has(outbox.NewOwner)
 	})
 }
 

@@ -109,7 +109,7 @@ func (s *survey) newSorter() *repair.Sorter {
 func (s *survey) run(ctx context.Context) error {
 	all := s.g.Plan.Emit.SinksOf(s.r.sink)
 	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
-	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.Debt.Causes.Has(outbox.Requested)) {
+	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.PendingRepair.Causes.Has(outbox.Requested)) {
 		s.keep = s.differences.Add
 		return s.runSink(ctx, 0)
 	}
@@ -169,7 +169,7 @@ func (s *survey) readRegion(ctx context.Context, region crdt.RegionID, place uin
 	began := time.Now()
 	q := shard.SinkRead{Generation: s.g.ID, Outlet: s.r.sink, Place: place, Epoch: s.epoch, After: s.after}
 	return others.Held(ctx, region, q, func(chunk []byte) error {
-		if s.read.Load() == 0 && len(chunk) == 0 && s.g.Outbox.Debt.Lacks() && s.g.AbsentSources(region) > 0 && time.Since(began) > absentWithin {
+		if s.read.Load() == 0 && len(chunk) == 0 && s.g.Outbox.PendingRepair.Lacks() && s.g.AbsentSources(region) > 0 && time.Since(began) > absentWithin {
 			return errSilent
 		}
 		return repair.DecodeHeld(chunk, take)
@@ -198,7 +198,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 				return err
 			}
 		}
-		if s.blind || (target.History() && g.Outbox.Debt.Causes.Has(outbox.Corrected)) {
+		if s.blind || (target.History() && g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)) {
 			if err := s.addRivals(snap, g, entries); err != nil {
 				return err
 			}
@@ -226,7 +226,7 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) re
 	o := &g.Outbox
 	rules := repair.Rules{
 		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Spec), Every: g.Spec.Trigger.Count,
-		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.Debt.Causes.Has(outbox.Requested|outbox.Removed),
+		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.PendingRepair.Causes.Has(outbox.Requested|outbox.Removed),
 		Sent: s.sent.has,
 		Covers: func(n *repair.Name) bool {
 			return n.End > s.after && min(n.End, outbox.GlobalEnd) <= upTo && holds(g, n)
@@ -308,7 +308,7 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Outl
 // mayLack reports whether a row that the target lacks is left alone. One that it would reject is written if it may never have been sent,
 // so that it is counted and put aside. And a sweep must find every row sent again.
 func (s *survey) mayLack(e emit.Expected) bool {
-	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.Debt.Lacks()
+	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.PendingRepair.Lacks()
 	return !e.Kept && !unsentReject && !s.sweeps()
 }
 
@@ -336,8 +336,8 @@ func (s *survey) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
 	}
 	o := &s.g.Outbox
 	end := min(row.End, outbox.GlobalEnd)
-	// Batches have sent the windows beyond the debt since it began. A sweep would void them if the epoch has risen meanwhile, or a clock ranks it.
-	sentSince := s.unread && end > o.Debt.UpTo && (!s.sweeps() || (o.Began == s.epoch && s.tick == 0))
+	// Batches have sent the windows beyond the pending repair since it began. A sweep would void them if the epoch has risen meanwhile, or a clock ranks it.
+	sentSince := s.unread && end > o.PendingRepair.UpTo && (!s.sweeps() || (o.Began == s.epoch && s.tick == 0))
 	if end > o.Partial || (row.Complete && end > o.Full) || sentSince {
 		e.Flags |= repair.Coming
 	}
@@ -353,7 +353,7 @@ func nameOf(row *job.Row) repair.Name {
 func (s *survey) addRivals(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
 	contested := g.Outbox.Contested
 	if outbox.Sweeps(g.Spec) {
-		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.Debt.Skipped()}
+		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.PendingRepair.Skipped()}
 	}
 	for _, rival := range snap.Rivals(g) {
 		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(rival.Spec), Hidden: s.blind}

@@ -135,7 +135,7 @@ func editOf(sharers []sharer) outbox.Edit {
 		e.Count, e.Doubt = max(e.Count, x.was.Count), max(e.Doubt, x.was.Doubt)
 		if !x.was.Unused {
 			e.From = cmp.Or(e.From, x.was.From)
-			e.Causes |= x.was.Debt.Causes
+			e.Causes |= x.was.PendingRepair.Causes
 			e.Away = e.Away || x.was.Away
 		}
 		before := x.was.Share.Timeline(x.id)

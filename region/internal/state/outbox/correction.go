@@ -62,8 +62,8 @@ func (o *State) Retracted(rival *plan.Stage) int64 {
 	if o.Doubt == 0 {
 		done = max(done, o.Full)
 	}
-	if o.Debt.Lacks() {
-		done = min(done, max(o.Contested.After, o.Debt.After))
+	if o.PendingRepair.Lacks() {
+		done = min(done, max(o.Contested.After, o.PendingRepair.After))
 	}
 	if done = o.Share.Skip(done); o.Contested.Empty() || done >= o.Contested.Reach(rival) {
 		return crdt.MaxTime
@@ -79,19 +79,19 @@ type Edit struct {
 	// From and Doubt are those of any outbox of the sink that has one.
 	From  crdt.RegionID
 	Doubt uint64
-	// Causes and Away are those of all outboxes of the sink: a debt goes with its windows.
+	// Causes and Away are those of all outboxes of the sink: a pending repair goes with its windows.
 	Causes Causes
 	Away   bool
 }
 
 // Follow gives the outbox another Share.
 func (s *Step) Follow(share *Share, e Edit) {
-	skip := s.Debt.Skipped()
+	skip := s.PendingRepair.Skipped()
 	count := s.Count
 	s.Share = share
 	s.Count = max(s.Count, e.Count)
 	if e.After == crdt.MaxTime {
-		s.followDebts(Edit{After: e.After}, skip, s.Count)
+		s.followRepairs(Edit{After: e.After}, skip, s.Count)
 		return
 	}
 	contested := Stretch{e.After, e.Shown}
@@ -109,7 +109,7 @@ func (s *Step) Follow(share *Share, e Edit) {
 	if s.Planned() > e.After {
 		s.rewindAbove(e.After)
 	}
-	s.followDebts(e, skip, count)
+	s.followRepairs(e, skip, count)
 }
 
 // rewindAbove is like Rewind, but keeps the dirty rows that the cursors still cover.

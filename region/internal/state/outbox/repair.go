@@ -49,10 +49,10 @@ func (c Causes) Names() (names []string) {
 	return names
 }
 
-// Debt is a repair that an outbox owes its sink. It names windows, never rows: a leader finds those by a pass over the target.
+// PendingRepair is a repair that the sink of an outbox still needs. It names windows, never rows: a leader finds those by a pass over the target.
 // The zero value owes nothing.
-type Debt struct {
-	// Asked is the index of the last command that added to the debt. A pass that began before it pays nothing.
+type PendingRepair struct {
+	// Asked is the index of the last command that added to the pending repair. A pass that began before it does not count.
 	Asked  uint64
 	Causes Causes
 	// The windows that end in (After, UpTo] are to be compared, each once the cursors have passed it. The last pass came up to Seen.
@@ -67,14 +67,14 @@ type Debt struct {
 	Unsure bool
 }
 
-// Owed reports whether there is a debt.
-func (d *Debt) Owed() bool { return d.Causes != 0 }
+// Owed reports whether there is a pending repair.
+func (d *PendingRepair) Owed() bool { return d.Causes != 0 }
 
 // Lacks reports whether the sink may lack rows that no batch will send.
-func (d *Debt) Lacks() bool { return d.Causes.Has(lacking) }
+func (d *PendingRepair) Lacks() bool { return d.Causes.Has(lacking) }
 
-// Skipped returns Skip, or crdt.MinTime without a debt.
-func (d *Debt) Skipped() int64 {
+// Skipped returns Skip, or crdt.MinTime without a pending repair.
+func (d *PendingRepair) Skipped() int64 {
 	if !d.Owed() {
 		return crdt.MinTime
 	}
@@ -83,7 +83,7 @@ func (d *Debt) Skipped() int64 {
 
 // Repairs is what an outbox has from format.Repair on.
 type Repairs struct {
-	Debt Debt
+	PendingRepair PendingRepair
 	// Away says that another region's target is yet to be read. It changes hands with the cursors.
 	Away bool
 	// Unreadable says that the last pass could not read the region's own target.
@@ -94,9 +94,9 @@ type Repairs struct {
 	Began uint64
 }
 
-// PassDue reports whether any of the debt can be paid now. The rest is for windows that are still open.
+// PassDue reports whether any of the pending repair can be done now. The rest is for windows that are still open.
 func (o *State) PassDue() bool {
-	d := &o.Debt
+	d := &o.PendingRepair
 	return d.Owed() && (d.Fresh || min(o.Partial, d.UpTo) > d.Seen || min(o.Full, d.Skip) > d.After)
 }
 
@@ -105,8 +105,8 @@ func (o *State) Repaired() int64 {
 	switch {
 	case o.Away:
 		return crdt.MinTime
-	case o.Debt.Owed():
-		return o.Share.Skip(min(o.Debt.After, o.Debt.Again))
+	case o.PendingRepair.Owed():
+		return o.Share.Skip(min(o.PendingRepair.After, o.PendingRepair.Again))
 	}
 	return crdt.MaxTime
 }
@@ -122,14 +122,14 @@ func (o *State) Serves() bool { return o.Share.Skip(crdt.MinTime) < crdt.MaxTime
 // compares reports whether this command may leave rows to a repair.
 func (s *Step) compares() bool { return s.Compares(s.Format) && s.Emits && s.From == "" }
 
-// owe adds the windows after a time to the debt. Batches skip those up to skip.
+// owe adds the windows after a time to the pending repair. Batches skip those up to skip.
 func (s *Step) owe(causes Causes, after, skip int64) {
 	if !s.Serves() {
 		return
 	}
-	d := &s.Debt
+	d := &s.PendingRepair
 	if !d.Owed() {
-		*d = Debt{After: after, UpTo: crdt.MinTime, Skip: crdt.MinTime, Again: crdt.MaxTime}
+		*d = PendingRepair{After: after, UpTo: crdt.MinTime, Skip: crdt.MinTime, Again: crdt.MaxTime}
 	}
 	if s.Away {
 		after = crdt.MinTime
@@ -149,7 +149,7 @@ func (s *Step) owe(causes Causes, after, skip int64) {
 
 // Revise notes that any row above the horizon may have changed. A repair finds which, or else all are sent again.
 func (s *Step) Revise() {
-	sent := max(s.Planned(), s.Debt.Skipped())
+	sent := max(s.Planned(), s.PendingRepair.Skipped())
 	s.Rewind(s.Horizon)
 	if s.compares() && sent > s.Horizon {
 		s.owe(Rewritten, crdt.MinTime, sent)
@@ -177,9 +177,9 @@ func (s *Step) rowsVanish() bool { return Sweeps(s.Stage) || s.Stage.Window.Kind
 // where rows can go. It lets a pass end that is under way, or a busy job would never finish one.
 func (s *Step) overflow(t int64) {
 	if s.compares() && s.rowsVanish() {
-		if s.Debt.Owed() {
-			s.Debt.Again = min(s.Debt.Again, t)
-			s.Debt.UpTo = max(s.Debt.UpTo, s.Planned())
+		if s.PendingRepair.Owed() {
+			s.PendingRepair.Again = min(s.PendingRepair.Again, t)
+			s.PendingRepair.UpTo = max(s.PendingRepair.UpTo, s.Planned())
 		} else {
 			s.owe(Overflowed, t, crdt.MinTime)
 		}
@@ -189,22 +189,22 @@ func (s *Step) overflow(t int64) {
 
 // succeedUnsure makes a new owner without an account owe all windows.
 func (s *Step) succeedUnsure() {
-	skip := s.Debt.Skipped()
+	skip := s.PendingRepair.Skipped()
 	s.Rewind(s.Horizon)
 	s.From, s.Since, s.Until = "", 0, 0
 	s.owe(NewOwner, crdt.MinTime, skip)
-	s.Debt.Unsure = s.Debt.Owed()
+	s.PendingRepair.Unsure = s.PendingRepair.Owed()
 	s.Began = uint64(s.Epoch)
 }
 
-// followDebts is the part of Follow that is about repairs. skip and count are the outbox's from before the edit.
-func (s *Step) followDebts(e Edit, skip int64, count uint64) {
+// followRepairs is the part of Follow that is about repairs. skip and count are the outbox's from before the edit.
+func (s *Step) followRepairs(e Edit, skip int64, count uint64) {
 	if !s.Serves() {
-		s.Debt = Debt{}
+		s.PendingRepair = PendingRepair{}
 		s.Away = false
 		return
 	}
-	if s.Share.Skip(e.After) == crdt.MaxTime && !s.Debt.Owed() { // it has only lost windows
+	if s.Share.Skip(e.After) == crdt.MaxTime && !s.PendingRepair.Owed() { // it has only lost windows
 		return
 	}
 	s.Away = s.Away || e.Away
@@ -243,7 +243,7 @@ type Repair struct {
 	Generation crdt.GenerationID
 	Epoch      election.Epoch // the sender's, which must still be current
 	Step       RepairStep
-	Asked      uint64 // from RepairReplace on: the Debt's, which must still be current
+	Asked      uint64 // from RepairReplace on: the PendingRepair's, which must still be current
 	Causes     Causes
 	Count      uint64
 
@@ -261,7 +261,7 @@ func (s *Step) Repair(c *Repair) {
 	case s.From != "" && c.Step != RepairAway:
 		s.Refuse("what region %s has sent is not known yet", s.From)
 		return
-	case c.Step >= RepairReplace && (!s.Debt.Owed() || c.Asked != s.Debt.Asked):
+	case c.Step >= RepairReplace && (!s.PendingRepair.Owed() || c.Asked != s.PendingRepair.Asked):
 		s.Duplicate("the pass is out of date")
 		return
 	case c.Step >= RepairReplace && s.Open != nil: // what a plan skips must not change
@@ -282,26 +282,26 @@ func (s *Step) Repair(c *Repair) {
 	case RepairReplace:
 		s.replace(c)
 	case RepairProgress:
-		s.Debt.After = max(s.Debt.After, c.Full)
+		s.PendingRepair.After = max(s.PendingRepair.After, c.Full)
 	case RepairEnd:
 		s.endPass(c)
 	}
 }
 
 func (s *Step) restartPass() {
-	if s.Debt.Owed() {
-		s.owe(0, s.Debt.After, crdt.MinTime)
+	if s.PendingRepair.Owed() {
+		s.owe(0, s.PendingRepair.After, crdt.MinTime)
 	}
 }
 
 func (s *Step) ask(c *Repair) {
-	skip := s.Debt.Skipped()
+	skip := s.PendingRepair.Skipped()
 	if c.Causes.Has(lacking) {
 		skip = max(skip, c.UpTo)
 		s.Rewind(s.Horizon)
 		s.Shown = max(s.Shown, skip)
 		s.Theirs = max(s.Theirs, c.Shown)
-		s.Debt.Unsure = false
+		s.PendingRepair.Unsure = false
 	}
 	s.owe(c.Causes, crdt.MinTime, skip)
 }
@@ -310,14 +310,14 @@ func (s *Step) ask(c *Repair) {
 // An owner from old disks has sent those windows itself. If it can read its own target, they stay with the repair.
 func (s *Step) replace(c *Repair) {
 	s.Unreadable = c.Unreadable
-	sentHere := s.Debt.Causes.Has(OldState) && !s.Debt.Causes.Has(NewOwner)
+	sentHere := s.PendingRepair.Causes.Has(OldState) && !s.PendingRepair.Causes.Has(NewOwner)
 	if !sentHere || c.Unreadable || Sweeps(s.Stage) {
-		s.Debt.Skip = crdt.MinTime
-		s.Debt.UpTo = min(s.Debt.UpTo, s.Partial)
+		s.PendingRepair.Skip = crdt.MinTime
+		s.PendingRepair.UpTo = min(s.PendingRepair.UpTo, s.Partial)
 	}
 	s.Shown = max(s.Shown, s.Theirs)
 	switch {
-	case !s.Debt.Causes.Has(NewOwner) || s.Stage.Plan.Emit.EveryRegion:
+	case !s.PendingRepair.Causes.Has(NewOwner) || s.Stage.Plan.Emit.EveryRegion:
 	case Sweeps(s.Stage):
 		s.Doubt = uint64(s.Epoch)
 	default:
@@ -326,7 +326,7 @@ func (s *Step) replace(c *Repair) {
 }
 
 func (s *Step) endPass(c *Repair) {
-	d := &s.Debt
+	d := &s.PendingRepair
 	if c.Whole && d.After == crdt.MinTime {
 		s.Doubt, s.Rescan = 0, 0
 	}
@@ -343,7 +343,7 @@ func (s *Step) endPass(c *Repair) {
 	case d.Again < crdt.MaxTime:
 		s.owe(Overflowed, d.Again, crdt.MinTime)
 	case !d.Lacks() && s.Share.Skip(max(d.After, d.Seen)) >= d.UpTo:
-		*d = Debt{}
+		*d = PendingRepair{}
 	}
 }
 
@@ -370,7 +370,7 @@ func (c *Repair) ReadBody(r *registry.Reader) {
 }
 
 func (x *Repairs) append(b []byte) []byte {
-	d := &x.Debt
+	d := &x.PendingRepair
 	b = wire.AppendNumbers(b, d.Asked, uint64(d.Causes))
 	b = appendTimes(b, d.After, d.UpTo, d.Seen, d.Skip, d.Again)
 	b = appendBools(b, d.Fresh, d.Unsure, x.Away, x.Unreadable)
@@ -378,12 +378,12 @@ func (x *Repairs) append(b []byte) []byte {
 }
 
 func readRepairs(r *registry.Reader) Repairs {
-	debt := Debt{
+	pending := PendingRepair{
 		Asked: r.Uvarint(), Causes: readCauses(r),
 		After: r.Varint(), UpTo: r.Varint(), Seen: r.Varint(), Skip: r.Varint(), Again: r.Varint(),
 		Fresh: r.Bool(), Unsure: r.Bool(),
 	}
-	return Repairs{Debt: debt, Away: r.Bool(), Unreadable: r.Bool(), Written: r.Uvarint(), Began: r.Uvarint()}
+	return Repairs{PendingRepair: pending, Away: r.Bool(), Unreadable: r.Bool(), Written: r.Uvarint(), Began: r.Uvarint()}
 }
 
 func readCauses(r *registry.Reader) Causes { return Causes(r.UvarintTo(1<<len(causeNames) - 1)) }

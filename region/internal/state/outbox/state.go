@@ -79,8 +79,8 @@ func (o *State) Sent() int64 {
 		return crdt.MinTime
 	}
 	sent := o.Share.Skip(o.Full)
-	if o.Debt.Lacks() {
-		sent = min(sent, o.Share.Skip(o.Debt.After))
+	if o.PendingRepair.Lacks() {
+		sent = min(sent, o.Share.Skip(o.PendingRepair.After))
 	}
 	if o.Pending > 0 {
 		return min(sent, below(o.Oldest))

@@ -139,8 +139,8 @@ func (s *Step) retreat(t int64) {
 	if !s.Void {
 		s.Open = nil
 	}
-	if s.Debt.Owed() {
-		s.Debt.Skip = min(s.Debt.Skip, t)
+	if s.PendingRepair.Owed() {
+		s.PendingRepair.Skip = min(s.PendingRepair.Skip, t)
 	}
 }
 
@@ -176,7 +176,7 @@ func (s *Step) Plan(c *Plan) {
 		s.Refuse("this region does not emit the job")
 	case s.From != "":
 		s.Refuse("what region %s has sent is not known yet", s.From)
-	case s.Debt.Unsure:
+	case s.PendingRepair.Unsure:
 		s.Refuse("how far the sink has rows is not known yet")
 	case s.Open != nil && c.N == s.Last && c.Partial == s.Open.Partial && c.To == s.Open.To:
 		s.Duplicate("")
@@ -188,7 +188,7 @@ func (s *Step) Plan(c *Plan) {
 		s.Refuse("the next plan is %d", s.Last+1)
 	case c.To < cursor || c.To > limit:
 		s.Refuse("it must end in [%d, %d]", cursor, limit)
-	case c.To == cursor && s.Pending == 0 && s.Rescan == 0 && !s.Debt.Owed():
+	case c.To == cursor && s.Pending == 0 && s.Rescan == 0 && !s.PendingRepair.Owed():
 		s.Refuse("nothing is left to send")
 	default:
 		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{c.Partial, c.To, s.Index}
@@ -284,8 +284,8 @@ func (s *Step) Cede() {
 		return
 	}
 	s.Until = s.Epoch
-	s.Away = was.Away || was.Debt.Causes.Has(^Flipped)
-	if s.From != "" || was.Debt.Lacks() {
+	s.Away = was.Away || was.PendingRepair.Causes.Has(^Flipped)
+	if s.From != "" || was.PendingRepair.Lacks() {
 		s.Until = 0 // it does not know what the sink has
 	}
 	s.From, s.Since = "", 0

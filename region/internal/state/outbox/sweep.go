@@ -17,7 +17,7 @@ func (o *State) Swept(id crdt.GenerationID, horizon int64) iter.Seq2[int64, int6
 	return func(yield func(after, upTo int64) bool) {
 		timeline := o.Share.Timeline(id)
 		for after, upTo := range timeline.Stretches(id) {
-			after, upTo = max(after, o.Partial, o.Debt.Skipped(), horizon), min(upTo, o.Open.To)
+			after, upTo = max(after, o.Partial, o.PendingRepair.Skipped(), horizon), min(upTo, o.Open.To)
 			shown := o.Shown > after || o.Doubt != 0
 			if after < upTo && shown && !yield(after, upTo) {
 				return
