@@ -18,7 +18,7 @@ type verb uint8
 
 const (
 	wait          verb = iota // for a change, or for some time
-	inherit                   // the former owner's account
+	inherit                   // the former owner's handover
 	awaitQuorum               // until the region has an epoch to send under
 	fenceOnly                 // end earlier writers for the sake of a rival
 	claim                     // open the outlet, and read its cursor
@@ -83,7 +83,7 @@ func (s *situation) decide() action {
 	case o.Open == nil && s.mustFence:
 		return action{verb: fenceOnly}
 	case o.PendingRepair.Unsure && s.others == ahead: // else it would repeat or undo their last rows
-		return action{verb: wait, pause: accountPause}
+		return action{verb: wait, pause: handoverPause}
 	case repair.verb == noteOthers:
 		return repair
 	case !s.open:
@@ -97,7 +97,7 @@ func (s *situation) decide() action {
 	case s.written(s.g):
 		return action{verb: closeBatch, pause: s.doneIn()}
 	case !o.Void && s.awaitsRival:
-		return action{verb: wait, pause: accountPause}
+		return action{verb: wait, pause: handoverPause}
 	case o.Open != nil && s.g.Fed():
 		return action{verb: sendBatch}
 	case o.Open == nil && repair.verb != wait:

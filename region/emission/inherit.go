@@ -20,14 +20,14 @@ import (
 )
 
 const (
-	// accountWithin bounds how long the former owner may take to tell what it has sent, while it can be reached.
-	accountWithin = 30 * time.Second
-	// accountOfAbsent is that bound while its sources can't be read. If its Kafka is down, it can't close its last batch.
-	accountOfAbsent = 400 * time.Millisecond
-	// accountSlow is how long that wait lasts before `job show` reports it.
-	accountSlow = 2 * time.Second
-	// accountPause is the pause between two requests.
-	accountPause = 25 * time.Millisecond
+	// handoverWithin bounds how long the former owner may take to tell what it has sent, while it can be reached.
+	handoverWithin = 30 * time.Second
+	// handoverOfAbsent is that bound while its sources can't be read. If its Kafka is down, it can't close its last batch.
+	handoverOfAbsent = 400 * time.Millisecond
+	// handoverSlow is how long that wait lasts before `job show` reports it.
+	handoverSlow = 2 * time.Second
+	// handoverPause is the pause between two requests.
+	handoverPause = 25 * time.Millisecond
 	// inheritBytes is about how many bytes of dirty rows one command takes over.
 	inheritBytes = 1 << 20
 )
@@ -36,13 +36,13 @@ const (
 // sink is repaired, or before format.Repair gets everything again.
 func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	h := &successor{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
-	within, cancel := context.WithTimeout(ctx, accountWithin)
+	within, cancel := context.WithTimeout(ctx, handoverWithin)
 	defer cancel()
 	err := errSilent
 	if st.Format < format.Repair || !slices.Contains(r.e.c.Others.Silent(silentAfter), h.from) {
 		err = h.take(within)
 	}
-	for errors.Is(err, errOtherTimeline) && h.gone() == nil && clock.Sleep(within, accountPause) {
+	for errors.Is(err, errOtherTimeline) && h.gone() == nil && clock.Sleep(within, handoverPause) {
 		err = h.take(within)
 	}
 	if err == nil || ctx.Err() != nil || !h.waits(r.e.c.Replica.State()) {
@@ -77,7 +77,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	if h.sentUnnoticed(first) {
-		return fmt.Errorf("%w: region %s has not heard of this one's last rows", shard.ErrNoAccount, h.from)
+		return fmt.Errorf("%w: region %s has not heard of this one's last rows", shard.ErrNoHandover, h.from)
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
@@ -116,9 +116,9 @@ func (h *successor) take(ctx context.Context) error {
 	return err
 }
 
-// sentUnnoticed reports whether this region, as a deposed owner, has sent more than an account knows. Without a repair, nobody would
+// sentUnnoticed reports whether this region, as a deposed owner, has sent more than a handover knows. Without a repair, nobody would
 // retract those of the rows that `having` hides by now.
-func (h *successor) sentUnnoticed(a *shard.Account) bool {
+func (h *successor) sentUnnoticed(a *shard.Handover) bool {
 	st := h.e.c.Replica.State()
 	g := h.in(st)
 	if g == nil || a.Theirs == nil || g.Outbox.Compares(st.Format) {
@@ -131,22 +131,22 @@ func (h *successor) sentUnnoticed(a *shard.Account) bool {
 }
 
 // ask asks until there is an answer, the region is lost, or ctx ends. Without points it is about the cursors alone.
-func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, error) {
+func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Handover, error) {
 	for began := time.Now(); ; {
-		a, err := h.e.c.Others.Account(ctx, h.from, h.id, h.sink, uint64(h.epoch), at)
-		if err == nil || errors.Is(err, shard.ErrNoAccount) {
+		a, err := h.e.c.Others.Handover(ctx, h.from, h.id, h.sink, uint64(h.epoch), at)
+		if err == nil || errors.Is(err, shard.ErrNoHandover) {
 			return a, err
 		}
 		if gone := h.gone(); gone != nil {
 			return nil, errors.Join(gone, err)
 		}
-		if g := h.in(h.e.c.Replica.State()); g != nil && g.AbsentSources(h.from) > 0 && time.Since(began) > accountOfAbsent {
+		if g := h.in(h.e.c.Replica.State()); g != nil && g.AbsentSources(h.from) > 0 && time.Since(began) > handoverOfAbsent {
 			return nil, err
 		}
-		if time.Since(began) > accountSlow {
+		if time.Since(began) > handoverSlow {
 			h.setWaitReason(fmt.Errorf("region %s, the owner before, has yet to say what it has sent: %w", h.from, err))
 		}
-		if !clock.Sleep(ctx, accountPause) {
+		if !clock.Sleep(ctx, handoverPause) {
 			return nil, err
 		}
 	}

@@ -15,9 +15,9 @@ import (
 type Others interface {
 	// Shown returns up to which window end any of them may have sent rows, as far as they have told; crdt.MinTime for none.
 	Shown(g *shard.Generation) int64
-	// Account asks a region for what it has sent before the owner of an epoch took over; see shard.Snapshot.Account. It
-	// fails with shard.ErrNoAccount where the region will never know.
-	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
+	// Handover asks a region for what it has sent before the owner of an epoch took over; see shard.Snapshot.Handover. It
+	// fails with shard.ErrNoHandover where the region will never know.
+	Handover(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Handover, error)
 	// Yielded reports whether all of them have said that they send no more of a generation's rows under epochs below one, and returns
 	// the highest points that they have told.
 	Yielded(id crdt.GenerationID, epoch uint64) (at crdt.Frontier, ok bool)
@@ -32,8 +32,8 @@ type noOthers struct{}
 
 func (noOthers) Shown(*shard.Generation) int64 { return crdt.MinTime }
 
-func (noOthers) Account(context.Context, crdt.RegionID, crdt.GenerationID, string, uint64, crdt.Frontier) (*shard.Account, error) {
-	return nil, shard.ErrNoAccount
+func (noOthers) Handover(context.Context, crdt.RegionID, crdt.GenerationID, string, uint64, crdt.Frontier) (*shard.Handover, error) {
+	return nil, shard.ErrNoHandover
 }
 
 func (noOthers) Yielded(crdt.GenerationID, uint64) (crdt.Frontier, bool) {

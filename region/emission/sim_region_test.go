@@ -142,7 +142,7 @@ func (r *simRegion) send(v *simVersion) bool {
 			r.w.level(r, v)
 		}
 		err = x.step(ctx, st, g, action{verb: inherit})
-		if (r.w.day == takeovers && r.w.cut) || errors.Is(err, shard.ErrNoAccount) {
+		if (r.w.day == takeovers && r.w.cut) || errors.Is(err, shard.ErrNoHandover) {
 			r.Propose(ctx, x.command(&outbox.Inherit{Generation: v.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: crdt.MinTime}))
 		}
 		return true
@@ -185,19 +185,19 @@ func (r *simRegion) Yielded(id crdt.GenerationID, epoch uint64) (crdt.Frontier, 
 	return st.Generation(id).Points(), !r.w.cut && st.Yielded(st.Generation(id)) >= epoch
 }
 
-// Account implements Others. The shard may be told of a switch while it waits for the answer.
-func (r *simRegion) Account(_ context.Context, _ crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
-	at crdt.Frontier) (*shard.Account, error) {
+// Handover implements Others. The shard may be told of a switch while it waits for the answer.
+func (r *simRegion) Handover(_ context.Context, _ crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
+	at crdt.Frontier) (*shard.Handover, error) {
 	if r.w.rng.IntN(16) == 0 {
 		r.tell()
 	}
 	if r.w.cut {
-		return nil, shard.ErrAccountLater
+		return nil, shard.ErrHandoverLater
 	}
 	snap, err := r.other.Snapshot()
 	if err != nil {
 		return nil, err
 	}
 	defer snap.Close()
-	return snap.Account(id, outlet, epoch, at)
+	return snap.Handover(id, outlet, epoch, at)
 }

@@ -46,7 +46,7 @@ var simScripts = map[string]func(s simScript){
 		s.correct(s.b, s.v2)
 		s.work(s.b)
 	},
-	"the switch comes between two accounts": func(s simScript) {
+	"the switch comes between two handovers": func(s simScript) {
 		s.read(s.v2)
 		s.flip()
 		s.b.send(s.v2)

@@ -245,7 +245,7 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 	check(t, sinks["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
 		`-.010 y "n":1,"revision":1000000000001,"complete":true`, `-.010 z "n":1,"revision":1000000000001,"complete":true`)
 	if o := box(b); o.Doubt != 0 {
-		t.Errorf("the heir has had no account: %+v", o)
+		t.Errorf("the heir has had no handover: %+v", o)
 	}
 	epoch := uint64(b.Replica.State().Epoch())
 	p.world.Await("the former owner has yielded", func() bool { _, ok := b.Shard.Yielded(v1.id, epoch); return ok })

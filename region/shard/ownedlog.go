@@ -87,7 +87,7 @@ func (a *applier) ownedLog(change func(s *ownedlog.Step)) {
 }
 
 // resume calls change, which may alter what the region emits. What it emits as the owner continues from the previous
-// owner's account. What every region emits is restarted, since changed rows were not tracked meanwhile.
+// owner's handover. What every region emits is restarted, since changed rows were not tracked meanwhile.
 func (a *applier) resume(change func()) {
 	owned := a.st.Owns()
 	former, _ := a.st.Owner()

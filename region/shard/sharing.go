@@ -25,7 +25,7 @@ func (s *State) rivals(id crdt.GenerationID, box *outbox.State) (list []*OutletV
 }
 
 // AwaitsRival reports whether an outlet may plan nothing yet. A rival's cancelled batch could still be committed after its correction,
-// and a rival that has no account yet does not know what the sink holds.
+// and a rival that has no handover yet does not know what the sink holds.
 func (s *State) AwaitsRival(g *OutletView) bool { return s.awaitsRival(g.ID, &g.Outbox) }
 
 func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {

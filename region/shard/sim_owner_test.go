@@ -66,7 +66,7 @@ type ownerRegion struct {
 	taken int        // of the other's
 
 	batch       *sentBatch
-	first, last *Account
+	first, last *Handover
 	begun       uint64
 }
 
@@ -300,16 +300,16 @@ func versionOf(row *job.Row, e election.Epoch) sentVersion {
 	return sentVersion{e, row.Revision, row.Complete, false, string(row.Values[0].AppendJSON(nil))}
 }
 
-// inherit takes the account of the former owner over, one step at a time.
+// inherit takes the handover of the former owner over, one step at a time.
 func (r *ownerRegion) inherit(from *ownerRegion) bool {
 	st := r.m.State()
-	ask := func(at crdt.Frontier) *Account {
+	ask := func(at crdt.Frontier) *Handover {
 		s, err := from.m.Snapshot()
 		if err != nil {
 			r.w.t.Fatal(err)
 		}
 		defer s.Close()
-		a, err := s.Account(r.w.id, r.w.outlet, uint64(st.Epoch()), at)
+		a, err := s.Handover(r.w.id, r.w.outlet, uint64(st.Epoch()), at)
 		if err != nil {
 			return nil
 		}

@@ -39,7 +39,7 @@ type InheritStep uint8
 
 // The steps. The numbers are stored on disk.
 const (
-	// InheritCursors begins with the cursors of the former owner's Account: from here on changes are marked.
+	// InheritCursors begins with the cursors of the former owner's Handover: from here on changes are marked.
 	InheritCursors InheritStep = iota + 1
 	// InheritDirty takes dirty rows over.
 	InheritDirty

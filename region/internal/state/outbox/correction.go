@@ -20,7 +20,7 @@ type Corrections struct {
 	Count uint64
 	// Contested holds the windows in which the sink may have a rival's rows. The generation retracts those that it lacks.
 	Contested Stretch
-	// Doubt is the epoch that began without an account, as long as a lost owner may have sent rows of keys that only it knows; else 0.
+	// Doubt is the epoch that began without a handover, as long as a lost owner may have sent rows of keys that only it knows; else 0.
 	// An outbox that Sweeps has one also if the sink is its own.
 	Doubt uint64
 }
@@ -102,7 +102,7 @@ func (s *Step) Follow(share *Share, e Edit) {
 		s.Shown = max(s.Shown, e.Shown)
 	}
 	s.Doubt = max(s.Doubt, e.Doubt)
-	// An outbox that waits for an account does not know its Shown. So all of them ask again: the former owner follows the same edit.
+	// An outbox that waits for a handover does not know its Shown. So all of them ask again: the former owner follows the same edit.
 	if e.From != "" && s.Emits {
 		s.From, s.Since = e.From, 0
 	}

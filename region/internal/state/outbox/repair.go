@@ -18,7 +18,7 @@ type Causes uint32
 
 // The causes. The numbers are stored on disk.
 const (
-	NewOwner    Causes = 1 << iota // who has no account of what was sent
+	NewOwner    Causes = 1 << iota // who has no handover of what was sent
 	LostCommits                    // the sink's cursor is behind the outbox
 	OldState                       // the sink's cursor is ahead of the outbox: a restore, or a sink that was added again
 	Corrected                      // windows that were sent have gone to another generation
@@ -90,7 +90,7 @@ type Repairs struct {
 	Unreadable bool
 	// Written is the number of the last batch that this owner has committed to the sink. An older cursor shows a loss.
 	Written uint64
-	// Began is the epoch at which this owner began without an account, or 0. It may have raised its epoch since.
+	// Began is the epoch at which this owner began without a handover, or 0. It may have raised its epoch since.
 	Began uint64
 }
 
@@ -187,7 +187,7 @@ func (s *Step) overflow(t int64) {
 	s.Rewind(t)
 }
 
-// succeedUnsure makes a new owner without an account owe all windows.
+// succeedUnsure makes a new owner without a handover owe all windows.
 func (s *Step) succeedUnsure() {
 	skip := s.PendingRepair.Skipped()
 	s.Rewind(s.Horizon)

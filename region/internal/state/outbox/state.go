@@ -32,11 +32,11 @@ type State struct {
 	// Shown are retracted if `having` no longer passes them. Theirs is the part that other regions may have sent, as far as this
 	// one, as the owner, knows.
 	Shown, Theirs int64
-	// From names the former owner while this region waits for its Account and sends nothing. Since is the index at which the former
+	// From names the former owner while this region waits for its Handover and sends nothing. Since is the index at which the former
 	// owner's cursors were taken over, 0 before that. See Inherit.
 	From  crdt.RegionID
 	Since uint64
-	// Until is the epoch that took over from this region, if this region has an Account of what it had sent until then; else 0.
+	// Until is the epoch that took over from this region, if this region has a Handover of what it had sent until then; else 0.
 	Until election.Epoch
 	// Last is the number of the last plan; Open says that it was not done yet.
 	Last uint64

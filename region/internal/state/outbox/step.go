@@ -111,7 +111,7 @@ func (s *Step) Rewind(t int64) {
 }
 
 // Divide makes the outbox one that each part of a split shard can begin with. All rows are repaired or sent again. No plan stays open
-// and no account is kept or awaited, since a sink's cursor and another region's account are of other keys from here on.
+// and no handover is kept or awaited, since a sink's cursor and another region's handover are of other keys from here on.
 func (s *Step) Divide() {
 	if s.Feeds > 0 {
 		s.Restart()
@@ -275,7 +275,7 @@ func (s *Step) Succeed(former crdt.RegionID, self bool) {
 	}
 }
 
-// Cede makes a region that ceases to be the owner keep an account of what it has sent, for the next owner.
+// Cede makes a region that ceases to be the owner keep a handover of what it has sent, for the next owner.
 func (s *Step) Cede() {
 	was := s.Repairs
 	s.Repairs = Repairs{Unreadable: was.Unreadable}

@@ -105,7 +105,7 @@ func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 	g.do("nothing is left to send", planTo(3, 20))
 }
 
-// Then it continues from there; without an account it sends everything.
+// Then it continues from there; without a handover it sends everything.
 func TestANewOwnerSendsNothingBeforeItKnowsWhatWasSent(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		g := newGeneration(t)

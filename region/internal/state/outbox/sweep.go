@@ -34,7 +34,7 @@ func (s *Step) beginAgain() {
 	}
 }
 
-// inheritSwept is Inherit for an outbox that Sweeps, which takes no account.
+// inheritSwept is Inherit for an outbox that Sweeps, which takes no handover.
 func (s *Step) inheritSwept(c *Inherit) {
 	switch {
 	case s.Epoch != c.Epoch || s.Emits == (c.Step == InheritCursors) || c.Step == InheritDirty || c.Step == InheritEnd:

@@ -23,19 +23,19 @@ func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
 	j := begin(t, w, "emit: {sinks: [{kafka: {topic: out}}]}")
 	owner, next := w.Region("a"), w.Region("b")
 	epoch := uint64(election.EpochOf(2, 2))
-	ask := func(of uint64, at crdt.Frontier) (*shard.Account, error) {
-		return next.Shard.Account(context.Background(), "a", j.ID, "kafka", of, at)
+	ask := func(of uint64, at crdt.Frontier) (*shard.Handover, error) {
+		return next.Shard.Handover(context.Background(), "a", j.ID, "kafka", of, at)
 	}
 	owner.Must(j.Step(peertest.Source("a", 0), "x", 0, 40, "k"))
 	next.Must(j.Step(peertest.Source("b", 0), "x", 0, 40, "k"))
 	owner.AwaitOffset(j, peertest.Source("b", 0), 40)
 	owner.Must(&outbox.Plan{Generation: j.ID, N: 1, To: 3000})
 	owner.Must(&outbox.Done{Generation: j.ID, N: 1, Index: owner.Replica.State().Index})
-	if a, err := ask(epoch, nil); !errors.Is(err, shard.ErrAccountLater) {
+	if a, err := ask(epoch, nil); !errors.Is(err, shard.ErrHandoverLater) {
 		t.Errorf("it is still the owner, and tells %+v, %v", a, err)
 	}
 	owner.Must(&ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: election.Epoch(epoch)}})
-	if a, err := ask(uint64(election.EpochOf(1, 2)), nil); !errors.Is(err, shard.ErrNoAccount) {
+	if a, err := ask(uint64(election.EpochOf(1, 2)), nil); !errors.Is(err, shard.ErrNoHandover) {
 		t.Errorf("another epoch took over, and it tells %+v, %v", a, err)
 	}
 	a, err := ask(epoch, nil)
@@ -56,7 +56,7 @@ func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
 	}
 	s := peertest.Source("b", 0)
 	at[s] = at[s].After(40, crdt.Hash{1}, 9000, crdt.Counted)
-	if _, err = ask(epoch, at); !errors.Is(err, shard.ErrAccountLater) {
+	if _, err = ask(epoch, at); !errors.Is(err, shard.ErrHandoverLater) {
 		t.Errorf("it is behind, and tells %v", err)
 	}
 	w.Await("how far it has sent is known", func() bool { return next.Shard.Shown(next.Replica.State().Generation(j.ID)) == 3000 })

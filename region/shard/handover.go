@@ -10,15 +10,15 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Account is a former owner's report to the next owner of the rows it has sent for a generation: all rows of windows that
+// Handover is a former owner's report to the next owner of the rows it has sent for a generation: all rows of windows that
 // end at or below the cursors, as of its points, except those in Dirty. The next owner then sends only what has changed
 // since.
-type Account struct {
+type Handover struct {
 	Full, Partial int64 // as in its Outbox
 	Shown         int64 // of all its outlets, see maxShown
 	Points        crdt.Frontier
 	Dirty         []outbox.DirtyRow // their Index is not used
-	Timeline      uint64            // the Digest of its Share: the account is of use only under that timeline
+	Timeline      uint64            // the Digest of its Share: the handover is of use only under that timeline
 	Corrections   outbox.Corrections
 	RepairOwed    bool   // the sinks may hold rows that are to be retracted
 	Theirs        *int64 // as in its Outbox; nil from a build that does not tell
@@ -33,8 +33,8 @@ type SinkRead struct {
 	After      int64  // only windows that end later
 }
 
-// Check fails if the account contradicts itself or is too big for an Inherit.
-func (a *Account) Check() error {
+// Check fails if the handover contradicts itself or is too big for an Inherit.
+func (a *Handover) Check() error {
 	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
 		return fmt.Errorf("%w: cursors %d and %d, %d sources, %d changes", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
@@ -47,29 +47,29 @@ func (a *Account) Check() error {
 }
 
 var (
-	// ErrAccountLater means that a region can't report yet what it has sent.
-	ErrAccountLater = errors.New("what was sent can't be told yet")
-	// ErrNoAccount means that a region will never be able to report what it has sent.
-	ErrNoAccount = errors.New("what was sent is not known")
+	// ErrHandoverLater means that a region can't report yet what it has sent.
+	ErrHandoverLater = errors.New("what was sent can't be told yet")
+	// ErrNoHandover means that a region will never be able to report what it has sent.
+	ErrNoHandover = errors.New("what was sent is not known")
 )
 
-// Account returns what this region sent through an outlet before the owner of an epoch took over, as of the given points or
-// later ones. Without points it omits Dirty. An account stays true, whichever replica gave it and however old it is.
-func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*Account, error) {
+// Handover returns what this region sent through an outlet before the owner of an epoch took over, as of the given points or
+// later ones. Without points it omits Dirty. A handover stays true, whichever replica gave it and however old it is.
+func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*Handover, error) {
 	g, next := s.Generation(id).For(outlet), election.Epoch(epoch)
 	switch {
 	case s.Generation(id).Regional():
-		return nil, fmt.Errorf("%w: %w", ErrNoAccount, ErrRegional)
+		return nil, fmt.Errorf("%w: %w", ErrNoHandover, ErrRegional)
 	case s.Epoch() < next:
-		return nil, fmt.Errorf("%w: the region has not heard of epoch %v", ErrAccountLater, next)
+		return nil, fmt.Errorf("%w: the region has not heard of epoch %v", ErrHandoverLater, next)
 	case g == nil || g.Outbox.Until != next:
-		return nil, fmt.Errorf("%w: epoch %v is not the one that took over here", ErrNoAccount, next)
+		return nil, fmt.Errorf("%w: epoch %v is not the one that took over here", ErrNoHandover, next)
 	case g.Outbox.Open != nil:
-		return nil, fmt.Errorf("%w: batch %d is under way", ErrAccountLater, g.Outbox.Last)
+		return nil, fmt.Errorf("%w: batch %d is under way", ErrHandoverLater, g.Outbox.Last)
 	case !g.Reached(at):
-		return nil, fmt.Errorf("%w: the region is behind", ErrAccountLater)
+		return nil, fmt.Errorf("%w: the region is behind", ErrHandoverLater)
 	}
-	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
+	a := &Handover{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
 		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away, Theirs: &g.Outbox.Theirs}
 	var err error
 	if len(at) > 0 {
@@ -79,7 +79,7 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 }
 
 // maxShown returns the highest value that Shown can reach in a region that plans no more batches. Regions tell each other
-// one Shown for all outlets. If an account named less, the next owner would treat the difference as new, and retract hidden
+// one Shown for all outlets. If a handover named less, the next owner would treat the difference as new, and retract hidden
 // rows a second time.
 func (g *Generation) maxShown() int64 {
 	most := g.Shown()

@@ -49,18 +49,18 @@ func (s *Shard) Yielded(id crdt.GenerationID, epoch uint64) (at crdt.Frontier, o
 	return at, true
 }
 
-// Account asks a region, node by node, for what it has sent before the owner of an epoch took over; see
-// shard.Snapshot.Account. It fails with shard.ErrNoAccount where the region will never know, and with shard.ErrAccountLater
+// Handover asks a region, node by node, for what it has sent before the owner of an epoch took over; see
+// shard.Snapshot.Handover. It fails with shard.ErrNoHandover where the region will never know, and with shard.ErrHandoverLater
 // for any transient failure.
-func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
-	at crdt.Frontier) (*shard.Account, error) {
-	err := fmt.Errorf("%w: no node of region %s is known", shard.ErrAccountLater, from)
+func (s *Shard) Handover(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
+	at crdt.Frontier) (*shard.Handover, error) {
+	err := fmt.Errorf("%w: no node of region %s is known", shard.ErrHandoverLater, from)
 	for _, p := range s.pullers {
 		if p.peer.Region != from {
 			continue
 		}
 		for _, address := range p.addresses() {
-			a, e := s.account(ctx, from, address, &peerv1.AccountRequest{
+			a, e := s.handoverFrom(ctx, from, address, &peerv1.AccountRequest{
 				Hello: s.o.Hello(s.o.Replica.Config().Shard), Generation: id[:], Epoch: epoch, At: crdt.AppendFrontier(nil, at),
 				Outlet: outlet,
 			})
@@ -68,15 +68,15 @@ func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.Generat
 			case codes.OK:
 				return a, nil
 			case codes.FailedPrecondition, codes.Unimplemented:
-				return nil, fmt.Errorf("%w: region %s: %s", shard.ErrNoAccount, from, status.Convert(e).Message())
+				return nil, fmt.Errorf("%w: region %s: %s", shard.ErrNoHandover, from, status.Convert(e).Message())
 			}
-			err = fmt.Errorf("%w: region %s: %s", shard.ErrAccountLater, from, status.Convert(e).Message())
+			err = fmt.Errorf("%w: region %s: %s", shard.ErrHandoverLater, from, status.Convert(e).Message())
 		}
 	}
 	return nil, err
 }
 
-func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string, in *peerv1.AccountRequest) (*shard.Account, error) {
+func (s *Shard) handoverFrom(ctx context.Context, from crdt.RegionID, address string, in *peerv1.AccountRequest) (*shard.Handover, error) {
 	conn, err := s.o.Links.to(from, address)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 	if err != nil {
 		return nil, err
 	}
-	a := &shard.Account{}
+	a := &shard.Handover{}
 	for {
 		m, err := stream.Recv()
 		if err != nil {
@@ -112,7 +112,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 		}
 		switch {
 		case a.Points == nil:
-			return nil, fmt.Errorf("%w: an account without a head", ErrProtocol)
+			return nil, fmt.Errorf("%w: a handover without a head", ErrProtocol)
 		case m.End || len(a.Dirty) > outbox.MaxDirty:
 			return a, a.Check()
 		}
@@ -130,17 +130,17 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	}
 	at, err := crdt.DecodeFrontier(in.At)
 	if err != nil || len(in.Generation) != len(crdt.GenerationID{}) {
-		return s.refused.note("protocol", fmt.Sprintf("region %s asks for an account with a malformed request", in.Hello.Region))
+		return s.refused.note("protocol", fmt.Sprintf("region %s asks for a handover with a malformed request", in.Hello.Region))
 	}
 	sh, elsewhere := s.shard(in.Hello.Shard)
 	if sh == nil {
 		return router.Status(&group.NotLeaderError{Leader: elsewhere}, s.address)
 	}
-	a, err := sh.accountOf(crdt.GenerationID(in.Generation), outbox.DecodeName(in.Outlet), in.Epoch, at)
+	a, err := sh.handoverOf(crdt.GenerationID(in.Generation), outbox.DecodeName(in.Outlet), in.Epoch, at)
 	switch {
-	case errors.Is(err, shard.ErrNoAccount):
+	case errors.Is(err, shard.ErrNoHandover):
 		return status.Error(codes.FailedPrecondition, err.Error())
-	case errors.Is(err, shard.ErrAccountLater):
+	case errors.Is(err, shard.ErrHandoverLater):
 		return status.Error(codes.Unavailable, err.Error())
 	case err != nil:
 		return router.Status(err, s.address)
@@ -162,11 +162,11 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	return stream.Send(out)
 }
 
-func (s *Shard) accountOf(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (a *shard.Account, err error) {
+func (s *Shard) handoverOf(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (a *shard.Handover, err error) {
 	snap, err := s.o.Replica.Snapshot()
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	return snap.Account(id, outlet, epoch, at)
+	return snap.Handover(id, outlet, epoch, at)
 }

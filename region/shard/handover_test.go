@@ -46,7 +46,7 @@ func account(s *Snapshot, a *args) string {
 	for _, sp := range a.pointsAt() {
 		at[sp.Source] = sp.Point
 	}
-	x, err := s.Account(id, "kafka", uint64(epoch), at)
+	x, err := s.Handover(id, "kafka", uint64(epoch), at)
 	if err != nil {
 		return fmt.Sprintf("%v\n", err)
 	}
