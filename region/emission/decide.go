@@ -20,7 +20,7 @@ const (
 	wait          verb = iota // for a change, or for some time
 	inherit                   // the former owner's handover
 	awaitQuorum               // until the region has an epoch to send under
-	fenceOnly                 // end earlier writers for the sake of a rival
+	fenceOnly                 // end earlier writers for the sake of a sharer
 	claim                     // open the outlet, and read its cursor
 	release                   // close the outlet, so that the next claim checks the sink again
 	renewCursor               // write the cursor again
@@ -32,7 +32,7 @@ const (
 	beginPass                 // begin to compare the sink with the shard
 	settlePass                // act on what a pass has found or written
 	retractHidden             // without a repair: retract what a lost owner may have shown
-	askRescan                 // without a repair: look for rivals' rows that a lost owner has left
+	askRescan                 // without a repair: look for sharers' rows that a lost owner has left
 )
 
 // action is a runner's next step.
@@ -50,11 +50,11 @@ type situation struct {
 	g   *shard.OutletView // as the outlet sees it
 	now time.Time
 
-	open        bool          // the outlet is
-	minInterval time.Duration // between the batches of the open outlet; 0 if it names none
-	renewEvery  time.Duration // how long the sink's cursor may go without being written
-	mustFence   bool          // see runner.mustFence
-	awaitsRival bool          // see runner.awaitsRival
+	open         bool          // the outlet is
+	minInterval  time.Duration // between the batches of the open outlet; 0 if it names none
+	renewEvery   time.Duration // how long the sink's cursor may go without being written
+	mustFence    bool          // see runner.mustFence
+	awaitsSharer bool          // see runner.awaitsSharer
 
 	othersSentMore bool // another region has told of rows that the outbox does not know
 	mayRetract     bool // the dirty rows have room for retractHidden
@@ -96,7 +96,7 @@ func (s *situation) decide() action {
 		return action{verb: renewCursor}
 	case s.written(s.g):
 		return action{verb: closeBatch, pause: s.doneIn()}
-	case !o.Void && s.awaitsRival:
+	case !o.Void && s.awaitsSharer:
 		return action{verb: wait, pause: handoverPause}
 	case o.Open != nil && s.g.Fed():
 		return action{verb: sendBatch}

@@ -226,7 +226,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 	now := r.e.now()
 	s := &situation{
 		memory: &r.memory, st: st, g: g, now: now,
-		open: r.outlet.IsOpen(), renewEvery: r.e.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsRival: r.awaitsRival(st, g),
+		open: r.outlet.IsOpen(), renewEvery: r.e.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsSharer: r.awaitsSharer(st, g),
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}

@@ -393,7 +393,7 @@ func (w *writer) put(row job.Row, retracted bool) error {
 		return nil
 	}
 	row.Hidden = retracted
-	if retracted && w.retracted != nil && row.Revision > 0 { // else it is a rival's
+	if retracted && w.retracted != nil && row.Revision > 0 { // else it is a sharer's
 		w.retracted.add(idOf(w.g.Spec, &row), rank{revision: row.Revision})
 	}
 	row.Revision += w.g.Outbox.Count * outbox.RevisionStep

@@ -40,7 +40,7 @@ func (s simScript) correct(r *simRegion, v *simVersion) {
 
 // simScripts are orders of events that random runs seldom find.
 var simScripts = map[string]func(s simScript){
-	"the heir hears of the switch first": func(s simScript) {
+	"the successor hears of the switch first": func(s simScript) {
 		s.read(s.v2)
 		s.flip()
 		s.correct(s.b, s.v2)

@@ -415,7 +415,7 @@ func (w *simWorld) decide(r *simRegion) {
 	w.enter(r, l)
 }
 
-// flip hands the shard and the registry over as planned. The heir's shard may know another timeline than its predecessor's.
+// flip hands the shard and the registry over as planned. The successor's shard may know another timeline than its predecessor's.
 func (w *simWorld) flip() {
 	from, to := w.owner, w.owner.other
 	if w.cut || slices.ContainsFunc(w.versions, func(v *simVersion) bool { return from.runners[v.id].inherits(from.State()) }) {

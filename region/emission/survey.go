@@ -199,7 +199,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 			}
 		}
 		if s.blind || (target.History() && g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)) {
-			if err := s.addRivals(snap, g, entries); err != nil {
+			if err := s.addSharers(snap, g, entries); err != nil {
 				return err
 			}
 		}
@@ -348,19 +348,19 @@ func nameOf(row *job.Row) repair.Name {
 	return repair.Name{Start: row.Start, End: row.End, Key: row.Key}
 }
 
-// addRivals adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
+// addSharers adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
 // the part of a topic that its retention has dropped, which consumers still have.
-func (s *survey) addRivals(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
+func (s *survey) addSharers(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
 	contested := g.Outbox.Contested
 	if outbox.Sweeps(g.Spec) {
 		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.PendingRepair.Skipped()}
 	}
-	for _, rival := range snap.Rivals(g) {
-		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(rival.Spec), Hidden: s.blind}
-		if contested.Empty() || span.From >= span.To || !retractable(rival.Spec, g.Spec) {
+	for _, sharer := range snap.Sharers(g) {
+		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(sharer.Spec), Hidden: s.blind}
+		if contested.Empty() || span.From >= span.To || !retractable(sharer.Spec, g.Spec) {
 			continue
 		}
-		err := snap.Rows(rival.StageView, span, func(row *job.Row) error {
+		err := snap.Rows(sharer.StageView, span, func(row *job.Row) error {
 			if row.Start >= contested.UpTo {
 				return nil
 			}
@@ -408,7 +408,7 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 		return shard.ErrRegional
 	}
 	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
-	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Rivals(g), writes) {
+	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Sharers(g), writes) {
 		return errors.New("the region may still write there")
 	}
 	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)

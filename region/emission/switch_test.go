@@ -125,7 +125,7 @@ func TestACorrectionRetractsAGlobalRowThatIsBelowItsCount(t *testing.T) {
 		key+`z "revision":1000000000000,"retracted":true`)
 }
 
-func TestASessionOutlivesTheRetractionOfARivalAroundIt(t *testing.T) {
+func TestASessionOutlivesTheRetractionOfASharerAroundIt(t *testing.T) {
 	t.Parallel()
 	r := newReplayed(t, withWindow("{session: 10ms}", "true"))
 	r.count(r.v1, "x", 101, 101)
@@ -241,11 +241,11 @@ func TestACorrectionGoesOnUnderTheNextOwner(t *testing.T) {
 	a.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
 	p.claim(b)()
 	b.Must(&registry.TellLineages{At: l.At, Lineages: []registry.Lineage{l}})
-	p.world.Await("the heir has sent the correction", func() bool { return box(b).Full == 10 })
+	p.world.Await("the successor has sent the correction", func() bool { return box(b).Full == 10 })
 	check(t, sinks["b"][v2.id], `-.010 x "revision":1000000000000,"retracted":true`,
 		`-.010 y "n":1,"revision":1000000000001,"complete":true`, `-.010 z "n":1,"revision":1000000000001,"complete":true`)
 	if o := box(b); o.Doubt != 0 {
-		t.Errorf("the heir has had no handover: %+v", o)
+		t.Errorf("the successor has had no handover: %+v", o)
 	}
 	epoch := uint64(b.Replica.State().Epoch())
 	p.world.Await("the former owner has yielded", func() bool { _, ok := b.Shard.Yielded(v1.id, epoch); return ok })

@@ -162,10 +162,10 @@ func TestAFeedAppliesOnceAndNeverGoesBackUnasked(t *testing.T) {
 	first := x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1))
 	x.take(first)
 	x.do(Duplicate, first)
-	second, rival := x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1)), x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1))
-	rival.Cursor.Index++
+	second, sharer := x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1)), x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1))
+	sharer.Cursor.Index++
 	x.take(second)
-	if res := x.do(Refused, rival); res.Cursor != second.Cursor || x.do(Duplicate, &Feed{Generation: x.id, Edge: 1}).Cursor != second.Cursor {
+	if res := x.do(Refused, sharer); res.Cursor != second.Cursor || x.do(Duplicate, &Feed{Generation: x.id, Edge: 1}).Cursor != second.Cursor {
 		t.Errorf("the answer has the cursor %+v", res.Cursor)
 	}
 	x.want("10/1=1 20/1=1")

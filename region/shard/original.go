@@ -67,8 +67,8 @@ func (s *State) barred(g *Generation, source crdt.Source, from int64, to crdt.Po
 		return false
 	}
 	mine, told := s.part(g)
-	heir := told && (mine.CopyOf != crdt.GenerationID{} || s.Lineage(g).Borrows(g.ID, source.Region))
-	return s.Format < format.Repair || !heir || !s.seals.Bequeaths(g.ID, source, to.Offset)
+	successor := told && (mine.CopyOf != crdt.GenerationID{} || s.Lineage(g).Borrows(g.ID, source.Region))
+	return s.Format < format.Repair || !successor || !s.seals.Bequeaths(g.ID, source, to.Offset)
 }
 
 // hasRead reports whether any source of an origin is beyond its first point.

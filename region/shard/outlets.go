@@ -134,7 +134,7 @@ func (a *applier) onOutbox(id crdt.GenerationID, name string, change func(*Gener
 	}
 	next := g.outboxes[i]
 	s := a.outbox(g, &next)
-	s.AwaitsRival = a.st.awaitsRival(g.ID, &next)
+	s.AwaitsSharer = a.st.awaitsSharer(g.ID, &next)
 	a.end(Applied, "")
 	if change(g, s); !s.Changed {
 		return

@@ -9,10 +9,10 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
-// Rivals lists the other generations that write to an outlet's sink, each as that outlet sees it. g is from Generation.For.
-func (s *State) Rivals(g *OutletView) []*OutletView { return s.rivals(g.ID, &g.Outbox) }
+// Sharers lists the other generations that write to an outlet's sink, each as that outlet sees it. g is from Generation.For.
+func (s *State) Sharers(g *OutletView) []*OutletView { return s.sharers(g.ID, &g.Outbox) }
 
-func (s *State) rivals(id crdt.GenerationID, box *outbox.State) (list []*OutletView) {
+func (s *State) sharers(id crdt.GenerationID, box *outbox.State) (list []*OutletView) {
 	if box.Share == nil {
 		return nil
 	}
@@ -24,12 +24,12 @@ func (s *State) rivals(id crdt.GenerationID, box *outbox.State) (list []*OutletV
 	return list
 }
 
-// AwaitsRival reports whether an outlet may plan nothing yet. A rival's cancelled batch could still be committed after its correction,
-// and a rival that has no handover yet does not know what the sink holds.
-func (s *State) AwaitsRival(g *OutletView) bool { return s.awaitsRival(g.ID, &g.Outbox) }
+// AwaitsSharer reports whether an outlet may plan nothing yet. A sharer's cancelled batch could still be committed after its correction,
+// and a sharer that has no handover yet does not know what the sink holds.
+func (s *State) AwaitsSharer(g *OutletView) bool { return s.awaitsSharer(g.ID, &g.Outbox) }
 
-func (s *State) awaitsRival(id crdt.GenerationID, box *outbox.State) bool {
-	return slices.ContainsFunc(s.rivals(id, box), func(g *OutletView) bool {
+func (s *State) awaitsSharer(id crdt.GenerationID, box *outbox.State) bool {
+	return slices.ContainsFunc(s.sharers(id, box), func(g *OutletView) bool {
 		return g.Outbox.Void || g.Outbox.From != "" && s.Emits(g.Generation)
 	})
 }
@@ -69,9 +69,9 @@ func (s *State) neededByOthers(g *StageView) int64 {
 		needed = serving.Watermark
 	}
 	for _, box := range g.Outboxes() {
-		for _, rival := range s.rivals(g.ID, box) {
-			if s.Emits(rival.Generation) {
-				needed = min(needed, rival.Outbox.Retracted(g.Spec))
+		for _, sharer := range s.sharers(g.ID, box) {
+			if s.Emits(sharer.Generation) {
+				needed = min(needed, sharer.Outbox.Retracted(g.Spec))
 			}
 		}
 	}
@@ -117,9 +117,9 @@ func (a *applier) followTimelines() {
 			if x.fresh() { // the shard may have followed the switch to it before it had the generation
 				e.After = min(e.After, x.share.Skip(crdt.MinTime))
 			}
-			for _, rival := range sharers[k] {
-				if rival.id != x.id {
-					e.Shown = max(e.Shown, rival.was.MayHaveShown())
+			for _, sharer := range sharers[k] {
+				if sharer.id != x.id {
+					e.Shown = max(e.Shown, sharer.was.MayHaveShown())
 				}
 			}
 			g := a.edit(x.id)

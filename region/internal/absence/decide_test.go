@@ -290,7 +290,7 @@ func TestALinkThatFlapsCompletesNoWindowEarly(t *testing.T) {
 	}
 }
 
-func TestAnOwnerWhoseLogIsDeadHasHealthyRegionsAsHeirs(t *testing.T) {
+func TestAnOwnerWhoseLogIsDeadHasHealthyRegionsAsSuccessors(t *testing.T) {
 	for name, c := range map[string]struct {
 		emit   string
 		change func(r *rig)
@@ -308,7 +308,7 @@ func TestAnOwnerWhoseLogIsDeadHasHealthyRegionsAsHeirs(t *testing.T) {
 		r.a.logs = logwatch.Report{Down: r.now}
 		r.pass(logwatch.Noticed)
 		c.change(r)
-		if got := r.heirs(); !slices.Equal(got, c.want) {
+		if got := r.successors(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}

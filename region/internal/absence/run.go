@@ -66,8 +66,8 @@ type pastState struct {
 // Run keeps a shard's Absences up to date until ctx ends. Call it while this node leads the shard.
 func Run(ctx context.Context, o Options) {
 	l := &leader{Options: o, began: time.Now()}
-	heirs := make(chan []crdt.RegionID)
-	defer clock.Beside(ctx, func(ctx context.Context) { l.handOver(ctx, heirs) })()
+	successors := make(chan []crdt.RegionID)
+	defer clock.Beside(ctx, func(ctx context.Context) { l.handOver(ctx, successors) })()
 	for pause := lookEvery; rest(ctx, pause); {
 		if o.Replica.State().Format < format.Repair {
 			continue
@@ -76,9 +76,9 @@ func Run(ctx context.Context, o Options) {
 		if err := l.act(ctx, s); err != nil && ctx.Err() == nil {
 			o.Logger.Debug("could not record which sources are left out", "error", err)
 		}
-		if list := s.heirs(); len(list) > 0 && s.now.Sub(l.began) >= movedWithin {
+		if list := s.successors(); len(list) > 0 && s.now.Sub(l.began) >= movedWithin {
 			select {
-			case heirs <- list:
+			case successors <- list:
 			default: // a flip is under way
 			}
 		}
@@ -150,14 +150,14 @@ func (l *leader) propose(ctx context.Context, c shard.Command) error {
 	return err
 }
 
-// handOver flips the shard whenever it is given heirs. After a failure it tries the next of them.
-func (l *leader) handOver(ctx context.Context, heirs <-chan []crdt.RegionID) {
+// handOver flips the shard whenever it is given successors. After a failure it tries the next of them.
+func (l *leader) handOver(ctx context.Context, successors <-chan []crdt.RegionID) {
 	var warned clock.Seldom
 	for failures := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case list := <-heirs:
+		case list := <-successors:
 			to := list[failures%len(list)]
 			err := l.Flip(ctx, to)
 			if err == nil {

@@ -51,8 +51,8 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	if len(d.Lineage.Timeline) > registry.MaxSegments {
 		return d, fmt.Errorf("a timeline has at most %d segments: delete a replaced generation, or switch with --at earliest", registry.MaxSegments)
 	}
-	rivals := v.rivals(to, after)
-	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(rivals, (*Generation).global)
+	sharers := v.sharers(to, after)
+	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
 	d.Warnings = v.warnings(to, h, after)
 	d.Tear = v.sew(&d.Lineage, to, h, after)
 	if err := v.keepHistory(&d, to, h, after); err != nil {
@@ -61,8 +61,8 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	if err := v.fits(to, d.Correction); err != nil {
 		return d, err
 	}
-	if len(rivals) > 0 && !v.undoes(h) {
-		d.Lineage.Undo = registry.Segment{After: after, Generation: rivals[len(rivals)-1].ID}
+	if len(sharers) > 0 && !v.undoes(h) {
+		d.Lineage.Undo = registry.Segment{After: after, Generation: sharers[len(sharers)-1].ID}
 		if to.folds() {
 			d.Lineage.Undo.After = registry.NextWindow
 		}
@@ -71,7 +71,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 		switch g := &d.Lineage.Generations[i]; {
 		case g.ID == to.ID:
 			g.Rate, g.KeepUntil = registry.Unlimited, 0
-		case slices.Contains(rivals, v.generation(g.ID)):
+		case slices.Contains(sharers, v.generation(g.ID)):
 			g.KeepUntil = max(g.KeepUntil, now+h.Keep)
 		}
 	}
@@ -98,7 +98,7 @@ func (v View) closed() int64 {
 
 // boundary returns the time after which the windows go to a generation.
 func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
-	rivals := v.rivals(to, crdt.MinTime)
+	sharers := v.sharers(to, crdt.MinTime)
 	switch serving := v.serving(); {
 	case to.folds() != serving.folds():
 		return 0, fmt.Errorf("only one of %s and %s has a fold: apply the new file under another name", to.Label(), serving.Label())
@@ -112,10 +112,10 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.folds() && h.After != registry.NextWindow:
 		return 0, errors.New("a fold's rows can't be retracted: it switches only with --at next")
 	}
-	whole, kept := wholeAfter(to, rivals), v.keptAfter(to, rivals)
+	whole, kept := wholeAfter(to, sharers), v.keptAfter(to, sharers)
 	if !v.undoes(h) { // which takes a seam away
-		whole = withSeam(to, rivals, whole)
-		kept = withSeam(to, rivals, kept)
+		whole = withSeam(to, sharers, whole)
+		kept = withSeam(to, sharers, kept)
 	}
 	after, err := v.wanted(to, h, whole, kept)
 	switch {
@@ -185,11 +185,11 @@ func (v View) commonFrom(to *Generation, t int64) int64 {
 // begins returns the time from which a generation has every record.
 func (g *Generation) begins() int64 { return max(g.WholeFrom, g.Start) }
 
-// wholeAfter returns the end of the last window in which a generation may lack records that a rival has.
-func wholeAfter(to *Generation, rivals []*Generation) int64 {
+// wholeAfter returns the end of the last window in which a generation may lack records that a sharer has.
+func wholeAfter(to *Generation, sharers []*Generation) int64 {
 	from, w := to.begins(), to.Job.Last().Window.Original()
 	switch {
-	case lists.All(rivals, func(g *Generation) bool { return g.begins() >= from }):
+	case lists.All(sharers, func(g *Generation) bool { return g.begins() >= from }):
 		return crdt.MinTime
 	case to.folds():
 		return from
@@ -201,17 +201,17 @@ func wholeAfter(to *Generation, rivals []*Generation) int64 {
 
 // keptAfter returns the end of the last window that may have expired before the shards hear of the switch. A horizon that is under
 // way may reach as far as the watermarks allow: its generation's own, and that of the serving one.
-func (v View) keptAfter(to *Generation, rivals []*Generation) int64 {
+func (v View) keptAfter(to *Generation, sharers []*Generation) int64 {
 	kept := int64(crdt.MinTime)
 	if to.folds() { // its rows are not made from cells that expire
 		return kept
 	}
-	for _, g := range append([]*Generation{to}, rivals...) {
+	for _, g := range append([]*Generation{to}, sharers...) {
 		horizon := g.Horizon
 		if time := min(g.Closed, v.serving().Closed); time != crdt.MaxTime {
 			horizon = max(horizon, g.Job.Last().Window.HorizonAt(time, g.Job.Retention))
 		}
-		// Up to the horizon that its start has set, a rival never had rows. So a replay may fill in the time before.
+		// Up to the horizon that its start has set, a sharer never had rows. So a replay may fill in the time before.
 		if g == to || horizon > g.Job.From(g.Start).Last().FirstHorizon() {
 			kept = max(kept, g.floor(horizon))
 		}

@@ -60,11 +60,11 @@ func (v View) expired(g *Generation, last int64) bool {
 // retracted reports whether the generations of the timeline are through with the windows that a replaced one may have sent. They make
 // their retractions from its cells.
 func (v View) retracted(g *Generation) bool {
-	return lists.All(v.rivals(g, crdt.MinTime), func(rival *Generation) bool {
-		if rival == v.serving() {
-			return v.sent(rival, g.Shown)
+	return lists.All(v.sharers(g, crdt.MinTime), func(sharer *Generation) bool {
+		if sharer == v.serving() {
+			return v.sent(sharer, g.Shown)
 		}
-		return v.sent(rival, min(g.Shown, v.lastWindow(rival)))
+		return v.sent(sharer, min(g.Shown, v.lastWindow(sharer)))
 	})
 }
 
@@ -88,16 +88,16 @@ func (v View) Unsent(id crdt.GenerationID, began View) string {
 	if last := v.lastWindow(g); !v.served(g, last) {
 		return "its rows of the windows that end up to " + timeText(last) + " are not all sent"
 	}
-	for _, rival := range v.rivals(g, crdt.MinTime) {
+	for _, sharer := range v.sharers(g, crdt.MinTime) {
 		upTo := began.generation(id).Shown
-		if !rival.global() {
-			upTo = min(upTo, rival.floor(began.generation(rival.ID).Watermark))
+		if !sharer.global() {
+			upTo = min(upTo, sharer.floor(began.generation(sharer.ID).Watermark))
 		}
-		if rival != v.serving() {
-			upTo = min(upTo, v.lastWindow(rival))
+		if sharer != v.serving() {
+			upTo = min(upTo, v.lastWindow(sharer))
 		}
-		if !v.sent(rival, upTo) {
-			return rival.Label() + " may have yet to retract some of its rows"
+		if !v.sent(sharer, upTo) {
+			return sharer.Label() + " may have yet to retract some of its rows"
 		}
 	}
 	return ""

@@ -43,8 +43,8 @@ func (v View) generation(id crdt.GenerationID) *Generation {
 // serving returns the generation that serves future windows.
 func (v View) serving() *Generation { return v.generation(v.Lineage.Timeline.Last().Generation) }
 
-// rivals lists the other generations that serve windows which end after a time, in the order of the timeline.
-func (v View) rivals(of *Generation, after int64) (list []*Generation) {
+// sharers lists the other generations that serve windows which end after a time, in the order of the timeline.
+func (v View) sharers(of *Generation, after int64) (list []*Generation) {
 	t := v.Lineage.Timeline
 	for i, s := range t {
 		if g := v.generation(s.Generation); g != nil && g != of && (i+1 == len(t) || t[i+1].After > after) {

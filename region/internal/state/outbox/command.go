@@ -49,7 +49,7 @@ const (
 	InheritNothing
 	// InheritShown notes, of a region that sends, that another one may have sent rows up to Shown.
 	InheritShown
-	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent rivals' rows
+	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent sharers' rows
 	// up to Shown. It belongs to format.Lineages.
 	InheritReturned
 	// InheritLost notes, of a region that sends, that its sink may have lost rows: everything above the horizon is sent again. It belongs

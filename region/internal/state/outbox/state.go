@@ -47,7 +47,7 @@ type State struct {
 	Corrections
 	// Void says that the open plan is cancelled. It stays open until its transaction has ended, and then moves no cursor.
 	Void bool
-	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of rivals; else 0.
+	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of sharers; else 0.
 	Rescan uint64
 
 	Repairs

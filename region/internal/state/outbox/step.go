@@ -47,7 +47,7 @@ type Step struct {
 	Horizon                     int64
 	Watermark, PartialWatermark int64          // the next ones
 	Emits                       bool           // the region sends the generation's rows
-	AwaitsRival                 bool           // see shard.State.AwaitsRival
+	AwaitsSharer                bool           // see shard.State.AwaitsSharer
 	Epoch                       election.Epoch // that the region has promised
 	Format                      uint32         // in force
 
@@ -127,7 +127,7 @@ func (s *Step) wipe() {
 	s.Wipe(s.dirtyKey(s.Generation, crdt.MinTime, ""), end)
 }
 
-// retreat takes the cursors back to t, and cancels the open plan. That of a shared sink stays Void, since rivals wait for its end.
+// retreat takes the cursors back to t, and cancels the open plan. That of a shared sink stays Void, since sharers wait for its end.
 func (s *Step) retreat(t int64) {
 	if s.Open != nil {
 		s.Shown = max(s.Shown, s.Open.To)
@@ -182,7 +182,7 @@ func (s *Step) Plan(c *Plan) {
 		s.Duplicate("")
 	case s.Open != nil:
 		s.Refuse("plan %d is open", s.Last)
-	case s.AwaitsRival:
+	case s.AwaitsSharer:
 		s.Refuse("another generation may still write to the sink")
 	case c.N != s.Last+1:
 		s.Refuse("the next plan is %d", s.Last+1)

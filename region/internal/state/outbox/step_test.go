@@ -112,7 +112,7 @@ func TestANewOwnerSendsNothingBeforeItKnowsWhatWasSent(t *testing.T) {
 		g.do("", func(s *Step) { s.Succeed("b", false) })
 		g.do("what region b has sent is not known yet", planTo(1, 20))
 		if g.box.Sent() != crdt.MinTime {
-			t.Error("the horizon does not wait for the heir")
+			t.Error("the horizon does not wait for the successor")
 		}
 		step, want := InheritNothing, int64(crdt.MinTime)
 		if told {

@@ -15,13 +15,13 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// scan calls each with the generation's rows in a span. In windows that the cursors have not passed, it first retracts what a rival may
+// scan calls each with the generation's rows in a span. In windows that the cursors have not passed, it first retracts what a sharer may
 // have sent and this generation does not send.
 func (w *writer) scan(snap *shard.Snapshot, span job.Span, each func(*job.Row) error) error {
 	return w.merge(snap, span, max(span.From, w.g.Outbox.Partial), each)
 }
 
-// rescan retracts rivals' rows in the windows that the cursors have passed.
+// rescan retracts sharers' rows in the windows that the cursors have passed.
 func (w *writer) rescan(snap *shard.Snapshot) error {
 	span := job.Span{From: w.g.Outbox.Share.Skip(crdt.MinTime), To: w.g.Outbox.Partial}
 	if w.g.Spec.Window.Kind == keyspace.Global {
@@ -36,19 +36,19 @@ func (w *writer) rescan(snap *shard.Snapshot) error {
 	return nil
 }
 
-// merge walks the generation's rows in a span beside those of its rivals that end after from. Equal keys have the same shard.
+// merge walks the generation's rows in a span beside those of its sharers that end after from. Equal keys have the same shard.
 func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each func(*job.Row) error) (err error) {
-	rivals := w.rivalRows(snap, from, span.To)
-	if len(rivals) == 0 {
+	sharers := w.sharerRows(snap, from, span.To)
+	if len(sharers) == 0 {
 		return snap.Rows(w.g.StageView, span, each)
 	}
-	defer func() { err = errors.Join(err, rivals.close()) }()
+	defer func() { err = errors.Join(err, sharers.close()) }()
 	span.Hidden = true
 	err = snap.Rows(w.g.StageView, span, func(row *job.Row) error {
-		if err := w.retractBefore(snap, rivals, row); err != nil {
+		if err := w.retractBefore(snap, sharers, row); err != nil {
 			return err
 		}
-		if rivals.pass(row) && (row.Hidden || row.Revision < w.g.Spec.Trigger.Count) {
+		if sharers.pass(row) && (row.Hidden || row.Revision < w.g.Spec.Trigger.Count) {
 			return w.retract(row)
 		}
 		return each(row)
@@ -56,12 +56,12 @@ func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each fun
 	if err != nil {
 		return err
 	}
-	return w.retractBefore(snap, rivals, nil)
+	return w.retractBefore(snap, sharers, nil)
 }
 
-// retractBefore retracts the rivals' rows that come before one of this generation, or all for nil. They have no records here.
-func (w *writer) retractBefore(snap *shard.Snapshot, rivals walks, own *job.Row) error {
-	for row := rivals.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = rivals.first() {
+// retractBefore retracts the sharers' rows that come before one of this generation, or all for nil. They have no records here.
+func (w *writer) retractBefore(snap *shard.Snapshot, sharers walks, own *job.Row) error {
+	for row := sharers.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = sharers.first() {
 		key := slices.Clone(row.Key)
 		values, err := w.g.Spec.DecodeKey(key)
 		if err != nil {
@@ -74,7 +74,7 @@ func (w *writer) retractBefore(snap *shard.Snapshot, rivals walks, own *job.Row)
 		if err := w.repeatWithin(snap, &gone); err != nil {
 			return err
 		}
-		rivals.pass(&gone)
+		sharers.pass(&gone)
 	}
 	return nil
 }
@@ -94,14 +94,14 @@ func (w *writer) repeatWithin(snap *shard.Snapshot, gone *job.Row) error {
 	})
 }
 
-// rivalRows begins a walk for each rival that may have sent rows that now end in (from, to]. Hidden rows count, since they may have
+// sharerRows begins a walk for each sharer that may have sent rows that now end in (from, to]. Hidden rows count, since they may have
 // passed `having` then. Below its own horizon the generation can't tell which rows it lacks.
-func (w *writer) rivalRows(snap *shard.Snapshot, from, to int64) (list walks) {
+func (w *writer) sharerRows(snap *shard.Snapshot, from, to int64) (list walks) {
 	contested := w.g.Outbox.Contested
 	if contested.Empty() {
 		return nil
 	}
-	for _, g := range snap.Rivals(w.g) {
+	for _, g := range snap.Sharers(w.g) {
 		span := job.Span{From: max(from, contested.After, w.g.Horizon), To: min(to, contested.Reach(g.Spec)), Hidden: true}
 		if span.From >= span.To || !retractable(g.Spec, w.g.Spec) {
 			continue
