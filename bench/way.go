@@ -23,7 +23,7 @@ import (
 // way is the way of a record without Kafka and Raft: a worker's feed, and the replicas of its shards, all in one process. What else runs
 // on a machine hardly changes its processor time.
 type way struct {
-	feed     *processor.Feed
+	feed     *processor.Batcher
 	source   crdt.Source
 	replicas [][]*shard.Machine // by shard
 	index    uint64
@@ -103,7 +103,7 @@ func spent(who int) time.Duration {
 func (w *way) open(j *job.Job, text []byte, dir string, shards, replicas int) error {
 	fatal := func(err error) { panic(err) }
 	id, first := crdt.GenerationID{1}, crdt.FirstPoint(w.source, 0)
-	w.feed = processor.NewFeed(j.Plan(), id, "a", shards)
+	w.feed = processor.NewBatcher(j.Plan(), id, "a", shards)
 	points := make([]crdt.Point, shards)
 	for s := range shards {
 		points[s] = first

@@ -19,10 +19,10 @@ var sideBySide = []string{
 }
 
 // feedOf returns the feed of a job with one aggregate, and what reads rides for it.
-func feedOf(t testing.TB, aggregate string) (*Feed, func([]log.Record)) {
+func feedOf(t testing.TB, aggregate string) (*Batcher, func([]log.Record)) {
 	j := parseJob(t, `{name: a, window: {tumbling: 1h}, sources: [{topic: rides, format: json, time: {field: ts, unit: ms}, key: [city],
 		aggregates: {a: `+aggregate+`}}]}`)
-	feed := NewFeed(j.Plan(), crdt.GenerationID{}, rides.Region, 1)
+	feed := NewBatcher(j.Plan(), crdt.GenerationID{}, rides.Region, 1)
 	if _, err := feed.Add(rides, decode.Layout{}, []crdt.Point{crdt.FirstPoint(rides, 0)}); err != nil {
 		t.Fatal(err)
 	}

@@ -103,7 +103,7 @@ func TestFirstAndLastGoByTheOrderOfAFunctionsRows(t *testing.T) {
 
 // takeAll feeds records in batches, and returns what they add up to.
 func takeAll(t *testing.T, file string, records []log.Record, batch int) ([]crdt.Delta, crdt.Point) {
-	f := NewFeed(parseJob(t, file).Plan(), crdt.GenerationID{}, rides.Region, 1)
+	f := NewBatcher(parseJob(t, file).Plan(), crdt.GenerationID{}, rides.Region, 1)
 	if _, err := f.Add(rides, decode.Layout{}, []crdt.Point{crdt.FirstPoint(rides, 0)}); err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func takeAll(t *testing.T, file string, records []log.Record, batch int) ([]crdt
 // A row without a key makes its record invalid, also where other rows have one.
 func TestOneRowWithoutAKeyMakesItsWholeRecordInvalid(t *testing.T) {
 	file := strings.Replace(processJob, "key: [part, city]", `key: {part: "int(part)"}`, 1)
-	f := NewFeed(parseJob(t, file).Plan(), crdt.GenerationID{}, rides.Region, 1)
+	f := NewBatcher(parseJob(t, file).Plan(), crdt.GenerationID{}, rides.Region, 1)
 	if _, err := f.Add(rides, decode.Layout{}, []crdt.Point{crdt.FirstPoint(rides, 0)}); err != nil {
 		t.Fatal(err)
 	}

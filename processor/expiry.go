@@ -34,7 +34,7 @@ type Horizon struct {
 // Expire notes a shard's horizon: see Decision.Expired. sending says that one of the shard's Advances has no answer yet; the horizon may then
 // have to wait for a later call. Expire returns false if the shard's batch holds records that have expired since they were judged. They must be
 // read again.
-func (f *Feed) Expire(shard int, horizon int64, sending bool) bool {
+func (f *Batcher) Expire(shard int, horizon int64, sending bool) bool {
 	e := &f.expiries[shard]
 	if !sending {
 		e.sent = crdt.MaxTime
@@ -50,11 +50,11 @@ func (f *Feed) Expire(shard int, horizon int64, sending bool) bool {
 }
 
 // Expired describes the last record that was taken, if its Decision said Expired. It is valid until the next record.
-func (f *Feed) Expired() Expired { return f.expired }
+func (f *Batcher) Expired() Expired { return f.expired }
 
 // expire notes that a shard drops a row of the record that is being taken. The count goes by a record's first row: no other choice
 // counts it once, whichever shards have it already.
-func (f *Feed) expire(s *fed, shard int, first bool) {
+func (f *Batcher) expire(s *fed, shard int, first bool) {
 	if first {
 		s.expired[shard]++
 		f.expired.Shards = f.expired.Shards[:0]
@@ -63,7 +63,7 @@ func (f *Feed) expire(s *fed, shard int, first bool) {
 }
 
 // flushExpiry returns the Expiry of a shard's next Advance, and begins the one after it.
-func (f *Feed) flushExpiry(shard int, ranges []crdt.Range) *crdt.Expiry {
+func (f *Batcher) flushExpiry(shard int, ranges []crdt.Range) *crdt.Expiry {
 	e := &f.expiries[shard]
 	e.sent, e.batch = min(e.sent, e.batch), crdt.MaxTime
 	out, i := &crdt.Expiry{Horizon: e.horizon}, 0

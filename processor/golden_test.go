@@ -74,7 +74,7 @@ func frozen(t *testing.T, file, records string, format uint32) string {
 // advanceOf returns the encoded Advance that the only shard gets for the records.
 func advanceOf(t *testing.T, j *job.Job, records string) []byte {
 	j = j.First()
-	feed := processor.NewFeed(j.Plan(), crdt.GenerationID{1}, "east", 1)
+	feed := processor.NewBatcher(j.Plan(), crdt.GenerationID{1}, "east", 1)
 	for i := range j.Inputs {
 		source := crdt.Source{Region: "east", Topic: j.Inputs[i].Topic, Input: uint16(i)}
 		if _, err := feed.Add(source, processor.DeclaredLayout(&j.Inputs[i]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {

@@ -25,7 +25,7 @@ func TestAllRecordsCountAfterTheFirstWithTheStartupsTimestamp(t *testing.T) {
 func TestAStatelessJobCarriesAnOldRecordAboveTheHorizon(t *testing.T) {
 	const horizon = 100_000
 	p := parseJob(t, `{name: j, sources: [{topic: t, format: json, time: $timestamp}], select: {n: n}, retention: 1m}`).Plan()
-	feed := NewFeed(p, crdt.GenerationID{1}, "a", 1)
+	feed := NewBatcher(p, crdt.GenerationID{1}, "a", 1)
 	source := crdt.Source{Region: "a", Topic: "t"}
 	if _, err := feed.Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 		t.Fatal(err)

@@ -244,7 +244,7 @@ func BenchmarkJudge(b *testing.B) {
 // What was sent is not counted any more, so a feed keeps few cells, however many shards it has, and nothing that they held.
 func TestAFeedKeepsFewEmptyCellsHoweverManyShardsItHas(t *testing.T) {
 	stage := &plan.Stage{Body: &plan.Windows{Aggregates: []plan.Aggregate{{Op: crdt.OpDistinct}}}}
-	f := NewFeed(plan.New(plan.Plan{Stages: []*plan.Stage{stage}}), crdt.GenerationID{}, "a", 4)
+	f := NewBatcher(plan.New(plan.Plan{Stages: []*plan.Stage{stage}}), crdt.GenerationID{}, "a", 4)
 	for _, b := range slices.Concat(f.batches...) {
 		for i := range keepCells {
 			b.put(crdt.Slot{Key: fmt.Appendf(nil, "k%05d", i)}, crdt.Order{}, 0, []crdt.Value{crdt.Text("a user")})

@@ -33,7 +33,7 @@ type origin struct {
 // readerOf returns a reader of the first input in a region.
 func readerOf(t testing.TB, j *job.Job, region crdt.RegionID, shards int) Reader {
 	t.Helper()
-	source, f := crdt.Source{Region: region, Topic: "rides"}, NewFeed(j.Plan(), crdt.GenerationID{}, region, shards)
+	source, f := crdt.Source{Region: region, Topic: "rides"}, NewBatcher(j.Plan(), crdt.GenerationID{}, region, shards)
 	if _, err := f.Add(source, decode.Layout{}, slices.Repeat([]crdt.Point{crdt.FirstPoint(source, 0)}, shards)); err != nil {
 		t.Fatal(err)
 	}

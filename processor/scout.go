@@ -34,7 +34,7 @@ type Looked struct {
 	decimals decode.Decimals
 	asked    asked
 	passed   []int // see PassOver
-	lent     bool  // Take has left records to Feed.FoldWaiting
+	lent     bool  // Take has left records to Batcher.FoldWaiting
 }
 
 // Scout returns a Scout for the reader's source.
@@ -146,7 +146,7 @@ func keep[T string | []byte](l *Looked, s T) []byte {
 }
 
 // Take is Read for the record at an offset, which was number i of those a Scout looked at, except that it leaves the
-// folding to Feed.FoldWaiting. from must not change until then.
+// folding to Batcher.FoldWaiting. from must not change until then.
 func (r Reader) Take(offset int64, from *Looked, i int) (Decision, error) {
 	if !from.lent {
 		from.lent, r.feed.lent = true, append(r.feed.lent, from)

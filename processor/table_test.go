@@ -65,7 +65,7 @@ func (v *versions) fold(region crdt.RegionID, records []log.Record, size int) (t
 	const shards = 3
 	stage := v.job.First().Stage()
 	in := &stage.Inputs[v.input]
-	feed, source := NewFeed(stage.Plan, crdt.GenerationID{}, region, shards), crdt.Source{Input: v.input, Region: region, Topic: in.Topic, Incarnation: v.life}
+	feed, source := NewBatcher(stage.Plan, crdt.GenerationID{}, region, shards), crdt.Source{Input: v.input, Region: region, Topic: in.Topic, Incarnation: v.life}
 	layout := DeclaredLayout(in)
 	layout.Writers = v.schemas
 	layout.Deployment = "shop"
@@ -349,7 +349,7 @@ func TestTheKeyOfAnotherJobsRowsIsOfWhatARetractionHas(t *testing.T) {
 // BenchmarkVersions takes updates of 100,000 rows of a table.
 func BenchmarkVersions(b *testing.B) {
 	source := crdt.Source{Region: "a", Topic: "t"}
-	feed := NewFeed(tableOf(b, debeziumTable+"format: json").Plan(), crdt.GenerationID{}, "a", 1)
+	feed := NewBatcher(tableOf(b, debeziumTable+"format: json").Plan(), crdt.GenerationID{}, "a", 1)
 	if _, err := feed.Add(source, DeclaredLayout(&feed.plan.First().Inputs[0]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 		b.Fatal(err)
 	}

@@ -91,13 +91,13 @@ func (c *memoryConsumer) Close() {}
 type handWorker struct {
 	*feed
 	log     *memoryLog
-	cells   *processor.Feed
+	cells   *processor.Batcher
 	sources []crdt.Source // the log, for each input of the job
 }
 
 func newHandWorker(c *cluster, id []byte, m *memoryLog) *handWorker {
 	w := &handWorker{feed: c.feed(id, 0), log: m}
-	w.cells = processor.NewFeed(m.job, w.id, w.source.Region, 2)
+	w.cells = processor.NewBatcher(m.job, w.id, w.source.Region, 2)
 	for input := range m.job.Sources() {
 		source := w.source
 		source.Input = uint16(input)

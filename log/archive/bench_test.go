@@ -88,7 +88,7 @@ func (w *world) fill() {
 func readAsAJob(b *testing.B, from log.Readable) (took time.Duration, points [benchPartitions]crdt.Point) {
 	j, err := job.Parse("rides", []byte(benchJob))
 	must(b, err)
-	feed := processor.NewFeed(j.Plan(), crdt.GenerationID{}, "east", 1)
+	feed := processor.NewBatcher(j.Plan(), crdt.GenerationID{}, "east", 1)
 	source := func(i int32) crdt.Source { return crdt.Source{Region: "east", Topic: "rides", Partition: i} }
 	var positions []log.Position
 	for i := range int32(benchPartitions) {

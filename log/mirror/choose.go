@@ -22,7 +22,9 @@ const (
 var errSwitchFeed = errors.New("another cluster must be read")
 
 // relays reports whether another region's copy is being read.
-func (c *copier) relays() bool { return c.feed != nil && c.feed.region() != c.m.config.From.Region }
+func (c *copier) relays() bool {
+	return c.upstream != nil && c.upstream.region() != c.m.config.From.Region
+}
 
 // choose decides what the next attempt reads: the origin if it answers, otherwise the copy that goes furthest, if it goes
 // further than this region's own. Whatever it decides, the attempt continues from the end of the local copy, so a wrong
@@ -33,7 +35,7 @@ func (c *copier) choose(ctx context.Context) error {
 		if err := c.pingOrigin(ctx); err != nil {
 			if c.lost() {
 				if f := c.furthest(ctx); f != nil {
-					c.feed = f
+					c.upstream = f
 					return nil
 				}
 			}
@@ -45,7 +47,7 @@ func (c *copier) choose(ctx context.Context) error {
 		return err
 	}
 	maps.DeleteFunc(c.stopped, func(s stop, _ bool) bool { return s.at != config.From.Region })
-	c.feed = &originFeed{config: config, client: client, topic: c.topic}
+	c.upstream = &originUpstream{config: config, client: client, topic: c.topic}
 	return nil
 }
 
@@ -78,13 +80,13 @@ func (m *Mirror) ping(ctx context.Context, topic string) error {
 }
 
 // furthest returns the other region's copy that has most of what the local one lacks, or nil if none has anything.
-func (c *copier) furthest(ctx context.Context) feed {
+func (c *copier) furthest(ctx context.Context) upstream {
 	from := c.m.config.From.Region
 	own, err := c.reaches(ctx, c.m.to)
 	if err != nil {
 		return nil
 	}
-	var best *relayFeed
+	var best *relayUpstream
 	var most int64
 	for _, o := range c.m.config.Others {
 		client, err := o.Client()
@@ -103,10 +105,10 @@ func (c *copier) furthest(ctx context.Context) feed {
 			}
 		}
 		if gain > most {
-			best, most = &relayFeed{Copies: NewCopies(client, from), client: client, holder: o.Region, topic: c.topic}, gain
+			best, most = &relayUpstream{Copies: NewCopies(client, from), client: client, holder: o.Region, topic: c.topic}, gain
 		}
 	}
-	if best == nil { // not a feed that holds a nil pointer
+	if best == nil { // not an upstream that holds a nil pointer
 		return nil
 	}
 	return best

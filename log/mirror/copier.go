@@ -56,8 +56,8 @@ type copier struct {
 	failing          map[int32]bool // partitions that could not be read or opened in the last attempt
 
 	// For the current attempt:
-	feed           feed
-	partitions     int32 // number of partitions in feed when it was opened
+	upstream       upstream
+	partitions     int32 // number of partitions in upstream when it was opened
 	encoders       map[int32]*encoder
 	ends           map[int32]end // of the origin, as last known
 	idleHeartbeats int           // number of heartbeats without records
@@ -129,7 +129,7 @@ func (c *copier) setState(state State, err error) {
 	note := func(s *Status) {
 		s.State, s.Err, s.Via = state, err, ""
 		if state == Relaying {
-			s.Via = c.feed.region()
+			s.Via = c.upstream.region()
 		}
 	}
 	if len(c.encoders) == 0 && len(c.stopped) == 0 { // no partition is known: the first stands for all
@@ -143,10 +143,10 @@ func (c *copier) setState(state State, err error) {
 // stop ends the copying of one partition. If the origin is the reason, the partition stays stopped until the mirror is
 // restarted. If another region's copy is the reason, it stays stopped until the origin answers, since only the origin decides.
 func (c *copier) stop(i int32, err error) {
-	c.stopped[stop{c.feed.region(), i}] = true
+	c.stopped[stop{c.upstream.region(), i}] = true
 	delete(c.encoders, i)
 	if c.relays() {
-		err = fmt.Errorf("the copy in %s does not go on from this one: %w", c.feed.region(), err)
+		err = fmt.Errorf("the copy in %s does not go on from this one: %w", c.upstream.region(), err)
 	}
 	c.logger.Error("partition has stopped", "partition", i, "error", err)
 	c.m.updateStatus(c.partition(i), func(s *Status) { s.State, s.Err, s.Via = Stopped, err, "" })
@@ -155,7 +155,7 @@ func (c *copier) stop(i int32, err error) {
 // noPartitions says that no partition is left to copy.
 func (c *copier) noPartitions() error {
 	if c.relays() {
-		return fmt.Errorf("the copy in %s goes on with none of its partitions", c.feed.region())
+		return fmt.Errorf("the copy in %s goes on with none of its partitions", c.upstream.region())
 	}
 	return fmt.Errorf("%w: none of its partitions can be mirrored", errTopic)
 }
@@ -189,7 +189,7 @@ func (c *copier) attempt(ctx context.Context) error {
 }
 
 func (c *copier) try(ctx context.Context) error {
-	partitions, settings, err := c.feed.describe(ctx)
+	partitions, settings, err := c.upstream.describe(ctx)
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (c *copier) try(ctx context.Context) error {
 		return err
 	}
 	defer writer.Close()
-	reader, err := c.feed.Open(c.logger)
+	reader, err := c.upstream.Open(c.logger)
 	if err != nil {
 		return err
 	}
@@ -299,15 +299,15 @@ func (c *copier) open(ctx context.Context, reader log.Consumer) error {
 	state := Copying
 	if c.relays() {
 		state = Relaying
-		c.logger.Warn("the origin does not answer; reading another region's copy", "region", c.feed.region())
+		c.logger.Warn("the origin does not answer; reading another region's copy", "region", c.upstream.region())
 	}
 	c.setState(state, nil)
 	return nil
 }
 
-// isStopped reports whether a partition is stopped, for good or while the current feed is read.
+// isStopped reports whether a partition is stopped, for good or while the current upstream is read.
 func (c *copier) isStopped(i int32) bool {
-	return c.stopped[stop{c.m.config.From.Region, i}] || c.stopped[stop{c.feed.region(), i}]
+	return c.stopped[stop{c.m.config.From.Region, i}] || c.stopped[stop{c.upstream.region(), i}]
 }
 
 // find returns the encoder that continues a partition's copy, the position where reading begins, and the last known committed end
@@ -315,12 +315,12 @@ func (c *copier) isStopped(i int32) bool {
 func (c *copier) find(ctx context.Context, p log.Partition) (*encoder, log.Position, end, error) {
 	reach, err := NewCopies(c.m.to, c.m.config.From.Region).Reach(ctx, p)
 	if errors.Is(err, ErrNoCopy) && !errors.Is(err, ErrForeign) {
-		t, at, err := c.feed.find(ctx, p, nil)
+		t, at, err := c.upstream.find(ctx, p, nil)
 		return t, at, end{at.Offset, time.Now()}, err
 	}
 	if err != nil {
 		return nil, log.Position{}, end{}, err
 	}
-	t, at, err := c.feed.find(ctx, p, &reach)
+	t, at, err := c.upstream.find(ctx, p, &reach)
 	return t, at, end{reach.End, time.UnixMilli(reach.Heard)}, err
 }

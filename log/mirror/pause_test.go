@@ -14,7 +14,7 @@ import (
 
 // damagedFeed is an origin whose partition 0 can't be read, until it is mended.
 type damagedFeed struct {
-	originFeed
+	originUpstream
 	mended bool
 }
 
@@ -24,11 +24,11 @@ func (f *damagedFeed) find(ctx context.Context, p log.Partition, own *Reach) (*e
 	if p.Index == 0 && own != nil && !f.mended {
 		return nil, log.Position{}, errDamaged // the last record that was copied can't be looked at either
 	}
-	return f.originFeed.find(ctx, p, own)
+	return f.originUpstream.find(ctx, p, own)
 }
 
 func (f *damagedFeed) Open(logger hclog.Logger) (log.Consumer, error) {
-	r, err := f.originFeed.Open(logger)
+	r, err := f.originUpstream.Open(logger)
 	return &damagedReader{Consumer: r, read: f.mended}, err
 }
 
@@ -57,8 +57,8 @@ func TestAnUnreadablePartitionIsRetriedAndHoldsUpNoOther(t *testing.T) {
 		Logger: hclog.NewNullLogger()})
 	m.to = InKafka(b.Client)
 	c := newCopier(m, "rides")
-	f := &damagedFeed{originFeed: originFeed{config: &m.config, client: a.Client, topic: "rides"}}
-	c.feed = f
+	f := &damagedFeed{originUpstream: originUpstream{config: &m.config, client: a.Client, topic: "rides"}}
+	c.upstream = f
 	try := func() (end func()) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
@@ -76,7 +76,7 @@ func TestAnUnreadablePartitionIsRetriedAndHoldsUpNoOther(t *testing.T) {
 		t.Fatalf("a partition that has rested: %v", err)
 	}
 	c = newCopier(m, "rides") // the mirror was started again
-	c.feed = f
+	c.upstream = f
 	if err := c.try(t.Context()); !errors.Is(err, errDamaged) {
 		t.Fatalf("a partition that fails for the first time: %v", err)
 	}

@@ -151,7 +151,7 @@ func (c *copier) encode(messages []log.Message, enc *encoder, b *log.Batch) (_ [
 func (c *copier) heartbeat(ctx context.Context) error {
 	asking, cancel := context.WithTimeout(ctx, max(c.m.config.Heartbeat, minTimeout))
 	defer cancel()
-	ends, err := c.feed.ends(asking)
+	ends, err := c.upstream.ends(asking)
 	c.idleHeartbeats++
 	if err != nil {
 		c.logger.Debug("the origin's end is not known", "error", err)

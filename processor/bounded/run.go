@@ -319,7 +319,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 			err = e
 		}
 	}()
-	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job.Plan(), crdt.GenerationID{}, p.Region, 1)}
+	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: processor.NewBatcher(r.cfg.Job.Plan(), crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
 		if err := t.add(source, shape); err != nil {
@@ -347,7 +347,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 type partitionFolder struct {
 	run     *Run
 	part    *part
-	feed    *processor.Feed
+	feed    *processor.Batcher
 	readers []processor.Reader
 	writer  *schema.Type // of all records, if their file specifies it
 	pending int          // records since the last flush

@@ -5,8 +5,8 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// Mark names a key whose rows may have changed.
-type Mark struct {
+// ChangeMark names a key whose rows may have changed.
+type ChangeMark struct {
 	// End and Last are the ends of the first and the last window that may have such rows. They differ only in a join.
 	End, Last int64
 	Key       []byte

@@ -36,7 +36,7 @@ func prefixOf(arrivals int) *rows.Prefix {
 }
 
 // marksOf returns the marks of the slots that differ between two states.
-func marksOf(stage *plan.Stage, states ...[][]crdt.Delta) (marks []rows.Mark) {
+func marksOf(stage *plan.Stage, states ...[][]crdt.Delta) (marks []rows.ChangeMark) {
 	differ := map[string]crdt.Slot{}
 	for _, origins := range states {
 		for origin, deltas := range origins {
@@ -61,7 +61,7 @@ func marksOf(stage *plan.Stage, states ...[][]crdt.Delta) (marks []rows.Mark) {
 		}
 		if _, ok := places[id]; !ok {
 			places[id] = len(marks)
-			marks = append(marks, rows.Mark{Key: key, End: crdt.MaxTime, Last: crdt.MinTime})
+			marks = append(marks, rows.ChangeMark{Key: key, End: crdt.MaxTime, Last: crdt.MinTime})
 		}
 		m := &marks[places[id]]
 		first, last := body.Window.Windows(slot.Time, 0)

@@ -39,7 +39,7 @@ func (m *marked) some() bool { return m.any || len(m.slots) > 0 }
 
 // Changes tells how the rows of a span differ from those of an earlier state. The marks must name all that has changed of their keys in
 // their windows, and be sorted by key. Time and memory don't grow with the rows that stay as they are. The reader serves nothing else afterwards.
-func (r *JoinReader) Changes(past Past, marks []Mark, span Span, to Changes) error {
+func (r *JoinReader) Changes(past Past, marks []ChangeMark, span Span, to Changes) error {
 	r.span = span
 	if r.over != nil {
 		return r.changeFrames(past, marks, to)
@@ -54,12 +54,12 @@ func (r *JoinReader) Changes(past Past, marks []Mark, span Span, to Changes) err
 			r.changeKey(&marks[i])
 		}
 	}
-	r.changeVersions(lists.Filter(marks, func(m Mark) bool { return m.Versions }))
+	r.changeVersions(lists.Filter(marks, func(m ChangeMark) bool { return m.Versions }))
 	return r.err
 }
 
 // changeKey tells what the changed records of a key do to its rows.
-func (r *JoinReader) changeKey(m *Mark) {
+func (r *JoinReader) changeKey(m *ChangeMark) {
 	r.key = append(r.key[:0], m.Key...)
 	r.readKey()
 	r.mark(m)
@@ -84,7 +84,7 @@ func (r *JoinReader) changeKey(m *Mark) {
 }
 
 // mark notes which slots of the present key have changed.
-func (r *JoinReader) mark(m *Mark) {
+func (r *JoinReader) mark(m *ChangeMark) {
 	seconds := sort.Search(len(m.Slots), func(i int) bool {
 		input, _ := headOf(m.Slots[i])
 		return input > 0

@@ -17,7 +17,7 @@ func (r *JoinReader) changeLookups() {
 
 // changeVersions tells what new versions do to the rows of the records that have not changed. It steps through the marks and the keys of
 // each window in turns, so a window costs as much as the fewer of them.
-func (r *JoinReader) changeVersions(marks []Mark) {
+func (r *JoinReader) changeVersions(marks []ChangeMark) {
 	if len(marks) == 0 {
 		return
 	}
@@ -34,7 +34,7 @@ func (r *JoinReader) changeVersions(marks []Mark) {
 			if !r.nextKey() {
 				break
 			}
-			i, found := slices.BinarySearchFunc(left, r.key, func(m Mark, key []byte) int { return bytes.Compare(m.Key, key) })
+			i, found := slices.BinarySearchFunc(left, r.key, func(m ChangeMark, key []byte) int { return bytes.Compare(m.Key, key) })
 			if left = left[i:]; !found {
 				continue
 			}

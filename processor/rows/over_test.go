@@ -185,7 +185,7 @@ func TestARecordCostsItsFramesAndNotItsKey(t *testing.T) {
 		stage, arrivals := overOf(t, "over: {values: {"+c.frames+"}}", false), steady(0, 1, size, 0, step)
 		was, totals := deltasOf(stage, arrivals), new(rows.RunningTotals)
 		var withdrawn, moves int
-		change := func(had int, is [][]crdt.Delta, marks []rows.Mark) {
+		change := func(had int, is [][]crdt.Delta, marks []rows.ChangeMark) {
 			withdrawn, moves = 0, 0
 			to := rows.Changes{Withdraw: func(*rows.Row) error { withdrawn++; return nil }, Add: func(*rows.Row) error { return nil }, Settle: func() error { return nil }}
 			if err := rows.NewJoinReader(stage, storeOf(is, &moves)).Changes(rows.Past{Prefix: prefixOf(had), Totals: totals}, marks, rows.Everything(), to); err != nil {
@@ -194,7 +194,7 @@ func TestARecordCostsItsFramesAndNotItsKey(t *testing.T) {
 		}
 		more := arrival{key: crdt.Int(1), origin: 1, time: (size-c.late)*step - 1, v: 9}
 		marks := marksOf(stage, deltasOf(stage, []arrival{more}))
-		change(0, was, []rows.Mark{{End: crdt.MaxTime, Last: crdt.MaxTime, Key: marks[0].Key, Any: true}})
+		change(0, was, []rows.ChangeMark{{End: crdt.MaxTime, Last: crdt.MaxTime, Key: marks[0].Key, Any: true}})
 		change(size, deltasOf(stage, append(arrivals, more)), marks)
 		if withdrawn != c.corrects || moves > c.moves {
 			t.Errorf("%+v: it corrects %d rows after %d moves", c, withdrawn, moves)

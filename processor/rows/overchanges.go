@@ -19,7 +19,7 @@ type overChanges struct {
 }
 
 // changeFrames is Changes for a plan.Over.
-func (r *JoinReader) changeFrames(past Past, marks []Mark, to Changes) error {
+func (r *JoinReader) changeFrames(past Past, marks []ChangeMark, to Changes) error {
 	if r.over.past == nil {
 		store := past.Store
 		if r.grows[0] || store == nil {
@@ -53,7 +53,7 @@ func (r *JoinReader) changeFrames(past Past, marks []Mark, to Changes) error {
 func (c *overChanges) err() error { return cmp.Or(c.before.r.err, c.after.r.err) }
 
 // compare reads the present window from one frame before each changed slot to one frame after it. A slice is read whole.
-func (c *overChanges) compare(m *Mark, totals *RunningTotals) {
+func (c *overChanges) compare(m *ChangeMark, totals *RunningTotals) {
 	w := c.after
 	from := max(w.r.start, -far)
 	c.changed = nil

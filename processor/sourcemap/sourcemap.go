@@ -14,18 +14,18 @@ import (
 
 // Map is the source map of a job file. A nil Map is that of a file which was written in YAML: its methods leave messages as they are.
 type Map struct {
-	File  string   `json:"file"` // the name of the SQL's file, without its folder
-	SQL   string   `json:"sql"`  // as its author wrote it; "" if the job file has no room for it
-	Pipe  bool     `json:"pipe,omitempty"`
-	Marks []Mark   `json:"marks"`           // in the order of the job file; at least one
-	Dates []string `json:"dates,omitempty"` // the members of rows that are dates; a job file knows only times
+	File  string    `json:"file"` // the name of the SQL's file, without its folder
+	SQL   string    `json:"sql"`  // as its author wrote it; "" if the job file has no room for it
+	Pipe  bool      `json:"pipe,omitempty"`
+	Marks []Mapping `json:"marks"`           // in the order of the job file; at least one
+	Dates []string  `json:"dates,omitempty"` // the members of rows that are dates; a job file knows only times
 }
 
 // Place is a line and a column, both from 1.
 type Place [2]int
 
-// Mark says where a name or a value of the job file comes from.
-type Mark struct {
+// Mapping says where a name or a value of the job file comes from.
+type Mapping struct {
 	At    Place  `json:"at"`              // in the job file
 	From  Place  `json:"from"`            // in the SQL
 	Path  string `json:"path"`            // such as stages.totals.sources[0].where
@@ -110,7 +110,7 @@ func (m *Map) DateColumns() []string {
 }
 
 // markAt returns the last mark at or before a place of the job file.
-func (m *Map) markAt(line, column int) Mark {
+func (m *Map) markAt(line, column int) Mapping {
 	after := sort.Search(len(m.Marks), func(i int) bool {
 		at := m.Marks[i].At
 		return at[0] > line || (at[0] == line && at[1] > column)
@@ -119,7 +119,7 @@ func (m *Map) markAt(line, column int) Mark {
 }
 
 // place returns where a character of the mark's expression comes from. Before the first one that is the mark's own place.
-func (k Mark) place(character int) Place {
+func (k Mapping) place(character int) Place {
 	if after := sort.Search(len(k.Spans), func(i int) bool { return k.Spans[i].Character > character }); after > 0 {
 		return k.Spans[after-1].From
 	}

@@ -90,7 +90,7 @@ func (n *node) order(names ...string) {
 const widest = 90
 
 // write returns a job file, and where its parts come from.
-func write(root *node) ([]byte, []sourcemap.Mark) {
+func write(root *node) ([]byte, []sourcemap.Mapping) {
 	w := writer{line: 1, column: 1}
 	w.lines(root, "", 0)
 	return []byte(w.String()), w.marks
@@ -100,7 +100,7 @@ func write(root *node) ([]byte, []sourcemap.Mark) {
 type writer struct {
 	strings.Builder
 	line, column int
-	marks        []sourcemap.Mark
+	marks        []sourcemap.Mapping
 }
 
 func (w *writer) put(s string) {
@@ -114,7 +114,7 @@ func (w *writer) endLine() {
 }
 
 func (w *writer) mark(from sql.Pos, path string, spans ...sourcemap.Span) {
-	w.marks = append(w.marks, sourcemap.Mark{At: sourcemap.Place{w.line, w.column}, From: sourcemap.Place{from.Line, from.Column}, Path: path, Spans: spans})
+	w.marks = append(w.marks, sourcemap.Mapping{At: sourcemap.Place{w.line, w.column}, From: sourcemap.Place{from.Line, from.Column}, Path: path, Spans: spans})
 }
 
 // pathOf returns the path of part i of a node, whose own path is given.

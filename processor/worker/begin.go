@@ -16,7 +16,7 @@ import (
 // begin asks the shards for their points and creates the feed.
 func (t *task) begin(ctx context.Context, list []Source) error {
 	shards := t.f.w.config.Shards
-	t.feed = processor.NewFeed(t.f.job, t.f.id, t.f.origin, shards)
+	t.feed = processor.NewBatcher(t.f.job, t.f.id, t.f.origin, shards)
 	t.targets = make([]*target, shards)
 	byShard, err := t.points(ctx)
 	if err != nil {

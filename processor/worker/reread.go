@@ -64,7 +64,7 @@ type Rereading struct {
 // or if the log, the function or the schema registry gives no answer for a while.
 func (r Rereading) Run(ctx context.Context, from crdt.Point, stops []int64, take func(crdt.Point, []crdt.Delta) error) error {
 	s, in := r.Source, &r.Job.Sources()[r.Source.Input]
-	x := &rereader{feed: processor.NewFeed(r.Job, crdt.GenerationID{}, s.Region, 1), source: s, stops: stops, take: take}
+	x := &rereader{feed: processor.NewBatcher(r.Job, crdt.GenerationID{}, s.Region, 1), source: s, stops: stops, take: take}
 	_, err := x.feed.Add(s, layoutOf(r.Deployment, r.Job, s, r.Catalogs), []crdt.Point{from})
 	if err != nil {
 		return err
@@ -104,7 +104,7 @@ func (r Rereading) Run(ctx context.Context, from crdt.Point, stops []int64, take
 
 // rereader is a Rereading that runs.
 type rereader struct {
-	feed   *processor.Feed
+	feed   *processor.Batcher
 	reader processor.Reader
 	calls  *caller
 	source crdt.Source

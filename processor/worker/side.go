@@ -65,7 +65,7 @@ func why(in *job.Input, v processor.Decision) string {
 }
 
 // add keeps a copy of a record that is in no row, if the job has a side output for it.
-func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v processor.Decision) {
+func (s *side) add(feed *processor.Batcher, src crdt.Source, rec *log.Record, v processor.Decision) {
 	j := s.f.job
 	topic := j.SideOutputs.Of(v.Outcome)
 	if v.Expired {

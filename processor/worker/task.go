@@ -36,7 +36,7 @@ type task struct {
 	number int   // in its crew
 	logger hclog.Logger
 
-	feed        *processor.Feed
+	feed        *processor.Batcher
 	sources     []*source
 	inputs      map[key]*source
 	waiting     []crdt.Source // left out for now: another region is ahead in them

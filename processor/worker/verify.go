@@ -40,7 +40,7 @@ func VerifyMark(ctx context.Context, from log.Readable, s crdt.Source, start, to
 // waits while the function does not answer. passed are the offsets of the records that verdicts have passed over.
 func VerifyMarkAndAnswers(ctx context.Context, deployment string, from log.Readable, j *plan.Plan, functions processor.Functions, catalogs processor.Catalogs,
 	s crdt.Source, passed []int64, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
-	feed := processor.NewFeed(j, crdt.GenerationID{}, s.Region, 1)
+	feed := processor.NewBatcher(j, crdt.GenerationID{}, s.Region, 1)
 	first := crdt.Point{Offset: start.Offset, Watermark: crdt.MinTime, Chain: start.Chain, Answers: start.Answers}
 	if _, err := feed.Add(s, layoutOf(deployment, j, s, catalogs), []crdt.Point{first}); err != nil {
 		return false, err

@@ -97,7 +97,7 @@ func TestABacklogBehindTheCursorRepeatsNoAppendedRow(t *testing.T) {
 	b.must(newWorker(t, b.id, b.j, "a")(9000, 0, 0, 1))
 	b.wantValues("of a first record", "1")
 
-	feed := processor.NewFeed(b.j.Plan(), b.id, "b", 1)
+	feed := processor.NewBatcher(b.j.Plan(), b.id, "b", 1)
 	s := sourcesOf(b.j, "b")[0]
 	if _, err := feed.Add(s.Source, decode.Layout{}, []crdt.Point{s.Point}); err != nil {
 		t.Fatal(err)

@@ -42,7 +42,7 @@ func sourcesOf(j *job.Job, region crdt.RegionID) []crdt.SourcePoint {
 
 // newWorker returns what makes the Advance for the next record of a region's topic.
 func newWorker(t *testing.T, id crdt.GenerationID, j *job.Job, region crdt.RegionID) func(time int64, side, k, v int) *shard.Advance {
-	feed, offset := processor.NewFeed(j.Plan(), id, region, 1), int64(-1)
+	feed, offset := processor.NewBatcher(j.Plan(), id, region, 1), int64(-1)
 	for _, s := range sourcesOf(j, region) {
 		if _, err := feed.Add(s.Source, decode.Layout{}, []crdt.Point{s.Point}); err != nil {
 			t.Fatal(err)

@@ -328,8 +328,8 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 
 // ahead is windows for a job that sends ahead of its watermark. Its marks name the rows that have joined a window behind the cursor.
 func (w *writer) ahead(snap *shard.Snapshot, from, full int64) error {
-	err := snap.Marks(w.g, from, func(marks []rows.Mark) error {
-		return w.sendDirty(snap, marks[0].End, lists.Map(marks, func(m rows.Mark) []byte { return m.Key }), false, full)
+	err := snap.Marks(w.g, from, func(marks []rows.ChangeMark) error {
+		return w.sendDirty(snap, marks[0].End, lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key }), false, full)
 	})
 	if err != nil {
 		return fmt.Errorf("send the new rows of windows up to %d: %w", from, err)

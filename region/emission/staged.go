@@ -51,8 +51,8 @@ func (w *writer) correctAll(snap *shard.Snapshot, from, full int64) error {
 		return w.correctComputed(snap, from)
 	}
 	o := &w.g.Outbox
-	return snap.Marks(w.g, o.Planned(), func(marks []rows.Mark) error {
-		end, keys := marks[0].End, lists.Map(marks, func(m rows.Mark) []byte { return m.Key })
+	return snap.Marks(w.g, o.Planned(), func(marks []rows.ChangeMark) error {
+		end, keys := marks[0].End, lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key })
 		scanned := end > from && end <= o.Open.To
 		if scanned && end > o.Partial {
 			return nil // the scan has just sent the window, and nobody has seen it before

@@ -39,7 +39,7 @@ func sendRequest(stream grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.Pull
 
 // send sends a response. If the puller takes parts, most of a long list of standings goes ahead. Other pullers get the list
 // whole: they would take a part for all jobs, and could find themselves level when they are not.
-func (f *feed) send(m *peerv1.PullResponse) error {
+func (f *pullStream) send(m *peerv1.PullResponse) error {
 	for f.inParts {
 		part, rest := cutStandings(m.Standings)
 		if rest == nil {

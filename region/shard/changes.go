@@ -21,7 +21,7 @@ const comparedKeys = 256
 var errEnough = errors.New("no more is wanted")
 
 // Marks calls each with pages of what has changed since an outlet's last batch, in the windows up to an end; see outbox.Pages.
-func (s *Snapshot) Marks(g *OutletView, upTo int64, each func([]rows.Mark) error) error {
+func (s *Snapshot) Marks(g *OutletView, upTo int64, each func([]rows.ChangeMark) error) error {
 	var swept iter.Seq[[]byte]
 	var failed error
 	if index, ok := g.Outbox.SweptAfter(); ok {
@@ -38,7 +38,7 @@ func (s *Snapshot) Marks(g *OutletView, upTo int64, each func([]rows.Mark) error
 	return cmp.Or(err, failed)
 }
 
-func (s *State) pagesOf(g *StageView, upTo int64, each func([]rows.Mark) error) *outbox.Pages {
+func (s *State) pagesOf(g *StageView, upTo int64, each func([]rows.ChangeMark) error) *outbox.Pages {
 	return &outbox.Pages{Stage: g.Spec.Source(), Seams: s.seams(g.Source()), Windows: outbox.Stretch{After: g.Horizon, UpTo: upTo}, Each: each}
 }
 
@@ -91,7 +91,7 @@ func (g *StageView) at(points []crdt.SourcePoint) *StageView {
 }
 
 // Changes tells how the rows of a page of marks differ from those of the past. That must be exact, unless the stage is a Source.
-func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.Mark, to rows.Changes) error {
+func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.ChangeMark, to rows.Changes) error {
 	if g.Spec.Needs().Pairs {
 		return s.joinChanges(past, g, marks, to)
 	}
@@ -109,14 +109,14 @@ func (s *Snapshot) Changes(past Past, g *StageView, marks []rows.Mark, to rows.C
 	return nil
 }
 
-func (p Past) withdraw(marks []rows.Mark, each func(*rows.Row) error) error {
+func (p Past) withdraw(marks []rows.ChangeMark, each func(*rows.Row) error) error {
 	if !p.Exact {
 		return p.Stage.doubt(marks, each)
 	}
 	return p.markedRows(p.Stage, marks, each)
 }
 
-func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.Mark, to rows.Changes) (err error) {
+func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.ChangeMark, to rows.Changes) (err error) {
 	last := [][]byte{marks[len(marks)-1].Key}
 	from := rows.Past{Prefix: past.Stage.upTo}
 	if from.Prefix == nil {
@@ -130,10 +130,10 @@ func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.Mark, to ro
 }
 
 // markedRows calls each with the rows that marks of one window end name.
-func (s *Snapshot) markedRows(g *StageView, marks []rows.Mark, each func(*rows.Row) error) error {
+func (s *Snapshot) markedRows(g *StageView, marks []rows.ChangeMark, each func(*rows.Row) error) error {
 	end := marks[0].End
 	if g.Spec.Window.Kind != keyspace.Session {
-		return s.RowsOfKeys(g, lists.Map(marks, func(m rows.Mark) []byte { return m.Key }), outbox.SpanOf(end-1, end), each)
+		return s.RowsOfKeys(g, lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key }), outbox.SpanOf(end-1, end), each)
 	}
 	for _, m := range marks {
 		key, start, ok := outbox.DirtyRow{Key: m.Key}.Session()

@@ -99,7 +99,7 @@ func valuesIn(key []byte) (n int) {
 
 // Corrections calls each with the rows of a page of marks that differ from the past, in a select that is not stored; see rows.Corrections.
 // Unless the past is exact, it may also give rows that don't differ, and retract some that never were.
-func (s *Snapshot) Corrections(past Past, g *StageView, marks []rows.Mark, each func(*rows.Row) error) error {
+func (s *Snapshot) Corrections(past Past, g *StageView, marks []rows.ChangeMark, each func(*rows.Row) error) error {
 	source, projector, to := g.Source(), s.projector(g), rows.Corrections(g.markComplete(each))
 	past.Stage = past.Stage.Source()
 	changes := rows.Changes{
@@ -120,7 +120,7 @@ func (s *Snapshot) Corrections(past Past, g *StageView, marks []rows.Mark, each 
 }
 
 // doubt withdraws whatever rows some marks of a global window may have had.
-func (g *StageView) doubt(marks []rows.Mark, withdraw func(*rows.Row) error) error {
+func (g *StageView) doubt(marks []rows.ChangeMark, withdraw func(*rows.Row) error) error {
 	for _, m := range marks {
 		values, err := g.Spec.DecodeKey(m.Key)
 		if err == nil {

@@ -30,7 +30,7 @@ type joinRig struct {
 	job     *plan.Plan
 	id      crdt.GenerationID
 	index   uint64
-	feeds   [4]*processor.Feed // by log: a's l and r, then b's
+	feeds   [4]*processor.Batcher // by log: a's l and r, then b's
 	offsets [4]int64
 	fed     map[joinWindow][]string // what the feeder has passed on
 }
@@ -69,7 +69,7 @@ func newJoinRig(tb testing.TB, m *Machine, members string) *joinRig {
 	for i := range r.feeds {
 		s := joinSource(i)
 		sources = append(sources, crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)})
-		r.feeds[i] = processor.NewFeed(j, r.id, s.Region, 1)
+		r.feeds[i] = processor.NewBatcher(j, r.id, s.Region, 1)
 		_, err := r.feeds[i].Add(s, decode.Layout{}, []crdt.Point{sources[i].Point})
 		r.must(err)
 	}
@@ -158,7 +158,7 @@ func (r *joinRig) feed() (dirty int) {
 		}
 		return nil
 	}
-	r.must(snap.Marks(g, span.From, func(marks []rows.Mark) error {
+	r.must(snap.Marks(g, span.From, func(marks []rows.ChangeMark) error {
 		dirty += len(marks)
 		return snap.Changes(past, g.StageView, marks, rows.Changes{Withdraw: withdraw, Add: into(r.fed), Settle: func() error { return nil }})
 	}))

@@ -33,7 +33,7 @@ func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
 	}
 	commands := []Command{&Raise{Format: Format}, &AddGeneration{ID: id, Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.BuiltinsOf(j)}}
 	for origin, values := range records {
-		source, feed := crdt.Source{Region: origin, Topic: "rows"}, processor.NewFeed(j, id, origin, 1)
+		source, feed := crdt.Source{Region: origin, Topic: "rows"}, processor.NewBatcher(j, id, origin, 1)
 		first, err := feed.Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)})
 		check(err)
 		reader, err := feed.Reader(source)

@@ -146,7 +146,7 @@ func (n *News) Changed(g *StageView, watermark int64, each func(*rows.Row) error
 	}
 	if t.before != nil {
 		past := Past{Snapshot: t.before, Stage: t.before.Generation(g.ID).Result(), Exact: true}
-		pages := n.pagesOf(g, t.shown, func(marks []rows.Mark) error {
+		pages := n.pagesOf(g, t.shown, func(marks []rows.ChangeMark) error {
 			return n.Corrections(past, g, marks, func(row *rows.Row) error {
 				if !row.Hidden && !row.Global() && row.End > watermark && row.Complete { // it comes with its window
 					return nil

@@ -78,7 +78,7 @@ func replicate(b *testing.B, file string, records []log.Record) {
 		}
 	}
 	id, source := crdt.GenerationID{1}, topicSource("a", 0)
-	first, feed := crdt.FirstPoint(source, 0), processor.NewFeed(j, id, "a", 1)
+	first, feed := crdt.FirstPoint(source, 0), processor.NewBatcher(j, id, "a", 1)
 	apply(&Raise{Format: format.Repair})
 	apply(&AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	apply(&AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})

@@ -24,14 +24,14 @@ func (r *round) correct(held shard.FeedCursor) (compares bool, err error) {
 	compares = past.Exact && held == r.g.Outbox.Fed
 	past.Totals = r.takeTotals(held)
 	whole := compares
-	err = r.snap.Marks(r.g, held.To, func(marks []rows.Mark) error {
+	err = r.snap.Marks(r.g, held.To, func(marks []rows.ChangeMark) error {
 		if compares {
 			if err := r.compare(past, marks); !errors.Is(err, errTooMany) {
 				return err
 			}
 		}
 		whole = false
-		for _, x := range union(lists.Map(marks, func(m rows.Mark) span { return r.link.fedBy(m.End, m.Last) })) {
+		for _, x := range union(lists.Map(marks, func(m rows.ChangeMark) span { return r.link.fedBy(m.End, m.Last) })) {
 			r.markStale(x)
 		}
 		return nil
@@ -62,7 +62,7 @@ func (r *round) takeTotals(held shard.FeedCursor) *rows.RunningTotals {
 }
 
 // compare gathers the differences of some marks. A row's old and new version go into the same chunk.
-func (r *round) compare(past shard.Past, marks []rows.Mark) error {
+func (r *round) compare(past shard.Past, marks []rows.ChangeMark) error {
 	defer r.relay.Settle()
 	withdrawn := 0 // and not settled
 	return r.snap.Changes(past, r.g.StageView, marks, rows.Changes{

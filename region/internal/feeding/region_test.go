@@ -55,7 +55,7 @@ type region struct {
 	restarts      int
 	views, totals memory
 	reads         memory
-	worker        *processor.Feed
+	worker        *processor.Batcher
 	logs          map[string][]log.Record // by topic
 	offsets       map[crdt.Source]int64
 	clock         time.Time
@@ -106,7 +106,7 @@ func (r *region) start(name, file string, lacks ...string) *region {
 		return slices.Contains(lacks, p.Name)
 	}))
 	r.must(err)
-	r.worker, r.feeders = processor.NewFeed(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
+	r.worker, r.feeders = processor.NewBatcher(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
 	var sources []crdt.SourcePoint
 	for input := range r.job.Sources() {
 		s := r.source(input)

@@ -27,7 +27,7 @@ type Options struct {
 // Server answers the reads that come to one node.
 type Server struct {
 	o          Options
-	feeds      feeds
+	broadcasts broadcasts
 	wholes     chan struct{} // held by watchers that read all rows
 	remembered *limit.Limit  // the sent rows of all watchers
 	waited     *prometheus.CounterVec

@@ -72,7 +72,7 @@ func TestAWatchRemembersADeleteThatMayGoBeforeItIsRead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f := &feed{spec: p.First(), window: p.First().Window, slots: p.First().Keys()}
+		f := &broadcast{spec: p.First(), window: p.First().Window, slots: p.First().Keys()}
 		f.mu.dirty = map[string]ends{}
 		f.mu.emptied = map[sentKey]struct{}{}
 		for key, deletes := range map[string]bool{"stays": false, "goes": true} {

@@ -167,9 +167,9 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 	}
 	w.since = at.Index
 	w.segment.awaitFed(ctx, w.replica)
-	defer w.server.feeds.join(w.server, w)()
+	defer w.server.broadcasts.join(w.server, w)()
 	defer w.forget()
-	if w.view.outdated(w.replica.State()) { // the feed has seen that before this watch joined it
+	if w.view.outdated(w.replica.State()) { // the broadcast has seen that before this watch joined it
 		return errOtherTimeline
 	}
 	if err := checkFed(w.segment.in(w.replica.State())); err != nil {
@@ -285,7 +285,7 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	g := w.segment.in(snap.State)
-	if g == nil { // the feed knows whether the job was deleted or the replica is being rebuilt
+	if g == nil { // the broadcast knows whether the job was deleted or the replica is being rebuilt
 		return nil
 	}
 	if w.view.outdated(snap.State) {

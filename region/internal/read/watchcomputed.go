@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// listen makes the feed hear of the replica's changes, until stop is called.
-func (f *feed) listen() (stop func()) {
+// listen makes the broadcast hear of the replica's changes, until stop is called.
+func (f *broadcast) listen() (stop func()) {
 	if !f.computed {
 		return f.replica.Observe(f.observe)
 	}
@@ -24,8 +24,8 @@ func (f *feed) listen() (stop func()) {
 	}
 }
 
-// openTap makes the feed follow a select that is not stored. No slot tells of its rows, so the replica compares views for it.
-func (f *feed) openTap() error {
+// openTap makes the broadcast follow a select that is not stored. No slot tells of its rows, so the replica compares views for it.
+func (f *broadcast) openTap() error {
 	snap, err := f.replica.Snapshot()
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (f *feed) openTap() error {
 }
 
 // tappedRows is changedRows for such a select.
-func (f *feed) tappedRows() (t *changes, err error) {
+func (f *broadcast) tappedRows() (t *changes, err error) {
 	if f.tap == nil { // its watchers have missed changes, and later ones won't
 		return nil, cmp.Or(f.openTap(), errMissedRetractions)
 	}

@@ -35,7 +35,7 @@ func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 		}
 		return nil
 	}
-	f, g := testFeed(w), emptyStage()
+	f, g := testBroadcast(w), emptyStage()
 	g.Spec = w.segment.spec
 	g.Watermark = 100
 	for i, c := range []struct {

@@ -26,13 +26,13 @@ func watchable(stage *plan.Stage) error {
 	return status.Errorf(codes.InvalidArgument, "the stage %s is a join, which can't be watched: watch the stage after it, or the job", answer.StageLabel(stage))
 }
 
-// dropsDeletes reports whether the feed follows a table whose deletes may have gone by the time that their rows are read.
-func (f *feed) dropsDeletes() bool {
+// dropsDeletes reports whether the broadcast follows a table whose deletes may have gone by the time that their rows are read.
+func (f *broadcast) dropsDeletes() bool {
 	return f.spec.Plan.Expires() && f.spec.Inputs[0].Table && plan.HasOwnTimes(&f.spec.Inputs[0])
 }
 
 // noteEmptied remembers the rows that may have vanished with a deleted slot. f.mu is held.
-func (f *feed) noteEmptied(key []byte, from, to int64) {
+func (f *broadcast) noteEmptied(key []byte, from, to int64) {
 	for end := from; len(f.mu.emptied) < maxDirty; end = f.window.NextEnd(end) {
 		f.mu.emptied[sentKey{end, string(key)}] = struct{}{}
 		if end >= to {

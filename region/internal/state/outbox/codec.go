@@ -102,7 +102,7 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	marked := slices.ContainsFunc(s, func(o State) bool { return o.marks != Marks{} })
+	marked := slices.ContainsFunc(s, func(o State) bool { return o.marks != changeMarks{} })
 	repaired := marked || slices.ContainsFunc(s, func(o State) bool { return o.Repairs != Repairs{} })
 	corrected := repaired || slices.ContainsFunc(s, func(o State) bool { return o.Corrections != Corrections{} || o.Void || o.Rescan > 0 })
 	if b = s[0].Append(b); len(s) == 1 && !corrected {
@@ -144,7 +144,7 @@ func ReadSet(r *registry.Reader) Set {
 	}
 	if r.Err == nil && len(r.B) > 0 {
 		for i := range s {
-			s[i].marks = readMarks(r)
+			s[i].marks = readChangeMarks(r)
 		}
 	}
 	return s

@@ -11,9 +11,9 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Marks take the place of dirty rows in a job that has stages or sends ahead, from format.Marks on. They are written blindly, and no
+// changeMarks take the place of dirty rows in a job that has stages or sends ahead, from format.Marks on. They are written blindly, and no
 // memory holds them, so any number fits. They lie in two halves: a plan seals one, and its end deletes that as a range.
-type Marks struct {
+type changeMarks struct {
 	sealed, open tally
 	half         byte // that is open
 	points       byte // which of two records has the points of the last batch
@@ -182,15 +182,15 @@ func readRecord(view *keyspace.View, key []byte, read func(*registry.Reader)) er
 	return nil
 }
 
-func (m *Marks) append(b []byte) []byte {
+func (m *changeMarks) append(b []byte) []byte {
 	for _, t := range [...]tally{m.sealed, m.open} {
 		b = binary.AppendVarint(binary.AppendUvarint(b, uint64(t.count)), t.oldest)
 	}
 	return wire.AppendNumbers(append(b, m.half, m.points), m.latest, m.altered, m.swept, m.sent, m.view)
 }
 
-func readMarks(r *registry.Reader) Marks {
+func readChangeMarks(r *registry.Reader) changeMarks {
 	half := func() tally { return tally{int(r.UvarintTo(1 << 60)), r.Varint()} }
-	return Marks{sealed: half(), open: half(), half: byte(r.UvarintTo(1)), points: byte(r.UvarintTo(1)),
+	return changeMarks{sealed: half(), open: half(), half: byte(r.UvarintTo(1)), points: byte(r.UvarintTo(1)),
 		latest: r.Uvarint(), altered: r.Uvarint(), swept: r.Uvarint(), sent: r.Uvarint(), view: r.Uvarint()}
 }

@@ -37,10 +37,10 @@ type Pages struct {
 	Seams   []plan.Seam
 	Windows Stretch // other ones are left out
 	// Each takes a page, and must not keep it. Its error ends the walk.
-	Each func([]rows.Mark) error
+	Each func([]rows.ChangeMark) error
 
 	end   int64 // as stored
-	page  []rows.Mark
+	page  []rows.ChangeMark
 	slots []crdt.Slot
 	bytes []byte
 	begun int // where those of the last mark begin
@@ -163,11 +163,11 @@ func union(a, b iter.Seq[stored]) iter.Seq[stored] {
 
 // add takes the next stored mark.
 func (p *Pages) add(m stored) error {
-	next := rows.Mark{End: m.end, Last: m.end, Key: m.key, Any: true, Versions: p.Stage.Needs().Versions}
+	next := rows.ChangeMark{End: m.end, Last: m.end, Key: m.key, Any: true, Versions: p.Stage.Needs().Versions}
 	var slot crdt.Slot
 	if m.slot {
 		slot = markedSlot(m.key)
-		next = rows.Mark{Versions: isVersion(p.Stage, slot)}
+		next = rows.ChangeMark{Versions: isVersion(p.Stage, slot)}
 		next.Key, _ = record.Cut(slot.Key)
 		next.End, next.Last = windowsOf(p.Stage, p.Seams, slot)
 	}

@@ -30,7 +30,7 @@ func (s Set) Fit(shard Shard, id crdt.GenerationID, outlets []string, index uint
 	for _, box := range s[1:] {
 		if !slices.Contains(outlets, box.Outlet) {
 			shard.Clear(keyspace.PrefixRange(box.key(id)))
-			if box.marks != (Marks{}) {
+			if box.marks != (changeMarks{}) {
 				shard.Clear(keyspace.PrefixRange(box.records(id)))
 			}
 		}

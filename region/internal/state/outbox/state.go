@@ -53,7 +53,7 @@ type State struct {
 	Repairs
 	Feeder
 
-	marks Marks
+	marks changeMarks
 	dirty *dirtySet // shared by all versions of the generation: only the applying goroutine may look inside
 	// Pending is at least the number of dirty rows and marks, and Oldest at most the lowest window end among them.
 	Pending int

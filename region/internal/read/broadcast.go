@@ -35,7 +35,7 @@ const (
 	// processor. If thousands of watchers were served at once, they would delay every write that arrives meanwhile.
 	perMessage = 100 * time.Microsecond
 	perRow     = 10 * time.Microsecond
-	// turn is how long a feed may send before other feeds get their turn. atOnce is how much unused time a node may catch up
+	// turn is how long a broadcast may send before other broadcasts get their turn. atOnce is how much unused time a node may catch up
 	// on, so that a late timer costs nothing.
 	turn   = time.Millisecond
 	atOnce = 2 * time.Millisecond
@@ -43,15 +43,15 @@ const (
 	maxDirty = 1 << 16
 )
 
-// feeds hold the feeds of this node's replicas. Each change is read once, however many watch it.
-type feeds struct {
+// broadcasts hold the broadcasts of this node's replicas. Each change is read once, however many watch it.
+type broadcasts struct {
 	mu   sync.Mutex
-	of   map[feedKey]*feed
+	of   map[broadcastKey]*broadcast
 	pace pacer
 }
 
-// pacer spreads the sending to watchers over time, for all feeds of a node. Feeds get turns in the order in which they ask, so
-// a feed with thousands of watchers delays another by one turn only.
+// pacer spreads the sending to watchers over time, for all broadcasts of a node. Feeds get turns in the order in which they ask, so
+// a broadcast with thousands of watchers delays another by one turn only.
 type pacer struct {
 	mu   sync.Mutex
 	next time.Time // when all turns given so far end
@@ -69,22 +69,22 @@ func (p *pacer) take(d time.Duration, now time.Time) time.Duration {
 	return max(begins.Sub(now), 0)
 }
 
-type feedKey struct {
+type broadcastKey struct {
 	replica    *replica.Replica
 	generation crdt.GenerationID
 	stage      int
 }
 
 // join registers w for changes until leave is called.
-func (fs *feeds) join(s *Server, w *watch) (leave func()) {
+func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	k := feedKey{w.replica, w.segment.generation, w.segment.stage}
+	k := broadcastKey{w.replica, w.segment.generation, w.segment.stage}
 	f := fs.of[k]
 	if f == nil {
-		f = newFeed(s, w)
+		f = newBroadcast(s, w)
 		if fs.of == nil {
-			fs.of = map[feedKey]*feed{}
+			fs.of = map[broadcastKey]*broadcast{}
 		}
 		fs.of[k] = f
 		deaf := f.listen()
@@ -112,8 +112,8 @@ func (fs *feeds) join(s *Server, w *watch) (leave func()) {
 	}
 }
 
-// feed reads the changes of one stage of a generation on one replica, and passes them to its watchers. It runs in one goroutine.
-type feed struct {
+// broadcast reads the changes of one stage of a generation on one replica, and passes them to its watchers. It runs in one goroutine.
+type broadcast struct {
 	replica    *replica.Replica
 	region     string
 	generation crdt.GenerationID
@@ -123,7 +123,7 @@ type feed struct {
 	slots      plan.Keys
 	wake       chan struct{} // holds one value
 	stop       func()        // ends the goroutine, and waits for it
-	pace       *pacer        // shared by all feeds
+	pace       *pacer        // shared by all broadcasts
 
 	computed  bool                     // the stage is not stored
 	tap       *shard.Tap               // then nil only while the replica is away
@@ -200,9 +200,9 @@ func (t *changes) message(omitPoints bool) (encoded, error) {
 	return m.encoded, m.err
 }
 
-func newFeed(s *Server, w *watch) *feed {
-	f := &feed{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
-		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.feeds.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
+func newBroadcast(s *Server, w *watch) *broadcast {
+	f := &broadcast{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
+		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.broadcasts.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
@@ -212,7 +212,7 @@ func newFeed(s *Server, w *watch) *feed {
 	return f
 }
 
-func (f *feed) add(w *watch) {
+func (f *broadcast) add(w *watch) {
 	f.watching.Lock()
 	defer f.watching.Unlock()
 	f.watching.all[w] = struct{}{}
@@ -228,7 +228,7 @@ func (f *feed) add(w *watch) {
 	}
 }
 
-func (f *feed) remove(w *watch) (last bool) {
+func (f *broadcast) remove(w *watch) (last bool) {
 	f.watching.Lock()
 	defer f.watching.Unlock()
 	delete(f.watching.all, w)
@@ -241,7 +241,7 @@ func (f *feed) remove(w *watch) (last bool) {
 	return len(f.watching.all) == 0
 }
 
-func (f *feed) run(ctx context.Context) {
+func (f *broadcast) run(ctx context.Context) {
 	for {
 		changed := f.replica.Changed()
 		if f.moved() {
@@ -262,7 +262,7 @@ func (f *feed) run(ctx context.Context) {
 }
 
 // observe records what a command changed. The goroutine that applies commands calls it.
-func (f *feed) observe(c shard.Change) {
+func (f *broadcast) observe(c shard.Change) {
 	if c.Generation != f.generation && !c.Restored {
 		return
 	}
@@ -302,7 +302,7 @@ func (f *feed) observe(c shard.Change) {
 }
 
 // moved reports whether there is anything to read.
-func (f *feed) moved() bool {
+func (f *broadcast) moved() bool {
 	st := f.replica.State()
 	g := st.Generation(f.generation).Stage(f.stage)
 	if f.computed && (f.tap == nil || f.tap.Moved()) {
@@ -317,7 +317,7 @@ func (f *feed) moved() bool {
 }
 
 // flush reads the rows that changed since the last flush, and sends them.
-func (f *feed) flush(ctx context.Context) error {
+func (f *broadcast) flush(ctx context.Context) error {
 	t, err := f.changedRows()
 	if err == nil && t != nil {
 		f.tell(ctx, t)
@@ -327,7 +327,7 @@ func (f *feed) flush(ctx context.Context) error {
 
 // changedRows reads the rows that changed since the last flush. It returns nil if there are none, or if all watchers have to read all
 // rows.
-func (f *feed) changedRows() (t *changes, err error) {
+func (f *broadcast) changedRows() (t *changes, err error) {
 	if f.computed {
 		return f.tappedRows()
 	}
@@ -386,13 +386,13 @@ func (f *feed) changedRows() (t *changes, err error) {
 	return t, nil
 }
 
-func (f *feed) newChanges(snap *shard.Snapshot, g *shard.StageView) *changes {
+func (f *broadcast) newChanges(snap *shard.Snapshot, g *shard.StageView) *changes {
 	return &changes{g: g, name: generationName(snap.State, g),
 		state: toAnswerState(f.replica, f.region, snap.State, g, false), bare: toAnswerState(f.replica, f.region, snap.State, g, true)}
 }
 
 // endOutdated ends the watches whose timeline a state has left behind, before they get any row of that state. g may be nil.
-func (f *feed) endOutdated(st *shard.State, g *shard.StageView) {
+func (f *broadcast) endOutdated(st *shard.State, g *shard.StageView) {
 	if g != nil {
 		if st.Lineage(g.Generation) == f.lineage {
 			return
@@ -407,7 +407,7 @@ func (f *feed) endOutdated(st *shard.State, g *shard.StageView) {
 }
 
 // changed reads the rows of changed keys, and those that became complete, including hidden ones.
-func (f *feed) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[string]ends, closed int64) (rows []*job.Row, err error) {
+func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[string]ends, closed int64) (rows []*job.Row, err error) {
 	span := job.Everything()
 	span.Hidden = true
 	add := func(r *job.Row) error {
@@ -444,7 +444,7 @@ type audience struct {
 func (a audience) each() time.Duration { return perMessage + time.Duration(len(a.t.rows))*perRow }
 
 // tell passes rows to the watchers that may want them, smallest audience first, at a pace that leaves room for other work.
-func (f *feed) tell(ctx context.Context, t *changes) {
+func (f *broadcast) tell(ctx context.Context, t *changes) {
 	all := f.audiences(t)
 	slices.SortFunc(all, func(a, b audience) int { return cmp.Compare(len(a.of), len(b.of)) })
 	var need, have time.Duration // in total, and from the turns so far
@@ -468,7 +468,7 @@ func (f *feed) tell(ctx context.Context, t *changes) {
 	}
 }
 
-func (f *feed) audiences(t *changes) []audience {
+func (f *broadcast) audiences(t *changes) []audience {
 	f.watching.Lock()
 	defer f.watching.Unlock()
 	all := []audience{{t, slices.Collect(maps.Keys(f.watching.broad))}}
@@ -490,7 +490,7 @@ func (f *feed) audiences(t *changes) []audience {
 	return all
 }
 
-func (f *feed) each(do func(*watch)) {
+func (f *broadcast) each(do func(*watch)) {
 	f.watching.Lock()
 	defer f.watching.Unlock()
 	for w := range f.watching.all {

@@ -23,13 +23,13 @@ var (
 	ErrNoSource = errors.New("source is not fed")
 )
 
-// Feed turns the records of some sources of one origin into Advances for all shards. Sources are read one by one from the
+// Batcher turns the records of some sources of one origin into Advances for all shards. Sources are read one by one from the
 // lowest of the shards' points; records that a shard already has are not folded for it again. It is not safe for concurrent
 // use, and it is pure: its results depend only on the calls made.
 //
 // For each source and shard it keeps two points. Everything below `from` was sent, and the next Advance begins there.
 // Everything below `taken`, or below the source's own point if that is higher, was sent or is in the shard's batch.
-type Feed struct {
+type Batcher struct {
 	plan       *plan.Plan
 	generation crdt.GenerationID
 	origin     crdt.RegionID
@@ -73,9 +73,9 @@ type Rewind struct {
 	To     crdt.Point
 }
 
-// NewFeed returns a feed without sources for a job's generation and origin. shards is the number of shards.
-func NewFeed(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Feed {
-	f := &Feed{plan: p, generation: generation, origin: origin, batches: make([]shardBatch, shards)}
+// NewBatcher returns a Batcher without sources for a job's generation and origin. shards is the number of shards.
+func NewBatcher(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Batcher {
+	f := &Batcher{plan: p, generation: generation, origin: origin, batches: make([]shardBatch, shards)}
 	for _, stage := range p.TopicStages() {
 		cells := new(spare)
 		for shard := range shards {
@@ -91,7 +91,7 @@ func NewFeed(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID, s
 
 // Add adds a source at the shards' points (one per shard), and returns the lowest, from which the log must be read. layout
 // is as for NewOperator.
-func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point) (crdt.Point, error) {
+func (f *Batcher) Add(source crdt.Source, layout decode.Layout, points []crdt.Point) (crdt.Point, error) {
 	if source.Region != f.origin {
 		return crdt.Point{}, fmt.Errorf("source %s in a feed of origin %s", source, f.origin)
 	}
@@ -125,7 +125,7 @@ func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point
 }
 
 // least returns the lowest of the points of the shards that are not parked.
-func (f *Feed) least(source crdt.Source, points []crdt.Point) (crdt.Point, error) {
+func (f *Batcher) least(source crdt.Source, points []crdt.Point) (crdt.Point, error) {
 	least := crdt.Point{Offset: -1}
 	for i, p := range points {
 		if !f.parked[i] && (least.Offset < 0 || p.Offset < least.Offset) {
@@ -155,7 +155,7 @@ func (s *fed) lookUpTo(parked []bool) {
 
 // Park leaves a shard behind, so that it blocks no source: its batch is dropped, nothing is folded or flushed for it, and
 // Add does not look at its point. Reset resumes it.
-func (f *Feed) Park(shard int) {
+func (f *Batcher) Park(shard int) {
 	f.empty(shard)
 	f.parked[shard] = true
 	for _, s := range f.sources {
@@ -164,7 +164,7 @@ func (f *Feed) Park(shard int) {
 }
 
 // empty drops a shard's batch, with what waits for it.
-func (f *Feed) empty(shard int) {
+func (f *Batcher) empty(shard int) {
 	f.foldWaiting()
 	f.bytes -= f.batches[shard].size()
 	f.batches[shard].reset()
@@ -175,16 +175,16 @@ func (f *Feed) empty(shard int) {
 }
 
 // Parked reports whether a shard is left behind.
-func (f *Feed) Parked(shard int) bool { return f.parked[shard] }
+func (f *Batcher) Parked(shard int) bool { return f.parked[shard] }
 
-func (f *Feed) find(source crdt.Source) (int, bool) {
+func (f *Batcher) find(source crdt.Source) (int, bool) {
 	return slices.BinarySearchFunc(f.sources, source, func(s *fed, t crdt.Source) int {
 		return crdt.CompareSources(s.source, t)
 	})
 }
 
 // Point returns a source's point. The next record to be read is the first at or above its offset.
-func (f *Feed) Point(source crdt.Source) (crdt.Point, bool) {
+func (f *Batcher) Point(source crdt.Source) (crdt.Point, bool) {
 	i, ok := f.find(source)
 	if !ok {
 		return crdt.Point{}, false
@@ -193,16 +193,16 @@ func (f *Feed) Point(source crdt.Source) (crdt.Point, bool) {
 }
 
 // Size returns about how many bytes of memory the batches take.
-func (f *Feed) Size() int { return f.bytes }
+func (f *Batcher) Size() int { return f.bytes }
 
 // Reader takes the records of one source of a feed. It is valid until the source is removed.
 type Reader struct {
-	feed *Feed
+	feed *Batcher
 	fed  *fed
 }
 
 // Reader returns the reader of a source. It fails with ErrNoSource.
-func (f *Feed) Reader(source crdt.Source) (Reader, error) {
+func (f *Batcher) Reader(source crdt.Source) (Reader, error) {
 	i, ok := f.find(source)
 	if !ok {
 		return Reader{}, fmt.Errorf("%w: %s", ErrNoSource, source)
@@ -298,7 +298,7 @@ func (s *fed) check(before, after crdt.Point, parked []bool) error {
 }
 
 // FoldWaiting folds the records that Take has left to it.
-func (f *Feed) FoldWaiting() {
+func (f *Batcher) FoldWaiting() {
 	f.foldWaiting()
 	for _, l := range f.lent {
 		l.lent = false
@@ -306,16 +306,16 @@ func (f *Feed) FoldWaiting() {
 	f.lent = f.lent[:0]
 }
 
-func (f *Feed) foldWaiting() { f.bytes += f.waiting.fold() }
+func (f *Batcher) foldWaiting() { f.bytes += f.waiting.fold() }
 
 // BatchLen returns how many slots a shard's batch touches, and BatchSize about how many bytes it takes.
-func (f *Feed) BatchLen(shard int) int { return f.batches[shard].len() }
+func (f *Batcher) BatchLen(shard int) int { return f.batches[shard].len() }
 
 // BatchSize returns about how many bytes of memory a shard's batch takes.
-func (f *Feed) BatchSize(shard int) int { return f.batches[shard].size() }
+func (f *Batcher) BatchSize(shard int) int { return f.batches[shard].size() }
 
 // Moved reports whether a shard's next Advance would move any source.
-func (f *Feed) Moved(shard int) bool {
+func (f *Batcher) Moved(shard int) bool {
 	if f.parked[shard] {
 		return false
 	}
@@ -328,7 +328,7 @@ func (f *Feed) Moved(shard int) bool {
 }
 
 // Ranges returns how many sources a shard's next Advance would move.
-func (f *Feed) Ranges(shard int) (n int) {
+func (f *Batcher) Ranges(shard int) (n int) {
 	for _, s := range f.sources {
 		if s.op.point.Offset > s.shards[shard].from.Offset {
 			n++
@@ -338,7 +338,7 @@ func (f *Feed) Ranges(shard int) (n int) {
 }
 
 // Sent returns the offset of a source at which a shard's next Advance begins. ok is false if the feed does not hold the source.
-func (f *Feed) Sent(shard int, source crdt.Source) (offset int64, ok bool) {
+func (f *Batcher) Sent(shard int, source crdt.Source) (offset int64, ok bool) {
 	i, ok := f.find(source)
 	if !ok {
 		return 0, false
@@ -347,7 +347,7 @@ func (f *Feed) Sent(shard int, source crdt.Source) (offset int64, ok bool) {
 }
 
 // Gathered reports whether a shard's batch has a key that matches. The shard has that batch once it has reached the offset of the source.
-func (f *Feed) Gathered(shard int, matches func(key []byte) bool) (source crdt.Source, offset int64, ok bool) {
+func (f *Batcher) Gathered(shard int, matches func(key []byte) bool) (source crdt.Source, offset int64, ok bool) {
 	if f.foldWaiting(); f.batches[shard].anyKey(matches) {
 		for _, s := range f.sources {
 			if s.op.point.Offset > s.shards[shard].from.Offset {
@@ -359,7 +359,7 @@ func (f *Feed) Gathered(shard int, matches func(key []byte) bool) (source crdt.S
 }
 
 // Unsent reports whether any shard's next Advance would move a source.
-func (f *Feed) Unsent(source crdt.Source) bool {
+func (f *Batcher) Unsent(source crdt.Source) bool {
 	i, ok := f.find(source)
 	if !ok {
 		return false
@@ -376,7 +376,7 @@ func (f *Feed) Unsent(source crdt.Source) bool {
 // Flush returns a shard's next Advance: the range of each source that moved since the last one, and the batch, which is
 // then empty. It returns nil if no source moved. The next Flush continues where this one ends, whatever the outcome; if the
 // shard refuses, call Reset.
-func (f *Feed) Flush(shard int) *crdt.Advance {
+func (f *Batcher) Flush(shard int) *crdt.Advance {
 	if f.parked[shard] {
 		return nil
 	}
@@ -404,7 +404,7 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 // again from a lower point; the other shards' batches are kept. Sources missing from points go back to the end of their
 // last sent Advance. A misfit is a source of which the shard holds a different history (ErrMismatch); the caller must
 // remove it.
-func (f *Feed) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits []crdt.Source) {
+func (f *Batcher) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits []crdt.Source) {
 	f.empty(shard)
 	f.parked[shard] = false
 	for _, s := range f.sources {
@@ -431,7 +431,7 @@ func (f *Feed) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits []
 
 // Remove drops a source. Shards whose batch holds any of its records lose the whole batch, so other sources may have to be
 // read again: Remove returns them as Reset does. A source that was flushed for all shards costs the others nothing.
-func (f *Feed) Remove(source crdt.Source) ([]Rewind, error) {
+func (f *Batcher) Remove(source crdt.Source) ([]Rewind, error) {
 	i, ok := f.find(source)
 	if !ok {
 		return nil, fmt.Errorf("%w: %s", ErrNoSource, source)

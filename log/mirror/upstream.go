@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// feed is the place to read one topic from: its origin, or another region's copy of it. It belongs to one goroutine.
-type feed interface {
+// upstream is the place to read one topic from: its origin, or another region's copy of it. It belongs to one goroutine.
+type upstream interface {
 	// region returns the region whose cluster is read.
 	region() crdt.RegionID
 	// describe returns the topic's number of partitions and its settings. It is called first.
@@ -34,17 +34,17 @@ type end struct {
 	heard  time.Time
 }
 
-// originFeed reads a topic at its origin.
-type originFeed struct {
+// originUpstream reads a topic at its origin.
+type originUpstream struct {
 	config *Config
 	client Client
 	topic  string
 	id     log.TopicID // set by describe
 }
 
-func (f *originFeed) region() crdt.RegionID { return f.config.From.Region }
+func (f *originUpstream) region() crdt.RegionID { return f.config.From.Region }
 
-func (f *originFeed) describe(ctx context.Context) (int32, map[string]string, error) {
+func (f *originUpstream) describe(ctx context.Context) (int32, map[string]string, error) {
 	found, err := f.client.Describe(ctx, f.topic)
 	if err != nil {
 		return 0, nil, err
@@ -68,7 +68,7 @@ func (f *originFeed) describe(ctx context.Context) (int32, map[string]string, er
 
 // refuseCopy checks whether a topic that is named like a copy is one, before anything is created for it. An empty topic can't
 // tell.
-func (f *originFeed) refuseCopy(ctx context.Context) error {
+func (f *originUpstream) refuseCopy(ctx context.Context) error {
 	if !namedAsCopy(f.topic) {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (f *originFeed) refuseCopy(ctx context.Context) error {
 }
 
 // find continues a copy only if the origin still holds what was copied.
-func (f *originFeed) find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error) {
+func (f *originUpstream) find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error) {
 	at := log.Position{Partition: p, TopicID: f.id}
 	if own != nil && own.TopicID == f.id {
 		at.Offset = own.Next
@@ -116,7 +116,7 @@ func (f *originFeed) find(ctx context.Context, p log.Partition, own *Reach) (*en
 
 // unchanged checks that the origin still holds the last copied record. If retention has removed that record, it proves
 // nothing. Whether the origin still reaches the copy's end is checked when reading begins.
-func (f *originFeed) unchanged(ctx context.Context, r *Reach) error {
+func (f *originUpstream) unchanged(ctx context.Context, r *Reach) error {
 	if r.Last == (crdt.Hash{}) {
 		return nil
 	}
@@ -135,9 +135,11 @@ func (f *originFeed) unchanged(ctx context.Context, r *Reach) error {
 	return nil
 }
 
-func (f *originFeed) Open(logger hclog.Logger) (log.Consumer, error) { return f.client.Open(logger) }
+func (f *originUpstream) Open(logger hclog.Logger) (log.Consumer, error) {
+	return f.client.Open(logger)
+}
 
-func (f *originFeed) ends(ctx context.Context) (map[int32]end, error) {
+func (f *originUpstream) ends(ctx context.Context) (map[int32]end, error) {
 	spans, err := f.client.Spans(ctx, f.topic)
 	out, now := make(map[int32]end, len(spans)), time.Now()
 	for p, span := range spans {
@@ -146,17 +148,17 @@ func (f *originFeed) ends(ctx context.Context) (map[int32]end, error) {
 	return out, err
 }
 
-// relayFeed reads a topic from another region's copy of it.
-type relayFeed struct {
+// relayUpstream reads a topic from another region's copy of it.
+type relayUpstream struct {
 	Copies
 	client Client
 	holder crdt.RegionID // the region that has the copy
 	topic  string
 }
 
-func (f *relayFeed) region() crdt.RegionID { return f.holder }
+func (f *relayUpstream) region() crdt.RegionID { return f.holder }
 
-func (f *relayFeed) describe(ctx context.Context) (int32, map[string]string, error) {
+func (f *relayUpstream) describe(ctx context.Context) (int32, map[string]string, error) {
 	name := Topic(f.Copies.region, f.topic)
 	found, err := f.client.Describe(ctx, name)
 	if err != nil {
@@ -177,7 +179,7 @@ func (f *relayFeed) describe(ctx context.Context) (int32, map[string]string, err
 }
 
 // find makes the reader compare the last copied record with the same one in the other copy.
-func (f *relayFeed) find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error) {
+func (f *relayUpstream) find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error) {
 	if own != nil {
 		at := own.Position
 		return resumeEncoder(f.Copies.region, *own), at, nil
@@ -187,7 +189,7 @@ func (f *relayFeed) find(ctx context.Context, p log.Partition, own *Reach) (*enc
 	return newEncoder(Origin{Region: f.Copies.region, Partition: p, TopicID: reach.TopicID, Life: reach.Life}, start), at, err
 }
 
-func (f *relayFeed) ends(ctx context.Context) (map[int32]end, error) {
+func (f *relayUpstream) ends(ctx context.Context) (map[int32]end, error) {
 	reaches, err := f.reaches(ctx, f.topic)
 	out := make(map[int32]end, len(reaches))
 	for i, r := range reaches {

@@ -22,8 +22,8 @@ const (
 	maxRegistry   = 2 << 20 // bytes of registry entries in a message, unless one batch has more; with maxParted they fit into a command
 )
 
-// feed serves one Pull stream.
-type feed struct {
+// pullStream serves one Pull stream.
+type pullStream struct {
 	server   *Server
 	shard    *Shard
 	stream   grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]
@@ -41,7 +41,7 @@ type feed struct {
 	heardAt time.Time
 }
 
-func (f *feed) run(ctx context.Context) error {
+func (f *pullStream) run(ctx context.Context) error {
 	replica, timing := f.shard.o.Replica, f.shard.o.Timing
 	defer f.out.close()
 	f.heardAt = time.Now()
@@ -83,7 +83,7 @@ func (f *feed) run(ctx context.Context) error {
 }
 
 // listen processes the puller's messages.
-func (f *feed) listen() error {
+func (f *pullStream) listen() error {
 	list, err := f.in.take()
 	if now := time.Now(); len(list) > 0 {
 		f.heardAt = now
@@ -103,7 +103,7 @@ func (f *feed) listen() error {
 }
 
 // step sends what is pending. more reports whether anything is left.
-func (f *feed) step(now time.Time) (more bool, err error) {
+func (f *pullStream) step(now time.Time) (more bool, err error) {
 	m := &peerv1.PullResponse{}
 	f.out.release(now)
 	scanned := true
@@ -165,7 +165,7 @@ type registryMark struct{ epoch, position uint64 }
 
 // entriesOfRegistry returns the next registry entries to send, on shard 0. If the puller's last entry is not in this
 // region's registry, the two have diverged or this one is behind. If this one wins, all of it is sent.
-func (f *feed) entriesOfRegistry() (list [][]byte) {
+func (f *pullStream) entriesOfRegistry() (list [][]byte) {
 	r := f.shard.o.Replica.State().Registry()
 	if !r.Holds(f.registry.epoch, f.registry.position) {
 		if epoch, _ := r.Last(); epoch <= f.registry.epoch {

@@ -128,7 +128,7 @@ type world struct {
 	file   string
 	logs   map[crdt.Source][]log.Record
 	shards []*shardModel
-	feed   *Feed
+	feed   *Batcher
 	net    []message // Advances in progress, in any order
 	old    []message // sent once: zombies
 }
@@ -136,7 +136,7 @@ type world struct {
 type message struct {
 	shard int
 	adv   *crdt.Advance
-	feed  *Feed
+	feed  *Batcher
 }
 
 func (w *world) must(err error) {
@@ -147,7 +147,7 @@ func (w *world) must(err error) {
 
 // restart makes a new feed at the shards' points, as after a crash.
 func (w *world) restart() {
-	w.feed = NewFeed(parseJob(w.t, w.file).Plan(), crdt.GenerationID{1}, "us", len(w.shards))
+	w.feed = NewBatcher(parseJob(w.t, w.file).Plan(), crdt.GenerationID{1}, "us", len(w.shards))
 	for _, src := range feedSources {
 		w.add(src)
 	}
@@ -326,7 +326,7 @@ func ridesOf(n int) []log.Record {
 func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 	j := parseJob(t, feedJob(windows[0]))
 	recs := ridesOf(10)
-	readAll := func(f *Feed, recs []log.Record) error {
+	readAll := func(f *Batcher, recs []log.Record) error {
 		r, err := f.Reader(rides)
 		if err != nil {
 			t.Fatal(err)
@@ -339,7 +339,7 @@ func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 		return nil
 	}
 	first := crdt.FirstPoint(rides, 0)
-	f := NewFeed(j.Plan(), crdt.GenerationID{1}, "us", 2)
+	f := NewBatcher(j.Plan(), crdt.GenerationID{1}, "us", 2)
 	if _, err := f.Add(rides, decode.Layout{}, []crdt.Point{first, first}); err != nil {
 		t.Fatal(err)
 	}
@@ -354,7 +354,7 @@ func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 
 	rewritten := ridesOf(10)
 	rewritten[3].Value = []byte(`{"ts":23,"city":3,"fare":2}`)
-	again := NewFeed(j.Plan(), crdt.GenerationID{1}, "us", 2)
+	again := NewBatcher(j.Plan(), crdt.GenerationID{1}, "us", 2)
 	if from, err := again.Add(rides, decode.Layout{}, []crdt.Point{first, at6}); err != nil || from != first {
 		t.Fatalf("from %v, %v", from, err)
 	}
@@ -379,7 +379,7 @@ func TestARewrittenLogStopsItsSourceAndNothingOfItIsFolded(t *testing.T) {
 func TestAShardThatFallsBackRewindsItsSourceAndNothingCountsTwice(t *testing.T) {
 	j := parseJob(t, feedJob(windows[0]))
 	first := crdt.FirstPoint(rides, 0)
-	f := NewFeed(j.Plan(), crdt.GenerationID{1}, "us", 2)
+	f := NewBatcher(j.Plan(), crdt.GenerationID{1}, "us", 2)
 	if _, err := f.Add(rides, decode.Layout{}, []crdt.Point{first, first}); err != nil {
 		t.Fatal(err)
 	}
@@ -426,7 +426,7 @@ func TestAShardThatFallsBackRewindsItsSourceAndNothingCountsTwice(t *testing.T) 
 
 func TestAFeedRefusesForeignRepeatedAndIncompleteSources(t *testing.T) {
 	j := parseJob(t, feedJob(windows[0]))
-	f := NewFeed(j.Plan(), crdt.GenerationID{1}, "us", 1)
+	f := NewBatcher(j.Plan(), crdt.GenerationID{1}, "us", 1)
 	first := crdt.FirstPoint(rides, 0)
 	elsewhere := rides
 	elsewhere.Region = "eu"

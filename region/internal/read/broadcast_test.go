@@ -28,8 +28,8 @@ func watcher(keys ...string) *watch {
 	return w
 }
 
-func testFeed(ws ...*watch) *feed {
-	f := &feed{pace: &pacer{}, spec: new(plan.Stage)}
+func testBroadcast(ws ...*watch) *broadcast {
+	f := &broadcast{pace: &pacer{}, spec: new(plan.Stage)}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
 	for _, w := range ws {
@@ -41,7 +41,7 @@ func testFeed(ws ...*watch) *feed {
 // A change goes to the watchers of its key.
 func TestAChangeGoesOnlyToTheWatchersOfItsKey(t *testing.T) {
 	x, y, all := watcher("x"), watcher("y", "z"), watcher()
-	f := testFeed(x, y, all)
+	f := testBroadcast(x, y, all)
 	f.tell(t.Context(), &changes{rows: []*job.Row{{Key: []byte("x")}, {Key: []byte("q")}, {Key: []byte("x"), End: 1}}})
 	if len(x.mu.queue) != 1 || x.mu.rows != 2 || len(y.mu.queue) != 0 || all.mu.rows != 3 {
 		t.Errorf("x has %d, y %d, all %d", x.mu.rows, y.mu.rows, all.mu.rows)
@@ -51,13 +51,13 @@ func TestAChangeGoesOnlyToTheWatchersOfItsKey(t *testing.T) {
 	}
 }
 
-// However many watchers there are, a node serves them no faster than its pace. Neither a feed with thousands of watchers nor
+// However many watchers there are, a node serves them no faster than its pace. Neither a broadcast with thousands of watchers nor
 // one with a long message holds up another.
 func TestWatchersAreToldAtAPace(t *testing.T) {
 	for name, rows := range map[string]int{"many": 1, "long": 10_000} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				busy, quiet := testFeed(), testFeed()
+				busy, quiet := testBroadcast(), testBroadcast()
 				quiet.pace = busy.pace
 				for range 10_000 / rows * 2 {
 					busy.add(watcher("x"))
@@ -75,7 +75,7 @@ func TestWatchersAreToldAtAPace(t *testing.T) {
 					asked := time.Now()
 					quiet.tell(t.Context(), &changes{rows: []*job.Row{{Key: []byte("y")}}})
 					if d, most := time.Since(asked), 20*(perMessage+perRow)*3; d > most {
-						t.Errorf("20 watchers of a quiet feed are told within %v, want %v", d, most)
+						t.Errorf("20 watchers of a quiet broadcast are told within %v, want %v", d, most)
 					}
 				}
 				all := time.Duration(10_000/rows*2)*(perMessage+time.Duration(rows)*perRow) + 200*(perMessage+perRow)
@@ -98,7 +98,7 @@ func TestWatchersShareAMessage(t *testing.T) {
 		ws[i].segment.from, ws[i].segment.to = crdt.MinTime, crdt.MaxTime
 		ws[i].send = func(m any) error { sent[i] = m; return nil }
 	}
-	f := testFeed(ws...)
+	f := testBroadcast(ws...)
 	say := func(r *job.Row) {
 		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{Shard: 3}, rows: []*job.Row{r}})
 		for _, w := range ws {
@@ -132,7 +132,7 @@ func TestWatchersShareAMessage(t *testing.T) {
 // A replica that was behind gets the leader's state instead of commands. Its watchers read all rows: otherwise they would
 // never hear of the changes in between.
 func TestWatchersHearOfAStateFromElsewhere(t *testing.T) {
-	f := testFeed(watcher())
+	f := testBroadcast(watcher())
 	f.generation = registry.GenerationOf(1, 1)
 	f.observe(shard.Change{Generation: registry.GenerationOf(1, 2), Whole: true})
 	if f.mu.all || f.mu.look {
@@ -146,7 +146,7 @@ func TestWatchersHearOfAStateFromElsewhere(t *testing.T) {
 // A watcher that does not read holds no more than its limit, and then has to read all rows.
 func TestAWatcherThatFallsBehindHoldsABound(t *testing.T) {
 	w := watcher()
-	f := testFeed(w)
+	f := testBroadcast(w)
 	rows := make([]*job.Row, 1000)
 	for i := range rows {
 		rows[i] = &job.Row{Key: fmt.Append(nil, i)}
@@ -164,7 +164,7 @@ func TestAWatcherThatFallsBehindHoldsABound(t *testing.T) {
 
 // The cost of sending a change does not depend on how many watch other keys.
 func TestWatchersOfOtherKeysCostNothing(t *testing.T) {
-	f := testFeed()
+	f := testBroadcast()
 	for i := range 10_000 {
 		f.add(watcher(fmt.Sprint(i)))
 	}
