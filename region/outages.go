@@ -75,7 +75,7 @@ func (n *Node) readLogs() ([]string, []log.Partition) {
 func (n *Node) askAboutLogs(ctx context.Context, region crdt.RegionID) (out *peerv1.LogsResponse, err error) {
 	first := n.local.Get(0)
 	st := first.State()
-	if st.Format < format.Repair || st.Removed() || st.Registry().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
+	if st.Format < format.Absence || st.Removed() || st.Registry().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
 		return nil, nil
 	}
 	in := &peerv1.LogsRequest{Hello: workflow.HelloOf(n.o.Config, n.o.Config.Region)}

@@ -31,7 +31,11 @@ const (
 	SortedSlots = 13 // a later stage keeps what it can't subtract in sorted slots
 	Graphs      = 13 // any stage reads topics and any earlier stages
 	Marks       = 13 // the outboxes of a job with stages have marks in place of dirty rows
-	Repair      = 13 // sinks are repaired, sources are left out one by one, and switches keep history
+	Repair      = 13 // sinks are read back and repaired
+	Absence     = 13 // unreadable sources are left out one by one, and a deployment has defaults for outages
+	History     = 13 // a switch keeps the history that a replay cannot read
+	Caveats     = 13 // a stage keeps the caveats of the rows that it was fed
+	RevisedSQL  = 13 // jobs pin OVER, semi-joins, and the corrections of the second translation
 	Imports     = 14 // jobs have the types, functions and sinks that scripts of other engines need
 	Scopes      = 14 // a job's state may stay in its region
 	Recall      = 15 // a region takes back a dropped delete that hides a version in another

@@ -28,7 +28,7 @@ var valkey = &Kind{
 }
 
 // valkeyAddresses is the version of a sink that is Addressed.
-var valkeyAddresses = Pin{Name: PinPrefix + "valkey", Version: 2, Format: format.Repair}
+var valkeyAddresses = Pin{Name: PinPrefix + "valkey", Version: 2, Format: format.RevisedSQL}
 
 // ValkeySink is a set of keys in a server of Valkey or Redis.
 type ValkeySink struct {

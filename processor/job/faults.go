@@ -16,7 +16,7 @@ import (
 // translation by what that wrote.
 
 // sqlCorrected came with the corrected translation. It brings expr.Checker.SQLNumbers.
-var sqlCorrected = builtinRow{"nulls", 2, format.Repair}
+var sqlCorrected = builtinRow{"nulls", 2, format.RevisedSQL}
 
 func (j *Job) sqlNumbers() bool { return j.sqlNulls && j.versions.of("nulls") > 1 }
 

@@ -19,7 +19,7 @@ func (c *Coordinator) decideCopy(ctx context.Context, reg *registry.Registry, g 
 		return missing, nil
 	}
 	sealedFor := g.ID // the copy brings the logs that were sealed before it began
-	if c.o.Shards.State(0).Format < format.Repair {
+	if c.o.Shards.State(0).Format < format.History {
 		sealedFor = original.ID
 	}
 	copied := func(s crdt.Source) bool { return sealBefore(reg, sealedFor, s) == nil }

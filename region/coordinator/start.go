@@ -143,7 +143,7 @@ func readUntil(state *shard.State, g *shard.Generation, s crdt.Source, offset in
 // unreadUntil returns what a region records of sealed logs and removed regions while an older build may decide a switch. This one
 // compares the generations when it decides, since a replay may yet inherit those records.
 func unreadUntil(state *shard.State, g *shard.Generation) int64 {
-	if state.Format >= format.Repair {
+	if state.Format >= format.History {
 		return crdt.MinTime
 	}
 	return switching.UnreadUntil(state, g)

@@ -28,7 +28,7 @@ type runner struct {
 	e *Emission
 	outletID
 	job      string // the name of the job
-	volatile bool   // see refill.go
+	volatile bool   // see probe.go
 	logger   hclog.Logger
 	wake     chan struct{} // ends a wait
 

@@ -34,7 +34,7 @@ func (s lifecycleService) SetDefaults(ctx context.Context, in *watershedv1.SetDe
 	if err := s.refuseWitness(); err != nil {
 		return nil, err
 	}
-	if s.Workflows.CommonFormat(ctx) < format.Repair {
+	if s.Workflows.CommonFormat(ctx) < format.Absence {
 		return nil, errOutageFormat
 	}
 	result, err := s.Workflows.Submit(ctx, &registry.SetDefaults{Defaults: d})

@@ -36,8 +36,8 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 		switch {
 		case !st.Missed(origin):
 			err = errors.New("a log there was sealed")
-		case c.Workflows.CommonFormat(ctx) < format.Repair:
-			err = fmt.Errorf("reading a copy needs format %d", format.Repair)
+		case c.Workflows.CommonFormat(ctx) < format.History:
+			err = fmt.Errorf("reading a copy needs format %d", format.History)
 		default:
 			some, err = c.o.Coordinator.Borrow(ctx, j, serving, origin)
 		}

@@ -29,7 +29,7 @@ const (
 )
 
 var errOutageFormat = status.Errorf(codes.FailedPrecondition,
-	"this needs format %d (watershed upgrade); until then, apply each job with emit.unreachable", format.Repair)
+	"this needs format %d (watershed upgrade); until then, apply each job with emit.unreachable", format.Absence)
 
 func (s *Server) refuseWitness() error {
 	if s.o.Witness() {
@@ -61,7 +61,7 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 			in.GetRegion(), strings.Join(holders, ", "))
 	}
 	first, region := s.o.Router.State(0), crdt.RegionID(in.GetRegion())
-	if first.Format < format.Repair {
+	if first.Format < format.Absence {
 		return nil, errOutageFormat
 	}
 	if err := s.declareAway(ctx, region); err != nil {

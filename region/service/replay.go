@@ -200,7 +200,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 	}); err != nil {
 		return nil, plan, status.Errorf(codes.Unavailable, "job %s has yet to begin in %s", l.Job, c.o.Region)
 	}
-	a.inherits = len(unreadable(c.o.Router.State(0), a.serving)) > 0 && c.Workflows.CommonFormat(ctx) >= format.Repair
+	a.inherits = len(unreadable(c.o.Router.State(0), a.serving)) > 0 && c.Workflows.CommonFormat(ctx) >= format.History
 	e, _ := a.reg.Job(l.Serving().Name)
 	var found findings
 	a.job, found = c.check(ctx, c.fileName(), c.file(e))

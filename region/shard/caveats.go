@@ -126,7 +126,7 @@ func (s *Snapshot) Found(g *StageView) Caveats {
 
 // FeedCaveats is Found, if the format in force lets a Feed carry that.
 func (s *Snapshot) FeedCaveats(g *StageView) Caveats {
-	if s.Format < format.Repair {
+	if s.Format < format.Caveats {
 		return Caveats{}
 	}
 	return s.Found(g)

@@ -55,9 +55,9 @@ type Feed struct {
 	Narrow bool
 	// Torn says of a chunk that it ends among the sorted slots of one row. If it changes any, the stage is not Fed until the round ends.
 	Torn bool
-	// Partial says that sources were left out of some of the rows up to Cursor. It is not set before format.Repair.
+	// Partial says that sources were left out of some of the rows up to Cursor. It is not set before format.Absence.
 	Partial bool
-	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own. There are none before format.Repair.
+	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own. There are none before format.Caveats.
 	Caveats Caveats
 }
 
@@ -84,7 +84,7 @@ func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 func (s *Snapshot) NewFeed(g *OutletView) Feed {
 	return Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
 		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
-		Partial: s.Format >= format.Repair && g.FeedsPartial(g.Outbox.Open.To)}
+		Partial: s.Format >= format.Absence && g.FeedsPartial(g.Outbox.Open.To)}
 }
 
 // SettledUpTo returns the Settled of a Feed of the stage's windows up to to.

@@ -109,7 +109,7 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	if a.st.Format >= format.Eras {
 		a.Clear(keyspace.PrefixRange(name(nameEra, c.ID[:])))
 	}
-	if a.st.Format >= format.Repair {
+	if a.st.Format >= format.Absence {
 		a.Set(absenceKey(c.ID), nil)
 	}
 	if g.dropped != nil {

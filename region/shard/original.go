@@ -39,7 +39,7 @@ func (s *State) AwaitingCopy(self crdt.RegionID) iter.Seq2[crdt.GenerationID, cr
 					continue
 				}
 				for _, origin := range original.Origins() {
-					due := (origin == self && g.Declared(self)) || (s.Format >= format.Repair && s.Missed(origin))
+					due := (origin == self && g.Declared(self)) || (s.Format >= format.History && s.Missed(origin))
 					if due && s.Original(g, origin) != nil && !yield(x.ID, origin) {
 						return
 					}
@@ -57,7 +57,7 @@ func (s *State) Missed(region crdt.RegionID) bool {
 // Inherits reports whether a generation is to get an origin's records although nobody may read them in the origin's own logs.
 func (s *State) Inherits(g *Generation, origin crdt.RegionID) bool {
 	l := s.Lineage(g)
-	return s.Format >= format.Repair && l != nil && (s.Original(g, origin) != nil || (l.Borrows(g.ID, origin) && s.Missed(origin)))
+	return s.Format >= format.History && l != nil && (s.Original(g, origin) != nil || (l.Borrows(g.ID, origin) && s.Missed(origin)))
 }
 
 // barred reports whether a seal keeps a generation's source from going from an offset to a point. A generation that began after the seal
@@ -68,7 +68,7 @@ func (s *State) barred(g *Generation, source crdt.Source, from int64, to crdt.Po
 	}
 	mine, told := s.part(g)
 	successor := told && (mine.CopyOf != crdt.GenerationID{} || s.Lineage(g).Borrows(g.ID, source.Region))
-	return s.Format < format.Repair || !successor || !s.seals.Bequeaths(g.ID, source, to.Offset)
+	return s.Format < format.History || !successor || !s.seals.Bequeaths(g.ID, source, to.Offset)
 }
 
 // hasRead reports whether any source of an origin is beyond its first point.

@@ -52,7 +52,7 @@ type Generation struct {
 	// Watermark is the least watermark of the active sources, Partial the same without those that are left out. Both are of
 	// the clock part and never go back. Partial is never below Watermark. In a job that SendsAhead it is beyond all rows.
 	Watermark, Partial int64
-	Excluded           []crdt.RegionID // in place of Absence before format.Repair: unreachable regions; sorted
+	Excluded           []crdt.RegionID // in place of Absence before format.Absence: unreachable regions; sorted
 	Absence            Absence         // what Partial leaves out
 	// Expired counts records of this region's Advances that the horizon had already passed: it is a metric, and not part of
 	// any digest.

@@ -180,7 +180,7 @@ func (d *Decider) unreachable(s *Observation, p *peer.View) bool {
 	return slices.Contains(s.State.Unreachable, p.Region) && !p.Connected
 }
 
-// reach returns which regions can't be reached, where that has changed. Before format.Repair it also says which of them each
+// reach returns which regions can't be reached, where that has changed. Before format.Absence it also says which of them each
 // generation fires without. From then on region/internal/absence decides that.
 func (d *Decider) reach(s *Observation) shard.Command {
 	c := &shard.Reach{}
@@ -196,7 +196,7 @@ func (d *Decider) reach(s *Observation) shard.Command {
 		for i := range s.Peers {
 			p := &s.Peers[i]
 			partial := g.Plan.Emit.Partial && s.Now.Sub(p.Heard) >= time.Duration(g.Plan.Emit.PartialAfter)*time.Millisecond
-			if slices.Contains(c.Unreachable, p.Region) && partial && s.State.Format < format.Repair {
+			if slices.Contains(c.Unreachable, p.Region) && partial && s.State.Format < format.Absence {
 				without = append(without, p.Region)
 			}
 		}

@@ -21,7 +21,7 @@ import (
 // movesWithin is how long a generation that follows a mirror's copy may stand still.
 const movesWithin = time.Second
 
-// allowFor adds to a hold what needs format.Repair.
+// allowFor adds to a hold what needs format.History.
 func (w *Runner) allowFor(ctx context.Context, h *registry.Hold, in *watershedv1.SwitchRequest) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(in.GetDropHistory()))) {
 		_, listed := w.Member(name)
@@ -34,9 +34,9 @@ func (w *Runner) allowFor(ctx context.Context, h *registry.Hold, in *watershedv1
 	if g := st.Generation(h.To); len(h.Drop) == 0 && g != nil && !g.Plan.Needs().Pairs {
 		return nil
 	}
-	h.Seams = st.Format >= format.Repair && w.CommonFormat(ctx) >= format.Repair
+	h.Seams = st.Format >= format.History && w.CommonFormat(ctx) >= format.History
 	if len(h.Drop) > 0 && !h.Seams {
-		return refuse("--drop-history needs format %d, which is not in force in every region: run watershed upgrade", format.Repair)
+		return refuse("--drop-history needs format %d, which is not in force in every region: run watershed upgrade", format.History)
 	}
 	return nil
 }

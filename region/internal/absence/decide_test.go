@@ -47,7 +47,7 @@ func newRig(t *testing.T, emit string) *rig {
 	r.a, r.b, r.c = &r.regions[0], &r.regions[1], &r.regions[2]
 	r.open()
 	t.Cleanup(func() { r.must(r.machine.Close()) })
-	r.apply(&shard.Raise{Format: format.Repair}, r.job.Add, r.job.Sources("a", 1), r.job.Sources("b", 2), r.job.Sources("c", 1))
+	r.apply(&shard.Raise{Format: format.Absence}, r.job.Add, r.job.Sources("a", 1), r.job.Sources("b", 2), r.job.Sources("c", 1))
 	r.read(10, a0, b0, b1, c0)
 	r.earlier = r.state
 	return r

@@ -69,7 +69,7 @@ func Run(ctx context.Context, o Options) {
 	successors := make(chan []crdt.RegionID)
 	defer clock.Beside(ctx, func(ctx context.Context) { l.handOver(ctx, successors) })()
 	for pause := lookEvery; rest(ctx, pause); {
-		if o.Replica.State().Format < format.Repair {
+		if o.Replica.State().Format < format.Absence {
 			continue
 		}
 		s := l.look(time.Now())

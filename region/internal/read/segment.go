@@ -181,14 +181,14 @@ func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int6
 func (x *segment) checkRetired(st *shard.State, v view) error {
 	part, _ := v.lineage.Generation(x.generation)
 	g := x.in(st)
-	if g == nil || x.upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.Repair) {
+	if g == nil || x.upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.History) {
 		return nil
 	}
 	if g.Watermark != crdt.MinTime || g.Horizon >= x.upTo {
 		return nil
 	}
 	advice := "try again"
-	if st.Format < format.Repair {
+	if st.Format < format.History {
 		advice = "run watershed upgrade"
 	}
 	return status.Errorf(codes.Unavailable, "this region has yet to take the windows of %s from the others: %s, or read --from %s",

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// historyVersion is the first byte of a Lineage that needs format.Repair. What that brings follows the other fields.
+// historyVersion is the first byte of a Lineage that needs format.History. What that brings follows the other fields.
 const historyVersion = 2
 
 // Borrowed is a log of a lost or removed region that a generation reads from a mirror's copy. That region can't decide where the
@@ -37,7 +37,7 @@ type Seam struct {
 // Format returns the format that must be in force for the Lineage.
 func (l Lineage) Format() uint32 {
 	if len(l.Borrowed)+len(l.Dropped)+len(l.Seams) > 0 || (l.Hold != nil && (len(l.Hold.Drop) > 0 || l.Hold.Seams)) {
-		return format.Repair
+		return format.History
 	}
 	return format.Lineages
 }
@@ -126,7 +126,7 @@ func (r *Reader) history(l *Lineage) {
 		l.Hold.Drop = r.Regions()
 		l.Hold.Seams = r.Bool()
 	}
-	if r.Err == nil && l.Format() != format.Repair {
+	if r.Err == nil && l.Format() != format.History {
 		r.Fail("a lineage of version %d that needs none", historyVersion)
 	}
 }

@@ -20,7 +20,7 @@ var Commands = []CommandKind{
 	{Kind: Kind{53, format.Verdicts, "enter_verdict"}, New: newCommand[EnterVerdict]},
 	{Kind: Kind{128, format.Lineages, "set_lineage"}, New: newCommand[SetLineage]},
 	{Kind: Kind{129, format.Lineages, "job_begin"}, New: newCommand[JobBegin], Grows: true},
-	{Kind: Kind{171, format.Repair, "set_defaults"}, New: newCommand[SetDefaults]},
+	{Kind: Kind{171, format.Absence, "set_defaults"}, New: newCommand[SetDefaults]},
 	{Kind: Kind{176, format.Undo, "job_undo"}, New: newCommand[JobUndo]},
 	{Kind: Kind{190, format.Completion, "job_batch"}, New: newCommand[JobBatch], Grows: true},
 }
@@ -61,7 +61,7 @@ var ops = map[EntryOp]opRule{
 	LogSealed:      {format: 1, enter: (*Registry).enterSeal, value: func(r *Reader) { r.Seal() }},
 	VerdictEntered: {format: format.Verdicts, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }, noun: "a verdict"},
 	JobSet:         {format: format.Lineages, enter: func(*Registry, Entry) {}},
-	DefaultsSet:    {format: format.Repair, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }, noun: "defaults for jobs"},
+	DefaultsSet:    {format: format.Absence, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }, noun: "defaults for jobs"},
 	BatchBegun:     {format: format.Completion, enter: func(*Registry, Entry) {}, value: func(r *Reader) { r.UvarintTo(maxBatchJobs) }, noun: "a batch of jobs"},
 }
 

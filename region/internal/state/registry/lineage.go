@@ -145,7 +145,7 @@ func (l Lineage) check() error {
 
 // AppendTo appends the encoding.
 func (l Lineage) AppendTo(b []byte) []byte {
-	if l.Format() == format.Repair {
+	if l.Format() == format.History {
 		return l.appendHistory(l.appendFields(append(b, historyVersion)))
 	}
 	return l.appendFields(append(b, RecordVersion))
