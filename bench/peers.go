@@ -23,6 +23,7 @@ import (
 type comparison struct {
 	flink, dir, broker      string
 	builds                  []build
+	hasBaseline             bool // the second half of builds runs another binary than the first
 	settings                []peers.Setting
 	records                 int // of a round
 	leastRounds, mostRounds int
@@ -66,6 +67,7 @@ func comparePeers(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	if *baseline != "" {
+		c.hasBaseline = true
 		c.builds = append(c.builds, lists.Map(c.builds, func(b build) build { return build{"baseline-" + b.name, *baseline, b.nodes} })...)
 	}
 	c.dir, err = os.MkdirTemp("", "bench")
@@ -132,6 +134,8 @@ func (c *comparison) table(ctx context.Context, queries []nexmark.Query) (failed
 	if len(c.settings) > 0 {
 		head = append(head, "Flink SQL", "its fastest setting", "on RocksDB")
 		head = append(head, lists.Map(c.builds, func(b build) string { return "ratio of " + b.name })...)
+	} else if c.hasBaseline {
+		head = append(head, lists.Map(c.builds[:len(c.builds)/2], func(b build) string { return b.name + " to its baseline" })...)
 	}
 	head = append(head, "rounds", "rows, equal in all")
 	fmt.Printf("| %s |\n%s|\n", strings.Join(head, " | "), strings.Repeat("|---", len(head)))
@@ -151,6 +155,7 @@ func (c *comparison) table(ctx context.Context, queries []nexmark.Query) (failed
 		fmt.Printf("| %s | %s | %d | %d |\n", q.Name, strings.Join(cells, " | "), len(systems[0].rounds), systems[0].digest.Rows)
 		if q.Name != ridesQuery && len(ratios) > 0 {
 			measured++
+			logs = logs[:len(ratios)] // baselines have a ratio only beside Flink
 			for i, ratio := range ratios {
 				logs[i] += math.Log(ratio)
 			}
@@ -163,14 +168,15 @@ func (c *comparison) table(ctx context.Context, queries []nexmark.Query) (failed
 	return failed
 }
 
-// row returns the figures of a race, and each build's rate divided by that of the fastest Flink, if one has run.
+// row returns the figures of a race, and each build's rate divided by that of the fastest Flink, or without one by that of its baseline.
 func (c *comparison) row(systems []*system) (cells []string, ratios []float64) {
 	rate := func(s *system) string { return fmt.Sprintf("%.0f", c.rate(s.cost())) }
 	ours := systems[:len(c.builds)]
 	cells = lists.Map(ours, rate)
 	flinks := slices.SortedFunc(slices.Values(systems[len(ours):]), func(a, b *system) int { return cmp.Compare(a.cost(), b.cost()) })
 	if len(flinks) == 0 {
-		return cells, nil
+		ratios = c.ratiosToBaseline(ours)
+		return append(cells, lists.Map(ratios, formatRatio)...), ratios
 	}
 	onDisk := "-"
 	if s, ok := lists.Find(flinks, func(s *system) bool { return strings.HasPrefix(s.name, "rocksdb") }); ok {
@@ -178,8 +184,22 @@ func (c *comparison) row(systems []*system) (cells []string, ratios []float64) {
 	}
 	cells = append(cells, rate(flinks[0]), flinks[0].name, onDisk)
 	ratios = lists.Map(ours, func(s *system) float64 { return flinks[0].cost().Seconds() / s.cost().Seconds() })
-	return append(cells, lists.Map(ratios, func(ratio float64) string { return fmt.Sprintf("%.2f", ratio) })...), ratios
+	return append(cells, lists.Map(ratios, formatRatio)...), ratios
 }
+
+// ratiosToBaseline returns each build's rate divided by that of its baseline, if there is one.
+func (c *comparison) ratiosToBaseline(builds []*system) (ratios []float64) {
+	if !c.hasBaseline {
+		return nil
+	}
+	half := len(builds) / 2
+	for i, s := range builds[:half] {
+		ratios = append(ratios, builds[half+i].cost().Seconds()/s.cost().Seconds())
+	}
+	return ratios
+}
+
+func formatRatio(ratio float64) string { return fmt.Sprintf("%.2f", ratio) }
 
 // rate returns thousand records per second and core, given the processor time of a round.
 func (c *comparison) rate(round time.Duration) float64 {

@@ -19,6 +19,15 @@ func TestEachBuildIsComparedWithTheFastestFlink(t *testing.T) {
 	}
 }
 
+func TestWithoutFlinkABuildIsComparedWithItsBaseline(t *testing.T) {
+	took := func(round time.Duration) *system { return &system{rounds: []time.Duration{round, round}} }
+	c := comparison{builds: make([]build, 2), hasBaseline: true, records: 1_000_000}
+	cells, _ := c.row([]*system{took(5 * time.Second), took(4 * time.Second)})
+	if got := strings.Join(cells, " "); got != "200 250 0.80" {
+		t.Error(got)
+	}
+}
+
 func TestASystemThatWorksWithoutNewRowsDoesNotRest(t *testing.T) {
 	earlier := sample{digest: peers.Digest{Rows: 5}, used: time.Minute}
 	for _, c := range []struct {
