@@ -50,6 +50,7 @@ type deployment struct {
 	ended          chan error
 	kafka          []string
 	grpc, http     []string
+	sql            []string
 	client         *client.Client
 	shards, nodes  int
 	more           []string // flags
@@ -135,15 +136,15 @@ func (d *deployment) endpoints() ([]int, error) {
 	}
 	var e struct {
 		Regions map[string]struct {
-			Kafka, GRPC, HTTP []string
-			PIDs              []int
+			Kafka, GRPC, HTTP, SQL []string
+			PIDs                   []int
 		}
 	}
 	if err := json.Unmarshal(text, &e); err != nil {
 		return nil, fmt.Errorf("endpoints: %w", err)
 	}
 	r := e.Regions[cmp.Or(d.region, region)]
-	d.kafka, d.grpc, d.http = r.Kafka, r.GRPC, r.HTTP
+	d.kafka, d.grpc, d.http, d.sql = r.Kafka, r.GRPC, r.HTTP, r.SQL
 	return r.PIDs, nil
 }
 

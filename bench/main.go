@@ -43,6 +43,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"tls":        measureTLS,
 	"outlets":    measureOutlets,
 	"peers":      comparePeers,
+	"latency":    measureLatency,
 	"nexmark":    writeNexmark,
 	"zones":      bareZones,
 }

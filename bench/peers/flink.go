@@ -1,4 +1,4 @@
-// Package peers runs Flink SQL beside Watershed, and compares the rows that both write. `bench peers` measures with it.
+// Package peers runs Flink SQL beside Watershed, and compares the rows that both write. `bench peers` and `bench latency` measure with it.
 package peers
 
 import (
@@ -115,19 +115,25 @@ func (j FlinkJob) Start() (*Flink, error) {
 
 // options returns the arguments of the JVM.
 func (j FlinkJob) options(updates bool) []string {
-	flink := append([]string{"parallelism.default=2", "pipeline.object-reuse=true", "execution.checkpointing.interval=15s",
-		"execution.checkpointing.dir=file://" + j.Dir, "io.tmp.dirs=" + j.Dir, "restart-strategy.type=none", "table.local-time-zone=UTC",
-		"table.exec.sink.upsert-materialize=NONE", "rest.bind-address=127.0.0.1"}, j.Setting.options...)
 	sink := []string{"topic=" + j.Sink, "properties.bootstrap.servers=" + j.Broker, "value.format=json", "value.json.timestamp-format.standard=ISO-8601",
 		"sink.delivery-guarantee=exactly-once", "sink.transactional-id-prefix=" + j.Sink, "properties.transaction.timeout.ms=600000",
 		"properties.batch.size=262144", "properties.linger.ms=20", "properties.compression.type=snappy"} // as Watershed does
 	if updates {
 		sink = append(sink, "key.format=json", "sink.buffer-flush.max-rows=100000", "sink.buffer-flush.interval=1s")
 	}
+	flink := append([]string{"execution.checkpointing.interval=15s"}, j.Setting.options...)
+	return append(jvmArguments(j.Dir, flink), lists.Map(sink, func(o string) string { return "-Dsink." + o })...)
+}
+
+// jvmArguments returns the tuning that every Flink gets, followed by more options of its configuration. Flink keeps its files in dir.
+func jvmArguments(dir string, options []string) []string {
+	flink := append([]string{"parallelism.default=2", "pipeline.object-reuse=true", "execution.checkpointing.dir=file://" + dir,
+		"io.tmp.dirs=" + dir, "restart-strategy.type=none", "table.local-time-zone=UTC", "table.exec.sink.upsert-materialize=NONE",
+		"rest.bind-address=127.0.0.1"}, options...)
 	// The heap has a fixed size, as Flink's own scripts give it: each step of growth would cost a full collection.
 	heap := []string{"-Xms4g", "-Xmx4g", "-Xmn1g", "-XX:+UseParallelGC"}
 	return slices.Concat(heap, []string{"--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.base/java.lang=ALL-UNNAMED"},
-		lists.Map(flink, func(o string) string { return "-Dflink." + o }), lists.Map(sink, func(o string) string { return "-Dsink." + o }))
+		lists.Map(flink, func(o string) string { return "-Dflink." + o }))
 }
 
 // columns lists the fields of each topic. It leaves out the event time, which source declares.

@@ -1,0 +1,194 @@
+package latency
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+const (
+	// The first events lie further back than any job's interval, and the initial rows of the tables lie before them.
+	firstEventsAge = 3 * time.Hour
+	initialRowsAge = firstEventsAge + time.Minute
+
+	// startWithin bounds the time from a job's submission to its first row.
+	startWithin = time.Minute
+)
+
+// Trial is one measurement of a job in one engine, on topics of its own.
+type Trial struct {
+	job      Job
+	prefix   string
+	client   *kgo.Client
+	timeline *timeline
+
+	started     chan struct{} // gets a value for a row of any event
+	failures    chan error    // holds the first failure of producing or consuming
+	stopReading func()
+}
+
+// Open creates the topics of a job, fills its tables and begins to consume its sink. The caller then submits the job's script.
+func Open(ctx context.Context, job Job, broker, prefix string) (*Trial, error) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(100_000),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if err != nil {
+		return nil, err
+	}
+	t := &Trial{
+		job: job, prefix: prefix, client: client,
+		timeline: newTimeline(job, time.Now().Add(-initialRowsAge).UnixMilli()),
+		started:  make(chan struct{}, 1),
+		failures: make(chan error, 1),
+	}
+	if err := t.prepareTopics(ctx); err != nil {
+		client.Close()
+		return nil, err
+	}
+	client.AddConsumeTopics(prefix + job.Table())
+	t.stopReading = clock.Beside(ctx, t.consume)
+	return t, nil
+}
+
+// Close disconnects from the broker.
+func (t *Trial) Close() {
+	t.stopReading()
+	t.client.Close()
+}
+
+func (t *Trial) prepareTopics(ctx context.Context) error {
+	topics := lists.Map(t.job.tables, func(name string) string { return t.prefix + name })
+	made, err := kadm.NewClient(t.client).CreateTopics(ctx, partitions, 1, nil, append(topics, t.prefix+t.job.Table())...)
+	if err = errors.Join(err, made.Error()); err != nil {
+		return fmt.Errorf("create topics: %w", err)
+	}
+	var rows []*kgo.Record
+	stamp := t.timeline.stamp(0)
+	for _, name := range t.job.tables {
+		for id := range tables[name].initialRows {
+			rows = append(rows, record(t.prefix+name, id, change("c", "null", tables[name].initial(id, stamp), stamp), stamp))
+		}
+	}
+	if err := t.client.ProduceSync(ctx, rows...).FirstErr(); err != nil {
+		return fmt.Errorf("fill tables: %w", err)
+	}
+	return nil
+}
+
+// AwaitStart returns when the job has written a row, so that no latency includes its start. It produces old events and then current
+// ones, which gets a row even from an engine that holds rows until the watermark is far beyond them.
+func (t *Trial) AwaitStart(ctx context.Context) error {
+	t.produceAt(ctx, partitions, time.Now().Add(-firstEventsAge).UnixMilli())
+	t.produce(ctx, partitions)
+	select {
+	case <-t.started:
+		return nil
+	case err := <-t.failures:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(startWithin):
+		return fmt.Errorf("no first row within %s", startWithin)
+	}
+}
+
+// produce produces events with the current time. Two calls differ by at least 2 ms of event time, so that the watermark of the
+// second lies beyond the events of the first.
+func (t *Trial) produce(ctx context.Context, count int) {
+	t.produceAt(ctx, count, max(time.Now().UnixMilli(), t.timeline.stamp(t.timeline.last())+2))
+}
+
+// produceAt produces events without waiting for the broker. An event is one record in each of the job's tables that changes.
+func (t *Trial) produceAt(ctx context.Context, count int, stamp int64) {
+	for range count {
+		n := t.timeline.add(stamp, time.Now())
+		for _, name := range t.job.tables {
+			value := tables[name].event
+			if value == nil {
+				continue
+			}
+			t.client.Produce(ctx, record(t.prefix+name, n, value(n, t.timeline.stamp), stamp), func(_ *kgo.Record, err error) {
+				if err != nil {
+					t.fail(fmt.Errorf("produce: %w", err))
+				}
+			})
+		}
+	}
+}
+
+// consume records the arrival of committed rows until ctx ends.
+func (t *Trial) consume(ctx context.Context) {
+	for {
+		fetches := t.client.PollFetches(ctx)
+		now := time.Now()
+		if ctx.Err() != nil {
+			return
+		}
+		if err := fetches.Err(); err != nil {
+			t.fail(fmt.Errorf("consume: %w", err))
+			return
+		}
+		for r := range fetches.RecordsAll() {
+			if err := t.receive(r.Value, now); err != nil {
+				t.fail(err)
+				return
+			}
+		}
+	}
+}
+
+func (t *Trial) receive(row []byte, at time.Time) error {
+	if row == nil {
+		return nil // a tombstone names no event
+	}
+	n, err := eventOf(row)
+	if err != nil {
+		return err
+	}
+	if n > 0 {
+		clock.Wake(t.started)
+	}
+	if !t.job.Queried && !t.timeline.arrive(n, at) {
+		return fmt.Errorf("the row %s reflects an event that was not produced", row)
+	}
+	return nil
+}
+
+// eventOf returns the column n of a row in JSON. Decoding whole rows would take CPU time from the engine.
+func eventOf(row []byte) (int, error) {
+	_, rest, _ := bytes.Cut(row, []byte(`"n":`))
+	end := max(bytes.IndexAny(rest, ",}"), 0)
+	n, err := strconv.Atoi(string(rest[:end]))
+	if err != nil {
+		return 0, fmt.Errorf("the row %.200s has no number in n", row)
+	}
+	return n, nil
+}
+
+func (t *Trial) fail(err error) {
+	select {
+	case t.failures <- err:
+	default: // the first failure explains the others
+	}
+}
+
+// sleep pauses, unless the trial fails or ctx ends.
+func (t *Trial) sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case err := <-t.failures:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

@@ -1,0 +1,293 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/bench/internal/latency"
+	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	broker "github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/log/embedded"
+)
+
+const (
+	// A JVM compiles its code in a round that is not timed: a few of the jobs at a high rate, for several times the warm-up.
+	rehearsedJobs    = 4
+	rehearsalRate    = 2500
+	rehearsalWarmUps = 5
+)
+
+// latencyRun is a run of `bench latency`.
+type latencyRun struct {
+	binaries     []string // this build, and then the baselines
+	guarantees   []string // one for each Flink
+	flinkOptions []string
+	embedded     bool
+	warmUp       time.Duration
+	duration     time.Duration // 0 for the default of each round
+	report       latency.Report
+
+	dir, broker string
+	turns       int // so far; each has topics of its own
+}
+
+// measureLatency measures the time from an event to its committed row, in builds of Watershed and in Flink. RESULTS.md has the method.
+func measureLatency(ctx context.Context, args []string) error {
+	r, err := parseLatencyFlags(args)
+	if err != nil {
+		return err
+	}
+	r.dir, err = os.MkdirTemp("", "bench")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(r.dir)
+	stopBroker, err := r.startBroker(ctx)
+	if err != nil {
+		return err
+	}
+	defer stopBroker()
+
+	var engines []engine
+	for _, binary := range r.binaries {
+		engines = append(engines, &watershedEngine{binary: binary, broker: r.broker})
+	}
+	for _, guarantee := range r.guarantees {
+		flink, err := startFlinkEngine(ctx, filepath.Join(r.dir, guarantee), guarantee, r.flinkOptions)
+		if err != nil {
+			return err
+		}
+		defer flink.cluster.Kill()
+		engines = append(engines, flink)
+	}
+	before := load()
+	if err := r.rehearse(ctx, engines); err != nil {
+		return err
+	}
+	err = r.measure(ctx, engines)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	r.print(before)
+	return err
+}
+
+func parseLatencyFlags(args []string) (r *latencyRun, err error) {
+	r = &latencyRun{report: latency.Report{Results: map[latency.Case]latency.Result{}}}
+	f := flags("latency")
+	watershed := f.String("watershed", "", "the binary of watershed")
+	baselines := f.String("baseline", "", "other binaries of watershed, with commas")
+	flinks := f.String("flink", "", "at-least-once, exactly-once or none; both by default")
+	jobs := f.String("jobs", "", "some of "+strings.Join(lists.Map(latency.Jobs, jobName), ", ")+", with commas; all by default")
+	rates := f.String("rates", "10,5000", "events a second for each job, with commas")
+	f.BoolVar(&r.embedded, "embedded", false, "use an embedded broker and leave Flink out, which needs no Java")
+	f.DurationVar(&r.duration, "duration", 0, "for how long events are timed (default 5s; 15s up to 100 events a second, and for quiet topics)")
+	f.DurationVar(&r.warmUp, "warm-up", 3*time.Second, "for how long a job gets events before they are timed")
+	f.DurationVar(&r.report.Bound, "within", 5*time.Second, "how long a row may take before it is reported as missing")
+	f.Func("flink-option", "KEY=VALUE for Flink's configuration, such as execution.buffer-timeout.interval=5ms; repeatable", func(option string) error {
+		r.flinkOptions = append(r.flinkOptions, option)
+		return nil
+	})
+	_ = f.Parse(args) // exits by itself
+
+	switch {
+	case *watershed == "":
+		return nil, errors.New("--watershed is needed")
+	case r.duration < 0 || r.warmUp < 0 || r.report.Bound <= 0:
+		return nil, errors.New("--within must be positive, and --duration and --warm-up must not be negative")
+	case r.embedded && *flinks != "" && *flinks != "none":
+		return nil, errors.New("--flink needs a real broker: leave out --embedded")
+	}
+	r.binaries, r.report.Engines = []string{*watershed}, []string{"Watershed"}
+	for binary := range strings.FieldsFuncSeq(*baselines, func(c rune) bool { return c == ',' }) {
+		name := filepath.Base(binary)
+		if slices.Contains(r.report.Engines, name) {
+			name = fmt.Sprintf("%s (%d)", name, len(r.binaries))
+		}
+		r.binaries, r.report.Engines = append(r.binaries, binary), append(r.report.Engines, name)
+	}
+	if !r.embedded && *flinks != "none" {
+		r.guarantees, err = chosen([]string{atLeastOnce, exactlyOnce}, *flinks, func(name string) string { return name })
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, guarantee := range r.guarantees {
+		r.report.Engines = append(r.report.Engines, "Flink "+guarantee)
+	}
+	for text := range strings.SplitSeq(*rates, ",") {
+		rate, err := strconv.Atoi(text)
+		if err != nil || rate < 1 {
+			return nil, fmt.Errorf("--rates %s: expected positive numbers", *rates)
+		}
+		r.report.Rates = append(r.report.Rates, rate)
+	}
+	r.report.Jobs, err = chosen(latency.Jobs, *jobs, jobName)
+	return r, err
+}
+
+func jobName(j latency.Job) string { return j.Name }
+
+func (r *latencyRun) startBroker(ctx context.Context) (stop func(), err error) {
+	if r.embedded {
+		b, err := embedded.Start(embedded.Config{})
+		if err != nil {
+			return nil, err
+		}
+		r.broker = b.Addrs()[0]
+		return b.Close, nil
+	}
+	b, err := broker.Start(ctx, broker.Options{DataDir: filepath.Join(r.dir, "kafka"), JVM: []string{"-Xmx1g", "-XX:TieredStopAtLevel=4"}})
+	if err != nil {
+		return nil, err
+	}
+	r.broker = b.Addr()
+	return b.Kill, nil
+}
+
+// rehearse warms up the JVMs: each Flink, and a real broker, for which any engine will do.
+func (r *latencyRun) rehearse(ctx context.Context, engines []engine) error {
+	rehearsing := engines[len(r.binaries):]
+	if len(rehearsing) == 0 && !r.embedded {
+		rehearsing = engines[:1]
+	}
+	jobs := r.report.Jobs[:min(rehearsedJobs, len(r.report.Jobs))]
+	for _, e := range rehearsing {
+		load := latency.Load{Rate: rehearsalRate, WarmUp: rehearsalWarmUps * r.warmUp}
+		if _, err := r.turn(ctx, e, lists.Filter(jobs, e.runs), load); err != nil {
+			return fmt.Errorf("warm up: %w", err)
+		}
+	}
+	return nil
+}
+
+// measure gives each round to all engines in turn, so that a change in the machine's speed affects them alike. A turn that fails
+// does not stop the others.
+func (r *latencyRun) measure(ctx context.Context, engines []engine) (failed error) {
+	var rounds []latency.Round
+	// High rates go first, since they warm up the code that low rates use too rarely.
+	for _, rate := range slices.Backward(slices.Sorted(slices.Values(r.report.Rates))) {
+		rounds = append(rounds, latency.Rounds(r.report.Jobs, rate, r.duration)...)
+	}
+	for _, round := range rounds {
+		load := latency.Load{Rate: round.Rate, WarmUp: r.warmUp, Duration: round.Duration, Bound: r.report.Bound}
+		for i, e := range engines {
+			name, jobs := r.report.Engines[i], lists.Filter(round.Jobs, e.runs)
+			results, err := r.turn(ctx, e, jobs, load)
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			if err != nil {
+				failed = errors.Join(failed, fmt.Errorf("%s, %v at %d events a second: %w", name, lists.Map(jobs, jobName), round.Rate, err))
+				results = make([]latency.Result, len(jobs))
+			}
+			for k, job := range jobs {
+				r.report.Results[latency.Case{Job: job.Name, Rate: round.Rate, Engine: name}] = results[k]
+				outcome := "failed"
+				if err == nil {
+					outcome = r.report.Describe(results[k])
+				}
+				fmt.Fprintf(os.Stderr, "%s %s at %d, %s: %s\n", time.Now().Format(time.TimeOnly), job.Name, round.Rate, name, outcome)
+			}
+		}
+	}
+	return failed
+}
+
+// turn runs jobs side by side in one engine, on new topics, and returns a result for each.
+func (r *latencyRun) turn(ctx context.Context, e engine, jobs []latency.Job, load latency.Load) (_ []latency.Result, err error) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
+	r.turns++
+	if err := e.begin(ctx, jobs[0].Replicated); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, e.end(ctx)) }()
+
+	var trials []*latency.Trial
+	for _, job := range jobs {
+		prefix := fmt.Sprintf("turn%d-%s-", r.turns, job.Name)
+		trial, err := latency.Open(ctx, job, r.broker, prefix)
+		if err != nil {
+			return nil, err
+		}
+		defer trial.Close()
+		trials = append(trials, trial)
+		file := filepath.Join(r.dir, prefix+"script.sql")
+		if err := os.WriteFile(file, []byte(job.Script(r.broker, prefix, e.guarantee())), 0o644); err != nil {
+			return nil, err
+		}
+		if err := e.submit(ctx, file); err != nil {
+			return nil, err
+		}
+	}
+	if err := workload.Each(len(jobs), func(i int) error { return inJob(jobs[i], trials[i].AwaitStart(ctx)) }); err != nil {
+		return nil, err
+	}
+
+	results := make([]latency.Result, len(jobs))
+	var cores float64
+	var coresErr error
+	measured := make(chan struct{})
+	go func() {
+		defer close(measured)
+		cores, coresErr = coresDuring(ctx, e, load)
+	}()
+	err = workload.Each(len(jobs), func(i int) error {
+		query := func(ctx context.Context, n int) (bool, error) { return e.query(ctx, jobs[i], n) }
+		sample, err := trials[i].Run(ctx, load, query)
+		results[i].Sample = sample
+		return inJob(jobs[i], err)
+	})
+	<-measured
+	if len(jobs) == 1 && !jobs[0].Quiet {
+		results[0].Cores = cores
+	}
+	return results, errors.Join(err, coresErr)
+}
+
+func inJob(job latency.Job, err error) error {
+	if err != nil {
+		return fmt.Errorf("%s: %w", job.Name, err)
+	}
+	return nil
+}
+
+// coresDuring returns how many cores an engine uses while the timed events of a load are produced.
+func coresDuring(ctx context.Context, e engine, load latency.Load) (float64, error) {
+	clock.Sleep(ctx, load.WarmUp)
+	start := time.Now()
+	before, err := e.cpu()
+	if err != nil {
+		return 0, err
+	}
+	clock.Sleep(ctx, load.Duration)
+	after, err := e.cpu()
+	return usage{wall: time.Since(start), cpu: after - before}.cores(), err
+}
+
+func (r *latencyRun) print(loadBefore string) {
+	fmt.Printf("\n**From an event to its committed row, p50 / p99 in ms**; real Kafka: %t; load %s before and %s after\n\n%s",
+		!r.embedded, loadBefore, load(), r.report.Latencies())
+	if cores := r.report.Cores(); cores != "" {
+		fmt.Printf("\n**Cores that the engine used meanwhile**, without the broker\n\n%s", cores)
+	}
+	if len(r.guarantees) == 0 {
+		return
+	}
+	fmt.Println("\nFlink has one copy of its state, on the heap, parallelism 2 and a checkpoint every second. By its defaults it flushes network " +
+		"buffers every 100 ms, advances watermarks every 200 ms, and has neither mini-batches nor a buffer in its sinks.")
+	if len(r.flinkOptions) > 0 {
+		fmt.Printf("These options override that: %s.\n", strings.Join(r.flinkOptions, ", "))
+	}
+}
