@@ -44,6 +44,11 @@ steps:
     seconds: 60
     packages: [jepsen, jepsen/browser, jepsen/internal/outlet, jepsen/internal/play, jepsen/internal/sandbox, jepsen/internal/series,
       jepsen/internal/workload/folds, jepsen/internal/workload/sinks, jepsen/internal/workload/stages, jepsen/internal/workload/switches]
+  - name: parity
+    seconds: 50
+    packages: [jepsen/internal/parity]
+    paths: [jepsen/internal/scenario, processor/sql/dialect, processor/sqljob, processor/plan, processor/rows, region/emission, region/internal/feeding,
+      region/internal/state/outbox]
 
   - name: e2e-sql
     seconds: 160

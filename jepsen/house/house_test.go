@@ -259,6 +259,7 @@ var may = map[string][]string{
 	"jepsen/internal/nemesis":  {"jepsen/internal", "proto", "proto/client"},
 	"jepsen/internal/play": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/workload", "jepsen/kafka", "jepsen/port",
 		"jepsen/iceberg", "jepsen/postgres", "jepsen/pulsar", "jepsen/s3", "jepsen/valkey", "log", "proto", "proto/client"},
+	"jepsen/internal/parity":  {"jepsen/child", "jepsen/flink", "jepsen/internal", "log"},
 	"jepsen/internal/sandbox": {"jepsen/child", "jepsen/internal", "jepsen/internal/play"},
 	"jepsen/internal/series": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/workload",
 		"jepsen/iceberg", "jepsen/kafka", "jepsen/postgres", "jepsen/pulsar", "jepsen/s3", "jepsen/valkey"},
