@@ -35,10 +35,11 @@ type Flat struct {
 	KeyTimes     string
 	TextDecimals bool // JSON has them in quotes
 
-	KeyEncoding   Encoding `json:",omitzero"`
-	ValueEncoding Encoding `json:",omitzero"`
-	Partitioner   string   `json:",omitzero"` // one of Partitioners, if the file names one
-	inherits      bool     // the job pins kafkaInherits
+	KeyEncoding        Encoding `json:",omitzero"`
+	ValueEncoding      Encoding `json:",omitzero"`
+	Partitioner        string   `json:",omitzero"` // one of Partitioners, if the file names one
+	RejectsCorrections bool     `json:",omitzero"` // a row is appended once
+	inherits           bool     // the job pins kafkaInherits
 }
 
 // InheritsKeys reports whether keys get the bytes and partitions that their topic already has. Builds before format.Takeover would

@@ -22,6 +22,8 @@ var kafka = &Kind{
 	BlocksReaders: true,
 	SharesOutlet:  true,
 	ForFolds:      KafkaKind,
+
+	TakesEachChange: true,
 }
 
 var (
@@ -70,6 +72,8 @@ func (s KafkaSink) traits() Traits {
 		t.Options = append(t.Options, s.flatPins()...)
 		t.Flat = s.Flat
 		t.TakesFold = false
+		t.Once = s.Flat.RejectsCorrections
+		t.SkipsUnchanged = s.Flat.Upsert
 		t.NeedsRegistry = t.NeedsRegistry || s.Flat.KeyFormat == "avro"
 		if s.Flat.Timestamp != nil {
 			t.Options = append(t.Options, kafkaTimestamp)
@@ -97,6 +101,10 @@ func (s KafkaSink) overlap(sink Sink, _ func(Sink) string) Overlap {
 }
 
 func (s KafkaSink) nameWarnings(j *Job) (list []string) {
+	if s.Flat != nil && s.Flat.RejectsCorrections && j.Changes {
+		return []string{"topic " + s.Topic + " rejects corrections, and the job's rows change: it gets only the first version of each; " +
+			"the form upsert gets all of them"}
+	}
 	if s.Flat != nil && !s.Flat.Upsert && j.Changes {
 		return []string{"topic " + s.Topic + " has the form append, and the job's rows change: it gets each version as one more record, " +
 			"and no deletes; the form upsert has keys and tombstones"}
@@ -119,6 +127,7 @@ func parseKafka(f Field, j *Job) described {
 	s.Flat = parseFlat(m, j, []string{"append", "upsert"}, flatTopicFields...)
 	if s.Flat != nil {
 		s.parseEncoding(m, j)
+		s.parseCorrections(m["corrections"], j)
 	} else if s.HasSchema() {
 		s.checkSchemaNames(m["format"], j)
 	}
@@ -130,7 +139,7 @@ func parseKafka(f Field, j *Job) described {
 
 // flatTopicFields are the fields that need a form.
 var flatTopicFields = []string{"columns", "key", "key_format", "omit_key", "timestamp", "times", "key_times", "decimals",
-	"partitioner", "json_style", "key_json_style", "subject", "key_subject", "avro_schema", "key_avro_schema"}
+	"partitioner", "json_style", "key_json_style", "subject", "key_subject", "avro_schema", "key_avro_schema", "corrections"}
 
 // parseEncoding reads how flat rows become records.
 func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
@@ -169,6 +178,20 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 	}
 	if f.KeyFormat == "avro" && (f.OmitKey || !s.HasSchema()) {
 		checkAvro(m["form"], f.Key)
+	}
+}
+
+// parseCorrections reads what a topic of appends does when a row that it has changes.
+func (s KafkaSink) parseCorrections(f Field, j *Job) {
+	s.Flat.RejectsCorrections = f.Choice("append", "reject") == "reject"
+	switch {
+	case !f.Given():
+	case !j.Delivers:
+		f.FailAtName(NeedsDelivery, "%s is newer than the versions that the job has pinned", f.Path())
+	case s.Flat.Upsert:
+		f.FailAtName("the form append beside it", "%s is only for appends: an upsert replaces the row that it corrects", f.Path())
+	case s.Flat.RejectsCorrections && !j.EveryRegion:
+		f.Fail("every-region as emit.from", "a row can't be appended once by the owner alone: the next owner writes to another topic")
 	}
 }
 

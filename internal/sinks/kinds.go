@@ -50,6 +50,8 @@ type Kind struct {
 	TriedFirst bool
 	// BlocksReaders says that readers wait for an open transaction, so a writer's successor must abort it, even with nothing to send.
 	BlocksReaders bool
+	// TakesEachChange says that small batches are cheap enough for an updating result to send one whenever it changes.
+	TakesEachChange bool
 	// SharesOutlet says that all of a job's sinks of the kind have one outlet, and so one transaction.
 	SharesOutlet bool
 	// ForFolds is how a message names the sinks of the kind that take a fold's rows. It is empty if none does.

@@ -33,6 +33,10 @@ type Traits struct {
 	Ordered bool
 	// Flat is nil, unless the sink gets flat rows.
 	Flat *Flat
+	// Once says that the sink appends each row once, and rejects its corrections.
+	Once bool
+	// SkipsUnchanged says that it leaves out a version whose columns are those of the last one.
+	SkipsUnchanged bool
 	// NeedsRegistry says that rows name their schema in the region's schema registry.
 	NeedsRegistry bool
 	// Topic is the topic of the region's log that gets the rows, and DeadLetters the one that gets rejected rows. Either may be empty.

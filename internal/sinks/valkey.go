@@ -25,6 +25,8 @@ var valkey = &Kind{
 	Volatile:  true,
 	Readable:  true,
 	FailsOver: true,
+
+	TakesEachChange: true,
 }
 
 // valkeyAddresses is the version of a sink that is Addressed.

@@ -13,6 +13,7 @@ import (
 // settleChain sets what a stage does for the sake of the others, as far as the job's versions have it. The later stages are settled.
 func (j *Job) settleChain() {
 	j.settleProcessingTime()
+	j.settleDelivery()
 	j.byEvent = j.showsEventOrder()
 	if j.versions.has("event_order") && j.byEvent {
 		for _, e := range j.wiring.Edges {

@@ -62,6 +62,8 @@ type Job struct {
 	onlySlices bool            // its windows only cut time, and no file has named them
 	inherits   bool            // as in plan.Stage
 	prompted   bool            // Trigger is a default
+	eachChange bool            // the file says every: change
+	bySource   bool            // as in plan.Stage
 	properties plan.Properties // only the last stage has them
 	// What settleChain finds.
 	byEvent     bool             // the order of events shows in the rows of this fed stage, or of one after it
@@ -74,6 +76,7 @@ type Job struct {
 	show           []int            // as in plan.Windows
 	clamps         []plan.Clamp     // the same
 	sourcesAt      map[int]position // in the file, by input
+	saysIdleAfter  []int            // the inputs for which the file does
 	foldAt         position
 	unfit          strict.ErrorList // for RequireNames
 	unsaid         strict.ErrorList // for RequireTopics

@@ -76,7 +76,8 @@ type parser struct {
 	expressions expr.Checker
 	sourceMap   *sourcemap.Map // nil unless the file was translated from SQL
 
-	written []string // topics
+	written []string  // topics
+	chosen  plan.Emit // has the early of each outlet so far, also where it is the default
 	schemas schemaFiles
 }
 

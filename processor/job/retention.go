@@ -104,6 +104,8 @@ func (j *Job) keepsRecords() bool {
 func (j *Job) growsForever() string {
 	hasWindows := func(s *Job) bool { return s.Window.Kind != keyspace.Global && s.Window.Kind != 0 }
 	switch {
+	case slices.ContainsFunc(j.Stages(), (*Job).readsByEventTime):
+		return "the global stage before its windows keeps all its rows"
 	case j.Last().Window.Kind != keyspace.Global:
 	case j.keepsRecords():
 		return "a global window over records keeps all of them"

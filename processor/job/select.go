@@ -79,6 +79,8 @@ func (p *parser) hiddenStage(at *yaml.Node) {
 	j := p.job
 	j.KeyNames, j.selects = joined.KeyNames, &plan.Select{Kept: [][]*Program{lists.Map(joined.valueNames(), column)}, Gives: joined.selects.Gives}
 	j.Window = p.passedWindow(joined)
-	j.inherits, j.Trigger, j.prompted = true, joined.Trigger, joined.prompted
+	j.inherits = true
+	j.Trigger = joined.Trigger
+	j.prompted, j.eachChange = joined.prompted, joined.eachChange
 	p.closeInputs()
 }

@@ -57,8 +57,9 @@ func (p *parser) writtenTopic(n *yaml.Node, m map[string]strict.Pair, what strin
 func (j *Job) nameWarnings() (list []string) {
 	for _, s := range j.Emit.Sinks {
 		described := j.forSinks()
-		_, addressed := j.bare().Address()
-		described.Changes = described.Bounds == nil && (!described.Selects || slices.ContainsFunc(j.Sources(), func(in Input) bool { return in.Table }))
+		whole := j.bare()
+		_, addressed := whole.Address()
+		described.Changes = whole.Last().Updating
 		described.Opaque = !addressed
 		for _, w := range sinks.NameWarnings(s, described) {
 			if !slices.Contains(list, w) {

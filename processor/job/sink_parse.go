@@ -33,7 +33,8 @@ func (p *parser) sink(n *yaml.Node, what string) {
 			continue
 		}
 		kind := sinks.Named(name)
-		switch s := kind.Parse(sinkField{p, n, what, name, m[name]}, j); {
+		fields, early := cutEarly(m[name])
+		switch s := kind.Parse(sinkField{p, n, what, name, fields}, j); {
 		case s == nil:
 		case hides && (sinks.TraitsOf(s).Flat == nil || slices.ContainsFunc(sinks.TraitsOf(s).Flat.Columns, sinks.FlatColumn.IsBound)):
 			p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", bound)
@@ -43,6 +44,7 @@ func (p *parser) sink(n *yaml.Node, what string) {
 			p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, OutletOf(s))
 		default:
 			p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
+			p.early(early, n, what+"."+name+".early", s)
 			// A partial row comes again, and a consumer of appended rows would count both. So only the file itself can ask for those.
 			if flat := sinks.TraitsOf(s).Flat; flat != nil && !flat.Upsert {
 				p.job.Emit.Waits = !p.job.Emit.Partial
@@ -62,7 +64,7 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 // forSinks returns what a kind of sink may know of the job, without Columns.
 func (j *Job) forSinks() *sinks.Job {
 	s := &sinks.Job{Name: j.Name, Keys: j.KeyNames, Values: j.valueNames(), Members: rowMembers, Staged: j.revises(), EveryRegion: j.Emit.EveryRegion,
-		Sources: lists.Map(j.Sources(), func(in Input) string { return in.Topic }), Versions: j.versions}
+		Sources: lists.Map(j.Sources(), func(in Input) string { return in.Topic }), Versions: j.versions, Delivers: j.delivers()}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
 	s.Bounds = boundsOf[j.Window.Kind]
 	if s.Staged {

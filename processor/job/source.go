@@ -89,7 +89,10 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 		p.checkUnit(t, what+".time", &in, s)
 	}
 	p.duration(&in.Bound, m["out_of_orderness"], what+".out_of_orderness", 0)
-	p.duration(&in.IdleAfter, m["idle_after"], what+".idle_after", 1)
+	if idle := m["idle_after"]; idle.Given() {
+		p.duration(&in.IdleAfter, idle, what+".idle_after", 1)
+		p.job.saysIdleAfter = append(p.job.saysIdleAfter, index)
+	}
 	if d := m["max_future"]; d.Given() {
 		if d.Value.Kind == yaml.ScalarNode && d.Value.Value == "none" {
 			in.MaxFuture = NoMaxFuture

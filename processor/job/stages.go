@@ -13,9 +13,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// defaultEvery is how often, in ms, a global stage passes its changed rows on.
-const defaultEvery = 1000
-
 // stageState is what the parser knows of the stage that it reads.
 type stageState struct {
 	what     string // for messages
@@ -195,7 +192,11 @@ func (p *parser) stagedSource(n *yaml.Node, what string, index int) {
 	}
 	s, rows := p.addEdge(from, index)
 	rows.ordered = p.job.versions.has("event_order")
-	in.ByStart = p.stagedTime(m["time"], what+".time", p.job.chain[from].Window)
+	if t := m["time"]; t.Given() && t.Value.Value == plan.EventTime {
+		in.ByEventTime = p.eventTimeOf(p.job.chain[from], t.Value, what+".time")
+	} else {
+		in.ByStart = p.stagedTime(t, what+".time", p.job.chain[from].Window)
+	}
 	if e := m["explode"]; e.Given() {
 		in.Explode = p.explodeColumn(e.Value, what+".explode", rows)
 	}

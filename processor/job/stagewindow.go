@@ -36,7 +36,7 @@ func (p *parser) settleWindow(n *yaml.Node, m map[string]strict.Pair) {
 		p.Fail(w.Value, "a tumbling or global window; or no window, and join.between", "the window of a join is %s", j.Window.Kind)
 	}
 	j.inherits = (!w.Given() || j.Window.Kind == keyspace.Global) && p.keepsWindows()
-	j.onlySlices = !w.Given() && (!j.inherits || slices.ContainsFunc(j.feeders(), (*Job).passesSlices))
+	j.onlySlices = !w.Given() && (!j.inherits || slices.ContainsFunc(j.timedFeeders(), (*Job).passesSlices))
 	p.settleTrigger(w)
 }
 
@@ -50,7 +50,7 @@ func (p *parser) impliedWindow() (w keyspace.Window, why string) {
 	case join != nil && join.Kind == plan.Interval:
 		return p.stage.interval, "join.between says which times meet"
 	case join != nil && join.Kind == plan.Lookup && j.wiring.IsFed() && j.wiring.Edges[0].Lag == 0:
-		return p.passedWindow(j.feeders()[0]), "a lookup keeps the windows of the rows that it reads"
+		return p.passedWindow(j.timedFeeders()[0]), "a lookup keeps the windows of the rows that it reads"
 	case join != nil && join.Kind == plan.Lookup:
 		return plan.FoldWindow(), "a lookup gives a row for each record"
 	case slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Table }):
@@ -71,18 +71,18 @@ func (p *parser) impliedWindow() (w keyspace.Window, why string) {
 
 // readsGlobal reports whether the stage reads a global one.
 func (j *Job) readsGlobal() bool {
-	return slices.ContainsFunc(j.feeders(), func(s *Job) bool { return s.Window.Kind == keyspace.Global })
+	return slices.ContainsFunc(j.timedFeeders(), func(s *Job) bool { return s.Window.Kind == keyspace.Global })
 }
 
 // readsUnknown reports whether a mistake, which is told already, hides the windows of a source.
 func (p *parser) readsUnknown() bool {
-	known := lists.Count(p.job.feeders(), func(s *Job) bool { return s.Window.Kind != 0 })
+	known := lists.Count(p.job.timedFeeders(), func(s *Job) bool { return s.Window.Kind != 0 })
 	return known < lists.Count(p.job.Inputs, func(in Input) bool { return in.Staged })
 }
 
 // inheritedWindow is impliedWindow for a stage that reads only stages with windows.
 func (p *parser) inheritedWindow() (w keyspace.Window, why string) {
-	from := p.job.feeders()
+	from := p.job.timedFeeders()
 	w = p.passedWindow(from[0])
 	alike := lists.All(from, func(s *Job) bool { return sameWindows(p.passedWindow(s), w) })
 	switch {
@@ -124,7 +124,7 @@ func (j *Job) passesSlices() bool { return j.onlySlices || j.Window.Kind == keys
 // keepsWindows reports whether each row that the present stage reads can stay in its window. A join finds a row by its time.
 func (p *parser) keepsWindows() bool {
 	j := p.job
-	return j.wiring.IsFed() && lists.All(j.wiring.Edges, func(e plan.Edge) bool {
+	return j.wiring.IsFed() && !j.readsByEventTime() && lists.All(j.wiring.Edges, func(e plan.Edge) bool {
 		return sameWindows(p.passedWindow(j.chain[e.From]), j.Window) && (!p.stage.joins || e.Lag == 0)
 	})
 }
@@ -144,6 +144,6 @@ func (p *parser) settleTrigger(window strict.Pair) {
 		p.Fail(memberOf(window.Value, "count"), "every, such as {global: true, every: 10s}", "window.count is only for a job without stages, select, join or unique, and without a ttl")
 	}
 	if j.Window.Kind == keyspace.Global && !alone && !j.Trigger.Set() {
-		j.Trigger.Every, j.prompted = defaultEvery, true
+		j.Trigger.Every, j.prompted = plan.DefaultEvery, true
 	}
 }

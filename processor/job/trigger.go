@@ -5,11 +5,17 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // trigger reads every and count of a global window.
 func (p *parser) trigger(every, count strict.Pair) {
-	p.duration(&p.job.Trigger.Every, every, "window.every", 1)
+	if every.Given() && every.Value.Value == "change" {
+		p.job.eachChange = p.requireDelivery(every.Value, "window.every: change")
+		p.job.Trigger.Every = plan.DefaultEvery
+	} else {
+		p.duration(&p.job.Trigger.Every, every, "window.every", 1)
+	}
 	if !count.Given() {
 		return
 	}
@@ -33,7 +39,7 @@ func (j *Job) triggerWarnings() []string {
 		return nil
 	case sinks:
 		return []string{"emit.sinks get no rows of a global window, which has no end that could pass: say when to send them, " +
-			"such as {global: true, every: 10s} or {global: true, count: 100}"}
+			"such as {global: true, every: change}, {global: true, every: 10s} or {global: true, count: 100}"}
 	}
 	return []string{"the window's every or count says when rows are sent, and the job has no " + j.sourceMap().Name("emit.sinks")}
 }

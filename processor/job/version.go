@@ -27,6 +27,9 @@ func (v versions) of(name string) uint16 { return v[name] }
 // has reports whether the job may use a name in builtins.
 func (v versions) has(name string) bool { return v[name] > 0 }
 
+// ofFormat reports whether these are all versions of a format, from which a new job chooses, and not the pins of a running one.
+func (v versions) ofFormat() bool { return v.has("fold") && v.has("join") } // no job has both
+
 // those returns the names that the job may use.
 func (v versions) those(names ...string) []string { return lists.Filter(names, v.has) }
 
@@ -62,6 +65,9 @@ func (j *Job) uses() map[string]uint16 {
 	used := j.bare().Pins()
 	for _, p := range j.SyntaxPins() {
 		used[p.Name] = p.Version
+	}
+	if j.bySource { // its sinks may have changed since
+		used[plan.SourceOrderPin] = j.versions.of(plan.SourceOrderPin)
 	}
 	corrected, _ := j.corrections()
 	for _, c := range corrected {
@@ -104,7 +110,7 @@ func (p Pinned) KeepsResults() bool {
 // KeepsCells reports whether the pin is known to change only what is made of the cells that topics give. A replay that gains it may
 // begin with a copy of those.
 func (p Pinned) KeepsCells() bool {
-	return slices.Contains([]string{totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin}, p.Name)
+	return slices.Contains([]string{totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin, plan.DeliveryPin}, p.Name)
 }
 
 func sortedPins(versions map[string]uint16) []Pinned {

@@ -16,6 +16,20 @@ type Emit struct {
 	PartialAfter int64
 	Waits        bool // the file says so. If it says neither, the deployment chooses.
 	Sinks        []sinks.Sink
+
+	early map[string]bool // by outlet, if the file says whether it gets early results
+}
+
+// ChooseEarly notes whether an outlet gets early results. It returns false if the opposite is chosen already.
+func ChooseEarly(e *Emit, outlet string, early bool) bool {
+	if chosen, ok := e.early[outlet]; ok {
+		return chosen == early
+	}
+	if e.early == nil {
+		e.early = map[string]bool{}
+	}
+	e.early[outlet] = early
+	return true
 }
 
 // Outlets returns the names of the job's outlets, sorted.

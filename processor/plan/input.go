@@ -42,7 +42,9 @@ type Input struct {
 	ByEvent bool
 	// ByStart says that they count at the start of their windows, and not at the last millisecond.
 	ByStart bool
-	As      string // its name in a join; "" without
+	// ByEventTime says that they are a global stage's, and count at their own event times.
+	ByEventTime bool
+	As          string // its name in a join; "" without
 	// Unique is nil, or gives the id of a record: those with equal id, key and event time count once. It reads what Key does.
 	Unique *expr.Program
 	// UniqueRows says that the records of one flat row of another job count once, with the values of its highest version.
@@ -223,6 +225,9 @@ func (in *Input) describe(d *description, prefix string, keys []string) {
 	}
 	if in.ByStart {
 		d.meaning(prefix+"time", "%s", WindowStart)
+	}
+	if in.ByEventTime {
+		d.meaning(prefix+"time", "%s", EventTime)
 	}
 	if in.Where != nil {
 		d.meaning(prefix+"where", "%s", canon(in.Where))

@@ -22,11 +22,13 @@ type Keys struct {
 	Mixed bool
 	// Sorted says that some of its parts are keyspace.Sorted.
 	Sorted bool
+	// BySource is as in the Stage.
+	BySource bool
 }
 
 // Keys returns what the keys of the stage's slots consist of. Code that looks at many keys asks once.
 func (s *Stage) Keys() Keys {
-	k := Keys{Parts: s.IsFed(), Mixed: s.IsFed() && s.ReadsTopics(), Sorted: s.Sorts}
+	k := Keys{Parts: s.IsFed(), Mixed: s.IsFed() && s.ReadsTopics(), Sorted: s.Sorts, BySource: s.BySource}
 	switch body := s.Body.(type) {
 	case *Select:
 		k.Named, k.Grouped = true, body.Join != nil
@@ -72,8 +74,11 @@ func (k Keys) ShardKey(slotKey []byte) []byte { return k.ShardKeyOfUser(k.UserKe
 // ShardKeyOfUser is ShardKey for a UserKey. A select's RowMember chooses the shard only if its key has no other member.
 func (k Keys) ShardKeyOfUser(userKey []byte) []byte {
 	if k.Named && !k.Grouped {
-		if members, _ := record.Cut(userKey); len(members) > 0 {
+		switch members, name := record.Cut(userKey); {
+		case len(members) > 0:
 			return members
+		case k.BySource:
+			return record.Log(name)
 		}
 	}
 	return userKey

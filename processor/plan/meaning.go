@@ -56,6 +56,9 @@ func (p *Plan) describe() description {
 		d.inPlace("emit.from", "%t", p.Emit.EveryRegion)
 		d.inPlace("emit.unreachable", "%t %d", p.Emit.Partial, p.Emit.PartialAfter)
 		d.inPlace("emit.sinks", "%s", p.describeOutputs(Rows))
+		if p.Emit.early != nil {
+			d.inPlace("emit.sinks.early", "%v", p.Emit.early)
+		}
 		d.inPlace("side_outputs", "%s", p.describeOutputs(SetAside))
 	}
 	return d
@@ -65,6 +68,9 @@ func (p *Plan) describe() description {
 func (d *description) stage(s *Stage) {
 	first := len(*d)
 	s.Body.describe(d, s)
+	if i := slices.IndexFunc((*d)[first:], func(it item) bool { return it.name == "window.every" }); i >= 0 && s.EachChange {
+		(*d)[first+i].value = "change"
+	}
 	if s.Number > 0 {
 		d.meaning("window.inherited", "%t", s.Inherits)
 	}

@@ -32,6 +32,7 @@ func New(p Plan) *Plan {
 		p.needs.Versions = p.needs.Versions || s.Needs().Versions
 	}
 	p.Outputs = p.outputs()
+	p.planDelivery()
 	return &p
 }
 

@@ -43,6 +43,11 @@ type Plan struct {
 	needs   Needs
 
 	neverExpires, capsWatermark bool
+
+	delivers, byArrival, holdsRows bool
+	deliveries                     map[string]Delivery // by outlet
+	flows                          []Flow              // by edge
+	tick                           int64               // as in a Flow, for the watermark of the sources
 }
 
 // First returns the first stage. It reads only topics, and in a chain no other stage reads any.
@@ -76,12 +81,20 @@ type Stage struct {
 	// Computed is nil unless the stage is not stored.
 	Computed *Computed
 
+	// EachChange says that the Trigger's Every holds only for sinks that don't take each change.
+	EachChange bool
+	// BySource says that the rows of one source partition share a shard, where their names sort by offset.
+	BySource bool
+
 	// What every kind of Body has.
 	Window   keyspace.Window
 	Trigger  Trigger
 	Lateness int64
 
-	Properties // set by New
+	// New sets the rest.
+	Properties
+	// TellsDue says that the stage's rows have a Due, and TellsTime that they have a Time although the stage is global.
+	TellsDue, TellsTime bool
 	prepared
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
@@ -16,39 +17,149 @@ type Properties struct {
 	UsesEventTime bool
 	// UsesOrder says that values depend on which of two records is the earlier one.
 	UsesOrder bool
+
+	// Updating says that rows change or vanish as a rule, and are never final. Otherwise they are append-only: a final row changes
+	// only if a record arrives behind the watermark.
+	Updating bool
+	// HasEventTime says that each row has an event time that the watermark bounds, so a later stage can put it into windows.
+	HasEventTime bool
+	// WaitsForWindow says that a row is final when the watermark has passed the end of its window.
+	WaitsForWindow bool
+	// WaitsForRowTime says that a row is final when the watermark has passed a time of its own; see rows.Row.Due.
+	// An append-only row that waits for neither is final as soon as it exists.
+	WaitsForRowTime bool
 }
 
 // PropertiesOf derives the Properties of each of a job's stages.
 func PropertiesOf(stages []*Stage) []Properties {
+	byArrival := goesByArrival(stages)
 	all := make([]Properties, len(stages))
 	for i, s := range stages {
-		p := s.ownProperties()
+		p := s.ownProperties(byArrival)
 		for _, e := range s.Edges {
-			from := all[e.From]
-			p.Stateless = p.Stateless && from.Stateless
-			p.UsesEventTime = p.UsesEventTime || from.UsesEventTime
-			p.UsesOrder = p.UsesOrder || from.UsesOrder
+			p.inherit(all[e.From], s)
+		}
+		if p.Updating {
+			p.HasEventTime = p.HasEventTime && s.Window.Kind != keyspace.Global
+			p.WaitsForWindow = false
+		}
+		if p.Updating || p.WaitsForWindow {
+			p.WaitsForRowTime = false
 		}
 		all[i] = p
 	}
 	return all
 }
 
+// inherit adds to the Properties of a stage those of one that it reads.
+func (p *Properties) inherit(from Properties, s *Stage) {
+	p.Stateless = p.Stateless && from.Stateless
+	p.UsesEventTime = p.UsesEventTime || from.UsesEventTime
+	p.UsesOrder = p.UsesOrder || from.UsesOrder
+	p.Updating = p.Updating || from.Updating
+	p.WaitsForRowTime = p.WaitsForRowTime || from.WaitsForRowTime
+	if s.Window.Kind == keyspace.Global { // it is fed only the windows that have closed
+		p.HasEventTime = p.HasEventTime && from.HasEventTime
+	} else {
+		p.WaitsForWindow = p.WaitsForWindow || from.WaitsForWindow
+	}
+}
+
 // ownProperties returns the Properties that the stage would have if the stages before it were topics of events.
-func (s *Stage) ownProperties() (p Properties) {
+func (s *Stage) ownProperties(byArrival bool) (p Properties) {
 	join := s.Join()
+	global := s.Window.Kind == keyspace.Global
 	projects := s.Selection() != nil && join == nil
 	p.Stateless = projects && !HasUnique(s.Inputs)
-	p.UsesEventTime = (!projects && s.Window.Kind != keyspace.Global) || (join != nil && join.Over != nil)
+	p.UsesEventTime = (!projects && !global) || (join != nil && join.Over != nil)
+	p.HasEventTime = true
 	for i := range s.Inputs {
 		in := &s.Inputs[i]
+		isLookedUp := join != nil && join.Kind == Lookup && join.Table == i
 		p.Stateless = p.Stateless && !in.Table
+		p.Updating = p.Updating || (in.Table && !isLookedUp)
 		p.UsesOrder = p.UsesOrder || (in.Staged && slices.Contains(in.Fields, Field{Name: Order}))
 	}
-	if body, ok := s.Body.(*Windows); ok && slices.ContainsFunc(body.Aggregates, Aggregate.usesOrder) {
+	body, aggregates := s.Body.(*Windows)
+	if aggregates && slices.ContainsFunc(body.Aggregates, Aggregate.usesOrder) {
 		p.UsesOrder = true
 	}
+	switch {
+	case projects:
+		p.WaitsForWindow = !global && HasUnique(s.Inputs) // each copy of a record raises its row's revision
+	case join != nil:
+		p.addJoin(join, global)
+	case aggregates && !global:
+		p.WaitsForWindow = true
+	case aggregates:
+		keeps, byEventTime := s.keepsFirst(body)
+		p.Updating = p.Updating || !keeps
+		p.WaitsForRowTime = byEventTime && !byArrival
+	}
 	return p
+}
+
+// addJoin adds what a join, a lookup or an over does to its rows.
+func (p *Properties) addJoin(join *Join, global bool) {
+	switch {
+	case join.Kind == Lookup, join.Over != nil:
+		p.WaitsForRowTime = true
+	case join.Kind == Interval:
+		p.WaitsForRowTime = join.Type != Inner
+	case global:
+		p.HasEventTime = false
+		p.Updating = p.Updating || (join.Type != Inner && join.Type != Semi)
+	default:
+		p.WaitsForWindow = join.Type != Inner && join.Type != Semi
+	}
+}
+
+// keepsFirst reports whether the aggregates of a global stage keep the first record of each key, and whether event time decides
+// which one that is.
+func (s *Stage) keepsFirst(body *Windows) (keeps, byEventTime bool) {
+	if len(s.Inputs) != 1 || len(body.Aggregates) == 0 {
+		return false, false
+	}
+	in, first := &s.Inputs[0], body.Aggregates[0]
+	sameRecord := lists.All(body.Aggregates, func(a Aggregate) bool {
+		return a.Op == first.Op && canon(a.By) == canon(first.By) && canon(a.Where) == canon(first.Where)
+	})
+	switch {
+	case !sameRecord:
+		return false, false
+	case first.Op == crdt.OpFirst:
+		return true, true
+	case first.Op != crdt.OpArgMin || in.Staged:
+		return false, false
+	}
+	fields := in.fieldsOf(first.By)
+	for _, f := range fields {
+		switch own := f.Own; {
+		case own == OwnTimestamp, own == OwnPartition, own == OwnOffset:
+		case in.isTime(f):
+			byEventTime = true
+		default:
+			return false, false
+		}
+	}
+	return len(fields) > 0, byEventTime
+}
+
+// goesByArrival reports whether all events of a job are timed by their arrival.
+func goesByArrival(stages []*Stage) bool {
+	found := false
+	for _, s := range stages {
+		for i := range s.Inputs {
+			switch in := &s.Inputs[i]; {
+			case in.Staged || in.Table:
+			case in.ProcessingTime:
+				found = true
+			default:
+				return false
+			}
+		}
+	}
+	return found
 }
 
 func (a Aggregate) usesOrder() bool {

@@ -2,7 +2,9 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/processor/expr"
@@ -65,3 +67,13 @@ func HasOwnTimes(in *Input) bool { return in.TableRules > 1 && in.Envelope != Jo
 
 // TimedByLog reports whether the event time of an input is its log's timestamp.
 func TimedByLog(in *Input) bool { return !in.Staged && in.Fields[in.Time.Field].Own == OwnTimestamp }
+
+// fieldsOf returns the Fields that one of the input's expressions reads.
+func (in *Input) fieldsOf(p *expr.Program) []Field {
+	return lists.Map(slotsOf([]*expr.Program{p}), func(slot int) Field { return in.Fields[slot] })
+}
+
+// isTime reports whether a field is the one with the event time, in any of the forms in which expressions read it.
+func (in *Input) isTime(f Field) bool {
+	return strings.TrimPrefix(f.Name, TimePrefix) == strings.TrimPrefix(in.Fields[in.Time.Field].Name, TimePrefix)
+}

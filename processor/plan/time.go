@@ -12,7 +12,11 @@ const (
 	StatelessPin      = "stateless"       // see Plan.NeverExpires
 	EventWatermarkPin = "event_watermark" // see Plan.CapsWatermark
 	ProcessingTimePin = "processing_time" // see Input.ProcessingTime
+	SourceOrderPin    = "source_order"    // see Stage.BySource
 )
+
+// EventTime is the `time` of a source that is ByEventTime.
+const EventTime = "event"
 
 // NeverExpires reports whether a record below the horizon still gives its rows. They go into the slice that CarriedTo names.
 func (p *Plan) NeverExpires() bool { return p.neverExpires }

@@ -7,12 +7,12 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// SendsAhead reports whether the job's sinks get rows ahead of the watermark. Each row is then made of one record, so no other can
-// change it. All sinks are topics of appends, which promise nothing about windows, and no outbox changes hands.
+// SendsAhead reports whether the sinks of a job without DeliveryPin get rows ahead of the watermark. Each row is then made of one record,
+// so no other can change it. All sinks are topics of appends, which promise nothing about windows, and no outbox changes hands.
 func (p *Plan) SendsAhead() bool {
 	s := p.Last()
 	ofOneRecord := len(p.Stages) == 1 && s.Stateless && s.Window.Kind == keyspace.Tumbling
-	return ofOneRecord && p.Emit.EveryRegion && len(p.Emit.Sinks) > 0 && lists.All(p.Emit.Sinks, appends)
+	return !p.delivers && ofOneRecord && p.Emit.EveryRegion && len(p.Emit.Sinks) > 0 && lists.All(p.Emit.Sinks, appends)
 }
 
 func appends(s sinks.Sink) bool {

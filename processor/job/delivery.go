@@ -1,0 +1,146 @@
+package job
+
+import (
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// arrivalIdleAfter is the default idle_after of a source that is timed by arrival, in ms. No record is on its way for longer.
+const arrivalIdleAfter = 1000
+
+// delivers reports whether the job has plan.DeliveryPin.
+func (j *Job) delivers() bool { return j.versions.has(plan.DeliveryPin) }
+
+// requireDelivery reports whether the job may have an option of plan.DeliveryPin, and says what to do if not.
+func (p *parser) requireDelivery(at *yaml.Node, what string) bool {
+	if !p.job.delivers() {
+		p.Fail(at, sinks.NeedsDelivery, "%s is newer than the versions that the job has pinned", what)
+	}
+	return p.job.delivers()
+}
+
+// hasRows reports whether shards make the stage's rows, which they don't for a fold or a pipe.
+func (j *Job) hasRows() bool { return j.Needs().Queries }
+
+// waitsForSlices reports whether the stage's rows would wait for a slice of time without plan.DeliveryPin.
+func (j *Job) waitsForSlices() bool {
+	return j.join() != nil && j.join().Kind != plan.InWindow
+}
+
+// cutEarly takes the member early out of a sink, since all kinds have it. It returns the sink without it.
+func cutEarly(sink strict.Pair) (rest, early strict.Pair) {
+	if sink.Value.Kind != yaml.MappingNode {
+		return sink, early
+	}
+	for i := 0; i+1 < len(sink.Value.Content); i += 2 {
+		if members := sink.Value.Content; members[i].Value == "early" {
+			without := *sink.Value
+			without.Content = slices.Concat(members[:i], members[i+2:])
+			return strict.Pair{Key: sink.Key, Value: &without}, strict.Pair{Key: members[i], Value: members[i+1]}
+		}
+	}
+	return sink, early
+}
+
+// early reads whether a sink gets rows that are not final. Sinks that share an outlet get the same rows.
+func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s Sink) {
+	j, traits, outlet := p.job, sinks.TraitsOf(s), sinks.OutletOf(s)
+	early := p.flag(m, what)
+	switch {
+	case m.Given() && !p.requireDelivery(m.Key, what):
+	case m.Given() && !j.hasRows():
+		p.Fail(m.Key, "no early", "%s is for windows, and a fold gives each row once", what)
+	case early && traits.Once:
+		p.Fail(m.Key, "the form upsert, or no early", "%s is true, and the sink would keep each row's first version", what)
+	case early && traits.Ordered:
+		p.Fail(m.Key, "partition_by: key, or no early", "%s is true, and open windows have no order in time", what)
+	case !m.Given() && j.Window.Kind == keyspace.Global:
+	case !plan.ChooseEarly(&p.chosen, outlet, early):
+		p.Fail(at, "the same early in all of them, or a job for each", "the job's %s sinks differ in early, and are written in one transaction", s.Kind())
+	case m.Given():
+		plan.ChooseEarly(&j.Emit, outlet, early)
+	}
+}
+
+// eventTimeOf checks that the rows of a stage can count at their own event times.
+func (p *parser) eventTimeOf(from *Job, at *yaml.Node, what string) bool {
+	if !p.requireDelivery(at, what+": "+plan.EventTime) || len(p.Errs) > 0 {
+		return false
+	}
+	earlier := lists.Map(p.job.chain[:from.number+1], (*Job).stage)
+	switch {
+	case from.Window.Kind != keyspace.Global:
+		p.Fail(at, "no time here", "%s is %s, and the rows of the stage %s count at their times anyway", what, plan.EventTime, from.stageName)
+	case !plan.PropertiesOf(earlier)[from.number].HasEventTime:
+		p.Fail(at, "a stage that keeps the first record of each key, or has over",
+			"%s is %s, and the rows of the stage %s have no event time", what, plan.EventTime, from.stageName)
+	default:
+		return true
+	}
+	return false
+}
+
+// readsByEventTime reports whether the stage puts the rows of a global one into windows.
+func (j *Job) readsByEventTime() bool {
+	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.ByEventTime })
+}
+
+// timedFeeders is feeders, with a select of events in place of each stage that is read by event time.
+func (j *Job) timedFeeders() []*Job {
+	return lists.Map(j.wiring.Edges, func(e plan.Edge) *Job {
+		if e.Input < len(j.Inputs) && j.Inputs[e.Input].ByEventTime {
+			return &Job{Window: plan.FoldWindow(), onlySlices: true}
+		}
+		return j.chain[e.From]
+	})
+}
+
+// appendsStatelessRows reports whether the job's rows are made of one record each, and only get appended to topics.
+func (j *Job) appendsStatelessRows() bool {
+	isAppend := func(s Sink) bool {
+		t := sinks.TraitsOf(s)
+		return t.Topic != "" && t.Flat != nil && !t.Flat.Upsert
+	}
+	return j.canKeepSourceOrder() && len(j.Emit.Sinks) > 0 && lists.All(j.Emit.Sinks, isAppend)
+}
+
+func (j *Job) canKeepSourceOrder() bool {
+	keyless := func(s *Job) bool { return len(s.KeyNames) == 1 && s.Window.Kind != keyspace.Global }
+	return j.Last().properties.Stateless && lists.All(j.Stages(), keyless)
+}
+
+// keepsSourceOrder is plan.Stage.BySource. The sinks decide that for a new job. A running one keeps its cells whatever sinks it gets.
+func (j *Job) keepsSourceOrder() bool {
+	if !j.versions.has(plan.SourceOrderPin) {
+		return false
+	}
+	if j.versions.ofFormat() {
+		return j.appendsStatelessRows()
+	}
+	return j.canKeepSourceOrder()
+}
+
+// settleDelivery gives the stage's inputs the defaults of plan.DeliveryPin. It follows settleProcessingTime.
+func (j *Job) settleDelivery() {
+	j.bySource = j.keepsSourceOrder()
+	for i := range j.Inputs {
+		in := &j.Inputs[i]
+		if in.Staged {
+			continue
+		}
+		switch {
+		case !j.delivers() || !j.hasRows() || slices.Contains(j.saysIdleAfter, i):
+		case in.ProcessingTime && j.Last().properties.UsesEventTime:
+			in.IdleAfter = arrivalIdleAfter
+		case in.Table && in.Bound > 0 && j.join() != nil && j.join().Kind == plan.Lookup: // its changes are known to come late
+			in.IdleAfter = defaultIdleAfter
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// DeliveryPin is pinned by a job whose rows go to later stages at once, and to sinks as soon as they are final. Without it, rows wait
+// for the ends of their windows and slices.
+const DeliveryPin = "delivery"
+
+// DefaultEvery is the time between two batches of an updating result, in ms, for a sink that does not take each change.
+const DefaultEvery = 1000
+
+// Delivery says which rows an outlet gets, and when. The zero Delivery gives it the rows of closed windows, and then their corrections.
+// None of it changes a cell, or which record is late.
+type Delivery struct {
+	// ByRow says that each row is sent as soon as it is final, whatever its window lacks.
+	ByRow bool
+	// Early says that the rows of open windows are sent whenever they change.
+	Early bool
+	// Compared says that each row tells how it differs from what the outlet has got before; see rows.Change.
+	Compared bool
+	// Once says that a sink of the outlet appends each row once, and rejects its corrections.
+	Once bool
+	// SkipsAbsent says that rows don't wait for sources that can't be read, whatever the deployment has chosen.
+	SkipsAbsent bool
+	// Prompt says that batches follow each other as closely as the node's budget allows.
+	Prompt bool
+	// Every is the least time between two batches of a global window's changes, in ms.
+	Every int64
+}
+
+// Ahead reports whether the outlet gets rows of windows that the watermark has not passed.
+func (d Delivery) Ahead() bool { return d.ByRow || d.Early }
+
+// Delivers reports whether the job has pinned DeliveryPin.
+func (p *Plan) Delivers() bool { return p.delivers }
+
+// DeliveryOf returns the Delivery of one of the job's outlets. For any other name it is zero.
+func (p *Plan) DeliveryOf(outlet string) Delivery { return p.deliveries[outlet] }
+
+// AnyDelivery reports whether the Delivery of any outlet passes a test.
+func (p *Plan) AnyDelivery(test func(Delivery) bool) bool {
+	for _, d := range p.deliveries {
+		if test(d) {
+			return true
+		}
+	}
+	return false
+}
+
+// ByArrival reports whether all the job's events are timed by their arrival.
+func (p *Plan) ByArrival() bool { return p.byArrival }
+
+// HoldsRows reports whether an outlet waits for the watermark to pass the times of single rows.
+func (p *Plan) HoldsRows() bool { return p.holdsRows }
+
+// DueAfter returns the watermark from which nothing more is expected at a time. Records that arrive later count as later, even within
+// one millisecond, so processing time need not pass it.
+func (p *Plan) DueAfter(time int64) int64 {
+	if p.byArrival {
+		return time
+	}
+	return time + 1
+}
+
+// planDelivery follows the Properties of all stages.
+func (p *Plan) planDelivery() {
+	p.delivers = p.Versions[DeliveryPin] > 0 && p.needs.Queries
+	p.byArrival = goesByArrival(p.Stages)
+	p.deliveries = map[string]Delivery{}
+	for _, outlet := range p.Emit.Outlets() {
+		p.deliveries[outlet] = p.deliveryOf(outlet)
+	}
+	p.holdsRows = p.Last().WaitsForRowTime && p.AnyDelivery(func(d Delivery) bool { return d.ByRow })
+	p.needs.Prompt = p.needs.Prompt || p.AnyDelivery(Delivery.Ahead)
+	for _, s := range p.Stages {
+		s.TellsDue = p.delivers && s.WaitsForRowTime
+		s.TellsTime = p.delivers && s.HasEventTime && s.Window.Kind == keyspace.Global
+	}
+	p.planFlows()
+}
+
+func (p *Plan) deliveryOf(outlet string) Delivery {
+	last, all := p.Last(), p.Emit.SinksOf(outlet)
+	d := Delivery{Every: last.Trigger.Every}
+	if !p.delivers {
+		return d
+	}
+	kind, global := sinks.KindOf(outlet), last.Window.Kind == keyspace.Global
+	has := func(test func(sinks.Traits) bool) bool {
+		return slices.ContainsFunc(lists.Map(all, sinks.TraitsOf), test)
+	}
+	early, chosen := p.Emit.early[outlet]
+	d.Once = has(func(t sinks.Traits) bool { return t.Once })
+	d.Compared = d.Once || has(func(t sinks.Traits) bool { return t.SkipsUnchanged })
+	d.Early = early && !global
+	if global {
+		d.ByRow = last.WaitsForRowTime && last.Trigger.Every > 0 && (d.Once || (chosen && !early))
+	} else {
+		inTimeOrder := has(func(t sinks.Traits) bool { return t.Ordered })
+		d.ByRow = !early && !last.WaitsForWindow && !inTimeOrder
+	}
+	d.SkipsAbsent = d.Once && d.ByRow && p.byArrival
+	d.Prompt = kind.TakesEachChange
+	if d.Prompt && last.EachChange {
+		d.Every = 0
+	}
+	return d
+}
+
+// NewestEnd returns the end of the last window of the stage that is sent ahead, given the time of the newest event. Of windows that
+// overlap, only early results need more than the first.
+func (s *Stage) NewestEnd(newest int64) int64 {
+	switch w := &s.Window; {
+	case newest == crdt.MinTime || w.Kind == keyspace.Global:
+		return crdt.MinTime
+	case w.Kind == keyspace.Session:
+		return newest + w.Size
+	case w.Sliced() && s.Selection() == nil && s.Plan.sendsEarly():
+		return w.EndOfLast(newest)
+	default:
+		return w.NextEnd(newest)
+	}
+}
+
+func (p *Plan) sendsEarly() bool { return p.AnyDelivery(func(d Delivery) bool { return d.Early }) }
