@@ -34,6 +34,9 @@ type Advance struct {
 	Deltas     []Delta
 	// Expiry may be nil. It is not part of the encoding, and stays in the region whose worker made the Advance.
 	Expiry *Expiry
+	// Arrived is 0, or when the worker read the first record that the Advance has news of, in Unix ms. Like Expiry it stays in the
+	// region. Only a metric depends on it.
+	Arrived int64
 }
 
 // Expiry says which of an Advance's records its worker found expired.

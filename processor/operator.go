@@ -132,7 +132,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 		v = Decision{Outcome: crdt.Filtered, Time: v.Time}
 	case l.moves:
 		watermark = max(before, v.Time-o.input.Bound)
-		if o.input.ProcessingTime {
+		if o.input.ProcessingTime || (o.keeper != nil && o.keeper.keys.BySource) {
 			v.Time = watermark + o.input.Bound
 		}
 	}

@@ -53,7 +53,9 @@ func (p *Projector) give(of *rows.Row, rank int) {
 	} else {
 		p.name(of, rank)
 	}
-	row.Start, row.End, row.Time, row.Hidden = of.Start, of.End, of.Time, of.Hidden
+	row.Start, row.End = of.Start, of.End
+	row.Time, row.Due = of.Time, of.Due
+	row.Hidden = of.Hidden
 	if of.Hidden {
 		clear(row.Values)
 	} else {

@@ -190,6 +190,9 @@ func (o *Operator) kept(r *keptRecord) {
 	k, end := o.keeper, len(o.slot.Key)-o.idSize()
 	r.at = crdt.Order{Time: o.at, Source: o.source, Offset: o.point.Offset - 1}
 	rank := o.rank
+	if k.keys.BySource && o.input.Explode != "" { // a later explode adds a rank of its own, which must not sort among these
+		rank++
+	}
 	k.values = crdt.AppendValues(k.values[:0], o.args...)
 	key := record.Open(append(k.key[:0], o.slot.Key[:end]...))
 	if k.bundles && len(k.values) <= record.MaxBundled {
@@ -205,10 +208,11 @@ func (o *Operator) kept(r *keptRecord) {
 		k.cell = c.AppendTo(k.cell[:0], k.schema)
 		r.cell = k.cell
 	}
+	shardKey := k.key[:end]
 	if end == 0 {
-		end = len(k.keys.ShardKey(k.key))
+		shardKey = k.keys.ShardKey(k.key)
 	}
-	r.slot, r.keyHash = crdt.Slot{Time: o.slot.Time, Class: o.slot.Class, Key: k.key}, xxh3.Hash(k.key[:end])
+	r.slot, r.keyHash = crdt.Slot{Time: o.slot.Time, Class: o.slot.Class, Key: k.key}, xxh3.Hash(shardKey)
 }
 
 // appendID appends the id of the last judged record to its name.

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"unsafe"
 
 	"github.com/zeebo/xxh3"
 
@@ -48,7 +47,12 @@ type Relay struct {
 	named    bool  // a selected row takes the name of the row that it is made of
 	meets    bool  // the rows meet those of other inputs, in a join or a union
 	joins    bool
-	framed   bool // the next stage has over, so even global rows have times
+	timed    bool // the next stage has over, or reads by event time, so even global rows have times
+	bySource bool // see plan.Stage.BySource
+
+	// keepsDue says that the next stage keeps the Due of each row, and getsDue that the rows have one. Its watermark is behind by lag.
+	keepsDue, getsDue bool
+	lag               int64
 
 	sorter *sorter // nil unless the next stage Sorts
 
@@ -104,8 +108,13 @@ func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int)
 	cells := to.Cells()
 	r := &Relay{looker: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: keepsNames(from, k.input),
 		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), look: look{args: make([]crdt.Value, k.width())}}
-	r.framed = to.Over() != nil
-	r.meets = len(to.Inputs) > 1 || r.framed
+	r.timed = to.Over() != nil || k.input.ByEventTime
+	r.meets = len(to.Inputs) > 1 || to.Over() != nil
+	r.bySource = to.BySource
+	r.keepsDue, r.getsDue = to.TellsDue && to.Selection() != nil, from.TellsDue
+	if !to.Inherits {
+		r.lag = e.Lag
+	}
 	r.joins = to.Needs().Pairs
 	r.given.column = k.input.FirstAggregate
 	if w := from.Cells().Window; w.Kind == keyspace.Session {
@@ -349,11 +358,17 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 	c := &r.given
 	c.slot.Time, c.slot.Class, _ = r.window.Place(at, crdt.MinTime)
 	c.slot.Key, c.values = r.look.key, r.look.args
+	if r.bySource {
+		return keyspace.ShardOf(r.keeper.keys.ShardKey(c.slot.Key), len(r.added.of))
+	}
 	return keyspace.ShardOf(key[:shardKey], len(r.added.of))
 }
 
 func (r *Relay) appendName(key []byte, row *rows.Row) []byte {
 	switch {
+	case r.meets && r.bySource:
+		_, name := record.Cut(row.Key)
+		return record.AppendUnited(key, r.input.Index, name)
 	case r.meets:
 		key = record.AppendHead(key, r.input.Index, r.timeOf(row))
 	case r.holdsKey:
@@ -368,7 +383,7 @@ func (r *Relay) appendName(key []byte, row *rows.Row) []byte {
 // timeOf returns the time by which a join finds a row. One of a global stage has none, like a table's.
 func (r *Relay) timeOf(row *rows.Row) int64 {
 	switch {
-	case row.Global() && !r.framed:
+	case row.Global() && !r.timed:
 		return 0
 	case r.input.ByStart:
 		return row.Start
@@ -397,6 +412,9 @@ func (r *Relay) order(row *rows.Row, rank int) {
 	if r.input.ByEvent {
 		r.identity = r.event.AppendTo(r.identity)
 	}
+	if r.keepsDue {
+		r.identity = record.AppendDue(r.identity, r.dueOf(row))
+	}
 	switch {
 	case r.joins && r.input.ByEvent: // it reads an event from a cell, as that of a record
 		r.given.at.Time = r.event[0]
@@ -421,6 +439,17 @@ func (r *Relay) order(row *rows.Row, rank int) {
 	}
 }
 
+// dueOf returns the watermark of the next stage from which a row is final.
+func (r *Relay) dueOf(row *rows.Row) int64 {
+	switch {
+	case !r.getsDue:
+		return crdt.MinTime
+	case row.Due == crdt.MinTime || row.Due == rows.Never:
+		return row.Due
+	}
+	return row.Due - r.lag
+}
+
 // gather adds what is given to a shard's batch.
 func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 	b, c := into.at(shard), &r.given
@@ -428,7 +457,7 @@ func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 	if k := r.keeper; k != nil {
 		k.values = crdt.AppendValues(k.values[:0], c.values...)
 		cell := record.Cell{Copies: 1, Values: k.values, Time: c.at.Time, Offset: c.at.Offset, Source: relayedEncoded}
-		if r.input.ByEvent && !r.joins {
+		if r.keepsDue || (r.input.ByEvent && !r.joins) {
 			cell.Source = crdt.AppendSource(nil, *r.sources.make(identity))
 		}
 		k.cell = cell.AppendTo(k.cell[:0], k.schema)
@@ -445,55 +474,4 @@ func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 		}
 	}
 	into.bytes += b.Size() - before
-}
-
-// batches has a Batch for each shard that has got a slot.
-type batches struct {
-	schema *crdt.Schema
-	of     []*Batch
-	bytes  int
-	spare  *spare
-}
-
-func newBatches(s *crdt.Schema, shards int) batches {
-	return batches{schema: s, of: make([]*Batch, shards), spare: new(spare)}
-}
-
-func (b *batches) at(shard keyspace.ShardID) *Batch {
-	if b.of[shard] == nil {
-		b.of[shard] = NewBatch(b.schema)
-		b.of[shard].spare = b.spare
-	}
-	return b.of[shard]
-}
-
-func (b *batches) drain(shard keyspace.ShardID) []crdt.Delta {
-	batch := b.of[shard]
-	if batch == nil || batch.Len() == 0 {
-		return nil
-	}
-	b.bytes -= batch.Size()
-	return batch.Drain()
-}
-
-// sourceSlab makes the sources of rows, several in one allocation. A cell may keep any of them, so none is used twice.
-type sourceSlab struct {
-	free   []crdt.Source
-	topics []byte
-}
-
-// One source that a cell keeps holds its whole slab in memory, so slabs are small.
-const slabSources, slabBytes = 16, 512
-
-func (s *sourceSlab) make(topic []byte) *crdt.Source {
-	if len(s.free) == 0 {
-		s.free = make([]crdt.Source, slabSources)
-	}
-	if len(topic) > cap(s.topics)-len(s.topics) {
-		s.topics = make([]byte, 0, max(slabBytes, len(topic)))
-	}
-	source, start := &s.free[0], len(s.topics)
-	s.free, s.topics = s.free[1:], append(s.topics, topic...)
-	source.Region, source.Topic = relayed.Region, unsafe.String(&s.topics[start], len(topic))
-	return source
 }

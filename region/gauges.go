@@ -1,6 +1,8 @@
 package region
 
 import (
+	"time"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/emission"
@@ -12,7 +14,8 @@ import (
 
 // gauges returns what the node's reports read from its parts.
 func (n *Node) gauges() service.Gauges {
-	return service.Gauges{Disk: n.disk, Dead: n.dead, Kafka: n.o.Parts.Held, Waits: n.waits, Counts: n.counts}
+	return service.Gauges{Disk: n.disk, Dead: n.dead, Kafka: n.o.Parts.Held, Waits: n.waits, Counts: n.counts,
+		Latencies: func(job string, now time.Time) []emission.Latency { return n.emissionMetrics.Latencies(job, now) }}
 }
 
 func (n *Node) waits(id keyspace.ShardID) []emission.Wait {

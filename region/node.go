@@ -31,6 +31,7 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/admission"
 	"github.com/watershed-db/watershed/region/internal/audit"
+	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/feeding"
 	"github.com/watershed-db/watershed/region/internal/httpapi"
@@ -162,6 +163,7 @@ type Node struct {
 	scans           *repair.Scans
 	emissionMetrics *emission.Metrics
 	courier         *feeding.Courier
+	beats           beat.Budget // of all feeders and sinks
 	feedingMetrics  *feeding.Metrics
 	foldMetrics     *folding.Metrics
 	stalls          *stall.Board

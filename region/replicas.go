@@ -65,7 +65,7 @@ func (n *Node) attach(r *replica.Replica) {
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
-	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Logger: n.o.Logger, Metrics: n.feedingMetrics})
+	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Logger: n.o.Logger, Metrics: n.feedingMetrics})
 	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)
 	if !n.o.Config.Witness() {

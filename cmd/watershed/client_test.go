@@ -215,7 +215,7 @@ func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "global.yaml", "--output", "table")
-	if code != 0 || !bytes.HasPrefix(out, []byte("global.yaml: ok\n  from ")) || !strings.HasPrefix(stderr, "watershed: warning: global.yaml: emit.sinks get no rows of a global window") {
+	if code != 0 || !bytes.HasPrefix(out, []byte("global.yaml: ok\n  sink kafka:out: updating")) || !strings.HasPrefix(stderr, "watershed: warning: global.yaml: emit.sinks get no rows of a global window") {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "ok.yaml", "bad.yaml", "csv.yaml", "--output", "table")

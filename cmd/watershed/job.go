@@ -86,10 +86,23 @@ type validation struct {
 	Problems []string               `json:"problems"` // file:line:column: what; expected ...
 	Warnings []string               `json:"warnings"`
 	Stages   []jobview.PlannedStage `json:"stages,omitempty"`
+	Edges    []jobview.PlannedEdge  `json:"edges,omitempty"`
+	Sinks    []jobview.PlannedSink  `json:"sinks,omitempty"`
 	Crossing []string               `json:"crossing,omitempty"` // says which fields other regions get
 
 	file    *sqljob.File
 	refusal string // why it can't be applied, although it is valid
+}
+
+// describe adds what a valid job does.
+func (v *validation) describe(j *job.Job) {
+	p := j.Plan()
+	v.Stages = plannedStages(j)
+	v.Edges = jobview.NewPlannedEdges(p)
+	v.Crossing = p.Crossing()
+	if p.Forwards() == "" {
+		v.Sinks = jobview.NewPlannedSinks(p)
+	}
 }
 
 func newJobValidate() *cobra.Command {
@@ -99,6 +112,7 @@ func newJobValidate() *cobra.Command {
 		Long: "Check job files, and print each problem with file, line and column. With an endpoint, the node there checks the\n" +
 			"files, and also looks at the topics. Without one, the command needs nothing but the files. A file whose name ends\n" +
 			"in .sql is a job in SQL. If a job has several stages, or keeps records or tables, it prints what each stage keeps.\n" +
+			"It says for each edge and sink whether its rows are append-only or updating, and what a sink's rows wait for.\n" +
 			"It also prints which fields of the records other regions get.",
 		Example: "  watershed job validate surge.yaml",
 	})
@@ -172,8 +186,8 @@ func (k registered) checkHere(f *sqljob.File) validation {
 	if err != nil {
 		return invalid(f.Name, err)
 	}
-	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: append(orEmpty(j.Warnings()), f.Warnings...), Stages: plannedStages(j)}
-	v.Crossing = j.Plan().Crossing()
+	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: append(orEmpty(j.Warnings()), f.Warnings...)}
+	v.describe(j)
 	if err := errors.Join(j.RequireTopics(f.Name), j.RequireNames(f.Name)); err != nil {
 		v = invalid(f.Name, err)
 	}
@@ -221,8 +235,7 @@ func (k registered) checkThere(ctx context.Context, c *client.Client, f *sqljob.
 		v.Problems = orEmpty(lists.Map(v.Problems, f.FromOlderNode))
 	}
 	if j, err := k.parse(f.Name, f.Text); err == nil && v.Valid { // the node's build may know more
-		v.Stages = plannedStages(j)
-		v.Crossing = j.Plan().Crossing()
+		v.describe(j)
 	}
 	return v, nil
 }
@@ -283,6 +296,8 @@ func printValidations(cmd *cobra.Command, f output.Format, found []validation) e
 		lines := v.Problems
 		if v.Valid {
 			lines = append([]string{v.file.Label() + ": ok"}, lists.Map(v.Stages, jobview.PlannedStage.Line)...)
+			lines = append(lines, lists.Map(v.Edges, jobview.PlannedEdge.Line)...)
+			lines = append(lines, lists.Map(v.Sinks, jobview.PlannedSink.Line)...)
 			lines = append(lines, lists.Map(v.Crossing, func(line string) string { return "  " + line })...)
 		}
 		if err := output.Text(cmd.OutOrStdout(), lines...); err != nil {

@@ -30,6 +30,7 @@ retention: 1d
   stage priced: joins orders and customers by lookup; keeps each record in every region, for the longest window, a join's reach, and the retention of 1d; ` +
 		`and a row for each key that a table has ever had, with its versions within the retention
   stage (last): aggregates the stage before in tumbling windows; keeps at most a cell for each key, window or slice, and feeding shard
+  edge from priced to (last): append-only, with event time
   from orders these cross regions: customer in keys; counts and event times
   from customers these cross regions: id in keys; country as single values; counts and event times
   any field may cross in a message about its record, or through a mirror

@@ -48,6 +48,8 @@ type Expected struct {
 	Sum uint64 // as in Held
 	// Kept is false if the target is right to lack the row: it has expired there, or its values are rejected.
 	Kept bool
+	// MayBeRemoved says that a topic of appends may have removed the row, although that is not likely enough to unset Kept.
+	MayBeRemoved bool
 }
 
 // Neighbors is an Outlet to a target that regions can share.

@@ -36,7 +36,10 @@ func TestTheScopeIsMeaningAndTheRegionsAreNot(t *testing.T) {
 	if plain.Meaning() != global.Meaning() || plain.Meaning() == all.Meaning() || all.Meaning() != one.Meaning() {
 		t.Error("the meanings are not those of the scopes")
 	}
-	if formatOf(BuiltinsOf(global)) != format.Scopes || formatOf(BuiltinsOf(all)) != format.Scopes {
+	pinsScope := func(p *plan.Plan) bool {
+		return slices.ContainsFunc(BuiltinsOf(p), func(pin Pinned) bool { return formatOf([]Pinned{pin}) == format.Scopes })
+	}
+	if !pinsScope(global) || !pinsScope(all) {
 		t.Error("a build that can't read the file would be given it")
 	}
 	if _, err := ParsePinned("job.yaml", all.File, BuiltinsAt(format.Scopes-1)); err == nil {

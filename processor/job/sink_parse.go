@@ -45,9 +45,8 @@ func (p *parser) sink(n *yaml.Node, what string) {
 		default:
 			p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
 			p.early(early, n, what+"."+name+".early", s)
-			// A partial row comes again, and a consumer of appended rows would count both. So only the file itself can ask for those.
 			if flat := sinks.TraitsOf(s).Flat; flat != nil && !flat.Upsert {
-				p.job.Emit.Waits = !p.job.Emit.Partial
+				plan.WaitForAppends(&p.job.Emit)
 			}
 		}
 	}

@@ -61,7 +61,7 @@ func TestAQuietJobSaysWhichStageHoldsRowsBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := strings.Join(OpenWindows{Idle: 2, Stages: []Stage{{Stage: "s", Kind: p.First().Kind()}}}.Lines(), "\n")
-		if strings.Contains(got, "holds back its newest rows") != waits || strings.Contains(got, "heartbeat") != waits {
+		if strings.Contains(got, "hold back its newest rows") != waits || strings.Contains(got, "heartbeat") != waits {
 			t.Errorf("of %s it says\n%s", body, got)
 		}
 	}

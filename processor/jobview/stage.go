@@ -82,7 +82,7 @@ func topicReaders(stages []Stage) string {
 func quietStages(stages []Stage) (lines []string) {
 	for _, s := range stages {
 		if plan.SlicesTime(s.Kind) {
-			lines = append(lines, fmt.Sprintf("the stage %s (%s) holds back its newest rows until a later event comes", s.Stage, s.Kind))
+			lines = append(lines, fmt.Sprintf("the stage %s (%s) may hold back its newest rows until a later event comes", s.Stage, s.Kind))
 		}
 	}
 	if lines == nil {

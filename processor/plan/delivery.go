@@ -21,10 +21,14 @@ const DefaultEvery = 1000
 type Delivery struct {
 	// ByRow says that each row is sent as soon as it is final, whatever its window lacks.
 	ByRow bool
+	// Holds says that such rows wait for the watermark to pass their Due.
+	Holds bool
 	// Early says that the rows of open windows are sent whenever they change.
 	Early bool
-	// Compared says that each row tells how it differs from what the outlet has got before; see rows.Change.
+	// Compared says that each row is compared with what the outlet has got before; see rows.Change.
 	Compared bool
+	// OnlyChanges says that no sink of the outlet wants a row that is Unchanged.
+	OnlyChanges bool
 	// Once says that a sink of the outlet appends each row once, and rejects its corrections.
 	Once bool
 	// SkipsAbsent says that rows don't wait for sources that can't be read, whatever the deployment has chosen.
@@ -77,7 +81,7 @@ func (p *Plan) planDelivery() {
 	for _, outlet := range p.Emit.Outlets() {
 		p.deliveries[outlet] = p.deliveryOf(outlet)
 	}
-	p.holdsRows = p.Last().WaitsForRowTime && p.AnyDelivery(func(d Delivery) bool { return d.ByRow })
+	p.holdsRows = p.AnyDelivery(func(d Delivery) bool { return d.Holds })
 	p.needs.Prompt = p.needs.Prompt || p.AnyDelivery(Delivery.Ahead)
 	for _, s := range p.Stages {
 		s.TellsDue = p.delivers && s.WaitsForRowTime
@@ -98,7 +102,7 @@ func (p *Plan) deliveryOf(outlet string) Delivery {
 	}
 	early, chosen := p.Emit.early[outlet]
 	d.Once = has(func(t sinks.Traits) bool { return t.Once })
-	d.Compared = d.Once || has(func(t sinks.Traits) bool { return t.SkipsUnchanged })
+	d.OnlyChanges = !has(func(t sinks.Traits) bool { return !t.Once && !t.SkipsUnchanged })
 	d.Early = early && !global
 	if global {
 		d.ByRow = last.WaitsForRowTime && last.Trigger.Every > 0 && (d.Once || (chosen && !early))
@@ -106,6 +110,8 @@ func (p *Plan) deliveryOf(outlet string) Delivery {
 		inTimeOrder := has(func(t sinks.Traits) bool { return t.Ordered })
 		d.ByRow = !early && !last.WaitsForWindow && !inTimeOrder
 	}
+	d.Holds = d.ByRow && last.WaitsForRowTime
+	d.Compared = d.Holds || (d.Once && !(last.Immutable && (d.ByRow || global))) || has(func(t sinks.Traits) bool { return t.SkipsUnchanged })
 	d.SkipsAbsent = d.Once && d.ByRow && p.byArrival
 	d.Prompt = kind.TakesEachChange
 	if d.Prompt && last.EachChange {
@@ -122,11 +128,17 @@ func (s *Stage) NewestEnd(newest int64) int64 {
 		return crdt.MinTime
 	case w.Kind == keyspace.Session:
 		return newest + w.Size
-	case w.Sliced() && s.Selection() == nil && s.Plan.sendsEarly():
+	case w.Sliced() && s.Selection() == nil && s.Plan.SendsEarly():
 		return w.EndOfLast(newest)
 	default:
 		return w.NextEnd(newest)
 	}
 }
 
-func (p *Plan) sendsEarly() bool { return p.AnyDelivery(func(d Delivery) bool { return d.Early }) }
+// SendsEarly reports whether any outlet gets the rows of open windows.
+func (p *Plan) SendsEarly() bool { return p.AnyDelivery(func(d Delivery) bool { return d.Early }) }
+
+// KeepsOutbox reports whether an outlet can go on from its cursors and marks when its Delivery changes to another.
+func (d Delivery) KeepsOutbox(before Delivery) bool {
+	return d.ByRow == before.ByRow && d.Compared == before.Compared && d.Once == before.Once
+}

@@ -14,11 +14,23 @@ type Emit struct {
 	// with them; otherwise they wait.
 	Partial      bool
 	PartialAfter int64
-	Waits        bool // the file says so. If it says neither, the deployment chooses.
+	Waits        bool // the file says so, or a sink appends. Otherwise the deployment chooses.
 	Sinks        []sinks.Sink
 
-	early map[string]bool // by outlet, if the file says whether it gets early results
+	unasked bool            // it Waits, and the file does not say so
+	early   map[string]bool // by outlet, if the file says whether it gets early results
 }
+
+// WaitForAppends makes a job wait for all regions unless its file has chosen otherwise. A partial row comes again, and a consumer of
+// appended rows would count both.
+func WaitForAppends(e *Emit) {
+	if !e.Partial && !e.Waits {
+		e.Waits, e.unasked = true, true
+	}
+}
+
+// SaysUnreachable reports whether the job's file says what to do without a region.
+func (p *Plan) SaysUnreachable() bool { return p.Emit.Partial || (p.Emit.Waits && !p.Emit.unasked) }
 
 // ChooseEarly notes whether an outlet gets early results. It returns false if the opposite is chosen already.
 func ChooseEarly(e *Emit, outlet string, early bool) bool {

@@ -60,7 +60,7 @@ func (p *Plan) flowFrom(from *Stage, intoGlobal bool) (f Flow) {
 	case !from.WaitsForWindow:
 		f.Ahead = true
 		f.Exact = true
-	case p.sendsEarly():
+	case p.SendsEarly():
 		f.Ahead = true
 	case !intoGlobal && from.Window.Kind != keyspace.Session:
 		// Only queries see these rows. A global stage could not tell them from final ones, and sessions are dear to follow.

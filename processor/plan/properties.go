@@ -13,6 +13,8 @@ import (
 type Properties struct {
 	// Stateless says that each row is made of one event, by filters, projections, explodes and unions. No other record can change it.
 	Stateless bool
+	// Immutable says that no record changes a row once it exists, as in a stateless stage or an inner join of events.
+	Immutable bool
 	// UsesEventTime says that event times decide which records meet: in a window, an interval, a lookup, a frame or a fold.
 	UsesEventTime bool
 	// UsesOrder says that values depend on which of two records is the earlier one.
@@ -54,6 +56,7 @@ func PropertiesOf(stages []*Stage) []Properties {
 // inherit adds to the Properties of a stage those of one that it reads.
 func (p *Properties) inherit(from Properties, s *Stage) {
 	p.Stateless = p.Stateless && from.Stateless
+	p.Immutable = p.Immutable && from.Immutable
 	p.UsesEventTime = p.UsesEventTime || from.UsesEventTime
 	p.UsesOrder = p.UsesOrder || from.UsesOrder
 	p.Updating = p.Updating || from.Updating
@@ -80,6 +83,8 @@ func (s *Stage) ownProperties(byArrival bool) (p Properties) {
 		p.Updating = p.Updating || (in.Table && !isLookedUp)
 		p.UsesOrder = p.UsesOrder || (in.Staged && slices.Contains(in.Fields, Field{Name: Order}))
 	}
+	pairs := join != nil && join.Type == Inner && join.Kind != Lookup && join.Over == nil
+	p.Immutable = (projects || pairs) && !p.Updating && !HasUnique(s.Inputs)
 	body, aggregates := s.Body.(*Windows)
 	if aggregates && slices.ContainsFunc(body.Aggregates, Aggregate.usesOrder) {
 		p.UsesOrder = true

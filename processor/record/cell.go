@@ -108,3 +108,20 @@ func (s *Sources) Order(c *Cell) (crdt.Order, error) {
 	}
 	return crdt.Order{Time: c.Time, Source: source, Offset: c.Offset}, nil
 }
+
+// A row that a stage is fed has no source. If the stage needs the row's Due, that ends what stands in the place of the source's topic.
+// The partition and the incarnation follow it, in a byte each.
+const dueSize, afterTopic = 8, 2
+
+// AppendDue appends a row's Due to what stands for its topic.
+func AppendDue(topic []byte, due int64) []byte {
+	return binary.BigEndian.AppendUint64(topic, uint64(due))
+}
+
+// Due returns what AppendDue has written into the source of the cell.
+func (c *Cell) Due() int64 {
+	if len(c.Source) < dueSize+afterTopic {
+		return crdt.MinTime
+	}
+	return int64(binary.BigEndian.Uint64(c.Source[len(c.Source)-dueSize-afterTopic:]))
+}

@@ -203,3 +203,10 @@ func Cut(key []byte) (userKey, name []byte) {
 	}
 	return key[:at:at], key[at+1 : len(key)-len(textEnd)]
 }
+
+// AppendUnited appends the name that a row gets in a union, whose input it comes by. It keeps the time and the place of its record.
+func AppendUnited(name []byte, input int, of []byte) []byte {
+	earlier, rest := cutNumber(of)
+	name = append(appendNumber(name, uint64(input)), rest...)
+	return appendNumber(append(name, '-'), earlier)
+}

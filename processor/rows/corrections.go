@@ -7,6 +7,23 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
+// Change says how a row differs from what an outlet has got before.
+type Change uint8
+
+// The changes.
+const (
+	// Added says that the outlet lacks the row, or that nobody has compared them.
+	Added Change = iota
+	// Corrected says that it has the row with other values, or has a row that is gone.
+	Corrected
+	// Completed says that it has these values in a row that was not complete.
+	Completed
+	// Unchanged says that it has these values, or lacks a row that is gone.
+	Unchanged
+	// Restated says that the row changes for another reason than a record: a repair, or the end of a ttl.
+	Restated
+)
+
 // Corrections returns Changes that call each with what somebody needs who has the earlier rows: those that are new or differ, and as
 // Hidden ones those that are gone. Between two calls of Settle all rows must be of one window, and both kinds come in the order of keys.
 func Corrections(each func(*Row) error) Changes {
@@ -44,7 +61,9 @@ func (c *corrections) add(row *Row) error {
 			return err
 		}
 	}
+	row.Change = Added
 	if c.next < len(c.old) && bytes.Equal(c.old[c.next].Key, row.Key) {
+		row.Change = Corrected
 		old := &c.old[c.next]
 		c.next++
 		c.a = crdt.AppendValues(c.a[:0], old.Values...)
@@ -59,7 +78,7 @@ func (c *corrections) add(row *Row) error {
 func (c *corrections) retractNext() error {
 	gone := &c.old[c.next]
 	c.next++
-	gone.Hidden = true
+	gone.Hidden, gone.Change = true, Corrected
 	clear(gone.Values)
 	return c.each(gone)
 }

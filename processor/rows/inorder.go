@@ -25,10 +25,10 @@ type sorter struct {
 // heldRow has its key in the sorter's bytes, followed by its values.
 type heldRow struct {
 	key, values, end int32
-	time             int64
+	time, due        int64
 }
 
-const heldRowSize = 24
+const heldRowSize = 32
 
 // InOrder makes the reader give the rows of a key in the order of their names, without their events. A key whose rows take more than room
 // bytes is read several times; 0 stands for the usual room.
@@ -72,7 +72,7 @@ func (r *JoinReader) joinKey() {
 func (s *sorter) hold(row *Row) error {
 	start := len(s.bytes)
 	s.bytes = crdt.AppendValues(append(s.bytes, row.Key...), row.Values...)
-	s.held = append(s.held, heldRow{int32(start), int32(start + len(row.Key)), int32(len(s.bytes)), row.Time})
+	s.held = append(s.held, heldRow{int32(start), int32(start + len(row.Key)), int32(len(s.bytes)), row.Time, row.Due})
 	if len(s.held) > 1 && len(s.bytes)+heldRowSize*len(s.held) > s.room {
 		s.shrink()
 	}
@@ -95,7 +95,7 @@ func (s *sorter) shrink() {
 	for i, h := range s.held {
 		shift := int32(len(kept)) - h.key
 		kept = append(kept, s.bytes[h.key:h.end]...)
-		s.held[i] = heldRow{h.key + shift, h.values + shift, h.end + shift, h.time}
+		s.held[i] = heldRow{h.key + shift, h.values + shift, h.end + shift, h.time, h.due}
 	}
 	s.bytes, s.spare = kept, s.bytes
 }
@@ -104,7 +104,7 @@ func (s *sorter) shrink() {
 func (r *JoinReader) restore(h heldRow) {
 	row, s := &r.row, &r.sorter
 	row.Key = append(row.Key[:0], s.keyOf(h)...)
-	row.Time = h.time
+	row.Time, row.Due = h.time, h.due
 	_, name := record.Cut(row.Key)
 	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(name))
 	var err error

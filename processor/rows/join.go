@@ -45,7 +45,8 @@ type JoinReader struct {
 	back     int64      // its Back
 	bounded  bool       // by MaxPairs
 	over     *overWalk  // nil with two inputs
-	upTo     *Prefix    // nil, or all that it sees of the inputs that only grow
+	timing   timing
+	upTo     *Prefix // nil, or all that it sees of the inputs that only grow
 
 	span Span
 	emit func(*Row) error
@@ -97,6 +98,7 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	r := &JoinReader{stage: stage, body: body, columns: stage.KeyColumns(), passes: passesOf(body.Join), store: store, lanes: make([]lane, 1)}
 	r.row = Row{KeyValues: make([]crdt.Value, len(stage.Key)), Values: make([]crdt.Value, len(body.Join.Values)), Revision: 1}
 	r.leading = []int{0}
+	r.timing = timingOf(stage)
 	for i := range stage.Inputs {
 		r.bundles[i] = stage.Bundles(i)
 		r.grows[i] = stage.OnlyGrows(i)
@@ -475,6 +477,9 @@ func (r *JoinReader) handOn(first, second *kept) {
 	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(row.Key[len(r.key)+1:]))
 	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), r.start, r.end, first.time
 	r.tellEvent(first, second)
+	if r.timing.tellsDue {
+		row.Due = r.dueOf(first, second)
+	}
 	if r.body.Join.Kind == plan.InWindow && r.over == nil {
 		row.Time = r.end - 1
 	}

@@ -404,7 +404,7 @@ func (r *JoinReader) date(p *page, input, first, past int) {
 		switch i, found := slices.BinarySearchFunc(now, k, byName); {
 		case !found:
 			p.records = append(p.records, k)
-		case slices.Equal(k.encoded, now[i].encoded) && (k.stamp == now[i].stamp || r.row.Events == nil):
+		case slices.Equal(k.encoded, now[i].encoded) && k.due == now[i].due && (k.stamp == now[i].stamp || r.row.Events == nil):
 			now[i].only = always
 		default:
 			now[i].was = new(k)

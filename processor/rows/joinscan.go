@@ -28,6 +28,7 @@ const (
 // kept is a record that a join keeps.
 type kept struct {
 	time    int64 // of its name: 0 for a row of a table
+	due     int64 // as in the Row that the join was fed; crdt.MinTime for a record
 	stamp   stamp
 	name    []byte
 	values  []crdt.Value
@@ -227,7 +228,11 @@ func (r *JoinReader) take(p *page, values int) error {
 		_, time := record.Head(name)
 		start := len(p.bytes)
 		p.bytes = append(append(p.bytes, name...), cell.Values...)
-		return p.add(time, stampOf(cell), start, start+len(name), values)
+		err := p.add(time, stampOf(cell), start, start+len(name), values)
+		if input, _ := record.Head(name); err == nil && r.timing.tellsDue && r.stage.Inputs[input].Staged {
+			p.records[len(p.records)-1].due = cell.Due()
+		}
+		return err
 	}
 	for b.Reset(name, cell.Members); b.Next(); {
 		start, named := len(p.bytes), b.AppendName(p.bytes)
@@ -246,7 +251,7 @@ func (p *page) add(time int64, at stamp, start, end, values int) (err error) {
 	if err != nil {
 		return err
 	}
-	p.records = append(p.records, kept{time: time, stamp: at, name: p.bytes[start:end], values: p.values[first:], encoded: p.bytes[end:]})
+	p.records = append(p.records, kept{time: time, due: crdt.MinTime, stamp: at, name: p.bytes[start:end], values: p.values[first:], encoded: p.bytes[end:]})
 	return checkKept(len(p.values)-first, values)
 }
 

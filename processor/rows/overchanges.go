@@ -166,7 +166,8 @@ func (c *overChanges) step(old, now *neighbour) (_, _ *neighbour) {
 		c.after.give(now)
 		c.after.r.emit = c.to.Add
 		return old, c.after.next()
-	case c.before.load(old) != nil || c.after.load(now) != nil || old.stamp != now.stamp || !slices.Equal(c.before.r.pair, c.after.r.pair):
+	case c.before.load(old) != nil || c.after.load(now) != nil || old.stamp != now.stamp || !slices.Equal(c.before.r.pair, c.after.r.pair),
+		c.after.r.timing.tellsDue && c.before.due(old.due) != c.after.due(now.due):
 		c.before.give(old)
 		c.after.give(now)
 	}

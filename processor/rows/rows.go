@@ -73,6 +73,10 @@ type Row struct {
 	Hidden   bool // having is not true of it
 	// Time is the event time that the next stage gives the row: that of its record, or else its window's last millisecond.
 	Time int64
+	// Due is the stage's watermark from which the row is final. It is set only if the stage TellsDue.
+	Due int64
+	// Change says how the row differs from what an outlet has got before. Only an outlet's rows have it.
+	Change Change
 	// Events is set only if the next stage goes by the order of events. It has the row's, or one for each item of its ranking.
 	Events []Event
 	// Sweep is set only in a sweep, which a sink gets: the window end after which it voids rows, up to End.
@@ -109,12 +113,14 @@ type Maker struct {
 
 	TellsEvents bool // as in plan.Stage
 	Total       bool // the stage is global and has no key, and its row exists also without any slot
+
+	timing timing
 }
 
 // NewMaker returns what makes the rows of a stage.
 func NewMaker(s *plan.Stage) *Maker {
 	return &Maker{Windows: *s.Aggregation(), Inputs: s.Inputs, Slots: s.Keys(), Keys: len(s.Key), Columns: s.AllColumns(),
-		TellsEvents: s.TellsEvents, Total: s.Total}
+		TellsEvents: s.TellsEvents, Total: s.Total, timing: timingOf(s)}
 }
 
 // SlotTimes returns the least and greatest slot time that a walk for s over a window must cover; from > to if there is nothing to see.
@@ -301,6 +307,9 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	k.row = Row{Start: start, End: end, Key: key, KeyValues: k.record[:keys:keys], Values: values, Revision: cell.Records, Hidden: hidden, Time: end - 1}
 	if k.TellsEvents {
 		k.row.Events = k.eventsOf(cell)
+	}
+	if k.timing.tellsTime || k.timing.tellsDue {
+		k.timePicked(cell)
 	}
 	return k.emit(&k.row)
 }

@@ -86,6 +86,9 @@ func (b *selection) make(r *Records) (err error) {
 	} else if !b.Slots.Parts {
 		b.row.Time = max(b.row.Time, start) // a late record was placed here, and the next stage may have closed its own time
 	}
+	if b.timing.tellsDue {
+		b.row.Due = min(r.Cell.Due(), b.row.End)
+	}
 	if b.TellsEvents {
 		return b.tellEvent(&r.Cell)
 	}

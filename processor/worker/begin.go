@@ -57,7 +57,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 			return err
 		}
 		p, _ := t.feed.Point(s.ID)
-		x := &source{Source: s, reader: r, watch: t.f.job.LastEnd(p.Watermark)}
+		x := &source{Source: s, reader: r, watch: t.f.job.Milestone(p.Watermark)}
 		if t.only < 0 {
 			x.sight = t.f.observe(s.ID, r)
 		}

@@ -18,6 +18,8 @@ type gathering struct {
 	passes bool // it moves the shard's time past the end of a window
 	closes bool // that window's rows go to a sink
 	idles  bool // a source of it has fallen idle, or is no longer so
+	// arrived is when the record was read that its rows wait for: the first one that is news, or the one that has closed a window.
+	arrived time.Time
 }
 
 // flushDue sends the batches that are due. Each shard has one Advance in progress, while its next one gathers.
@@ -112,8 +114,8 @@ func (t *task) live(to *target) bool {
 	return at != nil && !at.Before(to.flushed)
 }
 
-// passTime notes when the least watermark of the task's active sources has passed the end of a window: no shard's does before. A sink
-// gets its flush at once, but at most once in a flush interval, however short the windows are.
+// passTime notes when the least watermark of the task's active sources has passed a milestone: no shard's does before. At the end of a
+// window a sink gets its flush at once, but at most once in a flush interval, however short the windows are.
 func (t *task) passTime(now time.Time) {
 	least := int64(crdt.MaxTime)
 	for _, s := range t.sources {
@@ -124,16 +126,19 @@ func (t *task) passTime(now time.Time) {
 	if least == crdt.MaxTime {
 		return
 	}
-	passes := least > t.passed
+	passes, ends := least > t.passed, t.f.job.LastEnd(least) > t.f.job.LastEnd(t.passed)
 	t.passed = least
 	if !passes {
 		return
 	}
-	closes := len(t.f.job.Emit.Sinks) > 0 && now.Sub(t.closed) >= t.f.w.config.FlushInterval
+	closes := ends && len(t.f.job.Emit.Sinks) > 0 && now.Sub(t.closed) >= t.f.w.config.FlushInterval
 	if closes {
 		t.closed = now
 	}
 	for _, to := range t.targets {
+		if to.moved && !to.passes && (!t.acts || to.arrived.IsZero()) {
+			to.arrived = now
+		}
 		if to.moved {
 			to.passes, to.closes = true, to.closes || closes
 		}

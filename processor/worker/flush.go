@@ -59,6 +59,9 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 		clock.BurstOf(ctx).Arrive(nil)
 		return
 	}
+	if t.f.job.Delivers() && !to.arrived.IsZero() { // the pin says that the shard's format has the field
+		a.Arrived = to.arrived.UnixMilli()
+	}
 	to.inFlight, to.gathering, to.flushed, to.ranges, to.bytes = a, gathering{}, now, len(a.Ranges), int64(size)
 	sideWritten := t.side.flush(ctx, group)
 	trying, abandon := context.WithCancel(ctx)

@@ -32,9 +32,14 @@ type ends struct {
 
 // watchEnds asks for the ends of the logs until ctx ends, and sometimes commits the lag.
 func (t *task) watchEnds(ctx context.Context) {
-	for n := 0; clock.Sleep(ctx, endsInterval); n++ {
+	const seldomEvery = 5 * endsInterval
+	var waited time.Duration // since the last seldom round
+	for pause := endsInterval; clock.Sleep(ctx, pause); {
+		waited += pause
+		seldom := waited >= seldomEvery
 		var horizons map[int]int64
-		if n%5 == 4 {
+		if seldom {
+			waited = 0
 			horizons = t.askHorizons(ctx)
 		}
 		e := t.askEnds(ctx)
@@ -44,8 +49,11 @@ func (t *task) watchEnds(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if n%5 == 4 && t.only < 0 && t.number == 0 {
+		if seldom && t.only < 0 && t.number == 0 {
 			t.f.commitLag(ctx)
+		}
+		if pause = endsInterval; t.hasty() {
+			pause = hastyEndsInterval
 		}
 	}
 }
@@ -158,6 +166,14 @@ func (t *task) clearsFlags(ctx context.Context, group *errgroup.Group, to *targe
 	return len(at) > 0
 }
 
+// tellIdle tells the shards which sources are idle.
+func (t *task) tellIdle(ctx context.Context, group *errgroup.Group) {
+	t.noteIdle()
+	for _, to := range t.targets {
+		t.flagIdle(ctx, group, to)
+	}
+}
+
 // noteIdle notes which sources are idle, and at which marks. Only if that has changed need flagIdle compare them with each shard's flags.
 func (t *task) noteIdle() {
 	marks := map[crdt.Source]crdt.Mark{}
@@ -167,6 +183,7 @@ func (t *task) noteIdle() {
 			marks[s.ID] = p.Mark()
 		}
 	}
+	t.idleUpTo = t.idleThrough()
 	if !maps.Equal(marks, t.idleMarks) {
 		t.idleMarks = marks
 		for _, to := range t.targets {
@@ -181,7 +198,7 @@ func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) 
 	if to.flagging || to.inFlight != nil || t.feed.Parked(to.shard) || to.idles {
 		return
 	}
-	again := time.Since(to.flaggedAt) >= reflagAfter
+	again := time.Since(to.flaggedAt) >= reflagAfter || t.passesClock(to)
 	if to.flaggedAll && !again {
 		return
 	}
@@ -196,11 +213,16 @@ func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) 
 		})
 	}
 	if again {
-		to.flaggedAt = time.Now()
+		to.flaggedAt, to.flaggedTo = time.Now(), t.idleUpTo
 	}
 	if len(at) > 0 {
 		t.sendFlags(ctx, group, to, at, true)
 	}
+}
+
+// passesClock reports whether the clock has passed the end of a window since a shard was last told of it.
+func (t *task) passesClock(to *target) bool {
+	return t.idleUpTo != 0 && t.f.job.ClockMilestone(t.idleUpTo) > to.flaggedTo
 }
 
 // flagResult is the result of telling a shard.
@@ -215,6 +237,7 @@ type flagResult struct {
 // sendFlags sets or removes idle flags. A shard that does not answer may have applied them.
 func (t *task) sendFlags(ctx context.Context, group *errgroup.Group, to *target, at map[crdt.Source]crdt.Mark, idle bool) {
 	to.flagging = true
+	through := t.idleUpTo
 	if idle {
 		for s, m := range at {
 			to.flags[s] = m
@@ -225,7 +248,7 @@ func (t *task) sendFlags(ctx context.Context, group *errgroup.Group, to *target,
 		for began := time.Now(); ; {
 			trying, cancel := context.WithTimeout(ctx, t.f.w.config.ParkAfter)
 			if idle {
-				x.done, x.err = t.f.w.region.Idle(trying, to.shard, t.f.id, at)
+				x.done, x.err = t.f.w.region.Idle(trying, to.shard, t.f.id, at, through)
 			} else {
 				x.err = t.f.w.region.Awake(trying, to.shard, t.f.id, at)
 			}

@@ -60,6 +60,9 @@ func (s *idleDetector) answer(asked time.Time, end log.End, known bool) {
 	}
 }
 
+// wasAtEnd reports whether all was taken that the log had at its last answer.
+func (s *idleDetector) wasAtEnd() bool { return !s.asked.IsZero() && s.taken >= s.end.Committed }
+
 // activityAt returns the source's state at a moment.
 func (s *idleDetector) activityAt(now time.Time) activity {
 	switch {

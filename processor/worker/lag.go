@@ -2,10 +2,12 @@ package worker
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/offsets"
+	"github.com/watershed-db/watershed/log"
 )
 
 var lagDesc = prometheus.NewDesc("watershed_source_lag_records",
@@ -32,5 +34,26 @@ func (w *Worker) Collect(out chan<- prometheus.Metric) {
 	w.mu.Unlock()
 	for of, n := range lag {
 		out <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(n), of.job, of.origin, of.topic)
+	}
+}
+
+// commitLag commits offsets, so that standard Kafka tools show how far the job has read.
+func (f *feeder) commitLag(ctx context.Context) {
+	if f.w.config.Group == "" || f.copied() {
+		return
+	}
+	f.mu.Lock()
+	least := make(map[log.Partition]int64)
+	for s, at := range f.mu.at {
+		off := at.read.Beyond(at.offset)
+		if now, ok := least[partition(s)]; !ok || off < now {
+			least[partition(s)] = off
+		}
+	}
+	f.mu.Unlock()
+	trying, cancel := context.WithTimeout(ctx, sideCallWithin)
+	defer cancel()
+	if err := f.w.config.Cluster.CommitLag(trying, f.w.config.Group+"-"+f.job.Name+f.suffix, least); err != nil && ctx.Err() == nil {
+		f.logger.Debug("the lag could not be committed", "error", err)
 	}
 }

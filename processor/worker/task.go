@@ -49,11 +49,13 @@ type task struct {
 	broken      []stoppedSource           // logs that can't be read on: their sources stop when the task ends so
 	idleChecked time.Time                 // when idle sources were last looked for
 	idleMarks   map[crdt.Source]crdt.Mark // of the idle sources, as of the last tick; replaced, never changed
-	passed      int64                     // the last window end that all its active sources had passed
-	closed      time.Time                 // when shards were last flushed because a window closed
-	acts        bool                      // see feeder.actsOnRecords
-	earned      int                       // records that the rule has not heard of
-	ready       []*target                 // scratch space: those with a batch that could be sent
+	idleUpTo    int64                     // the idleThrough of the same tick
+	arrival     arrivalClock
+	passed      int64     // the last milestone that all its active sources had passed; see plan.Plan.Milestone
+	closed      time.Time // when shards were last flushed because a window closed
+	acts        bool      // see feeder.actsOnRecords
+	earned      int       // records that the rule has not heard of
+	ready       []*target // scratch space: those with a batch that could be sent
 
 	reached atomic.Pointer[time.Time] // when a poll last reached the end of its log; nil before the first
 
@@ -87,7 +89,7 @@ type source struct {
 	open      bool             // its log is being read
 	openError string           // why its log can't be opened
 	readError string           // why its log could not be read on, until records come again
-	watch     int64            // the last window end that its watermark has passed
+	watch     int64            // the last milestone that its watermark has passed
 	idleDetector
 	state activity // as of task.judged
 }
@@ -108,6 +110,7 @@ type target struct {
 	bytes      int64
 	flags      map[crdt.Source]crdt.Mark // idle flags that the shard may hold
 	flaggedAt  time.Time                 // when it was last told of all idle sources
+	flaggedTo  int64                     // the last idleThrough that it was told
 	flaggedAll bool                      // it was told of all task.idleMarks
 	flagging   bool
 }
@@ -225,7 +228,9 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed, ended <
 		case r := <-t.replies:
 			err = t.replied(r)
 		case ends := <-t.ends:
-			t.ended(ends)
+			if t.ended(ends); t.only < 0 && t.f.awaitsIdleness() {
+				t.tellIdle(ctx, group)
+			}
 		case x := <-t.flagResults:
 			err = t.flagsAnswered(x)
 		case <-t.flush.C:
@@ -380,7 +385,11 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 // moved notes that a source has delivered records.
 func (t *task) moved(s *source, now time.Time) {
 	p, _ := t.feed.Point(s.ID)
-	s.heard, s.state, s.watch = now, awake, t.f.job.LastEnd(p.Watermark)
+	if in := &t.f.job.Sources()[s.ID.Input]; in.ProcessingTime && s.wasAtEnd() && p.Watermark != crdt.MinTime {
+		t.arrival.arrived(now, p.Watermark+in.Bound)
+	}
+	s.heard, s.state = now, awake
+	s.watch = t.f.job.Milestone(p.Watermark)
 	s.take(p.Offset)
 	if s.sight != nil {
 		t.f.keepSight(s.ID, s.sight)
@@ -404,6 +413,9 @@ func (t *task) took(n int, now time.Time) {
 	}
 	for _, to := range t.targets {
 		to.moved = true
+		if to.arrived.IsZero() && t.feed.BatchLen(to.shard) > 0 {
+			to.arrived = now
+		}
 	}
 	t.passTime(now)
 }
@@ -432,10 +444,7 @@ func (t *task) tick(ctx context.Context, group *errgroup.Group) {
 	}
 	t.note(offsets)
 	t.followParking()
-	t.noteIdle()
-	for _, to := range t.targets {
-		t.flagIdle(ctx, group, to)
-	}
+	t.tellIdle(ctx, group)
 }
 
 // note records how far the sources have come, for reports and for the next tasks.
@@ -472,25 +481,4 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 
 func unreadable(why string) string {
 	return "its log can't be read: " + strings.ReplaceAll(why, "\n", "; ")
-}
-
-// commitLag commits offsets, so that standard Kafka tools show how far the job has read.
-func (f *feeder) commitLag(ctx context.Context) {
-	if f.w.config.Group == "" || f.copied() {
-		return
-	}
-	f.mu.Lock()
-	least := make(map[log.Partition]int64)
-	for s, at := range f.mu.at {
-		off := at.read.Beyond(at.offset)
-		if now, ok := least[partition(s)]; !ok || off < now {
-			least[partition(s)] = off
-		}
-	}
-	f.mu.Unlock()
-	trying, cancel := context.WithTimeout(ctx, sideCallWithin)
-	defer cancel()
-	if err := f.w.config.Cluster.CommitLag(trying, f.w.config.Group+"-"+f.job.Name+f.suffix, least); err != nil && ctx.Err() == nil {
-		f.logger.Debug("the lag could not be committed", "error", err)
-	}
 }

@@ -59,8 +59,9 @@ type Region interface {
 	// ErrTooLarge and ErrInvalid it was not applied. An error with a method RetryAfter() time.Duration says that the shard is
 	// busy, and when to try again. After any other error the outcome is unknown, and the same Advance may be tried again.
 	Advance(ctx context.Context, shard int, a *crdt.Advance) (r Reply, misfits []crdt.Source, err error)
-	// Idle flags sources as idle at marks. done is false if the shard is not at these marks.
-	Idle(ctx context.Context, shard int, generation crdt.GenerationID, at map[crdt.Source]crdt.Mark) (done bool, err error)
+	// Idle flags sources as idle at marks. done is false if the shard is not at these marks. through is 0, or the time up to which no
+	// more records are expected of them, in a job that follows the clock.
+	Idle(ctx context.Context, shard int, generation crdt.GenerationID, at map[crdt.Source]crdt.Mark, through int64) (done bool, err error)
 	// Awake removes idle flags. A source that has moved on has lost its flag already.
 	Awake(ctx context.Context, shard int, generation crdt.GenerationID, at map[crdt.Source]crdt.Mark) error
 }

@@ -168,7 +168,7 @@ func (r *fakeRegion) Advance(ctx context.Context, shard int, a *crdt.Advance) (R
 	return Accepted, nil, nil
 }
 
-func (r *fakeRegion) Idle(_ context.Context, shard int, _ crdt.GenerationID, at map[crdt.Source]crdt.Mark) (bool, error) {
+func (r *fakeRegion) Idle(_ context.Context, shard int, _ crdt.GenerationID, at map[crdt.Source]crdt.Mark, _ int64) (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for s, m := range at {

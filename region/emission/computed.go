@@ -24,16 +24,18 @@ func (w *writer) sendComputed(snap *shard.Snapshot) (err error) {
 	} else {
 		w.index = planned.Index
 	}
-	w.g = asOf(w.g, planned)
-	return w.send(planned.Snapshot)
+	w.g = asOf(w.g, planned.Stage)
+	return w.sendAfter(planned.Snapshot, false)
 }
 
 // asOf returns an outlet with its stage's rows as they were. They are complete only where they were planned so.
-func asOf(g *shard.OutletView, past shard.Past) *shard.OutletView {
-	stage, o := *past.Stage, &g.Outbox
-	stage.Horizon = g.Horizon
+func asOf(g *shard.OutletView, past *shard.StageView) *shard.OutletView {
+	stage, o := *past, &g.Outbox
+	stage.Horizon, stage.Delivery = g.Horizon, g.Delivery
 	stage.Watermark = o.Full
-	if o.Open != nil && !o.Open.Partial {
+	if g.Delivery.ByRow {
+		stage.Watermark, _ = o.PlannedRelease().Times()
+	} else if o.Open != nil && !o.Open.Partial {
 		stage.Watermark = max(o.Full, o.Open.To)
 	}
 	return &shard.OutletView{StageView: &stage, Outbox: *o}
@@ -64,7 +66,11 @@ func (w *writer) correctComputed(snap *shard.Snapshot, scanned int64) error {
 // other moment could come and go between two batches, and nobody would retract it. do is not called while that view is lost.
 func (r *runner) withExpected(do func(snap *shard.Snapshot, g *shard.OutletView) error) error {
 	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
-		if g.Spec.Computed == nil {
+		switch {
+		case g.Spec.Computed != nil:
+		case g.Delivery.ByRow:
+			return do(snap, asOf(g, g.StageView))
+		default:
 			return do(snap, g)
 		}
 		find := snap.Sent
@@ -76,7 +82,7 @@ func (r *runner) withExpected(do func(snap *shard.Snapshot, g *shard.OutletView)
 			return err
 		}
 		if batch.Exact {
-			err = do(batch.Snapshot, asOf(g, batch))
+			err = do(batch.Snapshot, asOf(g, batch.Stage))
 		}
 		return errors.Join(err, batch.Close())
 	})

@@ -1,6 +1,7 @@
 package emission
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -49,6 +51,9 @@ type situation struct {
 	st  *shard.State
 	g   *shard.OutletView // as the outlet sees it
 	now time.Time
+
+	ahead  int64         // the window end up to which the outlet may go ahead of the watermark
+	behind time.Duration // how much longer a backlog keeps it from that
 
 	open         bool          // the outlet is
 	minInterval  time.Duration // between the batches of the open outlet; 0 if it names none
@@ -165,14 +170,17 @@ func probed(st *shard.State, g *shard.OutletView) bool {
 // duePlan returns the plan that is due, or else for how long none will be unless the shard changes.
 func (s *situation) duePlan() (*outbox.Plan, time.Duration) {
 	o := &s.g.Outbox
-	pause := min(checkEvery, s.renewEvery)
+	pause := min(cmp.Or(s.behind, checkEvery), s.renewEvery)
 	plan, begun := next(s.g)
 	if plan != nil {
 		plan = s.reorder(plan)
 	}
+	if s.g.Delivery.Ahead() && !begun && s.g.Fed() {
+		plan = s.goAhead(plan)
+	}
 	switch paging := s.pass == writing && !begun && s.g.Fed(); {
 	case paging && plan == nil:
-		return &outbox.Plan{Generation: s.g.ID, N: o.Last + 1, To: o.Full}, pause
+		return &outbox.Plan{Generation: s.g.ID, N: o.Last + 1, To: o.Full, Release: releaseOf(s.g)}, pause
 	case paging || plan == nil:
 		return plan, pause
 	}
@@ -193,7 +201,7 @@ func (s *situation) reorder(plan *outbox.Plan) *outbox.Plan {
 		}
 		return plan
 	}
-	if newest := o.Share.Clip(outbox.LastEnd(s.g.Spec, s.g.Partial)); s.completing && newest > o.Partial && s.g.SendsPartial() {
+	if newest := o.Share.Clip(outbox.LastEnd(s.g.Spec, s.g.Partial)); s.completing && newest > o.Partial && s.g.TakesPartial() && !s.g.Delivery.ByRow {
 		plan.To = newest
 		plan.Partial = true
 	}
@@ -252,7 +260,7 @@ func (s *situation) hurries() bool {
 // doneIn returns how long a batch that the sink has waits before it is recorded as done. Other shards are still sending the same
 // window, and their rows need the processors more. The next batch would not begin sooner anyway.
 func (s *situation) doneIn() time.Duration {
-	if s.hurries() {
+	if s.hurries() || s.followsBeat() {
 		return 0
 	}
 	return s.closed.Add(linger * 3 / 4).Sub(s.now)
@@ -265,10 +273,17 @@ func (s *situation) lingerLeft(plan *outbox.Plan) time.Duration {
 		return 0
 	case s.minInterval > 0:
 		return s.planned.Add(s.minInterval).Sub(s.now)
+	case s.followsBeat() || (s.g.Delivery.Prompt && !closes(s.g, plan)):
+		return s.beat.Next().Sub(s.now)
 	case closes(s.g, plan):
 		return s.closed.Add(linger).Sub(s.now)
 	}
 	return s.planned.Add(linger).Sub(s.now)
+}
+
+// followsBeat reports whether the node's budget paces all the outlet's batches, since they don't go by the ends of windows.
+func (s *situation) followsBeat() bool {
+	return s.g.Delivery.Prompt && (s.g.Delivery.Ahead() || s.g.Spec.Window.Kind == keyspace.Global)
 }
 
 // skipsOnly reports whether all of a plan's windows are left to a repair.

@@ -56,7 +56,7 @@ func dueRows(g *shard.OutletView, outlet string) (s stall.Sight, due bool) {
 	default:
 		s.What = "no batch has begun for " + content(g, plan.To, plan.Partial)
 		if o.Partial != crdt.MinTime { // the first batch waits for nothing
-			s.Pace = time.Duration(max(g.Plan.Emit.Every(outlet), g.Spec.Trigger.Every)) * time.Millisecond
+			s.Pace = time.Duration(max(g.Plan.Emit.Every(outlet), g.Delivery.Every)) * time.Millisecond
 		}
 	}
 	return s, true

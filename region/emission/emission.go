@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
@@ -50,6 +51,7 @@ type Config struct {
 	Replica Replica
 	Sinks   emit.Opener   // completes the specs with Deployment and Tag
 	Scans   *repair.Scans // of the node; nil: the shard reads Sinks alone
+	Budget  *beat.Budget  // of the node; nil for no bound
 	Others  Others        // nil: there are none
 	// Beginning returns a hash of where the region has begun to read for a generation, or 0 if that is not known. It may be nil.
 	Beginning func(crdt.GenerationID) uint64
@@ -72,7 +74,8 @@ const (
 	largeWindow = 20_000
 	// maxDone bounds the keys of the dirty rows that one plan takes and one command clears, in bytes.
 	maxDone = 8 << 20
-	// linger is the least time between two batches of changed rows, and between two batches of closed windows.
+	// linger is the least time between two batches of changed rows, and between two batches of closed windows. The node's budget
+	// paces a Prompt outlet instead.
 	linger = 200 * time.Millisecond
 	// renewEvery is how often a cursor is written again while nothing is sent: Kafka forgets it after a week.
 	renewEvery = 24 * time.Hour

@@ -57,7 +57,7 @@ type lastBatch struct {
 func (r *runner) sinkHas(st *shard.State, g *shard.OutletView) uint64 {
 	last := &r.last
 	if last.g == nil || last.index != r.cursor.Index || last.terms != termsOf(st, g) || !g.GrewFrom(last.g.StageView) ||
-		g.Outbox.Share != nil || r.contents != nil || r.exposed > r.cursor.N {
+		g.Delivery.Compared || g.Outbox.Share != nil || r.contents != nil || r.exposed > r.cursor.N {
 		return 0
 	}
 	return last.index

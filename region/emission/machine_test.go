@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -71,7 +72,20 @@ func newMachine(t *testing.T) *machine {
 	return newMachineOf(t, file)
 }
 
+// withoutDelivery are the pins that a job lacks if its rows wait for their slices.
+var withoutDelivery = []string{plan.DeliveryPin, plan.SourceOrderPin}
+
+func pinsWithout(names ...string) []job.Pinned {
+	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(names, p.Name) })
+}
+
+// newMachineOf returns a machine in the oldest format that runs a job withoutDelivery.
 func newMachineOf(t *testing.T, file string) *machine {
+	t.Helper()
+	return newMachinePinned(t, file, pinsWithout(withoutDelivery...))
+}
+
+func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
 	t.Helper()
 	fatal := func(err error) { t.Errorf("fatal: %v", err) }
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), MaxAge: time.Hour, Fatal: fatal})
@@ -89,7 +103,7 @@ func newMachineOf(t *testing.T, file string) *machine {
 			t.Error(err)
 		}
 	})
-	m.j, err = job.Parse("job", []byte(file))
+	m.j, err = job.ParsePinned("job", []byte(file), pins)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,8 +113,8 @@ func newMachineOf(t *testing.T, file string) *machine {
 	if m.j.Stage().Computed != nil {
 		m.must(&shard.Raise{Format: format.Marks})
 	}
-	if m.j.Plan().SendsAhead() {
-		m.must(&shard.Raise{Format: format.Lossless})
+	if m.j.Plan().SendsAhead() || m.j.Plan().Delivers() {
+		m.must(&shard.Raise{Format: format.Delivery})
 	}
 	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
 	m.j = m.j.First()

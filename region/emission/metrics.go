@@ -18,6 +18,7 @@ type Metrics struct {
 	lost     *prometheus.CounterVec
 	bySink   bySink
 	old      legacyMetrics
+	recent   recentLatencies
 
 	mu      sync.Mutex
 	running map[string]map[string]int // runners, by job and sink
@@ -31,6 +32,7 @@ type bySink struct {
 	repairs  *prometheus.CounterVec
 	repaired *prometheus.CounterVec
 	owed     *prometheus.GaugeVec
+	latency  *prometheus.HistogramVec
 }
 
 // legacyMetrics holds the first release's versions of these metrics.
@@ -69,6 +71,9 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 			owed: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_sink_repairs_owed",
 				Help: "Shards that this node leads and that owe a sink a repair, by state: running, waiting, open or unreadable."},
 				[]string{"job_name", "sink", "state"}),
+			latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "watershed_sink_latency_seconds",
+				Help:    "Time from the arrival of a record until a sink has committed the row that it made due; of the oldest record in each batch.",
+				Buckets: LatencyBounds}, []string{"job_name", "sink"}),
 		},
 		old: legacyMetrics{
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emitted_rows_total",
@@ -82,7 +87,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 	}
 	if now != nil {
 		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.lost, m.bySink.rows, m.bySink.held, m.bySink.refills)
-		now.MustRegister(m.bySink.repairs, m.bySink.repaired, m.bySink.owed)
+		now.MustRegister(m.bySink.repairs, m.bySink.repaired, m.bySink.owed, m.bySink.latency)
 	}
 	if old != nil {
 		old.MustRegister(m.old.rows, m.old.failures, m.old.held)
@@ -102,6 +107,7 @@ func (m *Metrics) begin(job, sink string) {
 	}
 	m.running[job][sink]++
 	m.bySink.rows.WithLabelValues(job, sink)
+	m.bySink.latency.WithLabelValues(job, sink)
 	if sinks.KindOf(sink).FailsOver {
 		m.bySink.refills.WithLabelValues(job, sink)
 	}
@@ -127,6 +133,7 @@ func (m *Metrics) end(job, sink string, jobGone, sinkGone bool) {
 	if sinkGone {
 		of := prometheus.Labels{"job_name": job, "sink": sink}
 		m.bySink.rows.Delete(of)
+		m.bySink.latency.Delete(of)
 		m.bySink.refills.Delete(of)
 		m.bySink.repairs.Delete(of)
 		m.bySink.repaired.Delete(of)

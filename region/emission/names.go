@@ -90,12 +90,12 @@ func (w *watchers) remove(s *nameSet) {
 }
 
 // note takes rows that a batch sends. Those of new windows need no room, since a survey leaves them to the batches anyway.
-func (w *watchers) note(rows []job.Row) {
+func (w *watchers) note(g *shard.OutletView, rows []job.Row) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, s := range w.sets {
 		for i := range rows {
-			if rows[i].Hidden || min(rows[i].End, outbox.GlobalEnd) <= s.partial {
+			if (rows[i].Hidden || min(rows[i].End, outbox.GlobalEnd) <= s.partial) && reachesAll(g, &rows[i]) {
 				s.add(nameOf(&rows[i]))
 			}
 		}

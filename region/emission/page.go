@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -27,9 +28,36 @@ const (
 // page is the differences that one batch writes. Each try of the batch has at least those of the try before.
 type page struct {
 	names   []repair.Name
-	rows    int    // that the last try has written of them
-	reaches int64  // the window end up to which no differences follow; crdt.MaxTime in the last page
-	batch   cursor // of the last try, or zero if that did not have the page
+	changes map[pageKey]rows.Change // of those that a sink which appends each row once is to hear of
+	rows    int                     // that the last try has written of them
+	reaches int64                   // the window end up to which no differences follow; crdt.MaxTime in the last page
+	batch   cursor                  // of the last try, or zero if that did not have the page
+}
+
+// pageKey is a Name as the key of a map.
+type pageKey struct {
+	start, end int64
+	key        string
+}
+
+// add adds a difference to the page.
+func (p *page) add(e *repair.Entry) {
+	p.names = append(p.names, e.Name)
+	if e.Revision == 0 {
+		return
+	}
+	if p.changes == nil {
+		p.changes = map[pageKey]rows.Change{}
+	}
+	p.changes[pageKey{e.Start, e.End, string(e.Key)}] = onceChanges[e.Revision]
+}
+
+// changeOf returns the Change that a row of the page is written with, if a sink of the outlet appends each row once.
+func (p *page) changeOf(row *job.Row) rows.Change {
+	if change, ok := p.changes[pageKey{row.Start, row.End, string(row.Key)}]; ok {
+		return change
+	}
+	return rows.Restated
 }
 
 // in reports whether the page is in the batch with a cursor.
@@ -54,7 +82,7 @@ func (w *writer) repair(snap *shard.Snapshot, p *pass, full int64) error {
 				p.err, p.left = err, nil
 				return err
 			}
-			p.page.names = append(p.page.names, next.Name)
+			p.page.add(&next)
 		}
 		due := lists.Filter(p.page.names[done:], func(n repair.Name) bool { return holds(w.g, &n) && !p.sent.has(&n) })
 		if err := w.restate(snap, due, full); err != nil {
@@ -153,13 +181,18 @@ func (w *writer) retractName(n repair.Name, revision uint64) error {
 
 func (w *writer) restateRow(row job.Row, full int64) error {
 	row.Hidden = row.Hidden || belowCount(w.g.Spec, &row)
+	_, shown := w.g.Outbox.PlannedRelease().Times()
 	switch {
-	case !row.Hidden && row.Complete && row.End > full: // it comes with its window
+	case row.Hidden:
+	case row.Complete && row.End > full: // it comes with its window
 		return nil
-	case w.cursor.Staged:
-		return w.putStaged(row)
+	case w.g.Delivery.Holds && row.Due > shown:
+		return nil
 	}
-	return w.put(row, row.Hidden)
+	if w.g.Delivery.Once {
+		row.Change = w.pass.page.changeOf(&row)
+	}
+	return w.putAny(row)
 }
 
 // sweepPage sweeps the windows that a page completes. Rows came over many batches, so the sweep ranks below them all: at the pending repair, or at

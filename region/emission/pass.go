@@ -305,7 +305,7 @@ func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.OutletVi
 		}
 		r.e.c.Metrics.bySink.repairs.WithLabelValues(r.job, r.sink).Inc()
 		r.logger.Info("compared a sink with the job", "job", g.Name, "causes", strings.Join(report.Causes, ", "), "read", report.Read,
-			"equal", report.Equal, "written", report.Written, "seconds", p.took.Seconds())
+			"equal", report.Equal, "written", report.Written, "left out", p.withheld, "seconds", p.took.Seconds())
 	}
 	if !c.Away {
 		r.returns = 0

@@ -23,8 +23,12 @@ func next(g *shard.OutletView) (plan *outbox.Plan, open bool) {
 	if !g.Fed() {
 		return nil, false
 	}
-	plan = &outbox.Plan{Generation: g.ID, N: o.Last + 1}
-	switch full, partial := o.Share.Clip(outbox.LastEnd(g.Spec, g.Watermark)), o.Share.Clip(outbox.LastEnd(g.Spec, g.Partial)); {
+	plan = &outbox.Plan{Generation: g.ID, N: o.Last + 1, Release: releaseOf(g)}
+	full, partial := o.Share.Clip(outbox.LastEnd(g.Spec, g.Watermark)), o.Share.Clip(outbox.LastEnd(g.Spec, g.Partial))
+	if g.Delivery.ByRow { // the Release says which rows are complete
+		full = partial
+	}
+	switch {
 	case full > o.Full:
 		plan.To = full
 	case partial > max(o.Full, o.Partial):
@@ -54,7 +58,7 @@ func (s *situation) pace(plan *outbox.Plan) time.Duration {
 	case stage.Trigger.Set() && skipsOnly(g, plan):
 		return 0
 	case stage.Trigger.Set() && from == outbox.GlobalEnd:
-		every := time.Duration(stage.Trigger.Every) * time.Millisecond
+		every := time.Duration(g.Delivery.Every) * time.Millisecond
 		if passed := s.now.Sub(s.planned); passed >= every {
 			if left := s.rest.Left(s.now, g.Stage(0).Watermark); left > 0 {
 				return passed + left

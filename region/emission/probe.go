@@ -19,4 +19,3 @@ func (e *Emission) renewEvery(st *shard.State, g *shard.OutletView) time.Duratio
 	}
 	return e.renew
 }
-

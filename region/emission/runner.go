@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/backlog"
+	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -41,7 +42,9 @@ type runner struct {
 	watchers     watchers
 	orders       orders
 
-	outlet transaction.Writer[job.Row, string]
+	outlet   transaction.Writer[job.Row, string]
+	detector backlog.Detector
+	measured uint64 // see measuredUpTo
 	memory
 	shortcuts
 	repairing
@@ -64,9 +67,13 @@ type memory struct {
 	// overtaking is the number of the last plan that went ahead of windows that are being completed.
 	overtaking uint64
 
+	calendar calendar
+
 	// The rest only paces.
-	committed  time.Time     // when the cursor was last written or read
-	planned    time.Time     // when the last plan was made
+	beat       beat.Pace // of a Prompt outlet
+	committed  time.Time // when the cursor was last written or read
+	planned    time.Time // when the last plan was made
+	batchBegan time.Time
 	closed     time.Time     // and the last one that closes windows; not after planned
 	nextPass   time.Time     // no pass begins before it
 	scanning   time.Duration // what the last search for sessions took
@@ -131,6 +138,7 @@ func termsOf(st *shard.State, g *shard.OutletView) terms {
 func (e *Emission) newRunner(n outletID, job string) *runner {
 	r := &runner{e: e, outletID: n, job: job, volatile: sinks.KindOf(n.sink).Volatile, logger: e.c.Logger.With("sink", n.sink), wake: make(chan struct{}, 1)}
 	r.own.end = crdt.MinTime
+	r.beat.Budget = e.c.Budget
 	r.report.Store(&noReport)
 	return r
 }
@@ -167,8 +175,12 @@ func (r *runner) run(ctx context.Context) {
 			}
 			continue
 		}
-		a := r.observe(st, g).decide()
+		s := r.observe(st, g)
+		a := s.decide()
 		if a.verb == wait {
+			if s.isCalm() {
+				r.measured = st.Index
+			}
 			r.idle(ctx, changed, a.pause)
 			continue
 		}
@@ -230,6 +242,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
+	s.ahead, s.behind = r.lookAhead(st, g, now)
 	if paced, ok := r.outlet.Sink().(emit.MinInterval); ok {
 		s.minInterval = paced.MinInterval()
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -92,7 +91,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if clocked(snap.State, g) {
 			w.cursor.Base = r.tick(snap.State) - g.Outbox.Open.Index
 		}
-		w.watchers = &r.watchers
+		w.watchers, w.calendar = &r.watchers, &r.calendar
 		if r.notePass(snap.State, g); r.pass.phase() == writing {
 			w.pass = r.pass
 			w.pass.page.batch = cursor{}
@@ -104,14 +103,12 @@ func (r *runner) batch(ctx context.Context) error {
 		w.rowBuffer, w.steps = spareRows.Get().(*rowBuffer), &r.steps
 		defer w.rowBuffer.free()
 		began := time.Now()
+		r.batchBegan = r.e.now()
 		w.index = snap.Index
 		defer r.reportBatch(w, began)
 		w.exposed, w.has = r.exposed == g.Outbox.Last, r.sinkHas(snap.State, g)
-		send := w.send
-		if g.Spec.Computed != nil {
-			send = w.sendComputed
-		}
-		if err := send(snap); err != nil {
+		arrived := snap.Arrived(g.StageView, r.measuredUpTo())
+		if err := w.writeRows(snap); err != nil {
 			r.retracted = nil // it has those of this batch
 			r.outlet.Close()
 			return err
@@ -128,19 +125,52 @@ func (r *runner) batch(ctx context.Context) error {
 			r.reportLost(g, w.lost)
 		}
 		if w.sent == 0 && !r.volatile { // then there is nothing that could be sent twice
-			r.cursor = w.cursor
+			r.cursor, r.measured = w.cursor, w.index
+			r.worked(g, planCommands)
 			return nil
 		}
 		if err := r.commit(ctx, w.cursor); err != nil {
+			r.calendar.follows = calendarMark{}
 			return err
 		}
-		end := int64(0)
-		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full && open.To != outbox.GlobalEnd && w.sent > 0 {
-			end = open.To
-		}
-		r.e.c.Metrics.sent(g.Plan.Name, r.sink, w.sent, end, time.Now())
+		r.worked(g, planCommands+commitCommands)
+		r.countBatch(g, w.sent, arrived)
+		r.measured = w.index
 		return nil
 	})
+}
+
+// countBatch gives the metrics a committed batch, whose oldest record has arrived at a time.
+func (r *runner) countBatch(g *shard.OutletView, sent int, arrived int64) {
+	end := int64(0)
+	if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full && open.To != outbox.GlobalEnd && sent > 0 && open.To <= g.Partial {
+		end = open.To
+	}
+	r.e.c.Metrics.sent(g.Plan.Name, r.sink, sent, end, time.Now())
+	if sent > 0 {
+		r.e.c.Metrics.committed(g.Plan.Name, r.sink, arrived, time.Now())
+	}
+}
+
+// writeRows sends the batch's rows, from the views that its stage and outlet need.
+func (w *writer) writeRows(snap *shard.Snapshot) error {
+	switch {
+	case w.g.Spec.Computed != nil:
+		return w.sendComputed(snap)
+	case w.g.Delivery.Compared:
+		return w.sendCompared(snap)
+	}
+	return w.send(snap)
+}
+
+// A batch costs a Plan and a Done, and its transaction about as much as two more commands.
+const planCommands, commitCommands = 2, 2
+
+// worked charges the node's budget for a batch.
+func (r *runner) worked(g *shard.OutletView, commands int) {
+	if g.Delivery.Prompt {
+		r.beat.Worked(r.batchBegan, r.e.now(), commands)
+	}
 }
 
 // recordDone records that the sinks have the open batch, as the cursor says: whoever has sent it.
@@ -168,7 +198,7 @@ func doneCommand(snap *shard.Snapshot, g *shard.OutletView, c cursor) (*outbox.D
 		return nil, nil
 	}
 	done := &outbox.Done{Generation: g.ID, N: c.N, Index: c.Index}
-	done.All = !c.Bounded && (c.Staged || g.Plan.SendsAhead() || snap.Format >= format.Marks)
+	done.All = !c.Bounded && (c.Staged || snap.Format >= format.Marks)
 	if done.All || g.Outbox.Pending == 0 {
 		return done, nil
 	}
@@ -193,11 +223,11 @@ func sizeOf(m outbox.DirtyRow) int { return len(m.Key) + 2*8 }
 
 // firstDirty lists the first dirty rows of a view, at most as many as one command clears. all says that there are no others.
 func firstDirty(snap *shard.Snapshot, g *shard.OutletView) (dirty []outbox.DirtyRow, all bool, err error) {
-	if outbox.Sweeps(g.Spec) || g.Plan.SendsAhead() { // its batch reads them all, page by page
+	if hasMarks(g) {
 		return nil, true, nil
 	}
 	most := dirtyBatch
-	if g.Spec.Trigger.Set() { // the same keys change all the time: the first ones must not keep the others waiting
+	if g.Spec.Trigger.Set() || g.Delivery.Ahead() { // rows change all the time: the first ones must not keep the others waiting
 		most = outbox.MaxDirty + 1
 	}
 	dirty, err = snap.DirtyRows(g, most)
@@ -227,6 +257,12 @@ type writer struct {
 	has                 uint64    // see runner.sinkHas
 	watchers            *watchers // nil, or told of what is written
 	pass                *pass     // nil, or the one whose next page the batch takes
+	// past is the view of the last batch if the outlet is Compared, and else nil. present is the one that this batch reads.
+	past     *shard.Past
+	present  *shard.Snapshot
+	origin   origin // of the gathered rows
+	calendar *calendar
+	rebuilds bool // the calendar lacks rows that the batch releases
 	*rowBuffer
 	sent       int
 	lastWindow int // rows of the last window of the plan that has any
@@ -264,17 +300,22 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	if all { // else the batch covers dirty rows of these windows that are not listed here
 		from = max(from, w.settled)
 	}
+	if !w.cursor.Staged && hasMarks(w.g) {
+		err = w.correctAll(snap, from, full)
+	}
 	switch {
+	case err != nil:
 	case w.cursor.Staged:
 		err = w.staged(snap, full)
-	case w.g.Plan.SendsAhead():
-		err = w.ahead(snap, from, full)
 	case w.g.Spec.Trigger.Set():
 		err = w.global(snap, dirty, from)
 	case w.g.Spec.Window.Kind == keyspace.Session:
 		err = w.sessions(snap, dirty, from, full)
 	default:
 		err = w.windows(snap, dirty, from, full)
+	}
+	if err == nil {
+		err = w.enter(fromRepair)
 	}
 	if err == nil && o.Rescan > 0 {
 		err = w.rescan(snap)
@@ -292,6 +333,12 @@ func (w *writer) send(snap *shard.Snapshot) error {
 // been sent complete when the batch is done.
 func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, full int64) error {
 	o := w.g.Outbox
+	if w.g.Delivery.ByRow { // the dirty rows are the earlier ones
+		if err := w.correctWindows(snap, dirty, from, full); err != nil {
+			return err
+		}
+		dirty = nil
+	}
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
 		end := from
@@ -314,6 +361,12 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
 		}
 	}
+	return w.correctWindows(snap, dirty, from, full)
+}
+
+// correctWindows sends some dirty rows.
+func (w *writer) correctWindows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, full int64) error {
+	o := &w.g.Outbox
 	for end, keys := range byWindow(dirty) {
 		scanned := end > from && end <= o.Open.To
 		if scanned && end > o.Partial && !w.exposed {
@@ -324,17 +377,6 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 		}
 	}
 	return nil
-}
-
-// ahead is windows for a job that sends ahead of its watermark. Its marks name the rows that have joined a window behind the cursor.
-func (w *writer) ahead(snap *shard.Snapshot, from, full int64) error {
-	err := snap.Marks(w.g, from, func(marks []rows.ChangeMark) error {
-		return w.sendDirty(snap, marks[0].End, lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key }), false, full)
-	})
-	if err != nil {
-		return fmt.Errorf("send the new rows of windows up to %d: %w", from, err)
-	}
-	return w.windows(snap, nil, from, full)
 }
 
 // byWindow yields each window end of sorted dirty rows, with its keys.
@@ -405,10 +447,8 @@ func (w *writer) put(row job.Row, retracted bool) error {
 
 // gather adds a copy of a row to the next Write.
 func (w *writer) gather(row job.Row) error {
-	if w.sent == 0 && len(w.rows) == 0 { // from here on there will be a transaction
-		if prefetcher, ok := w.outlet.Sink().(emit.CursorPrefetcher); ok {
-			prefetcher.PrefetchCursor(w.ctx, w.cursor.String())
-		}
+	if w.sent == 0 && len(w.rows) == 0 && w.past == nil {
+		w.prefetchCursor()
 	}
 	if w.keep(row); len(w.rows) >= batchRows {
 		return w.write()
@@ -416,13 +456,24 @@ func (w *writer) gather(row job.Row) error {
 	return nil
 }
 
+// prefetchCursor is called once it is sure that there will be a transaction.
+func (w *writer) prefetchCursor() {
+	if prefetcher, ok := w.outlet.Sink().(emit.CursorPrefetcher); ok {
+		prefetcher.PrefetchCursor(w.ctx, w.cursor.String())
+	}
+}
+
 // write hands what was gathered to the outlet.
 func (w *writer) write() error {
-	if len(w.rows) == 0 {
-		return nil
+	if err := w.compare(); err != nil || len(w.rows) == 0 {
+		w.reset()
+		return err
+	}
+	if w.sent == 0 && w.past != nil {
+		w.prefetchCursor()
 	}
 	if w.watchers != nil {
-		w.watchers.note(w.rows)
+		w.watchers.note(w.g, w.rows)
 	}
 	began := time.Now()
 	if err := w.outlet.Write(w.ctx, w.rows); err != nil {

@@ -23,14 +23,8 @@ func (l *lost) add(key []byte, end int64) { *l = lost{l.sessions + 1, key, end} 
 // replaces them is sent.
 func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, full int64) error {
 	o := w.g.Outbox
-	for _, m := range dirty {
-		scanned := m.End > from && m.End <= o.Open.To
-		if scanned && m.End > o.Partial && !w.exposed {
-			continue // nobody has seen a row with these bounds
-		}
-		if err := w.session(snap, m, scanned, full); err != nil {
-			return fmt.Errorf("send what changed of the session that ends at %d: %w", m.End, err)
-		}
+	if err := w.correctSessions(snap, dirty, from, full); err != nil {
+		return err
 	}
 	if from > o.Open.To {
 		return nil
@@ -52,6 +46,21 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 		return fmt.Errorf("send sessions up to %d: %w", o.Open.To, err)
 	}
 	w.scanning = time.Since(began) - (w.writing - written)
+	return nil
+}
+
+// correctSessions sends the sessions that some dirty rows name.
+func (w *writer) correctSessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, full int64) error {
+	o := &w.g.Outbox
+	for _, m := range dirty {
+		scanned := m.End > from && m.End <= o.Open.To
+		if scanned && m.End > o.Partial && !w.exposed {
+			continue // nobody has seen a row with these bounds
+		}
+		if err := w.session(snap, m, scanned, full); err != nil {
+			return fmt.Errorf("send what changed of the session that ends at %d: %w", m.End, err)
+		}
+	}
 	return nil
 }
 

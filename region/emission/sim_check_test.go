@@ -88,7 +88,7 @@ func (w *simWorld) check() {
 		if w.day != takeovers {
 			w.compare("order", sent)
 		}
-		if w.day != forward {
+		if w.day != forward || w.versions[0].job.Plan().SendsEarly() { // early rows are of windows that a switch may still take
 			continue
 		}
 		seen := map[simSent]bool{}

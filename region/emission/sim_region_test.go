@@ -147,7 +147,8 @@ func (r *simRegion) send(v *simVersion) bool {
 		}
 		return true
 	default:
-		x.planned, x.closed, x.rest = time.Time{}, time.Time{}, backlog.Rest{}
+		x.hurry()
+		x.rest = backlog.Rest{}
 		s := x.observe(st, g)
 		a := s.decide()
 		if a.verb == wait {

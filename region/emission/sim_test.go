@@ -38,6 +38,7 @@ const (
 type simJob struct {
 	windows      []string
 	having, emit string
+	sink         string // more options of the topic, which need plan.DeliveryPin
 	staged       bool   // these are of a second stage; see stagedFile
 	computed     string // or else the job; see computedFile. Some of its generations store their last select
 }
@@ -59,6 +60,11 @@ var simJobs = map[string]simJob{
 	"stages having":       {staged: true, windows: []string{"{hopping: 20ms, every: 10ms}"}, having: "n != 2", emit: ", unreachable: {partial: 1ms}"},
 	"stages global":       {staged: true, windows: []string{"{global: true}"}, emit: ", unreachable: {partial: 1ms}"},
 	"stages every region": {staged: true, windows: []string{"{tumbling: 20ms}"}, emit: ", from: every-region"},
+
+	"early":         {windows: []string{"{tumbling: 10ms}", "{hopping: 20ms, every: 10ms}"}, having: "n != 2", sink: ", early: true"},
+	"early session": {windows: []string{"{session: 8ms}"}, sink: ", early: true"},
+	"early stages":  {staged: true, windows: []string{"{tumbling: 20ms}"}, sink: ", early: true"},
+	"early lookup":  {computed: lookupJoin, sink: ", early: true"},
 
 	"join global":    {computed: globalJoin},
 	"interval":       {computed: intervalJoin, emit: ", unreachable: {partial: 1ms}"},
@@ -98,6 +104,9 @@ func simulate(t *testing.T, sink simSink, seeds uint64) {
 				continue
 			}
 			if simJobs[name].computed != "" && (sink == oldTopics || sink == upserts) {
+				continue
+			}
+			if simJobs[name].sink != "" && (sink == oldTopics || sink == oneTable) {
 				continue
 			}
 			if name == "stages every region" && sink == oneTable || name == "having global" && day == takeovers && !sink.readable() {
@@ -169,6 +178,10 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 		if j.computed != "" && w.rng.IntN(4) == 0 {
 			lacks = []string{"computed_select"}
 		}
+		if sink == oldTopics || (j.sink == "" && w.rng.IntN(4) == 0) {
+			lacks = append(lacks, withoutDelivery...)
+		}
+		file = strings.Replace(file, "topic: out", "topic: out"+j.sink, 1)
 		w.versions = append(w.versions, newSimVersion(t, i+1, file, lacks...))
 	}
 	w.entries = uint64(len(w.versions))
@@ -195,7 +208,7 @@ func newSimWorld(t *testing.T, j simJob, day simDay, sink simSink, seed uint64) 
 }
 
 func newSimVersion(t *testing.T, number int, file string, lacks ...string) *simVersion {
-	j, err := job.ParsePinned("job", []byte(file), slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(lacks, p.Name) }))
+	j, err := job.ParsePinned("job", []byte(file), pinsWithout(lacks...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,12 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 		w.cursor.Index = o.Open.Index
 	}
 	from := begin(w.g, o.Open.Partial)
+	marksFirst := w.g.Delivery.ByRow // so that the rows of a key come in the order of their times
+	if marksFirst {
+		if err := w.correctAll(snap, from, full); err != nil {
+			return err
+		}
+	}
 	if from < o.Open.To {
 		end := from
 		span := outbox.SpanOf(from, o.Open.To)
@@ -39,19 +45,18 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
 		}
 	}
-	if err := w.correctAll(snap, from, full); err != nil {
-		return err
+	if !marksFirst {
+		if err := w.correctAll(snap, from, full); err != nil {
+			return err
+		}
 	}
 	return w.sweep()
 }
 
-// correctAll sends what the marks name. The batch has just sent the windows after from whole.
-func (w *writer) correctAll(snap *shard.Snapshot, from, full int64) error {
-	if w.g.Spec.Computed != nil {
-		return w.correctComputed(snap, from)
-	}
+// correctStaged is correctAll for the marks of a later stage.
+func (w *writer) correctStaged(snap *shard.Snapshot, from, full int64) error {
 	o := &w.g.Outbox
-	return snap.Marks(w.g, o.Planned(), func(marks []rows.ChangeMark) error {
+	return snap.Marks(snap.Generation(w.g.ID).For(o.Outlet), o.Planned(), func(marks []rows.ChangeMark) error {
 		end, keys := marks[0].End, lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key })
 		scanned := end > from && end <= o.Open.To
 		if scanned && end > o.Partial {
@@ -109,6 +114,14 @@ func (w *writer) putStaged(row job.Row) error {
 	}
 	row.Revision = w.revision()
 	return w.gather(row)
+}
+
+// putAny is put or putStaged, as the stage needs.
+func (w *writer) putAny(row job.Row) error {
+	if w.cursor.Staged {
+		return w.putStaged(row)
+	}
+	return w.put(row, row.Hidden)
 }
 
 // sweep ends a batch with the sweeps that are due.

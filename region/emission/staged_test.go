@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -63,8 +64,15 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	if global {
 		plan.To = outbox.GlobalEnd
 	}
-	if before.Fed() && g.Outbox.Pending == 0 && g.Outbox.Full == plan.To && (global || before.Partial == plan.To) &&
-		before.Watermark == g.WatermarkOf(1, g.Watermark) &&
+	told := (global || before.Partial == plan.To) && before.Watermark == g.WatermarkOf(1, g.Watermark)
+	if g.Plan.FlowOf(1).Ahead {
+		plan.To = max(plan.To, g.Outbox.Full, g.NewestEnd())
+	}
+	if g.Plan.Delivers() {
+		watermark, partial := g.Tells(plan.To)
+		told = before.Watermark >= watermark && before.Partial >= partial
+	}
+	if before.Fed() && g.Outbox.Pending == 0 && g.Outbox.Full == plan.To && told &&
 		before.Horizon == m.State().HorizonOf(m.State().Generation(id), 1) {
 		return false
 	}
@@ -99,8 +107,10 @@ type stagedBench struct {
 	revision uint64 // of the last row
 }
 
-func newStagedBench(t *testing.T, file string) *stagedBench {
-	b := &stagedBench{machine: newMachineOf(t, file), shown: crdt.MinTime}
+func newStagedBench(t *testing.T, file string) *stagedBench { return benchOf(newMachineOf(t, file)) }
+
+func benchOf(m *machine) *stagedBench {
+	b := &stagedBench{machine: m, shown: crdt.MinTime}
 	b.runner = New(Config{Replica: b.machine, Sinks: b, Others: b}).newRunner(outletID{b.id, job.KafkaKind}, "counts")
 	return b
 }
@@ -145,6 +155,12 @@ func (b *stagedBench) record(key string, at, now int64) {
 	b.feed(b.id)
 }
 
+// hurry ends the runner's pauses.
+func (r *runner) hurry() {
+	r.planned, r.closed = time.Time{}, time.Time{}
+	r.beat = beat.Pace{}
+}
+
 // send lets the runner work until it is done or fails, and returns the rows that the sink has seen meanwhile.
 func (b *stagedBench) send() []string {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -152,7 +168,7 @@ func (b *stagedBench) send() []string {
 	b.seen = nil
 	for r := b.runner; ; {
 		st, g := b.State(), b.generation()
-		r.planned, r.closed = time.Time{}, time.Time{}
+		r.hurry()
 		a := r.observe(st, g).decide()
 		if a.verb == wait && r.outlet.IsOpen() {
 			return b.seen

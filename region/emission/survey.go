@@ -48,6 +48,7 @@ type survey struct {
 	unread   bool            // that is so of the region's own
 	dry      bool            // nothing will be written
 	sent     *nameSet
+	sink     sinks.Traits // of the one that it compares now
 
 	read atomic.Uint64             // versions, so far
 	keep func(*repair.Entry) error // takes a difference
@@ -55,6 +56,7 @@ type survey struct {
 	// These are its results.
 	tally       [repair.Verdicts]uint64
 	examples    []string
+	withheld    uint64 // rows that a target lacks, and may have removed itself
 	excused     bool   // a target of current rows was right to lack some
 	corrections uint64 // see repair.Comparison
 	ahead       int64  // the last window that a target has and the cursors have not passed; crdt.MinTime for none
@@ -127,6 +129,7 @@ func (s *survey) run(ctx context.Context) error {
 // runSink is run for one of the outlet's sinks.
 func (s *survey) runSink(ctx context.Context, place uint32) error {
 	scans := s.r.e.c.Scans
+	s.sink = sinks.TraitsOf(s.g.Plan.Emit.SinksOf(s.r.sink)[place])
 	entries := s.newSorter()
 	defer entries.Close()
 	if s.unread {
@@ -218,6 +221,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 	for verdict, rows := range c.Tally {
 		s.tally[verdict] += rows
 	}
+	s.withheld += c.Withheld
 	s.corrections = max(s.corrections, c.Corrections)
 	return err
 }
@@ -227,7 +231,8 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) re
 	rules := repair.Rules{
 		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Spec), Every: g.Spec.Trigger.Count,
 		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.PendingRepair.Causes.Has(outbox.Requested|outbox.Removed),
-		Sent: s.sent.has,
+		Sent: s.sent.has, ByValues: g.Plan.Delivers() && (s.sink.Once || s.sink.SkipsUnchanged),
+		Appended: s.sink.Once && !o.PendingRepair.Causes.Has(outbox.Corrected|outbox.Rewritten),
 		Covers: func(n *repair.Name) bool {
 			return n.End > s.after && min(n.End, outbox.GlobalEnd) <= upTo && holds(g, n)
 		},
@@ -309,7 +314,8 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Outl
 // so that it is counted and put aside. And a sweep must find every row sent again.
 func (s *survey) mayLack(e emit.Expected) bool {
 	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.PendingRepair.Lacks()
-	return !e.Kept && !unsentReject && !s.sweeps()
+	removed := e.MayBeRemoved && !s.g.Outbox.PendingRepair.Lacks()
+	return (!e.Kept || removed) && !unsentReject && !s.sweeps()
 }
 
 // sweeps reports whether pages end with a sweep, for rows that nobody can name.
@@ -338,7 +344,9 @@ func (s *survey) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
 	end := min(row.End, outbox.GlobalEnd)
 	// Batches have sent the windows beyond the pending repair since it began. A sweep would void them if the epoch has risen meanwhile, or a clock ranks it.
 	sentSince := s.unread && end > o.PendingRepair.UpTo && (!s.sweeps() || (o.Began == s.epoch && s.tick == 0))
-	if end > o.Partial || (row.Complete && end > o.Full) || sentSince {
+	final, shown := o.Release.Times()
+	held := s.g.Delivery.Holds && (row.Due > shown || (row.Complete && row.Due > final))
+	if end > o.Partial || (row.Complete && end > o.Full) || sentSince || held {
 		e.Flags |= repair.Coming
 	}
 	return e
@@ -383,8 +391,24 @@ func (s *survey) found(n *repair.Name, v repair.Verdict) error {
 	if s.dry {
 		return nil
 	}
-	return s.keep(&repair.Entry{Name: *n})
+	difference := repair.Entry{Name: *n}
+	switch {
+	case !s.sink.Once && !(s.unread && s.g.Delivery.Once):
+	case v == repair.Missing:
+		difference.Revision = onceMissing
+	default:
+		difference.Revision = onceDifferent
+	}
+	return s.keep(&difference)
 }
+
+// The Revision of a difference says what a sink that appends each row once has of it. Among several such sinks, the highest counts.
+const (
+	onceDifferent = iota + 1
+	onceMissing
+)
+
+var onceChanges = map[uint64]rows.Change{onceDifferent: rows.Corrected, onceMissing: rows.Added}
 
 // describe returns a row's key and window as text for a report.
 func describe(stage *plan.Stage, n *repair.Name) string {

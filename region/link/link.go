@@ -104,11 +104,13 @@ func (l *Link) Advance(ctx context.Context, id int, a *crdt.Advance) (worker.Rep
 }
 
 // Idle flags sources as idle if the shard is at their marks.
-func (l *Link) Idle(ctx context.Context, id int, g crdt.GenerationID, at map[crdt.Source]crdt.Mark) (bool, error) {
-	if st := l.Router.State(keyspace.ShardID(id)); st != nil && holds(st.Generation(g), at) {
+func (l *Link) Idle(ctx context.Context, id int, g crdt.GenerationID, at map[crdt.Source]crdt.Mark, through int64) (bool, error) {
+	if st := l.Router.State(keyspace.ShardID(id)); st != nil && holds(st.Generation(g), at) && (through == 0 || !st.Generation(g).AwaitsClock()) {
 		return true, nil
 	}
-	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), idle(g, at, true))
+	c := idle(g, at, true)
+	c.Through = through
+	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), c)
 	if err != nil {
 		return false, err
 	}

@@ -72,16 +72,29 @@ func namesOfJobs(first *shard.State, match func(*plan.Plan) bool) (jobs, folds [
 	return jobs, folds
 }
 
+// waitingSinks returns the sinks that would wait for a lost region, although nobody has chosen that, and the setting that lets them go on.
+func (s *Server) waitingSinks(j *plan.Plan) (names, advice string) {
+	choice := absence.ChoiceOf(j, s.o.Router.State(0).Registry().Defaults())
+	if choice.Partial || j.SaysUnreachable() || len(s.Workflows.Holders()) < 2 || j.Scope.Regional {
+		return "", ""
+	}
+	switch names = absence.Names(absence.Stoppable(j)); {
+	case absence.Folds(j):
+		return names, "set emit.unreachable to wait, or to {partial: 30s} if the fold may get that region's events late"
+	case j.Emit.Waits: // the deployment's default does not hold for appended rows
+		return names, "set emit.unreachable to wait, or to {partial: 400ms} if appended rows may lack that region's events; " + awayAdvice
+	}
+	return names, "set emit.unreachable to {partial: 400ms} or to wait, or choose for all jobs with " +
+		"`watershed job defaults --unreachable " + absence.Advised + "`; " + awayAdvice
+}
+
+const awayAdvice = "during an outage, `watershed region away REGION` lets them go on"
+
 // waitWarnings says what it means that a job waits for all regions, unless somebody has chosen that.
 func (s *Server) waitWarnings(j *plan.Plan) []string {
-	choice := absence.ChoiceOf(j, s.o.Router.State(0).Registry().Defaults())
-	if choice.Partial || !absence.Unchosen(j) || len(j.Emit.Sinks) == 0 || len(s.Workflows.Holders()) < 2 || j.Scope.Regional {
+	names, advice := s.waitingSinks(j)
+	if names == "" {
 		return nil
 	}
-	const stops = "its sinks get no new rows while any region or its log is down: "
-	if absence.Folds(j) {
-		return []string{stops + "set emit.unreachable to wait, or to {partial: 30s} if the fold may get that region's events late"}
-	}
-	return []string{stops + "set emit.unreachable to {partial: 400ms} or to wait, or choose for all jobs with " +
-		"`watershed job defaults --unreachable " + absence.Advised + "`; during an outage, `watershed region away REGION` lets them go on"}
+	return []string{"its sinks get no new rows while any region or its log is down (" + names + "): " + advice}
 }

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -47,6 +49,7 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 		if g == nil || !g.Plan.Needs().Time {
 			continue
 		}
+		j.Job.Latencies = r.latencies(name, now)
 		j.Awaited = r.awaited(st, g)
 		for i := range g.Plan.Sources() {
 			j.DisorderMs = max(j.DisorderMs, g.Plan.Sources()[i].Bound)
@@ -66,6 +69,15 @@ func (r *Reporter) lookAtJobs(first *replica.Replica, now int64, rates *history.
 	}
 	r.still = still
 	return look
+}
+
+func (r *Reporter) latencies(job string, now int64) []*watershedv1.SinkLatency {
+	if r.o.Gauges.Latencies == nil {
+		return nil
+	}
+	return lists.Map(r.o.Gauges.Latencies(job, time.UnixMilli(now)), func(l emission.Latency) *watershedv1.SinkLatency {
+		return &watershedv1.SinkLatency{Sink: l.Sink, UpToSeconds: emission.LatencyBounds, Batches: l.Batches}
+	})
 }
 
 // logName names a source as commands do. One without a topic stands for all of its region.

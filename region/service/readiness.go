@@ -77,6 +77,9 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 		}
 		reading = append(reading, g)
 		checks = append(checks, s.sinkChecks(ref, g.Plan)...)
+		if coordinates && st.Serves(g) {
+			checks = append(checks, s.outageChecks(ref.name(), g.Plan)...)
+		}
 		checks = append(checks, s.functionChecks(ref.name(), g.Plan, coordinates)...)
 	}
 	if s.o.Logs == nil {
@@ -111,6 +114,16 @@ func (s *Server) sinkChecks(ref jobRef, j *plan.Plan) []standby.Check {
 			Try:    func(ctx context.Context) error { return s.o.TrySink(ctx, spec) },
 		}
 	})
+}
+
+// outageChecks gives a note about the sinks that would stand still if the region were on its own.
+func (s *Server) outageChecks(name string, j *plan.Plan) []standby.Check {
+	names, advice := s.waitingSinks(j)
+	if names == "" {
+		return nil
+	}
+	note := standby.Absent(fmt.Sprintf("would send no new rows of %s to %s while another region or its log is down: %s", name, names, advice))
+	return []standby.Check{{Kind: standby.Outage, Job: name, Subject: names, Try: func(context.Context) error { return note }}}
 }
 
 // functionChecks tries a fold on every node. One node of the region is enough for a source's function.

@@ -38,6 +38,8 @@ type Gauges struct {
 	Kafka func() []string
 	// Waits lists the outlets of a shard whose rows wait.
 	Waits func(keyspace.ShardID) []emission.Wait
+	// Latencies returns those of a job's sinks. It may be nil.
+	Latencies func(job string, now time.Time) []emission.Latency
 	// Counts reads the counters of the node's parts.
 	Counts func() map[history.Counter]float64
 }

@@ -91,6 +91,11 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 	last := g.Result()
 	x.Closed, x.Due, x.Watermark = g.WatermarkOf(last.Number(), g.Partial), g.WatermarkOf(last.Number(), g.Watermark), last.Watermark
 	x.Horizon, x.Shown = max(last.Horizon, st.HorizonOf(g, last.Number())), g.Shown()
+	for outlet, box := range g.Outboxes() {
+		if g.Plan.DeliveryOf(outlet).ByRow && last.Spec.Window.Kind != keyspace.Global { // it has final rows of windows that are open
+			x.Closed = max(x.Closed, box.Planned())
+		}
+	}
 	x.Final = last.Settled(last.Watermark, g.Points())
 	x.Lacks = switching.Lacks(st, g)
 	for _, box := range g.Feeders() {

@@ -133,6 +133,11 @@ func (g *Generation) leastPresent(region crdt.RegionID, away bool) (least int64,
 // SendsPartial reports whether sinks get partial windows. Feeders always do.
 func (g *Generation) SendsPartial() bool { return g.Plan.Emit.Partial || g.Absence.Sinks }
 
+// TakesPartial is SendsPartial for the view of one sink.
+func (g *StageView) TakesPartial() bool {
+	return g.SendsPartial() || g.Delivery.Early || g.Delivery.SkipsAbsent
+}
+
 // Closed returns the time up to which the stage's windows are due for sinks.
 func (g *StageView) Closed() int64 {
 	if g.SendsPartial() {
@@ -146,10 +151,18 @@ func (g *StageView) HoldsPartial() bool {
 	return g.Spec.Window.Kind == keyspace.Global && g.fedTo(g.Number()).incomplete
 }
 
-// FeedsPartial reports whether a Feed of the stage's windows up to to has rows that sources were left out of.
+// FeedsPartial reports whether a Feed of the stage's windows up to to has closed ones that sources were left out of.
 func (g *StageView) FeedsPartial(to int64) bool {
 	if g.Spec.Window.Kind == keyspace.Global {
 		return g.HoldsPartial()
 	}
-	return to > g.Watermark
+	return min(to, g.lastClosed()) > g.Watermark
+}
+
+// lastClosed returns the time up to which the partial watermark has closed the stage's windows.
+func (g *StageView) lastClosed() int64 {
+	if g.Spec.Window.Kind == keyspace.Session {
+		return g.Partial
+	}
+	return g.Spec.Window.LastEnd(g.Partial)
 }

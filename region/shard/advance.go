@@ -123,6 +123,9 @@ func (a *applier) advance(c *Advance) {
 		a.countExpired(g, c)
 		a.countOverdue(g, c.Deltas)
 		a.tick(g)
+		for _, x := range a.change.touched { // a plan keeps the points, which have only now moved
+			a.openEagerly(g, x.stage.number, x.deltas)
+		}
 		a.share(g, PeerAdvance)
 	}
 }
@@ -158,7 +161,11 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 		if !tracksDirtyRows(box) {
 			continue
 		}
-		if err := box.Touch(deltas, a.lookup(g.Stage(stage))); err != nil {
+		err := box.Touch(deltas, a.lookup(g.Stage(stage)))
+		if err == nil && box.Delivery.Once {
+			err = box.NoteBirths(a.rowsBefore(g.Stage(stage)))
+		}
+		if err != nil {
 			a.Fail(fmt.Errorf("find the rows that a command changes: %w", err))
 		}
 	}
@@ -178,6 +185,7 @@ func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) (before crdt
 	}
 	if before = st.Point; old == nil || before != to {
 		st.Point, st.Idle = to, false
+		st.Through = 0
 		a.putSource(g, st)
 	}
 	return before

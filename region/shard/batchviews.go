@@ -46,7 +46,7 @@ type heldView struct {
 
 // comparesViews reports whether an outlet finds its rows by comparing views.
 func (g *Generation) comparesViews(box *outbox.State) bool {
-	return box.Feeds > 0 || g.Plan.Last().Computed != nil
+	return box.Feeds > 0 || g.Plan.Last().Computed != nil || g.Plan.DeliveryOf(box.Outlet).Compared
 }
 
 // wantedViews lists the views that a command calls for: of the state before it where it is the first to mark a row, or of the

@@ -129,11 +129,15 @@ func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.ChangeMark,
 	return s.joined(g, last, rows.Everything(), func(r *rows.JoinReader, span rows.Span) error { return r.Changes(from, marks, span, to) })
 }
 
+func keysOf(marks []rows.ChangeMark) [][]byte {
+	return lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key })
+}
+
 // markedRows calls each with the rows that marks of one window end name.
 func (s *Snapshot) markedRows(g *StageView, marks []rows.ChangeMark, each func(*rows.Row) error) error {
 	end := marks[0].End
 	if g.Spec.Window.Kind != keyspace.Session {
-		return s.RowsOfKeys(g, lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key }), outbox.SpanOf(end-1, end), each)
+		return s.RowsOfKeys(g, keysOf(marks), outbox.SpanOf(end-1, end), each)
 	}
 	for _, m := range marks {
 		key, start, ok := outbox.DirtyRow{Key: m.Key}.Session()

@@ -12,7 +12,7 @@ func (a *applier) idle(c *Idle) {
 		a.unknown()
 		return
 	}
-	changed := false
+	changed, waits := false, g.AwaitsClock()
 	for _, sm := range c.Sources {
 		st, ok := g.SourceState(sm.Source)
 		if !ok || st.Point.Mark() != sm.Mark {
@@ -21,11 +21,11 @@ func (a *applier) idle(c *Idle) {
 			}
 			continue
 		}
-		if st.Idle == c.Idle {
+		if st.Idle == c.Idle && (c.Through <= st.Through || !waits) {
 			continue
 		}
 		g = a.edit(g.ID)
-		st.Idle = c.Idle
+		st.Idle, st.Through = c.Idle, c.Through
 		a.putSource(g, st)
 		changed = true
 	}
@@ -71,6 +71,9 @@ func (a *applier) tick(g *Generation) {
 	if ok && full > g.Watermark {
 		g.Watermark = max(g.Watermark, g.Capped(full))
 	}
+	if !ok {
+		g.Watermark = max(g.Watermark, g.clock(a.cfg.Self))
+	}
 	g.Partial = max(g.Partial, g.Watermark)
 	if g.Plan.SendsAhead() {
 		g.Partial = max(g.Partial, g.Plan.NewestEnd(g.Latest()))
@@ -80,7 +83,31 @@ func (a *applier) tick(g *Generation) {
 	}
 	if partial, ok := leastWatermark(g.Among(a.st.Members(a.cfg)), a.st.Unreachable, g.leastPresent); ok {
 		g.Partial = max(g.Partial, g.Capped(partial))
+	} else {
+		g.Partial = max(g.Partial, g.clock(a.cfg.Self))
 	}
+}
+
+// AwaitsClock reports whether the job has rows that only the clock can make final, unless more records come.
+func (g *Generation) AwaitsClock() bool {
+	return g.Plan.FollowsClock() && g.Watermark < g.Plan.ClosingTime(g.Newest())
+}
+
+// clock returns how far time may go on while no source is active. Each region goes by its own workers, which vouch for their logs.
+func (g *Generation) clock(self crdt.RegionID) int64 {
+	if !g.Plan.FollowsClock() {
+		return crdt.MinTime
+	}
+	through := int64(crdt.MaxTime)
+	for st := range g.Sources(self) {
+		if !st.superseded && !g.Absence.Has(st.Source) {
+			through = min(through, st.Through)
+		}
+	}
+	if through == 0 || through == crdt.MaxTime {
+		return crdt.MinTime
+	}
+	return min(through, g.Plan.ClosingTime(g.Newest()))
 }
 
 // Capped returns how far the generation's watermark may follow that of its sources. A table holds time back, but it does not take time

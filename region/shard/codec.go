@@ -94,11 +94,21 @@ func (c *Horizon) AppendBody(b []byte) []byte {
 func (c *Horizon) ReadBody(r *registry.Reader) { c.Generation, c.H = r.Take16(), r.Varint() }
 
 func (c *Idle) AppendBody(b []byte) []byte {
-	return wire.AppendBool(appendSourceMarks(append(b, c.Generation[:]...), c.Sources), c.Idle)
+	if b = wire.AppendBool(appendSourceMarks(append(b, c.Generation[:]...), c.Sources), c.Idle); c.Through != 0 {
+		b = appendVarint(b, c.Through)
+	}
+	return b
 }
 
 func (c *Idle) ReadBody(r *registry.Reader) {
 	c.Generation, c.Sources, c.Idle = r.Take16(), readSourceMarks(r), r.Bool()
+	if r.Err != nil || len(r.B) == 0 {
+		return
+	}
+	c.Through = r.Varint()
+	if !c.Idle || c.Through <= 0 {
+		r.Fail("sources that are not idle, or are so through %d", c.Through)
+	}
 }
 
 func (c *Reach) AppendBody(b []byte) []byte {

@@ -48,7 +48,7 @@ func examples(tb testing.TB) []Command {
 		&AddSources{id, "a", points},
 		&Advance{advance},
 		&Horizon{id, -5},
-		&Idle{id, marks, true},
+		&Idle{id, marks, true, 0},
 		&Reach{[]crdt.RegionID{"a", "b"}, []Exclusion{{id, []crdt.RegionID{"b"}}}},
 		&StageBegin{id, "a"},
 		&StageChunk{id, "a", 3, 9, deltas},

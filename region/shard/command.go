@@ -131,6 +131,9 @@ type Idle struct {
 	Generation crdt.GenerationID
 	Sources    []SourceMark
 	Idle       bool
+	// Through is 0, or the time up to which no more records are expected of the idle sources, by their worker's clock.
+	// It counts only in a job that FollowsClock.
+	Through int64
 }
 
 // Reach says which regions can't be reached, and which of those each generation fires without. It replaces what the last

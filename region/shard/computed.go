@@ -32,12 +32,12 @@ func (s *Snapshot) projector(g *StageView) *processor.Projector {
 		func(row *rows.Row) { s.NoteCaveat(source, rows.RowCut, row.End) })
 }
 
-// computedRows is RowsOfKeys for a select that is not stored, or Rows without keys. Like a stored one it has only closed windows.
+// computedRows is RowsOfKeys for a select that is not stored, or Rows without keys.
 func (s *Snapshot) computedRows(g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
 	source, projector := g.Source(), s.projector(g)
 	span.Hidden = false
-	if g.Spec.Window.Kind != keyspace.Global {
-		span.To = min(span.To, source.Partial)
+	if g.Spec.Window.Kind != keyspace.Global && !g.Delivery.Ahead() { // such an outlet reads the windows that it has planned
+		span.To = min(span.To, g.lastComputed())
 	}
 	from, wanted := g.sourceKeys(keys)
 	each = g.markComplete(each)

@@ -10,10 +10,16 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// expiryMark begins the body of an Advance with an Expiry. No crdt encoding begins with it.
-const expiryMark = 0
+// What stays in the region stands before the crdt encoding of an Advance, which begins with neither of these marks.
+const (
+	expiryMark  = 0
+	arrivedMark = 0xff
+)
 
 func (c *Advance) AppendBody(b []byte) []byte {
+	if c.Arrived != 0 {
+		b = appendVarint(append(b, arrivedMark), c.Arrived)
+	}
 	if e := c.Expiry; e != nil {
 		b = wire.AppendList(appendVarint(append(b, expiryMark), e.Horizon), e.Records, func(n uint64, b []byte) []byte { return appendUvarint(b, n) })
 	}
@@ -21,6 +27,7 @@ func (c *Advance) AppendBody(b []byte) []byte {
 }
 
 func (c *Advance) ReadBody(r *registry.Reader) {
+	arrived := readArrived(r)
 	e := readExpiry(r)
 	a, err := crdt.DecodeAdvance(r.Rest())
 	if r.Check(err); err != nil {
@@ -30,6 +37,15 @@ func (c *Advance) ReadBody(r *registry.Reader) {
 		r.Fail("expired records of %d sources in an Advance of %d", len(e.Records), len(a.Ranges))
 	}
 	c.Advance, c.Expiry = *a, e
+	c.Arrived = arrived
+}
+
+func readArrived(r *registry.Reader) int64 {
+	if len(r.B) == 0 || r.B[0] != arrivedMark {
+		return 0
+	}
+	r.Byte()
+	return readArrival(r)
 }
 
 func readExpiry(r *registry.Reader) *crdt.Expiry {
@@ -53,22 +69,24 @@ func DecodeHead(command []byte) (Command, error) {
 }
 
 func advanceHead(r *registry.Reader) (Command, error) {
+	arrived := readArrived(r)
 	expiry := readExpiry(r)
 	a, err := crdt.DecodeAdvanceHead(r.Rest())
 	if err != nil {
 		return nil, err
 	}
-	a.Expiry = expiry
+	a.Expiry, a.Arrived = expiry, arrived
 	return &Advance{*a}, nil
 }
 
-// ForPeers returns a command of the log as other regions get it. An Advance loses its Expiry, because they have horizons of their own.
+// ForPeers returns a command of the log as other regions get it. An Advance loses its Expiry and Arrived, because they have horizons
+// and clocks of their own.
 func ForPeers(command []byte) []byte {
 	if KindOf(command) != KindAdvance {
 		return command
 	}
 	r := readerOf(command[commandHead:])
-	if readExpiry(r) == nil {
+	if arrived, expiry := readArrived(r), readExpiry(r); arrived == 0 && expiry == nil {
 		return command
 	}
 	return AdvanceCommand(r.Rest())

@@ -43,6 +43,11 @@ type Feed struct {
 	Back bool
 
 	Watermark, Settled, Horizon int64 // of the feeding stage
+	// Ahead says that the Cursor may be beyond the feeding stage's PartialWatermark. Before format.Delivery, the Cursor tells that.
+	Ahead            bool
+	PartialWatermark int64
+	// Arrived is as in an Advance, for the oldest record that has caused the Feed.
+	Arrived int64
 
 	// Replace has ranges in which Deltas are all the slots of the feeding shard: its other slots there are deleted. They are in order,
 	// and don't overlap. Outside of them, Subtract is taken from the slots and Deltas are added. A Feed whose ranges hold too much is
@@ -76,15 +81,20 @@ type FeedDone struct {
 	Cursor     FeedCursor
 	Floor      int64
 	Behind     []outbox.Behind // none before format.Marks
+	Eager      bool            // see outbox.Feeder; it is not set before format.Delivery
 }
 
 func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 
 // NewFeed returns the Feed of a feeder's open plan, yet without After and without slots. g is from Generation.For.
 func (s *Snapshot) NewFeed(g *OutletView) Feed {
-	return Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
+	c := Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
 		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
 		Partial: s.Format >= format.Absence && g.FeedsPartial(g.Outbox.Open.To)}
+	if g.Plan.Delivers() {
+		c.Ahead, c.PartialWatermark = true, g.Partial
+	}
+	return c
 }
 
 // SettledUpTo returns the Settled of a Feed of the stage's windows up to to.
@@ -200,6 +210,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 		a.change.Added = slices.Concat(replaced, added)
 	}
 	a.touch(g, before.To, a.change.Added)
+	a.openEagerly(g, before.To, a.change.Added)
 }
 
 // horizonAfter returns the horizon that an edge brings once the feeding stage has one. Each stage has a start of its own, which hides nothing
@@ -240,5 +251,5 @@ func (a *applier) feedDone(c *FeedDone) {
 		a.end(Malformed, "it names a shard that does not exist")
 		return
 	}
-	a.onOutbox(c.Generation, FeederOutlet(c.Edge), func(_ *Generation, s *outbox.Step) { s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor) })
+	a.onOutbox(c.Generation, FeederOutlet(c.Edge), func(_ *Generation, s *outbox.Step) { s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor, c.Eager) })
 }

@@ -85,6 +85,8 @@ const (
 	feedPartial
 	feedCaveats
 	feedTorn
+	feedAhead
+	feedArrived
 )
 
 func (c *Feed) AppendBody(b []byte) []byte {
@@ -92,7 +94,13 @@ func (c *Feed) AppendBody(b []byte) []byte {
 	b = wire.AppendBool(wire.AppendBool(c.Cursor.AppendTo(c.After.AppendTo(b)), c.More), c.Back)
 	b = appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon)
 	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial)|wire.Flag(c.Caveats != Caveats{}, feedCaveats)|
-		wire.Flag(c.Torn, feedTorn))
+		wire.Flag(c.Torn, feedTorn)|wire.Flag(c.Ahead, feedAhead)|wire.Flag(c.Arrived != 0, feedArrived))
+	if c.Ahead {
+		b = appendVarint(b, c.PartialWatermark)
+	}
+	if c.Arrived != 0 {
+		b = appendVarint(b, c.Arrived)
+	}
 	if c.Caveats != (Caveats{}) {
 		b = c.Caveats.appendTo(b)
 	}
@@ -109,10 +117,17 @@ func (c *Feed) ReadBody(r *registry.Reader) {
 	c.Generation, c.Edge, c.From = r.Take16(), readEdge(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
 	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
-	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn)
+	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn | feedAhead | feedArrived)
 	c.Narrow = flags&feedNarrow != 0
 	c.Torn = flags&feedTorn != 0
 	c.Partial = flags&feedPartial != 0
+	c.Ahead = flags&feedAhead != 0
+	if c.Ahead {
+		c.PartialWatermark = r.Varint()
+	}
+	if flags&feedArrived != 0 {
+		c.Arrived = readArrival(r)
+	}
 	if flags&feedCaveats != 0 {
 		c.Caveats = readCaveats(r)
 	}
@@ -131,13 +146,25 @@ func (c *Feed) ReadBody(r *registry.Reader) {
 	}
 }
 
+// eagerMark stands before the edge of a FeedDone that is Eager. No edge has that number.
+const eagerMark = 0
+
 func (c *FeedDone) AppendBody(b []byte) []byte {
-	b = appendUvarint(appendUvarint(append(b, c.Generation[:]...), uint64(c.Edge)), c.N)
+	if b = append(b, c.Generation[:]...); c.Eager {
+		b = append(b, eagerMark)
+	}
+	b = appendUvarint(appendUvarint(b, uint64(c.Edge)), c.N)
 	return outbox.AppendBehind(appendVarint(c.Cursor.AppendTo(b), c.Floor), c.Behind)
 }
 
 func (c *FeedDone) ReadBody(r *registry.Reader) {
-	c.Generation, c.Edge, c.N, c.Cursor, c.Floor = r.Take16(), readEdge(r), r.Uvarint(), outbox.ReadCursor(r), r.Varint()
+	c.Generation = r.Take16()
+	c.Eager = len(r.B) > 0 && r.B[0] == eagerMark
+	if c.Eager {
+		r.Byte()
+	}
+	c.Edge, c.N = readEdge(r), r.Uvarint()
+	c.Cursor, c.Floor = outbox.ReadCursor(r), r.Varint()
 	c.Behind = outbox.ReadBehind(r)
 }
 

@@ -36,10 +36,10 @@ func feedExamples(tb testing.TB) []Command {
 	id, j, at := registry.GenerationOf(1, 1), chainJob(tb, twoStages), FeedCursor{Index: 9, Chain: 1 << 63, To: 20}
 	return []Command{
 		&Feed{Generation: id, Edge: 1},
-		&Feed{id, 2, 300, FeedCursor{Index: 4, Chunk: 7}, at, true, true, 15, 10, crdt.MinTime,
+		&Feed{id, 2, 300, FeedCursor{Index: 4, Chunk: 7}, at, true, true, 15, 10, crdt.MinTime, false, 0, 0,
 			[]SlotRange{{crdt.MinTime, nil, 10, keyOf("k")}, {10, keyOf("k"), 10, nil}},
 			[]crdt.Delta{fedDelta(j.Last(), 300, 10, 1, 2), fedDelta(j.Last(), 300, 20, 1, 1)}, []crdt.Delta{fedDelta(j.Last(), 300, 20, 2, 1)}, true, false, false, Caveats{}},
-		&FeedDone{id, 1, 4, at, -10, nil},
+		&FeedDone{id, 1, 4, at, -10, nil, false},
 	}
 }
 
@@ -297,9 +297,9 @@ func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T)
 	want(true, early, done, later)
 	want(false, FeedCursor{}, chunk, lost, future)
 
-	x.do(Refused, &FeedDone{x.id, 1, 3, chunk, 0, nil})
-	x.do(Applied, &FeedDone{x.id, 1, 3, done, 0, nil})
-	x.do(Duplicate, &FeedDone{x.id, 1, 3, done, 0, nil})
+	x.do(Refused, &FeedDone{x.id, 1, 3, chunk, 0, nil, false})
+	x.do(Applied, &FeedDone{x.id, 1, 3, done, 0, nil, false})
+	x.do(Duplicate, &FeedDone{x.id, 1, 3, done, 0, nil, false})
 	want(true, done, later)
 	want(false, early)
 

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
@@ -25,6 +26,9 @@ func commandFormat(c Command) byte {
 	}
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
+	}
+	if delivers(c) {
+		return format.Delivery
 	}
 	if x, ok := c.(*Feed); ok && (x.Partial || x.Torn || x.Caveats != Caveats{}) {
 		return format.Repair
@@ -51,6 +55,23 @@ func commandFormat(c Command) byte {
 		return max(rules[kind(c)].format, format.DrawnActors)
 	}
 	return rules[kind(c)].format
+}
+
+// delivers reports whether a command has a field of format.Delivery.
+func delivers(c Command) bool {
+	switch c := c.(type) {
+	case *Advance:
+		return c.Arrived != 0
+	case *Feed:
+		return c.Ahead || c.Arrived != 0
+	case *Feeds:
+		return slices.ContainsFunc(c.List, func(f *Feed) bool { return delivers(f) })
+	case *FeedDone:
+		return c.Eager
+	case *Idle:
+		return c.Through != 0
+	}
+	return outbox.Delivering(c)
 }
 
 // checkPins refuses pins of a format that is not in force.

@@ -123,7 +123,7 @@ func TestRaiseBeyondThisBuildStops(t *testing.T) {
 
 // What a job pins of the newest format is refused until that is in force.
 func TestPinsOfANewerFormatAreRefusedUntilItIsInForce(t *testing.T) {
-	j, err := job.LoadJob("job.yaml", jobFile("{tumbling: 10ms}"))
+	j, err := job.Load("job.yaml", jobFile("{tumbling: 10ms}"), job.BuiltinsAt(2))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -78,6 +78,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	// So may a job that begins or ceases to send ahead: only one of the two reads marks.
 	ahead := j.SendsAhead() != g.Plan.SendsAhead()
 	triggered = triggered || ahead
+	before := g.Plan
 	g = a.edit(c.ID)
 	g.setPlan(j, a.cfg)
 	if ahead {
@@ -86,7 +87,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	a.fitOutlets(g)
 	a.followTimelines()
 	for box := range a.outboxes(g) {
-		if box.Feeds == 0 && (box.Emits && !emitted[box.Outlet] || triggered) {
+		if box.Feeds == 0 && (box.Emits && !emitted[box.Outlet] || triggered || !box.Delivery.KeepsOutbox(before.DeliveryOf(box.Outlet))) {
 			box.Revise()  // what changed meanwhile was not marked
 			box.Until = 0 // or for another owner
 		}

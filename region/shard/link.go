@@ -10,13 +10,14 @@ import (
 type link struct {
 	from, to keyspace.Window
 	lag      int64 // how far a row's time may lie before the window that has it
+	exact    bool  // see plan.Flow
 	session  int64 // how far a session that the horizon has cut may end after it
 }
 
 // linkOf returns the link of an edge.
 func linkOf(p *plan.Plan, e plan.Edge) link {
 	from, to := p.Stages[e.From], p.Stages[e.To]
-	l := link{from: from.Window, to: to.Window}
+	l := link{from: from.Window, to: to.Window, exact: p.FlowOf(e.Number).Exact}
 	if !to.Inherits {
 		l.lag = e.Lag
 	}
@@ -35,7 +36,12 @@ func (l link) closed(t int64) int64 {
 }
 
 // watermark returns the fed stage's watermark once it has the windows up to t.
-func (l link) watermark(t int64) int64 { return saturatingSub(l.closed(t), l.lag) }
+func (l link) watermark(t int64) int64 {
+	if !l.exact {
+		t = l.closed(t)
+	}
+	return saturatingSub(t, l.lag)
+}
 
 // after returns how far a whole Feed takes a part with a horizon.
 func (l link) after(c *Feed, horizon int64) progress {
@@ -43,13 +49,20 @@ func (l link) after(c *Feed, horizon int64) progress {
 	if l.from.Kind == keyspace.Global { // its cursor is not a time
 		to = c.Watermark
 	}
-	return progress{fed: true, watermark: l.watermark(min(to, c.Watermark)), partial: l.watermark(to), settled: l.watermark(min(to, c.Settled)),
+	partial := to
+	switch {
+	case c.Ahead && l.from.Kind == keyspace.Global:
+		partial = c.PartialWatermark
+	case c.Ahead:
+		partial = min(to, c.PartialWatermark)
+	}
+	return progress{fed: true, watermark: l.watermark(min(to, c.Watermark)), partial: l.watermark(partial), settled: l.watermark(min(to, c.Settled)),
 		horizon: horizon, incomplete: c.Partial}
 }
 
 // down returns the horizon that drops every window of the fed stage that reads one at or below h.
 func (l link) down(h int64) int64 {
-	if h == crdt.MinTime || l.to.Kind == keyspace.Global {
+	if h == crdt.MinTime || l.to.Kind == keyspace.Global || l.from.Kind == keyspace.Global {
 		return crdt.MinTime
 	}
 	return l.to.EndOfLast(l.closed(h) + l.session - 1)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
@@ -37,6 +38,8 @@ type Options struct {
 	TotalsMemory budget.Memory
 	// ViewMemory, if set, bounds what the views of outlets keep alive.
 	ViewMemory budget.Memory
+	// Now, if set, times the arrival of records from other regions. No state depends on it.
+	Now func() time.Time
 }
 
 // Machine is a shard's replica: it applies commands one by one and gives consistent reads meanwhile. Only one goroutine may
@@ -53,6 +56,7 @@ type Machine struct {
 	overflows overflows
 	everFound foundCaveats
 	leftOut   leftOut
+	arrivals  arrivals
 	endings   *endings      // replaced under mu, with a state that commands have not led to
 	views     *batchViews   // the same
 	filters   *joinFilters  // the same
@@ -174,6 +178,9 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	m.peerLog.put(PeerEntry{index, change.Out, change.Actor, change.Tip})
 	m.endings.note(st, index, &change)
 	m.filters.note(next, &change)
+	if res.Code == Applied {
+		m.arrivals.note(st, next, c, m.o.Now)
+	}
 	m.publish(next)
 	err = m.views.follow(next, len(raw), cmp.Or(m.o.ViewLife, viewLife))
 	return res, change, errors.Join(err, m.takeViews(wantedViews(st, next, true)), m.views.fit())

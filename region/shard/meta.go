@@ -164,11 +164,14 @@ func (st SourceState) append(b []byte) []byte {
 	if st.First != nil {
 		b = registry.AppendPoint(b, *st.First)
 	}
-	if b = appendUvarint(wire.AppendBool(b, st.Idle), st.Kept); st.Expired > 0 || len(st.Pins) > 0 {
+	if b = appendUvarint(wire.AppendBool(b, st.Idle), st.Kept); st.Expired > 0 || len(st.Pins) > 0 || st.Through != 0 {
 		b = appendUvarint(b, st.Expired)
 	}
-	if len(st.Pins) > 0 {
+	if len(st.Pins) > 0 || st.Through != 0 {
 		b = wire.AppendList(b, st.Pins, Pin.append)
+	}
+	if st.Through != 0 { // since format.Delivery
+		b = appendVarint(b, st.Through)
 	}
 	return b
 }
@@ -186,5 +189,8 @@ func (st *SourceState) read(r *registry.Reader) {
 	}
 	if r.Err == nil && len(r.B) > 0 {
 		st.Pins = readPins(r)
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		st.Through = r.Varint()
 	}
 }

@@ -286,7 +286,7 @@ func (f *fuzzer) install() {
 func (f *fuzzer) clock() {
 	s := f.source()
 	if f.int("what", 0, 1) == 0 {
-		f.apply(&Idle{f.id, []SourceMark{{s, f.twin.points[s].Mark()}}, f.int("idle", 0, 1) == 0})
+		f.apply(&Idle{f.id, []SourceMark{{s, f.twin.points[s].Mark()}}, f.int("idle", 0, 1) == 0, 0})
 		return
 	}
 	c := &Reach{}

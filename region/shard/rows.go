@@ -112,7 +112,7 @@ func (s *Snapshot) SessionOver(g *StageView, key []byte, end int64, span job.Spa
 func (g *StageView) markComplete(each func(*job.Row) error) func(*job.Row) error {
 	each = rows.Lend(each)
 	return func(r *job.Row) error {
-		r.Complete = r.End <= g.Watermark
+		r.Complete = g.isComplete(r)
 		return each(r)
 	}
 }

@@ -258,7 +258,7 @@ func (sh *simShard) setIdle() {
 		x := w.region(src)
 		st, ok := g.SourceState(src)
 		if ok && w.up(sh.region, x) && !w.seals.broke(src) && st.Point.Offset == w.end(src, w.copies[x][src]) && w.chance(0.5) {
-			sh.submit(&Idle{w.gen, []SourceMark{{src, st.Point.Mark()}}, true})
+			sh.submit(&Idle{w.gen, []SourceMark{{src, st.Point.Mark()}}, true, 0})
 		}
 	}
 }

@@ -104,7 +104,7 @@ func (f *chainFeeder) step() {
 		}
 	}
 	if !f.deposed {
-		w.must(f.from, &FeedDone{w.id, f.stage, f.view.g.Outbox.Last, f.view.head.Cursor, floor, nil})
+		w.must(f.from, &FeedDone{w.id, f.stage, f.view.g.Outbox.Last, f.view.head.Cursor, floor, nil, false})
 		f.old, f.view = f.view, nil
 	}
 }

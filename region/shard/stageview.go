@@ -14,6 +14,9 @@ type StageView struct {
 	// These hide those of the Generation, and mean the same for the stage.
 	Horizon, Watermark, Partial int64
 
+	// Delivery is zero, unless the view is that of a sink.
+	Delivery plan.Delivery
+
 	withheld bool         // see For
 	upTo     *rows.Prefix // nil, or all that a join shows; see at
 }
@@ -70,7 +73,8 @@ func (g *Generation) For(outlet string) *OutletView {
 	if g.Plan.SendsAhead() { // a row is complete by itself, whatever its window lacks
 		view.Watermark = view.Partial
 	}
-	if box.Feeds == 0 && !g.SendsPartial() {
+	view.Delivery = g.Plan.DeliveryOf(outlet)
+	if box.Feeds == 0 && !view.TakesPartial() {
 		view.Partial = view.Watermark
 		view.withheld = view.HoldsPartial()
 	}

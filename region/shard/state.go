@@ -85,11 +85,12 @@ type staged struct{ copy, chunks uint32 }
 
 // SourceState is the shard's progress in one source.
 type SourceState struct {
-	Source crdt.Source
-	Point  crdt.Point
-	First  *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
-	Idle   bool        // flagged idle at Point
-	Ring               // of its marks from before format.Eras
+	Source  crdt.Source
+	Point   crdt.Point
+	First   *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
+	Idle    bool        // flagged idle at Point
+	Through int64       // as in the Idle that has flagged it
+	Ring                // of its marks from before format.Eras
 	// Expired counts the expired records that this region's workers have read of it, since format.Expiry.
 	Expired uint64
 

@@ -23,7 +23,7 @@ type Tap struct {
 	m          *Machine
 	generation crdt.GenerationID
 	// The rest is guarded by m.mu.
-	shown  int64     // the end of the last window that was closed at the last look
+	shown  int64     // the end of the last window that the stage had at the last look
 	before *Snapshot // from before the first change since then; else nil
 	marks  outbox.MarkList
 	memory budget.Reservation // for both
@@ -46,6 +46,8 @@ func lastShown(g *StageView) int64 {
 		return crdt.MinTime
 	case g.Spec.Window.Kind == keyspace.Global:
 		return outbox.GlobalEnd
+	case g.Plan.FlowOf(1).Ahead:
+		return g.lastComputed()
 	}
 	return min(g.Partial, outbox.GlobalEnd-1)
 }
@@ -164,5 +166,5 @@ func (n *News) Changed(g *StageView, watermark int64, each func(*rows.Row) error
 	if err := n.Rows(g, rows.Span{From: watermark, To: min(g.Watermark, t.shown)}, each); err != nil {
 		return err
 	}
-	return n.Rows(g, rows.Span{From: t.shown, To: g.Partial}, each)
+	return n.Rows(g, rows.Span{From: t.shown, To: lastShown(g)}, each)
 }

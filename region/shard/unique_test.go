@@ -173,7 +173,7 @@ func TestASelectsDirtyRowNamesOneRowAndItsKeyReadsAll(t *testing.T) {
 			}
 		}
 		if w.flush(); round == 0 {
-			w.apply(&outbox.Plan{Generation: w.id, N: 1, To: 1000})
+			w.apply(&outbox.Plan{Generation: w.id, N: 1, To: 1000, Release: outbox.Release{}.To(1000, 1000)})
 		}
 	}
 	_, dirty := w.shows(nil)

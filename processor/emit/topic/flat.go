@@ -168,6 +168,13 @@ func (o *outlet) appendFlat(messages []log.Message, f *flatRows, rows []job.Row)
 	homes, duplicate := o.homes(), o.duplicateHeader(f.sink)
 	for i := range rows {
 		row := &rows[i]
+		switch fateOf(f.sink, row) {
+		case skipped:
+			continue
+		case rejected:
+			messages = append(messages, o.reject(f.sink.Topic, row, whyCorrected(row)))
+			continue
+		}
 		if row.Hidden && !f.sink.Flat.Upsert {
 			o.warnOfRetraction(f.sink, row)
 			continue

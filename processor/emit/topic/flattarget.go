@@ -5,7 +5,9 @@ import (
 	"encoding/base64"
 	"errors"
 	"strconv"
+	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
@@ -21,10 +23,11 @@ const maxLastKeys = 1 << 20
 type flatTarget struct {
 	stored.Topic
 	ours
-	opener *Opener
-	rows   *flatRows          // not registered, so values have no header
-	newest newestWindows      // of appends
-	own    map[schemaUse]bool // whether it is the sink's schema
+	opener  *Opener
+	rows    *flatRows          // not registered, so values have no header
+	newest  newestWindows      // of appends
+	removed removedRows        // the same
+	own     map[schemaUse]bool // whether it is the sink's schema
 }
 
 // schemaUse is the id of a schema that keys or values have.
@@ -61,12 +64,35 @@ func (t *flatTarget) Scan(ctx context.Context, after int64, see func(*emit.Held)
 		return t.scanUpserts(ctx, see)
 	}
 	var h emit.Held
-	return t.Records(ctx, func(r *log.Record) error {
+	err := t.Records(ctx, func(r *log.Record) error {
 		if ours, err := t.read(ctx, r, &h); !ours {
 			return err
 		}
 		t.newest.note(t.rows.key.bodyOf(r.Key), h.End)
 		return see(&h)
+	})
+	if err != nil {
+		return err
+	}
+	return t.findRemoved(ctx) // after the read, during which retention may have removed more
+}
+
+// findRemoved notes what the retention of a topic of appends has removed.
+func (t *flatTarget) findRemoved(ctx context.Context) error {
+	found, err := t.Cluster.Describe(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	var h emit.Held
+	return t.Trimmed(ctx, func(oldest *log.Record) {
+		switch {
+		case oldest == nil:
+			t.removed.empty(time.Now(), found[t.Name].Retention)
+		case t.readHeaders(oldest, &h):
+			t.removed.trimmed(oldest.Timestamp, h.End)
+		default:
+			t.removed.trimmed(oldest.Timestamp, crdt.MaxTime)
+		}
 	})
 }
 
@@ -199,7 +225,9 @@ func (t *flatTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected,
 		case keyErr == nil && valueErr == nil:
 			// Several rows of one window may have the key, and compaction leaves only the last.
 			newest, known := t.newest.of(body)
-			expected[i] = emit.Expected{Sum: combined(stored.Sum(body), stored.Sum(value)), Kept: !known || rows[i].End > newest}
+			removed, mayBeRemoved := t.removed.judge(t.spec.Stage, &rows[i])
+			expected[i] = emit.Expected{Sum: combined(stored.Sum(body), stored.Sum(value)), Kept: (!known || rows[i].End > newest) && !removed,
+				MayBeRemoved: mayBeRemoved}
 		}
 	}
 	return expected, nil

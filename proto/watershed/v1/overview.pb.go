@@ -1101,7 +1101,8 @@ type JobOverview struct {
 	RecordsPerSecond float64          `protobuf:"fixed64,10,opt,name=records_per_second,json=recordsPerSecond,proto3" json:"records_per_second,omitempty"` // in all regions
 	RowsPerSecond    float64          `protobuf:"fixed64,11,opt,name=rows_per_second,json=rowsPerSecond,proto3" json:"rows_per_second,omitempty"`
 	Stalls           uint32           `protobuf:"varint,12,opt,name=stalls,proto3" json:"stalls,omitempty"`
-	Regional         *Regional        `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"` // unset for a global job
+	Latencies        []*SinkLatency   `protobuf:"bytes,13,rep,name=latencies,proto3" json:"latencies,omitempty"` // of the sinks that have got rows in the last five to ten minutes, in all regions
+	Regional         *Regional        `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`   // unset for a global job
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1220,9 +1221,77 @@ func (x *JobOverview) GetStalls() uint32 {
 	return 0
 }
 
+func (x *JobOverview) GetLatencies() []*SinkLatency {
+	if x != nil {
+		return x.Latencies
+	}
+	return nil
+}
+
 func (x *JobOverview) GetRegional() *Regional {
 	if x != nil {
 		return x.Regional
+	}
+	return nil
+}
+
+// SinkLatency counts the batches of a sink as the metric watershed_sink_latency_seconds does.
+type SinkLatency struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sink          string                 `protobuf:"bytes,1,opt,name=sink,proto3" json:"sink,omitempty"`
+	UpToSeconds   []float64              `protobuf:"fixed64,2,rep,packed,name=up_to_seconds,json=upToSeconds,proto3" json:"up_to_seconds,omitempty"`
+	Batches       []uint64               `protobuf:"varint,3,rep,packed,name=batches,proto3" json:"batches,omitempty"` // for each bound those above the one before, and last those above all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkLatency) Reset() {
+	*x = SinkLatency{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkLatency) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkLatency) ProtoMessage() {}
+
+func (x *SinkLatency) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkLatency.ProtoReflect.Descriptor instead.
+func (*SinkLatency) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *SinkLatency) GetSink() string {
+	if x != nil {
+		return x.Sink
+	}
+	return ""
+}
+
+func (x *SinkLatency) GetUpToSeconds() []float64 {
+	if x != nil {
+		return x.UpToSeconds
+	}
+	return nil
+}
+
+func (x *SinkLatency) GetBatches() []uint64 {
+	if x != nil {
+		return x.Batches
 	}
 	return nil
 }
@@ -1241,7 +1310,7 @@ type WatermarkHolder struct {
 
 func (x *WatermarkHolder) Reset() {
 	*x = WatermarkHolder{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[10]
+	mi := &file_watershed_v1_overview_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1322,7 @@ func (x *WatermarkHolder) String() string {
 func (*WatermarkHolder) ProtoMessage() {}
 
 func (x *WatermarkHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[10]
+	mi := &file_watershed_v1_overview_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1335,7 @@ func (x *WatermarkHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkHolder.ProtoReflect.Descriptor instead.
 func (*WatermarkHolder) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatermarkHolder) GetRegion() string {
@@ -1319,7 +1388,7 @@ type WaitingRows struct {
 
 func (x *WaitingRows) Reset() {
 	*x = WaitingRows{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[11]
+	mi := &file_watershed_v1_overview_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1331,7 +1400,7 @@ func (x *WaitingRows) String() string {
 func (*WaitingRows) ProtoMessage() {}
 
 func (x *WaitingRows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[11]
+	mi := &file_watershed_v1_overview_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1344,7 +1413,7 @@ func (x *WaitingRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingRows.ProtoReflect.Descriptor instead.
 func (*WaitingRows) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WaitingRows) GetRegion() string {
@@ -1399,7 +1468,7 @@ type TableOverview struct {
 
 func (x *TableOverview) Reset() {
 	*x = TableOverview{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[12]
+	mi := &file_watershed_v1_overview_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1411,7 +1480,7 @@ func (x *TableOverview) String() string {
 func (*TableOverview) ProtoMessage() {}
 
 func (x *TableOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[12]
+	mi := &file_watershed_v1_overview_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1424,7 +1493,7 @@ func (x *TableOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableOverview.ProtoReflect.Descriptor instead.
 func (*TableOverview) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TableOverview) GetName() string {
@@ -1454,7 +1523,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[13]
+	mi := &file_watershed_v1_overview_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1466,7 +1535,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[13]
+	mi := &file_watershed_v1_overview_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1479,7 +1548,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *EventsRequest) GetSinceMs() int64 {
@@ -1528,7 +1597,7 @@ type EventsResponse struct {
 
 func (x *EventsResponse) Reset() {
 	*x = EventsResponse{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[14]
+	mi := &file_watershed_v1_overview_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1540,7 +1609,7 @@ func (x *EventsResponse) String() string {
 func (*EventsResponse) ProtoMessage() {}
 
 func (x *EventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[14]
+	mi := &file_watershed_v1_overview_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1553,7 +1622,7 @@ func (x *EventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsResponse.ProtoReflect.Descriptor instead.
 func (*EventsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *EventsResponse) GetEvents() []*Event {
@@ -1595,7 +1664,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[15]
+	mi := &file_watershed_v1_overview_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1607,7 +1676,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[15]
+	mi := &file_watershed_v1_overview_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1620,7 +1689,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Event) GetTimeMs() int64 {
@@ -1703,7 +1772,7 @@ type FiguresRequest struct {
 
 func (x *FiguresRequest) Reset() {
 	*x = FiguresRequest{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[16]
+	mi := &file_watershed_v1_overview_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1715,7 +1784,7 @@ func (x *FiguresRequest) String() string {
 func (*FiguresRequest) ProtoMessage() {}
 
 func (x *FiguresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[16]
+	mi := &file_watershed_v1_overview_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,7 +1797,7 @@ func (x *FiguresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiguresRequest.ProtoReflect.Descriptor instead.
 func (*FiguresRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FiguresRequest) GetNames() []string {
@@ -1757,7 +1826,7 @@ type FiguresResponse struct {
 
 func (x *FiguresResponse) Reset() {
 	*x = FiguresResponse{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[17]
+	mi := &file_watershed_v1_overview_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1769,7 +1838,7 @@ func (x *FiguresResponse) String() string {
 func (*FiguresResponse) ProtoMessage() {}
 
 func (x *FiguresResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[17]
+	mi := &file_watershed_v1_overview_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1782,7 +1851,7 @@ func (x *FiguresResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiguresResponse.ProtoReflect.Descriptor instead.
 func (*FiguresResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FiguresResponse) GetEndMs() int64 {
@@ -1828,7 +1897,7 @@ type Figure struct {
 
 func (x *Figure) Reset() {
 	*x = Figure{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[18]
+	mi := &file_watershed_v1_overview_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +1909,7 @@ func (x *Figure) String() string {
 func (*Figure) ProtoMessage() {}
 
 func (x *Figure) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[18]
+	mi := &file_watershed_v1_overview_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +1922,7 @@ func (x *Figure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Figure.ProtoReflect.Descriptor instead.
 func (*Figure) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Figure) GetName() string {
@@ -1892,7 +1961,7 @@ type CallerRequest struct {
 
 func (x *CallerRequest) Reset() {
 	*x = CallerRequest{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[19]
+	mi := &file_watershed_v1_overview_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +1973,7 @@ func (x *CallerRequest) String() string {
 func (*CallerRequest) ProtoMessage() {}
 
 func (x *CallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[19]
+	mi := &file_watershed_v1_overview_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +1986,7 @@ func (x *CallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerRequest.ProtoReflect.Descriptor instead.
 func (*CallerRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{20}
 }
 
 type CallerResponse struct {
@@ -1938,7 +2007,7 @@ type CallerResponse struct {
 
 func (x *CallerResponse) Reset() {
 	*x = CallerResponse{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[20]
+	mi := &file_watershed_v1_overview_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1950,7 +2019,7 @@ func (x *CallerResponse) String() string {
 func (*CallerResponse) ProtoMessage() {}
 
 func (x *CallerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[20]
+	mi := &file_watershed_v1_overview_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1963,7 +2032,7 @@ func (x *CallerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerResponse.ProtoReflect.Descriptor instead.
 func (*CallerResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CallerResponse) GetName() string {
@@ -2044,7 +2113,7 @@ type ReadinessRequest struct {
 
 func (x *ReadinessRequest) Reset() {
 	*x = ReadinessRequest{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[21]
+	mi := &file_watershed_v1_overview_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +2125,7 @@ func (x *ReadinessRequest) String() string {
 func (*ReadinessRequest) ProtoMessage() {}
 
 func (x *ReadinessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[21]
+	mi := &file_watershed_v1_overview_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2069,7 +2138,7 @@ func (x *ReadinessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadinessRequest.ProtoReflect.Descriptor instead.
 func (*ReadinessRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{22}
 }
 
 type ReadinessResponse struct {
@@ -2081,7 +2150,7 @@ type ReadinessResponse struct {
 
 func (x *ReadinessResponse) Reset() {
 	*x = ReadinessResponse{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[22]
+	mi := &file_watershed_v1_overview_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2162,7 @@ func (x *ReadinessResponse) String() string {
 func (*ReadinessResponse) ProtoMessage() {}
 
 func (x *ReadinessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[22]
+	mi := &file_watershed_v1_overview_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2175,7 @@ func (x *ReadinessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadinessResponse.ProtoReflect.Descriptor instead.
 func (*ReadinessResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReadinessResponse) GetRegions() []*RegionReadiness {
@@ -2128,7 +2197,7 @@ type RegionReadiness struct {
 
 func (x *RegionReadiness) Reset() {
 	*x = RegionReadiness{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[23]
+	mi := &file_watershed_v1_overview_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2140,7 +2209,7 @@ func (x *RegionReadiness) String() string {
 func (*RegionReadiness) ProtoMessage() {}
 
 func (x *RegionReadiness) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[23]
+	mi := &file_watershed_v1_overview_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2153,7 +2222,7 @@ func (x *RegionReadiness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionReadiness.ProtoReflect.Descriptor instead.
 func (*RegionReadiness) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RegionReadiness) GetRegion() string {
@@ -2187,7 +2256,7 @@ func (x *RegionReadiness) GetObstacles() []*Obstacle {
 // Obstacle is something that would not work if a region took over.
 type Obstacle struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Check         string                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`                              // region | sink | function | source | mirror | checkpoints
+	Check         string                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`                              // region | sink | function | source | mirror | checkpoints | outage
 	Level         string                 `protobuf:"bytes,2,opt,name=level,proto3" json:"level,omitempty"`                              // warning | unknown | note: it was never set up, which may be meant
 	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`                                  // "" if it is not about one job
 	Subject       string                 `protobuf:"bytes,4,opt,name=subject,proto3" json:"subject,omitempty"`                          // the sink, the function or the topic
@@ -2200,7 +2269,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[24]
+	mi := &file_watershed_v1_overview_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2212,7 +2281,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[24]
+	mi := &file_watershed_v1_overview_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2225,7 +2294,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Obstacle) GetCheck() string {
@@ -2392,7 +2461,7 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\rtables_behind\x18\a \x01(\x04R\ftablesBehind\x12\x1f\n" +
 	"\vshards_down\x18\b \x01(\rR\n" +
 	"shardsDown\x12(\n" +
-	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\"\xdf\x03\n" +
+	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\"\x98\x04\n" +
 	"\vJobOverview\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n" +
@@ -2406,9 +2475,14 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x12records_per_second\x18\n" +
 	" \x01(\x01R\x10recordsPerSecond\x12&\n" +
 	"\x0frows_per_second\x18\v \x01(\x01R\rrowsPerSecond\x12\x16\n" +
-	"\x06stalls\x18\f \x01(\rR\x06stalls\x122\n" +
+	"\x06stalls\x18\f \x01(\rR\x06stalls\x127\n" +
+	"\tlatencies\x18\r \x03(\v2\x19.watershed.v1.SinkLatencyR\tlatencies\x122\n" +
 	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregionalB\x0f\n" +
-	"\r_watermark_ms\"\xa7\x01\n" +
+	"\r_watermark_ms\"_\n" +
+	"\vSinkLatency\x12\x12\n" +
+	"\x04sink\x18\x01 \x01(\tR\x04sink\x12\"\n" +
+	"\rup_to_seconds\x18\x02 \x03(\x01R\vupToSeconds\x12\x18\n" +
+	"\abatches\x18\x03 \x03(\x04R\abatches\"\xa7\x01\n" +
 	"\x0fWatermarkHolder\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12&\n" +
@@ -2511,7 +2585,7 @@ func file_watershed_v1_overview_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_overview_proto_rawDescData
 }
 
-var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_watershed_v1_overview_proto_goTypes = []any{
 	(*OverviewRequest)(nil),   // 0: watershed.v1.OverviewRequest
 	(*OverviewResponse)(nil),  // 1: watershed.v1.OverviewResponse
@@ -2523,60 +2597,62 @@ var file_watershed_v1_overview_proto_goTypes = []any{
 	(*LimitUse)(nil),          // 7: watershed.v1.LimitUse
 	(*RegionLink)(nil),        // 8: watershed.v1.RegionLink
 	(*JobOverview)(nil),       // 9: watershed.v1.JobOverview
-	(*WatermarkHolder)(nil),   // 10: watershed.v1.WatermarkHolder
-	(*WaitingRows)(nil),       // 11: watershed.v1.WaitingRows
-	(*TableOverview)(nil),     // 12: watershed.v1.TableOverview
-	(*EventsRequest)(nil),     // 13: watershed.v1.EventsRequest
-	(*EventsResponse)(nil),    // 14: watershed.v1.EventsResponse
-	(*Event)(nil),             // 15: watershed.v1.Event
-	(*FiguresRequest)(nil),    // 16: watershed.v1.FiguresRequest
-	(*FiguresResponse)(nil),   // 17: watershed.v1.FiguresResponse
-	(*Figure)(nil),            // 18: watershed.v1.Figure
-	(*CallerRequest)(nil),     // 19: watershed.v1.CallerRequest
-	(*CallerResponse)(nil),    // 20: watershed.v1.CallerResponse
-	(*ReadinessRequest)(nil),  // 21: watershed.v1.ReadinessRequest
-	(*ReadinessResponse)(nil), // 22: watershed.v1.ReadinessResponse
-	(*RegionReadiness)(nil),   // 23: watershed.v1.RegionReadiness
-	(*Obstacle)(nil),          // 24: watershed.v1.Obstacle
-	nil,                       // 25: watershed.v1.Answer.CountsEntry
-	(*Regional)(nil),          // 26: watershed.v1.Regional
+	(*SinkLatency)(nil),       // 10: watershed.v1.SinkLatency
+	(*WatermarkHolder)(nil),   // 11: watershed.v1.WatermarkHolder
+	(*WaitingRows)(nil),       // 12: watershed.v1.WaitingRows
+	(*TableOverview)(nil),     // 13: watershed.v1.TableOverview
+	(*EventsRequest)(nil),     // 14: watershed.v1.EventsRequest
+	(*EventsResponse)(nil),    // 15: watershed.v1.EventsResponse
+	(*Event)(nil),             // 16: watershed.v1.Event
+	(*FiguresRequest)(nil),    // 17: watershed.v1.FiguresRequest
+	(*FiguresResponse)(nil),   // 18: watershed.v1.FiguresResponse
+	(*Figure)(nil),            // 19: watershed.v1.Figure
+	(*CallerRequest)(nil),     // 20: watershed.v1.CallerRequest
+	(*CallerResponse)(nil),    // 21: watershed.v1.CallerResponse
+	(*ReadinessRequest)(nil),  // 22: watershed.v1.ReadinessRequest
+	(*ReadinessResponse)(nil), // 23: watershed.v1.ReadinessResponse
+	(*RegionReadiness)(nil),   // 24: watershed.v1.RegionReadiness
+	(*Obstacle)(nil),          // 25: watershed.v1.Obstacle
+	nil,                       // 26: watershed.v1.Answer.CountsEntry
+	(*Regional)(nil),          // 27: watershed.v1.Regional
 }
 var file_watershed_v1_overview_proto_depIdxs = []int32{
 	2,  // 0: watershed.v1.OverviewResponse.answers:type_name -> watershed.v1.Answer
 	5,  // 1: watershed.v1.OverviewResponse.regions:type_name -> watershed.v1.RegionOverview
 	8,  // 2: watershed.v1.OverviewResponse.links:type_name -> watershed.v1.RegionLink
 	9,  // 3: watershed.v1.OverviewResponse.jobs:type_name -> watershed.v1.JobOverview
-	12, // 4: watershed.v1.OverviewResponse.tables:type_name -> watershed.v1.TableOverview
-	15, // 5: watershed.v1.OverviewResponse.events:type_name -> watershed.v1.Event
+	13, // 4: watershed.v1.OverviewResponse.tables:type_name -> watershed.v1.TableOverview
+	16, // 5: watershed.v1.OverviewResponse.events:type_name -> watershed.v1.Event
 	4,  // 6: watershed.v1.Answer.about:type_name -> watershed.v1.Subject
 	3,  // 7: watershed.v1.Answer.findings:type_name -> watershed.v1.Finding
-	25, // 8: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
+	26, // 8: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
 	4,  // 9: watershed.v1.Finding.about:type_name -> watershed.v1.Subject
 	6,  // 10: watershed.v1.RegionOverview.nodes:type_name -> watershed.v1.NodeOverview
 	7,  // 11: watershed.v1.NodeOverview.limits:type_name -> watershed.v1.LimitUse
-	10, // 12: watershed.v1.JobOverview.holder:type_name -> watershed.v1.WatermarkHolder
-	11, // 13: watershed.v1.JobOverview.waiting:type_name -> watershed.v1.WaitingRows
-	26, // 14: watershed.v1.JobOverview.regional:type_name -> watershed.v1.Regional
-	15, // 15: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
-	4,  // 16: watershed.v1.Event.about:type_name -> watershed.v1.Subject
-	18, // 17: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
-	23, // 18: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
-	24, // 19: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
-	0,  // 20: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
-	13, // 21: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
-	16, // 22: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
-	19, // 23: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
-	21, // 24: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
-	1,  // 25: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
-	14, // 26: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
-	17, // 27: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
-	20, // 28: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
-	22, // 29: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
-	25, // [25:30] is the sub-list for method output_type
-	20, // [20:25] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	11, // 12: watershed.v1.JobOverview.holder:type_name -> watershed.v1.WatermarkHolder
+	12, // 13: watershed.v1.JobOverview.waiting:type_name -> watershed.v1.WaitingRows
+	10, // 14: watershed.v1.JobOverview.latencies:type_name -> watershed.v1.SinkLatency
+	27, // 15: watershed.v1.JobOverview.regional:type_name -> watershed.v1.Regional
+	16, // 16: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
+	4,  // 17: watershed.v1.Event.about:type_name -> watershed.v1.Subject
+	19, // 18: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
+	24, // 19: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
+	25, // 20: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
+	0,  // 21: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
+	14, // 22: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
+	17, // 23: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
+	20, // 24: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
+	22, // 25: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
+	1,  // 26: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
+	15, // 27: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
+	18, // 28: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
+	21, // 29: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
+	23, // 30: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
+	26, // [26:31] is the sub-list for method output_type
+	21, // [21:26] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_overview_proto_init() }
@@ -2586,14 +2662,14 @@ func file_watershed_v1_overview_proto_init() {
 	}
 	file_watershed_v1_job_proto_init()
 	file_watershed_v1_overview_proto_msgTypes[9].OneofWrappers = []any{}
-	file_watershed_v1_overview_proto_msgTypes[10].OneofWrappers = []any{}
+	file_watershed_v1_overview_proto_msgTypes[11].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_overview_proto_rawDesc), len(file_watershed_v1_overview_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

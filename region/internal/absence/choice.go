@@ -41,9 +41,9 @@ func millis(ms int64) time.Duration {
 	return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 }
 
-// Timed reports whether a job's results wait for a watermark. Those of a pipe, or of global windows alone, do not.
+// Timed reports whether a job's results wait for a watermark. Those of a pipe, or of global windows that hold no rows back, do not.
 func Timed(j *plan.Plan) bool {
-	return Folds(j) || (j.Needs().Time && slices.ContainsFunc(j.Stages, func(stage *plan.Stage) bool {
+	return Folds(j) || j.HoldsRows() || (j.Needs().Time && slices.ContainsFunc(j.Stages, func(stage *plan.Stage) bool {
 		return stage.Window.Kind != keyspace.Global
 	}))
 }

@@ -13,6 +13,7 @@ const (
 type Position struct {
 	At        time.Time
 	Watermark int64
+	Newest    int64 // the time of the newest event; only a Detector needs it
 	Records   uint64
 }
 

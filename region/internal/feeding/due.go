@@ -48,7 +48,7 @@ func (e *Feeding) sight(id feederID, g *shard.OutletView, part stall.Part) stall
 	if o.Open != nil {
 		s.Done--
 	} else {
-		s.Pace = time.Duration(g.Spec.Trigger.Every) * time.Millisecond
+		s.Pace = time.Duration(flowOf(g).Every) * time.Millisecond
 	}
 	f, ok := e.feeders.Runner(id)
 	if !ok {

@@ -31,6 +31,8 @@ const (
 	hastyPoll = 2
 	// warnAfter is how long tries fail before that is logged, and how long it takes until it is logged again.
 	warnAfter = time.Minute
+	// maxOpenCost bounds what a round counts as when the next one that shows open windows is put off. It stays below the time of a stall.
+	maxOpenCost = 500 * time.Millisecond
 	// maxIdle bounds how long a feeder waits for a change.
 	maxIdle = 5 * time.Minute
 )
@@ -48,6 +50,8 @@ type feeder struct {
 	known    bool     // the targets' cursors are
 	skipped  bool     // the last round has told some shards nothing
 	totals   keptTotals
+	sent     atomic.Int64 // Feeds that it has proposed in the present round
+	calm     uint64       // the last index at which it had nothing to pass on
 
 	// What Due reads.
 	steps stall.Steps
@@ -66,7 +70,7 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 	shards, edge := e.c.Replica.Config().Shards, g.Outbox.Feeds
 	name := stageName(g.Stage(g.Edge(edge).To))
 	return &feeder{Feeding: e, feederID: id, edge: edge, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
-		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards), targets: make([]target, shards)}
+		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, e.c.Budget), targets: make([]target, shards)}
 }
 
 // run feeds until ctx ends or the generation is gone.
@@ -123,13 +127,17 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 	if !ready(g) {
 		return maxIdle, nil
 	}
-	untold := f.skipped || progressOf(g) != f.schedule.told
+	due := progressOf(g, f.schedule.look(g, now()))
+	untold := f.skipped || due != f.schedule.told
 	if untold && !f.c.Replica.State().Serves(g.Generation) { // a switch waits until every shard has heard
 		f.schedule.polls = min(f.schedule.polls, hastyPoll)
 	}
-	at, rows := f.schedule.next(g)
+	at, rows := f.schedule.next(g, due)
+	if st := f.c.Replica.State(); !rows && st.Generation(g.ID) == g.Generation {
+		f.calm = st.Index
+	}
 	if wait = at.Sub(now()); wait > 0 {
-		return min(wait, maxIdle), nil
+		return min(wait, cmp.Or(f.schedule.behind, maxIdle)), nil
 	}
 	if wait = f.schedule.held(g, now()); rows && wait > 0 {
 		return wait, nil
@@ -140,7 +148,7 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 	if rows {
 		f.schedule.begun = now()
 	}
-	if err = f.feed(ctx, g, rows, now); err != nil {
+	if err = f.feed(ctx, g, due.to, rows, now); err != nil {
 		f.known, f.schedule.owed = false, true
 	}
 	return 0, err
@@ -186,12 +194,23 @@ func (f *feeder) floor() int64 {
 	return floor
 }
 
-// feed makes a round. Without rows it is a poll that has something to tell.
-func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now func() time.Time) error {
+// plan opens the next plan, unless the command that gave it rows has just done so.
+func (f *feeder) plan(ctx context.Context, g *shard.OutletView, to int64) error {
+	plan := &outbox.Plan{Generation: f.generation, N: g.Outbox.Last + 1, To: to}
+	err := f.propose(ctx, outbox.To(f.outlet, plan))
+	if now := f.in(f.c.Replica.State()); err == nil || (g.Outbox.Eager && now != nil && now.Outbox.Open != nil) {
+		return nil
+	}
+	return fmt.Errorf("plan %d: %w", plan.N, err)
+}
+
+// feed makes a round up to a window end. Without rows it is a poll that has something to tell.
+func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows bool, now func() time.Time) error {
+	commands := 1 // its FeedDone
 	if g.Outbox.Open == nil {
-		plan := &outbox.Plan{Generation: f.generation, N: g.Outbox.Last + 1, To: goal(g)}
-		if err := f.propose(ctx, outbox.To(f.outlet, plan)); err != nil {
-			return fmt.Errorf("plan %d: %w", plan.N, err)
+		commands++
+		if err := f.plan(ctx, g, to); err != nil {
+			return err
 		}
 	}
 	snap, err := f.plannedView()
@@ -204,17 +223,27 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 	g = f.in(snap.State)
 	taken := now()
 	r := f.newRound(ctx, snap, g, now)
-	// A global stage has no use for watermarks at once, so shards that get no slots hear of them with the polls. But its sinks
-	// may wait to hear that no row is partial any more.
-	told := progressOf(g)
-	r.skipsEmpty = r.link.to.Kind == keyspace.Global && rows && taken.Before(f.schedule.pollAt()) &&
-		told.partial == f.schedule.told.partial && snap.Format >= format.Marks
+	// Shards that get no slots hear of watermarks with the polls, unless those close something. The sinks of a global stage may also
+	// wait to hear that no row is partial any more.
+	told, windowed := progressOf(g, goal(g)), r.link.to.Kind != keyspace.Global
+	r.skipsEmpty = (!windowed || g.Plan.Delivers()) && !told.closes(f.schedule.told, windowed) && rows &&
+		taken.Before(f.schedule.pollAt()) && told.partial == f.schedule.told.partial && snap.Format >= format.Marks
+	f.sent.Store(0)
+	if rows && snap.Format >= format.Delivery {
+		r.feed.Arrived = snap.Arrived(g.StageView, max(f.calm, g.Outbox.Fed.Index))
+	}
 	position := positionOf(g, taken)
 	r.catchesUp = rows && position.Outruns(f.schedule.position)
 	if err := r.run(); err != nil {
 		return errors.Join(err, snap.Close())
 	}
 	f.schedule.fed(now(), r.cost)
+	if g.Plan.Delivers() && rows {
+		f.schedule.beat.Worked(taken, now(), commands+int(f.sent.Load()))
+	}
+	if onlyForQueries(g) {
+		f.schedule.rested = now().Add((openShare - 1) * min(now().Sub(taken), maxOpenCost))
+	}
 	if rows {
 		f.schedule.position = position
 		f.schedule.rest.Begin(taken, position.Watermark, now().Sub(taken))
@@ -223,9 +252,10 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 	f.skipped = r.skipsEmpty
 	if r.skipsEmpty {
 		f.schedule.told.to, f.schedule.told.complete = told.to, told.complete
+		f.schedule.told.closed = told.closed
 	} else {
 		f.schedule.told = told
-		f.schedule.heard(now(), rows && r.link.to.Kind != keyspace.Global || f.floor() != g.Outbox.Floor)
+		f.schedule.heard(now(), rows && windowed || f.floor() != g.Outbox.Floor)
 	}
 	if r.catchesUp {
 		f.schedule.expectBeat()
@@ -234,7 +264,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, rows bool, now f
 		return err
 	}
 	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Edge: f.edge, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
-		Behind: r.behind()})
+		Behind: r.behind(), Eager: !r.catchesUp && f.schedule.eager(g, now())})
 }
 
 // plannedView returns the view that the open plan is fed from, or nil if there is nothing to feed. That is the one which all replicas took
@@ -265,6 +295,7 @@ func (*tooWide) Error() string { return "the Feed replaces too much" }
 
 // send proposes a Feed to a shard, and notes its answer.
 func (f *feeder) send(ctx context.Context, to keyspace.ShardID, c *shard.Feed) error {
+	f.sent.Add(1)
 	res, err := f.c.Shards.Propose(ctx, to, c)
 	if err == nil && res.CutAt != nil {
 		return &tooWide{*res.CutAt}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -37,6 +38,7 @@ type Shards interface {
 type Config struct {
 	Replica Replica
 	Shards  Shards
+	Budget  *beat.Budget // of the node; nil for no bound
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: counted and not shown
 }

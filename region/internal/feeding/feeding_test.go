@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -86,6 +87,7 @@ func TestEveryStageEndsWithTheBytesThatItsInputGives(t *testing.T) {
 			for seed, l := range []limits{tiny, usualLimits} {
 				playAtRandom(newRegion(t, 3, file, l, "sorted_slots"), uint64(100*i+seed))
 			}
+			playAtRandom(newRegion(t, 3, file, tiny, "sorted_slots", plan.DeliveryPin), uint64(100*i))
 		})
 	}
 }
@@ -239,6 +241,14 @@ func TestAnIdleJobOnlyPollsAndEverMoreSeldom(t *testing.T) {
 	r := filled(t, fileOf("{"+summed+"{tumbling: 1s}}", sums), usualLimits)
 	if got, most := r.pass(10*time.Minute), 9*int(1+10*time.Minute/(lastPoll*linger)); got.asks == 0 || got.asks > most || got.feeds != 0 {
 		t.Errorf("it sends %+v, want up to %d polls", got, most)
+	}
+}
+
+func TestTheRowsOfAnOpenSliceAreFedAtOnce(t *testing.T) {
+	r := filled(t, fileOf("{"+joining+"join: {between: [-1d, 1d]}}", sums+", window: {global: true, every: change}"), usualLimits)
+	r.put(1, 2000, 7, 0, 5)
+	if got := r.pass(time.Millisecond); got.added != 1 || r.check() != 1 {
+		t.Errorf("of a pair it sends %+v", got)
 	}
 }
 

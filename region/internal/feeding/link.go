@@ -11,6 +11,7 @@ import (
 type link struct {
 	from, to keyspace.Window
 	lag      int64 // how far before its window's last millisecond a row may be placed
+	anyTime  bool  // the rows are a global stage's, and may be placed at any time
 	byStart  bool  // a row is placed at its window's start
 	sorted   int   // how many of the first members of a row's key begin the next key too, if a window's rows feed one slot time
 	stays    bool  // both keys are the same, so a shard's rows feed no other shard
@@ -23,7 +24,7 @@ func newLink(p *plan.Plan, e plan.Edge) link {
 		l.lag = from.Window.Period() + e.Lag
 	}
 	in, members := &next.Inputs[e.Input], len(reads.Inputs[0].Key)
-	l.byStart = in.ByStart
+	l.byStart, l.anyTime = in.ByStart, in.ByEventTime
 	same := 0 // of the first members of both keys
 	for ; same < min(len(in.Key), members); same++ {
 		f, bare := in.Key[same].Bare()
@@ -32,7 +33,7 @@ func newLink(p *plan.Plan, e plan.Edge) link {
 		}
 	}
 	l.stays = same > 0 && same == members && same == len(in.Key)
-	if (!next.Inherits && l.from.Kind != keyspace.Global) || l.from.Kind == keyspace.Session {
+	if (!next.Inherits && l.from.Kind != keyspace.Global) || l.from.Kind == keyspace.Session || l.anyTime {
 		return l
 	}
 	l.sorted = same
@@ -47,6 +48,9 @@ func (l link) slotTime(placed int64) int64 {
 
 // firstFed returns the least slot time that the window which ends at end can feed.
 func (l link) firstFed(end int64) int64 {
+	if l.anyTime {
+		return crdt.MinTime
+	}
 	if l.byStart {
 		return l.slotTime(l.from.Start(end))
 	}
@@ -55,12 +59,15 @@ func (l link) firstFed(end int64) int64 {
 
 // fedBy returns the parts that the windows from one end to another can feed.
 func (l link) fedBy(first, last int64) span {
+	if l.anyTime {
+		return everything
+	}
 	return spanOfTimes(l.firstFed(first), l.slotTime(last-1))
 }
 
 // before returns a window end at and below which no row feeds a slot time, or any later one.
 func (l link) before(slotTime int64) int64 {
-	if slotTime == crdt.MinTime {
+	if slotTime == crdt.MinTime || l.anyTime {
 		return crdt.MinTime
 	}
 	return l.to.Start(slotTime)

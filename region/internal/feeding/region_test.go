@@ -317,19 +317,28 @@ func (r *region) held(edge int) slots {
 	return all
 }
 
-// due returns the slots that all closed windows of its stage give to an edge.
+// fedSpan returns the windows that an edge passes on from a stage. Single rows go at once, and open windows when a round has come.
+func fedSpan(g *shard.StageView, edge int) job.Span {
+	span, flow := job.Everything(), g.Plan.FlowOf(edge)
+	switch {
+	case g.Spec.Window.Kind == keyspace.Global, flow.Exact:
+	case flow.Ahead:
+		span.To = max(g.Partial, g.For(shard.FeederOutlet(edge)).Outbox.Full)
+	default:
+		span.To = g.Partial
+	}
+	return span
+}
+
+// due returns the slots that the fedSpan of its stage gives to an edge.
 func (r *region) due(edge int) slots {
 	whole := r.generation(0)
 	all, shards := slots{}, keyspace.Shards(len(r.machines))
 	for _, from := range shards {
 		relay := processor.NewRelay(whole.Plan, whole.Edge(edge), from, len(shards))
 		r.view(from, whole.Edge(edge).From, func(snap *shard.Snapshot, g *shard.StageView) error {
-			span := job.Everything()
-			if g.Spec.Window.Kind != keyspace.Global {
-				span.To = g.Partial
-			}
 			relay.MaxSession = g.Plan.MaxSession
-			return snap.Rows(g, span, func(row *job.Row) error {
+			return snap.Rows(g, fedSpan(g, edge), func(row *job.Row) error {
 				relay.Add(row)
 				return nil
 			})

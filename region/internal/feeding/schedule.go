@@ -5,13 +5,15 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/backlog"
+	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 const (
-	// linger is the least time between two rounds.
+	// linger is the least time between two rounds, unless the job Delivers and the node's budget paces them.
 	linger = 200 * time.Millisecond
 	// perCommand is the least time between two rounds for each of the commands that all shards' rounds take together.
 	perCommand = 250 * time.Microsecond
@@ -21,6 +23,8 @@ const (
 	finishEvery = 200 * time.Millisecond
 	// share says that replacing, and looking for sessions, take one part in so many of a feeder's time.
 	share = 5
+	// openShare is the share of rounds that only show open windows to queries.
+	openShare = 20
 	// manyDirty is the number of dirty rows from which a round waits for no more. An outbox that overflows has everything replaced.
 	manyDirty = outbox.MaxDirty / 8
 )
@@ -29,15 +33,34 @@ const (
 type progress struct {
 	to, complete, settled, horizon int64
 	partial                        bool
+	closed                         int64 // the end of the last window that the partial watermark has passed
+	milestones
 }
 
-// progressOf returns what a round that begins now would tell. g is from Generation.For.
-func progressOf(g *shard.OutletView) progress {
-	to := goal(g)
-	return progress{to, lastEnd(g, g.Watermark), lastEnd(g, g.SettledUpTo(to)), lastEnd(g, g.Horizon), g.FeedsPartial(to)}
+// milestones are the last times that the next stage's watermarks have passed at which something may be due behind it; see plan.Flow.
+type milestones struct{ watermark, partial int64 }
+
+// progressOf returns what a round tells that goes up to a window end. g is from Generation.For.
+func progressOf(g *shard.OutletView, to int64) progress {
+	p := progress{to: to, complete: lastEnd(g, g.Watermark), settled: lastEnd(g, g.SettledUpTo(to)), horizon: lastEnd(g, g.Horizon),
+		partial: g.FeedsPartial(to), closed: min(to, lastEnd(g, g.Partial))}
+	if g.Plan.Delivers() {
+		fed := g.Plan.Stages[g.Edge(g.Outbox.Feeds).To]
+		watermark, partial := g.Tells(to)
+		p.milestones = milestones{flowOf(g).Milestone(fed, watermark), flowOf(g).Milestone(fed, partial)}
+	}
+	return p
 }
 
-// goal returns the end of the last window of a round that begins now.
+// closes reports whether the next stage needs to hear of one progress at once, if it has heard of an earlier one.
+func (p progress) closes(told progress, windowed bool) bool {
+	passesWindows := min(p.complete, p.to) > min(told.complete, told.to) || p.closed > told.closed
+	return p.milestones != told.milestones || (windowed && passesWindows)
+}
+
+func flowOf(g *shard.OutletView) plan.Flow { return g.Plan.FlowOf(g.Outbox.Feeds) }
+
+// goal returns the end of the last window of a round that begins now, and goes no further ahead than the last one.
 func goal(g *shard.OutletView) int64 {
 	switch {
 	case g.Outbox.Open != nil:
@@ -62,7 +85,7 @@ func lastEnd(g *shard.OutletView, t int64) int64 {
 
 // ready reports whether a stage's rows can be passed on: it has been fed, and lacks no window that it has passed on before.
 func ready(g *shard.OutletView) bool {
-	return g.Fed() && (g.Spec.Window.Kind == keyspace.Global || g.Partial >= g.Outbox.Shown)
+	return g.Fed() && (g.Spec.Window.Kind == keyspace.Global || flowOf(g).Ahead || g.Partial >= g.Outbox.Shown)
 }
 
 // disowned reports whether the outbox accounts for no cursor, so that the next round replaces everything.
@@ -75,7 +98,7 @@ func hasRows(g *shard.OutletView) bool {
 
 // schedule decides when a feeder works. It has no clock.
 type schedule struct {
-	pace  time.Duration // the least time between two rounds
+	pace  time.Duration // the unit of the times between polls; see linger
 	owed  bool          // a shard may lack what the outbox says that all have
 	told  progress      // what all shards have
 	begun time.Time     // the last round that was no poll
@@ -88,25 +111,52 @@ type schedule struct {
 
 	position backlog.Position // of the last round with rows
 	rest     backlog.Rest     // after it
+
+	// Only a job that Delivers has these.
+	beat     beat.Pace
+	detector backlog.Detector
+	behind   time.Duration // how much longer a backlog keeps the rounds from going ahead, as of the last look
 }
 
-func newSchedule(shards int) schedule {
-	return schedule{pace: max(linger, time.Duration(shards*shards)*perCommand), owed: true, polls: firstPoll}
+// look returns the end of the last window of a round that begins now. It goes ahead of the watermark if the edge does, unless a
+// backlog is being read.
+func (s *schedule) look(g *shard.OutletView, now time.Time) int64 {
+	if !flowOf(g).Ahead || g.Outbox.Open != nil {
+		return goal(g)
+	}
+	s.behind = s.detector.Left(positionOf(g, now))
+	if s.behind > 0 {
+		return goal(g)
+	}
+	return max(goal(g), g.NewestEnd())
+}
+
+// eager reports whether the next round may begin with the command that gives it rows.
+func (s *schedule) eager(g *shard.OutletView, now time.Time) bool {
+	flow := flowOf(g)
+	prompt := flow.Every == 0 && (flow.Exact || g.Spec.Window.Kind == keyspace.Global)
+	return g.Plan.Delivers() && prompt && s.behind == 0 && s.beat.Free() && !s.rested.After(now)
+}
+
+func newSchedule(shards int, budget *beat.Budget) schedule {
+	return schedule{beat: beat.Pace{Budget: budget}, pace: max(linger, time.Duration(shards*shards)*perCommand), owed: true, polls: firstPoll}
 }
 
 // next returns when the feeder has work. With rows that is a round. Otherwise it is a poll, which fetches floors, finds shards that have
 // lost what they were fed, and tells of progress that closes no window.
-func (s *schedule) next(g *shard.OutletView) (at time.Time, rows bool) {
+func (s *schedule) next(g *shard.OutletView, due progress) (at time.Time, rows bool) {
 	global, o := g.Spec.Window.Kind == keyspace.Global, &g.Outbox
-	completes := !global && min(lastEnd(g, g.Watermark), s.told.to) > s.told.complete
+	completes := due.closes(s.told, !global)
 	if global {
-		completes = s.told.partial && !g.HoldsPartial()
+		completes = completes || (s.told.partial && !g.HoldsPartial())
 	}
-	if !s.owed && !hasRows(g) && !completes {
+	if !s.owed && !hasRows(g) && due.to <= o.Full && !completes {
 		return s.pollAt(), false
 	}
 	switch {
 	case o.Dirty() >= manyDirty:
+	case g.Plan.Delivers() && !s.owed && !disowned(g):
+		return s.nextBeat(g, completes), true
 	case global && !s.owed && !disowned(g):
 		at = s.begun.Add(max(s.pace, time.Duration(g.Spec.Trigger.Every)*time.Millisecond))
 	default:
@@ -117,6 +167,31 @@ func (s *schedule) next(g *shard.OutletView) (at time.Time, rows bool) {
 		at = s.rested
 	}
 	return at, true
+}
+
+// nextBeat is next for a round of a job that Delivers.
+func (s *schedule) nextBeat(g *shard.OutletView, closes bool) time.Time {
+	if g.Outbox.Open != nil { // the feeder was eager
+		return time.Time{}
+	}
+	at, kind := s.beat.Next(), g.Spec.Window.Kind
+	if closes && kind != keyspace.Global && kind != keyspace.Session {
+		return at
+	}
+	if throttled := s.begun.Add(time.Duration(flowOf(g).Every) * time.Millisecond); throttled.After(at) {
+		at = throttled
+	}
+	rests := (s.corrects && g.Outbox.Pending > 0) || kind == keyspace.Session || onlyForQueries(g)
+	if rests && s.rested.After(at) {
+		at = s.rested
+	}
+	return at
+}
+
+// onlyForQueries reports whether the edge passes on open windows that no sink gets.
+func onlyForQueries(g *shard.OutletView) bool {
+	flow := flowOf(g)
+	return flow.Ahead && !flow.Exact && !g.Plan.SendsEarly()
 }
 
 // held returns how long a round that is due waits for the end of a backlog.
@@ -133,15 +208,7 @@ func (s *schedule) held(g *shard.OutletView, now time.Time) time.Duration {
 }
 
 func positionOf(g *shard.OutletView, now time.Time) backlog.Position {
-	p := backlog.Position{At: now, Watermark: g.Stage(0).Watermark}
-	for _, origin := range g.Origins() {
-		for source := range g.Sources(origin) {
-			for _, n := range source.Point.Counts {
-				p.Records += n
-			}
-		}
-	}
-	return p
+	return backlog.Position{At: now, Watermark: g.Stage(0).Watermark, Newest: g.Newest(), Records: g.Records()}
 }
 
 // pollAt returns when the next poll is due. That is rounded, so that the polls of all feeders share commands.

@@ -27,7 +27,7 @@ func TestTheWindowsOfABacklogShareARound(t *testing.T) {
 }
 
 func TestFeedersThatHaveHeardAtAboutTheSameTimePollTogether(t *testing.T) {
-	first, second := newSchedule(8), newSchedule(8)
+	first, second := newSchedule(8, nil), newSchedule(8, nil)
 	now := time.Unix(1e9, 0)
 	first.heard(now, true)
 	second.heard(now.Add(linger), true)

@@ -69,11 +69,7 @@ func (r *region) rowsOfCells(stage int) (list []string) {
 	relay.OnlyAdds()
 	for _, id := range keyspace.Shards(len(r.machines)) {
 		r.view(id, stage-1, func(snap *shard.Snapshot, g *shard.StageView) error {
-			span := rows.Everything()
-			if g.Spec.Window.Kind != keyspace.Global {
-				span.To = g.Partial
-			}
-			return snap.Rows(g, span, func(row *rows.Row) error {
+			return snap.Rows(g, fedSpan(g, stage), func(row *rows.Row) error {
 				relay.Add(row)
 				return nil
 			})

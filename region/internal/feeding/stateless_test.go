@@ -1,10 +1,15 @@
 package feeding
 
 import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -31,11 +36,12 @@ func statelessRegion(t *testing.T) *region {
 func (r *region) emit() {
 	for _, id := range keyspace.Shards(len(r.machines)) {
 		g := r.generation(id).For("kafka")
-		if g.Outbox.Sent() >= g.Watermark {
+		closed := g.Spec.Window.LastEnd(g.Watermark)
+		if g.Outbox.Sent() >= closed {
 			continue
 		}
 		n := g.Outbox.Last + 1
-		r.apply(id, &outbox.Plan{Generation: r.id, N: n, To: g.Watermark})
+		r.apply(id, &outbox.Plan{Generation: r.id, N: n, To: closed, Release: g.Outbox.Release.To(g.Watermark, g.Partial)})
 		r.apply(id, &outbox.Done{Generation: r.id, N: n, Index: r.machines[id].AppliedIndex(), All: true})
 	}
 }
@@ -67,7 +73,8 @@ func (r *region) install(id keyspace.ShardID) {
 func (r *region) wantRows(unsent, expired int) {
 	r.t.Helper()
 	a, b := r.generation(0), r.generation(1)
-	if held := len(r.held(1)); held != unsent || a.Pending()+b.Pending() != unsent || int(a.Expired+b.Expired) != expired {
+	held := lists.Count(slices.Collect(maps.Keys(r.held(1))), func(slot string) bool { return strings.Contains(slot, fmt.Sprintf(" %d ", oldSlice)) })
+	if held != unsent || a.Pending()+b.Pending() != unsent || int(a.Expired+b.Expired) != expired {
 		r.t.Fatalf("%d rows are held, %d unsent and %d expired; want %d unsent and %d expired",
 			held, a.Pending()+b.Pending(), a.Expired+b.Expired, unsent, expired)
 	}

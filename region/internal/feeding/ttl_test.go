@@ -185,9 +185,9 @@ func TestAJobWithATTLHasNoRowsFromBeforeItWasApplied(t *testing.T) {
 	r.apply(0, &registry.TellLineages{At: r.id, Lineages: []registry.Lineage{l}})
 	r.put(0, start-1500, 1, 0, 1)
 	r.put(0, start+500, 1, 0, 10)
-	r.put(0, start+600_000, 2, 0, 100) // its slice stays open
+	r.put(0, start+600_000, 2, 0, 100)
 	r.pass(time.Minute)
-	if got, _ := r.outcome(); !slices.Equal(got, []string{"[1 11]"}) {
+	if got, _ := r.outcome(); !slices.Equal(got, []string{"[2 111]"}) {
 		t.Errorf("the rows are %s", got)
 	}
 }

@@ -32,6 +32,10 @@ type Rules struct {
 	Epoch, Revision uint64
 	// Counts says that revisions count records, and so are a part of a row.
 	Counts bool
+	// ByValues says that the target gets no version whose values are those of the last one, so its revisions may lag.
+	ByValues bool
+	// Appended says that the target keeps the first version of each row, whatever has become of the row since.
+	Appended bool
 	// Every is the count of a trigger, or 0. A row is sent only when its records pass a multiple of it.
 	Every uint64
 	// Sessions says that the entries are sessions, in the order ByKey. Otherwise they are ByWindow.
@@ -53,6 +57,8 @@ type Comparison struct {
 
 	// Tally counts the rows of each verdict.
 	Tally [Verdicts]uint64
+	// Withheld counts the rows that the target lacks and is right to lack, although it would take them.
+	Withheld uint64
 	// Corrections is the number of corrections that rows need to outrank what the target holds; 0 if they do already.
 	Corrections uint64
 
@@ -130,7 +136,12 @@ func (c *Comparison) Flush() error {
 			}
 		}
 		v := c.verdict(r)
-		c.checkRank(r, v)
+		if !c.Appended {
+			c.checkRank(r, v)
+		}
+		if v == unjudged && r.own.is(Optional) && r.held() == nil && c.Covers(&r.Name) && !r.own.is(Coming) {
+			c.Withheld++
+		}
 		if v > Equal && (r.own.is(Coming) || c.Sent(&r.Name)) {
 			continue
 		}
@@ -152,7 +163,7 @@ func (c *Comparison) verdict(r *row) Verdict {
 	switch {
 	case !c.Covers(&r.Name):
 		return unjudged
-	case r.own.Kind == Shown && stands && !unknown && c.equal(r):
+	case c.Appended && stands, r.own.Kind == Shown && stands && !unknown && c.equal(r):
 		return Equal
 	case held != nil && c.notOurs(r, held):
 		return unjudged
@@ -182,7 +193,7 @@ func (c *Comparison) equal(r *row) bool {
 		return false
 	case r.retraction.Kind == Retraction && byRank(held, &r.retraction) == 0:
 		return false
-	case !c.Counts || records(held) == records(&r.own):
+	case !c.Counts || c.ByValues || records(held) == records(&r.own):
 		return held.Sum == r.own.Sum
 	}
 	return c.Every > 1 && corrections(held) == corrections(&r.own) &&

@@ -32,6 +32,7 @@ const (
 	Source      Kind = "source"
 	Mirror      Kind = "mirror"
 	Checkpoints Kind = "checkpoints"
+	Outage      Kind = "outage" // only ever a note
 )
 
 const (

@@ -78,12 +78,29 @@ func newJob(told *reportv1.JobStatus) *job {
 	}
 }
 
+// addLatency adds a node's batches to those of the others. A build with other buckets is left out.
+func (j *job) addLatency(told *watershedv1.SinkLatency) {
+	sum, found := lists.Find(j.view.Latencies, func(l *watershedv1.SinkLatency) bool { return l.GetSink() == told.GetSink() })
+	switch {
+	case len(told.GetBatches()) != len(told.GetUpToSeconds())+1:
+	case !found:
+		j.view.Latencies = append(j.view.Latencies, proto.CloneOf(told))
+	case slices.Equal(sum.GetUpToSeconds(), told.GetUpToSeconds()):
+		for bucket, n := range told.GetBatches() {
+			sum.Batches[bucket] += n
+		}
+	}
+}
+
 // add takes up what a node has said. Only one node of a region speaks for its sources.
 func (j *job) add(r *region, told *reportv1.JobStatus, ofSources bool) {
 	part, v := told.GetJob(), j.view
 	v.ChangedRows += part.GetChangedRows()
 	v.RecordsPerSecond += part.GetRecordsPerSecond()
 	v.RowsPerSecond += part.GetRowsPerSecond()
+	for _, l := range part.GetLatencies() {
+		j.addLatency(l)
+	}
 	r.view.RecordsPerSecond += part.GetRecordsPerSecond()
 	r.view.RowsPerSecond += part.GetRowsPerSecond()
 	if part != nil && part.WatermarkMs != nil && (v.WatermarkMs == nil || part.GetWatermarkMs() < v.GetWatermarkMs()) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -67,8 +68,8 @@ func TestAReplacedGenerationIsNeededUntilItsRowsAndRetractionsAreSent(t *testing
 }
 
 func TestAReplacedGenerationThatSendsAheadIsNeededUntilItsWatermarkFollows(t *testing.T) {
-	j, err := job.Parse("job", []byte(`{name: j, sources: [{topic: events, format: json, time: ts}], select: {n: v},
-		emit: {from: every-region, sinks: [{kafka: {topic: out, form: append}}]}}`))
+	j, err := job.ParsePinned("job", []byte(`{name: j, sources: [{topic: events, format: json, time: ts}], select: {n: v},
+		emit: {from: every-region, sinks: [{kafka: {topic: out, form: append}}]}}`), job.BuiltinsAt(format.Delivery-1))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,6 +40,29 @@ func (t *Topic) Records(ctx context.Context, see func(*log.Record) error) error 
 	return t.eachPartition(ctx, func(p partition) error { return t.readAll(ctx, p, see) })
 }
 
+// errFound ends a read that needs no more.
+var errFound = errors.New("the record is found")
+
+// Trimmed calls see for each partition that no longer has its first records, with the oldest one that it has, or with nil.
+func (t *Topic) Trimmed(ctx context.Context, see func(oldest *log.Record)) error {
+	return t.eachPartition(ctx, func(p partition) error {
+		if p.start == 0 {
+			return nil
+		}
+		err := t.readAll(ctx, p, func(r *log.Record) error {
+			see(r)
+			return errFound
+		})
+		if err == nil {
+			see(nil)
+		}
+		if errors.Is(err, errFound) {
+			return nil
+		}
+		return err
+	})
+}
+
 // partition is one of the topic's, with its bounds when the read began.
 type partition struct {
 	log.Partition

@@ -102,7 +102,8 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	marked := slices.ContainsFunc(s, func(o State) bool { return o.marks != changeMarks{} })
+	delivers := slices.ContainsFunc(s, func(o State) bool { return o.Release.ByRow || o.releasing.ByRow || o.Eager })
+	marked := delivers || slices.ContainsFunc(s, func(o State) bool { return o.marks != changeMarks{} })
 	repaired := marked || slices.ContainsFunc(s, func(o State) bool { return o.Repairs != Repairs{} })
 	corrected := repaired || slices.ContainsFunc(s, func(o State) bool { return o.Corrections != Corrections{} || o.Void || o.Rescan > 0 })
 	if b = s[0].Append(b); len(s) == 1 && !corrected {
@@ -117,6 +118,9 @@ func (s Set) Append(b []byte) []byte {
 	}
 	for i := 0; i < len(s) && marked; i++ { // since format.Marks
 		b = s[i].marks.append(b)
+	}
+	for i := 0; i < len(s) && delivers; i++ { // since format.Delivery
+		b = wire.AppendBool(s[i].releasing.append(s[i].Release.append(b)), s[i].Eager)
 	}
 	return b
 }
@@ -145,6 +149,13 @@ func ReadSet(r *registry.Reader) Set {
 	if r.Err == nil && len(r.B) > 0 {
 		for i := range s {
 			s[i].marks = readChangeMarks(r)
+		}
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		for i := range s {
+			s[i].Release = readRelease(r)
+			s[i].releasing = readRelease(r)
+			s[i].Eager = r.Bool()
 		}
 	}
 	return s

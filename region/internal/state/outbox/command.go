@@ -15,6 +15,7 @@ type Plan struct {
 	N          uint64 // one more than the last plan's
 	Partial    bool   // rows go out marked incomplete, up to the partial watermark
 	To         int64
+	Release    Release
 }
 
 // Done closes plan N, whose rows were made from one view at Index.
@@ -90,11 +91,22 @@ func (c *Inherit) Of() crdt.GenerationID { return c.Generation }
 func (c *Unsent) Of() crdt.GenerationID  { return c.Generation }
 
 func (c *Plan) AppendBody(b []byte) []byte {
-	return binary.AppendVarint(wire.AppendBool(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Partial), c.To)
+	b = binary.AppendVarint(wire.AppendBool(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Partial), c.To)
+	if c.Release.ByRow {
+		b = c.Release.append(b)
+	}
+	return b
 }
 
 func (c *Plan) ReadBody(r *registry.Reader) {
 	c.Generation, c.N, c.Partial, c.To = r.Take16(), r.Uvarint(), r.Bool(), r.Varint()
+	if r.Err != nil || len(r.B) == 0 {
+		return
+	}
+	c.Release = readRelease(r)
+	if !c.Release.ByRow || c.Release.Shown < c.Release.Final {
+		r.Fail("a plan that releases rows up to %d and %d", c.Release.Final, c.Release.Shown)
+	}
 }
 
 // The flags of a Done, in a last byte that is left out without them.

@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 	"strconv"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -28,6 +28,8 @@ type Feeder struct {
 	Base uint64
 	// Floor is the highest horizon that all shards allowed for the fed stage, when they were last asked.
 	Floor int64
+	// Eager says that the feeder is idle, and wants the next command that gives it rows to open its plan.
+	Eager bool
 }
 
 // feederOf returns the Feeder of an outlet that the command at index adds.
@@ -118,6 +120,8 @@ func (s *Step) planFeed(command Command) {
 	least, limit := s.Shown, s.PartialWatermark
 	if s.Stage.Window.Kind == keyspace.Global {
 		least, limit = GlobalEnd, GlobalEnd
+	} else if s.Stage.Plan.FlowOf(s.Feeds).Ahead {
+		limit = GlobalEnd - 1
 	}
 	switch {
 	case !ok:
@@ -131,14 +135,41 @@ func (s *Step) planFeed(command Command) {
 	case c.To < least || c.To > min(limit, GlobalEnd):
 		s.Refuse("it must end in [%d, %d]", least, limit)
 	default:
-		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{To: c.To, Index: s.Index}
-		s.sealMarks()
+		s.openFeed(c.To)
+	}
+}
+
+func (s *Step) openFeed(to int64) {
+	s.Changed, s.Eager = true, false
+	s.Last++
+	s.Open = &OpenPlan{To: to, Index: s.Index}
+	s.sealMarks()
+}
+
+// maxEagerSlots bounds the slots of a command that opens a plan. More are of a backlog, which the feeder passes on window by window.
+const maxEagerSlots = 1024
+
+// OpenEagerly ends a command that has changed some slots of an Eager feeder's stage. It opens the plan for them, which saves the
+// feeder a commit.
+func (s *Step) OpenEagerly(deltas []crdt.Delta) {
+	if !s.Eager || s.Open != nil || s.Fed == (Cursor{}) || len(deltas) > maxEagerSlots {
+		return
+	}
+	to := s.Shown
+	for i := 0; i < len(deltas) && to < GlobalEnd; i++ {
+		if slot := deltas[i].Slot; slot.Time < rows.SweepsTime {
+			first, _ := s.Stage.Window.Windows(slot.Time, slot.Class)
+			to = max(to, first)
+		}
+	}
+	if to > s.Shown || s.Pending > 0 {
+		s.openFeed(to)
 	}
 }
 
 // FeedDone closes plan n of a feeder, since all shards have a cursor, and records their least floor. If that plan is not open, it only
-// records the floor.
-func (s *Step) FeedDone(n uint64, at Cursor, behind []Behind, floor int64) {
+// records the floor. If the feeder is eager, the next plan opens as soon as it has rows.
+func (s *Step) FeedDone(n uint64, at Cursor, behind []Behind, floor int64, eager bool) {
 	closes := s.Open != nil && n == s.Last
 	switch {
 	case closes && (at.Index < s.Open.Index || at.Index >= s.Index || at.To != s.Open.To || at.Chunk != 0):
@@ -157,6 +188,8 @@ func (s *Step) FeedDone(n uint64, at Cursor, behind []Behind, floor int64) {
 		}
 		s.clearMarks(at.Index, at.Index)
 		s.cleanUpTo(at.Index)
+		s.Eager = eager
+		s.OpenEagerly(nil)
 	}
 }
 
@@ -183,7 +216,7 @@ func (s *Step) cleanUpTo(index uint64) {
 	if clears {
 		s.wipe()
 	}
-	slices.SortFunc(written, func(a, b window) int { return cmp.Or(cmp.Compare(a.end, b.end), cmp.Compare(a.key, b.key)) })
+	slices.SortFunc(written, compareWindows)
 	for _, k := range written {
 		s.store(k, s.dirty.index[k])
 	}

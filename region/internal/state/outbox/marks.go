@@ -8,10 +8,11 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// changeMarks take the place of dirty rows in a job that has stages or sends ahead, from format.Marks on. They are written blindly, and no
+// changeMarks take the place of dirty rows in feeders, and wherever HasMarks says so. They are written blindly, and no
 // memory holds them, so any number fits. They lie in two halves: a plan seals one, and its end deletes that as a range.
 type changeMarks struct {
 	sealed, open tally
@@ -44,6 +45,7 @@ const (
 	marksRecords  = 0 // and 1, by half
 	pointsRecords = 2 // and 3
 	behindRecord  = 4
+	birthsRecords = 5 // and 6
 )
 
 // records returns what the names of the outbox's marks and further records begin with, followed by a kind of them if one is given.
@@ -75,7 +77,13 @@ func (o *State) SweptAfter() (index uint64, swept bool) {
 }
 
 func (s *Step) marking() bool {
-	return s.Format >= format.Marks && (s.Feeds > 0 || Sweeps(s.Stage) || s.Stage.Plan.SendsAhead())
+	return s.Format >= format.Marks && (s.Feeds > 0 || HasMarks(s.Stage, s.Delivery))
+}
+
+// HasMarks reports whether the outbox of a sink has marks in place of dirty rows, from format.Marks on. Only dirty rows can be handed
+// over, so an owner keeps those where it can.
+func HasMarks(stage *plan.Stage, d plan.Delivery) bool {
+	return Sweeps(stage) || d.Compared || (d.ByRow && stage.Plan.Emit.EveryRegion) || stage.Plan.SendsAhead()
 }
 
 // mark stores a mark whose first window has an end.
@@ -139,6 +147,9 @@ func (s *Step) wipeMarks(all bool) {
 	wipe := func(t *tally, half byte) {
 		if t.count > 0 {
 			s.Wipe(keyspace.PrefixRange(s.records(s.Generation, marksRecords+half)))
+			if s.notesBirths() {
+				s.Wipe(keyspace.PrefixRange(s.records(s.Generation, birthsRecords+half)))
+			}
 		}
 		*t = tally{}
 	}

@@ -4,6 +4,7 @@
 package outbox
 
 import (
+	"cmp"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -50,6 +51,9 @@ type State struct {
 	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of sharers; else 0.
 	Rescan uint64
 
+	Release   Release
+	releasing Release // of the open plan
+
 	Repairs
 	Feeder
 
@@ -78,7 +82,11 @@ func (o *State) Sent() int64 {
 	if o.From != "" {
 		return crdt.MinTime
 	}
-	sent := o.Share.Skip(o.Full)
+	sent := o.Full
+	if o.Release.ByRow && sent < GlobalEnd {
+		sent = min(sent, o.Release.Final)
+	}
+	sent = o.Share.Skip(sent)
 	if o.PendingRepair.Lacks() {
 		sent = min(sent, o.Share.Skip(o.PendingRepair.After))
 	}
@@ -118,6 +126,10 @@ type dirtySet struct {
 type window struct {
 	end int64
 	key string
+}
+
+func compareWindows(a, b window) int {
+	return cmp.Or(cmp.Compare(a.end, b.end), cmp.Compare(a.key, b.key))
 }
 
 func (m *dirtySet) put(k window, index uint64) {

@@ -40,8 +40,10 @@ type Step struct {
 	Changed bool // by the command: else it leaves the generation alone
 
 	Generation                  crdt.GenerationID
-	Stage                       *plan.Stage // whose rows the outbox sends
-	Seams                       []plan.Seam // of its join
+	Stage                       *plan.Stage   // whose rows the outbox sends
+	Seams                       []plan.Seam   // of its join
+	Delivery                    plan.Delivery // of a sink's outlet
+	Held                        bool          // see shard.State.Held
 	Sources                     Sources
 	Index                       uint64 // of the command
 	Horizon                     int64
@@ -51,7 +53,8 @@ type Step struct {
 	Epoch                       election.Epoch // that the region has promised
 	Format                      uint32         // in force
 
-	prefix, markPrefix, free []byte // for store: what the outbox's keys begin with, and memory for more
+	prefix, markPrefix, free []byte   // for store: what the outbox's keys begin with, and memory for more
+	marked                   []window // by this command, if the outbox notesBirths
 }
 
 // store stores the index of a row's last change; 0 says that it is not dirty. A command may store many, so they share memory.
@@ -83,6 +86,9 @@ func (s *Step) markDirty(k window) {
 	if s.marking() {
 		s.marks.altered = s.Index
 		s.mark(k, k.end)
+		if s.notesBirths() {
+			s.marked = append(s.marked, k)
+		}
 		return
 	}
 	if len(s.dirty.index) >= MaxDirty && s.dirty.index[k] == 0 {
@@ -136,6 +142,7 @@ func (s *Step) retreat(t int64) {
 		s.Theirs = max(s.Theirs, s.Shown)
 	}
 	s.Full, s.Partial, s.Void = min(s.Full, t), min(s.Partial, t), s.Open != nil && s.Share != nil
+	s.Release.retreat(t)
 	if !s.Void {
 		s.Open = nil
 	}
@@ -167,6 +174,12 @@ func (s *Step) Plan(c *Plan) {
 	if s.Stage.Plan.SendsAhead() {
 		limit = s.PartialWatermark
 	}
+	switch d := s.Delivery; {
+	case (d.Early && c.Partial) || (d.ByRow && !s.Held):
+		limit = GlobalEnd - 1
+	case d.ByRow: // it goes no further ahead while a switch chooses its boundary
+		limit = max(cursor, s.PartialWatermark)
+	}
 	if s.Stage.Trigger.Set() || cursor == GlobalEnd { // dirty rows may be inherited from a region that still had the trigger
 		limit = GlobalEnd
 	}
@@ -178,7 +191,7 @@ func (s *Step) Plan(c *Plan) {
 		s.Refuse("what region %s has sent is not known yet", s.From)
 	case s.PendingRepair.Unsure:
 		s.Refuse("how far the sink has rows is not known yet")
-	case s.Open != nil && c.N == s.Last && c.Partial == s.Open.Partial && c.To == s.Open.To:
+	case s.Open != nil && c.N == s.Last && c.Partial == s.Open.Partial && c.To == s.Open.To && c.Release == s.releasing:
 		s.Duplicate("")
 	case s.Open != nil:
 		s.Refuse("plan %d is open", s.Last)
@@ -188,10 +201,13 @@ func (s *Step) Plan(c *Plan) {
 		s.Refuse("the next plan is %d", s.Last+1)
 	case c.To < cursor || c.To > limit:
 		s.Refuse("it must end in [%d, %d]", cursor, limit)
-	case c.To == cursor && s.Pending == 0 && s.Rescan == 0 && !s.PendingRepair.Owed():
+	case !s.mayRelease(c.Release):
+		s.Refuse("it must release rows as the outlet gets them, and by the watermark")
+	case c.To == cursor && s.Pending == 0 && s.Rescan == 0 && c.Release == s.Release && !s.PendingRepair.Owed():
 		s.Refuse("nothing is left to send")
 	default:
 		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{c.Partial, c.To, s.Index}
+		s.releasing = c.Release
 		s.sealMarks()
 	}
 }
@@ -221,6 +237,7 @@ func (s *Step) Done(c *Done) {
 	}
 	s.Changed, s.Partial, s.Open, s.Void = true, max(s.Partial, open.To), nil, false
 	s.Shown = max(s.Shown, s.Partial)
+	s.Release = s.releasing
 	if c.Written && s.Emits {
 		s.Written = c.N
 	}
@@ -285,8 +302,8 @@ func (s *Step) Cede() {
 	}
 	s.Until = s.Epoch
 	s.Away = was.Away || was.PendingRepair.Causes.Has(^Flipped)
-	if s.From != "" || was.PendingRepair.Lacks() {
-		s.Until = 0 // it does not know what the sink has
+	if s.From != "" || was.PendingRepair.Lacks() || s.Delivery.Compared {
+		s.Until = 0 // it does not know what the sink has, or has no list of dirty rows
 	}
 	s.From, s.Since = "", 0
 }
@@ -359,7 +376,7 @@ func (s *Step) takeOver(c *Inherit) {
 		s.Corrections, s.Rescan = Corrections{max(s.Count, c.Corrections.Count), c.Corrections.Contested, c.Corrections.Doubt}, 0
 		s.Full, s.Partial, s.Since = c.Full, c.Partial, s.Index
 		// The former owner's clock was as far, whatever this region holds against it: what it called complete stays so.
-		if c.Full < GlobalEnd-1 { // the cursor of a global window is not a time
+		if c.Full < GlobalEnd-1 && !s.Delivery.ByRow { // else the cursor is not a time, or is ahead of it
 			s.Watermark = max(s.Watermark, c.Full)
 		}
 		s.PartialWatermark = max(s.PartialWatermark, s.Watermark)

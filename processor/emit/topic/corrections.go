@@ -1,0 +1,43 @@
+package topic
+
+import (
+	"errors"
+
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+// fate is what a flat topic does with a version of a row.
+type fate uint8
+
+const (
+	written fate = iota
+	skipped
+	rejected
+)
+
+// fateOf decides that by how the version differs from the one that the topic has.
+func fateOf(s job.KafkaSink, row *job.Row) fate {
+	switch {
+	case s.Flat.Upsert && row.Change == rows.Unchanged:
+		return skipped
+	case !s.Flat.RejectsCorrections || row.Change == rows.Added:
+		return written
+	case row.Change == rows.Corrected:
+		return rejected
+	}
+	return skipped
+}
+
+// The reasons for which a topic that appends each row once rejects a version.
+var (
+	errCorrection = errors.New("correction: the row was appended before, and a record behind the watermark has changed it")
+	errRetraction = errors.New("correction: the row was appended before, and a record behind the watermark has removed it")
+)
+
+func whyCorrected(row *job.Row) error {
+	if row.Hidden {
+		return errRetraction
+	}
+	return errCorrection
+}

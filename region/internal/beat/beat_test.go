@@ -1,0 +1,70 @@
+package beat
+
+import (
+	"testing"
+	"time"
+)
+
+var start = time.Unix(1e9, 0)
+
+// worker takes some commands for each piece of work, and always has more.
+type worker struct {
+	Pace
+	commands, rounds int
+	every            time.Duration // the least time between two pieces
+	began            time.Time
+}
+
+// run lets workers share a budget for a while. Each piece takes a millisecond.
+func run(d time.Duration, workers ...*worker) {
+	budget := new(Budget)
+	for now := start; now.Before(start.Add(d)); now = now.Add(time.Millisecond) {
+		for _, w := range workers {
+			w.Budget = budget
+			if !w.Next().After(now) && now.Sub(w.began) >= w.every {
+				w.began = now
+				w.rounds++
+				w.Worked(now, now.Add(time.Millisecond), w.commands)
+			}
+		}
+	}
+}
+
+func TestWorkWithinTheBudgetNeverWaits(t *testing.T) {
+	w := &worker{commands: 10, every: 100 * time.Millisecond}
+	if run(time.Minute, w); w.rounds != 600 || !w.Free() {
+		t.Errorf("it has %d of 600 rounds, and is free: %v", w.rounds, w.Free())
+	}
+}
+
+func TestBusyWorkersTogetherKeepToTheBudget(t *testing.T) {
+	var workers []*worker
+	for range 24 {
+		workers = append(workers, &worker{commands: 10})
+	}
+	run(time.Minute, workers...)
+	commands, earned := 0, int(time.Minute/commandPrice)
+	for _, w := range workers {
+		commands += w.rounds * w.commands
+	}
+	if commands < earned*9/10 || commands > earned*11/10 {
+		t.Errorf("they take %d commands of a budget of %d", commands, earned)
+	}
+}
+
+func TestACheapJobGetsAllThatItAsksForBesideADearOne(t *testing.T) {
+	cheap, dear := &worker{commands: cheapest, every: 200 * time.Millisecond}, &worker{commands: 60}
+	if run(time.Minute, cheap, dear); cheap.rounds < 295 {
+		t.Errorf("it has %d of 300 rounds, and the dear one %d", cheap.rounds, dear.rounds)
+	}
+}
+
+func TestSlowWorkRestsAsLongAsItHasTakenButNoLongerThanASecond(t *testing.T) {
+	for took, rest := range map[time.Duration]time.Duration{200 * time.Millisecond: 200 * time.Millisecond, time.Minute: maxRest} {
+		var p Pace
+		p.Worked(start, start.Add(took), cheapest)
+		if got := p.Next().Sub(start.Add(took)); got != rest || p.Free() {
+			t.Errorf("after %v it rests for %v, and is free: %v", took, got, p.Free())
+		}
+	}
+}
