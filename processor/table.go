@@ -114,6 +114,9 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 	}
 	v := k.versionTime(r, deletes)
 	rejected := !deletes && k.table.ownTimes && k.rejects()
+	if rejected && k.input.IsPlainTable() {
+		return k.leaveOut(r, l)
+	}
 	if rejected {
 		v = k.versionTime(r, true)
 	}
@@ -130,8 +133,18 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 		if k.input.Envelope == plan.Debezium && documentAsText.Match(r.Value) {
 			v.Reason = mongoReason + k.input.SourceMap.Say("envelope: upsert")
 		}
+	} else if l.version.deletes && k.input.IsPlainTable() { // where is null, or has failed
+		return k.leaveOut(r, l)
 	}
 	v.Nulled = l.version.nulled && v.Reason == ""
+	return v
+}
+
+// leaveOut is the decision on a record of a plain table that where does not pass. Like an event, it moves the watermark if it has a time.
+func (k *looker) leaveOut(r *log.Record, l *look) Decision {
+	v := k.versionTime(r, true)
+	l.moves = v.Time != crdt.MinTime
+	v.Outcome = crdt.Filtered
 	return v
 }
 
@@ -305,6 +318,9 @@ func (o *Operator) placeVersion(offset int64, l *look, before int64) {
 		return
 	}
 	o.version.major, o.version.minor = max(l.decision.Time, times.Min), offset
+	if o.input.VersionsByTime {
+		return
+	}
 	greatest := int64(times.Min)
 	if before != crdt.MinTime {
 		greatest = min(before, times.Max) + o.input.Bound

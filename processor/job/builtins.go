@@ -147,6 +147,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), importedFuncti
 	{plan.OldNumbersPin, 1, format.Layouts},
 	{"over", 1, format.RevisedSQL},
 	{"pipe", 1, 5},
+	{plan.PlainTablePin, 1, format.Delivery},
 	{"process", 1, 4},
 	{plan.ReadAsPin, 1, format.Engines},
 	{"record", 1, 5},

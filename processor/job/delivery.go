@@ -52,8 +52,10 @@ func cutEarly(sink strict.Pair) (rest, early strict.Pair) {
 // early reads whether a sink gets rows that are not final. Sinks that share an outlet get the same rows.
 func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s Sink) {
 	j, traits, outlet := p.job, sinks.TraitsOf(s), sinks.OutletOf(s)
-	early := p.flag(m, what)
+	early := m.Given() && isTrue(m.Value)
 	switch {
+	case m.Given() && m.Value.ShortTag() != "!!bool":
+		p.Fail(m.Value, "true or false", "%s is %s", what, strict.KindOf(m.Value))
 	case m.Given() && !p.requireDelivery(m.Key, what):
 	case m.Given() && !j.hasRows():
 		p.Fail(m.Key, "no early", "%s is for windows, and a fold gives each row once", what)

@@ -115,18 +115,23 @@ func (j *Job) recordWarnings() (list []string) {
 func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *scope) {
 	s.input, s.owns = in, p.job.versions.has("record")
 	for _, name := range []string{"envelope", "explode"} {
-		if m[name].Given() && in.Format == CSV && !p.isComputed(m[name].Value) {
+		if m[name].Given() && in.Format == CSV && !p.isComputed(m[name].Value) && !(name == "envelope" && p.isPlainTable(m)) {
 			p.Fail(m[name].Key, name+" with "+p.sourceMap.Say("format: json")+", avro or protobuf only", "%s.%s of a csv source", what, name)
 			return
 		}
 	}
-	if e := m["envelope"]; e.Given() {
+	if e := m["envelope"]; p.isPlainTable(m) {
+		in.VersionsByTime = e.Value.Value == plan.VersionedEnvelope
+	} else if e.Given() {
 		names := plan.EnvelopeNames[1:]
 		if !p.job.versions.has("table") {
 			names = plan.EnvelopeNames[1:plan.Upsert]
 		}
 		if p.job.versions.has(plan.RegionalRowsPin) {
 			names = append(slices.Clip(names), regionalRows)
+		}
+		if p.job.versions.has(plan.PlainTablePin) {
+			names = append(slices.Clip(names), plainEnvelopes...)
 		}
 		name, _ := p.Choice(e.Value, what+".envelope", names...)
 		if name == regionalRows {

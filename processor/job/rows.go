@@ -1,6 +1,8 @@
 package job
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
@@ -36,6 +38,9 @@ func (j *Job) prepareRows() {
 
 // Maker returns what makes this stage's rows, for Watershed's own packages.
 func (j *Job) Maker() *rows.Maker {
+	if j.Window.Kind == keyspace.Global && slices.ContainsFunc(j.Stages(), (*Job).readsByEventTime) { // only the plan knows which rows have times
+		return rows.NewMaker(j.Stage())
+	}
 	return &rows.Maker{Windows: *j.windows(), Inputs: j.Inputs, Slots: j.keys, Keys: len(j.KeyNames), Columns: j.columns,
 		TellsEvents: j.tellsEvents, Total: j.total}
 }

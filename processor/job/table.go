@@ -14,6 +14,14 @@ import (
 // tableIdleAfter is the default idle_after of a table, in ms. With the usual one, each update would stop time for that long.
 const tableIdleAfter = 1000
 
+var plainEnvelopes = []string{plan.PlainEnvelope, plan.VersionedEnvelope}
+
+// isPlainTable reports whether the members of a source have one of the plainEnvelopes, and the job may.
+func (p *parser) isPlainTable(m map[string]strict.Pair) bool {
+	e := m["envelope"]
+	return e.Given() && slices.Contains(plainEnvelopes, e.Value.Value) && p.job.versions.has(plan.PlainTablePin)
+}
+
 // table reads whether a source is a table, and what only tables have. It follows unwrap, and gives m the default of time.
 func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) {
 	envelopes := p.sourceMap.Say("envelope: debezium") + ", upsert or rows"
@@ -24,14 +32,14 @@ func (p *parser) table(n *yaml.Node, m map[string]strict.Pair, what string, in *
 	in.Table = p.flag(m["table"], what+".table")
 	switch e := m["envelope"]; {
 	case len(p.Errs) > before:
-	case !in.Table && in.Envelope >= plan.Upsert:
+	case !in.Table && (in.Envelope >= plan.Upsert || p.isPlainTable(m)):
 		p.Fail(e.Value, "table: true beside it", "%s.envelope is %s, which only a table has", what, e.Value.Value)
 	case in.Table && !e.Given():
 		p.Fail(m["table"].Key, envelopes, "%s is a table, and has no envelope that tells its changes", what)
 	case in.Table && in.Envelope == DebeziumWithDeletes:
 		p.Fail(e.Value, envelopes+"; a table always reads deletes", "%s.envelope is %s", what, e.Value.Value)
 	}
-	if in.Envelope >= plan.Upsert && !m["time"].Given() {
+	if (in.Envelope >= plan.Upsert || p.isPlainTable(m)) && !m["time"].Given() {
 		m["time"] = strict.Pair{Key: n, Value: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: "$timestamp", Line: n.Line, Column: n.Column}}
 	}
 	p.keyFormat(m, what, in)

@@ -56,6 +56,8 @@ type Input struct {
 	KeyFormat recordformat.Format // of the record's key, which Key reads in an Upsert envelope
 	CopyOf    string              // the topic that the file names, if Topic is its copy; else ""
 
+	// VersionsByTime says of a plain table that the version with the latest time wins, wherever it stands in the log.
+	VersionsByTime bool
 	// GuessedUnits are the Fields that times.Fit reads as microseconds or finer, unless they are too small for that.
 	GuessedUnits []int
 
@@ -244,6 +246,9 @@ func (in *Input) describe(d *description, prefix string, keys []string) {
 	if in.Table {
 		d.meaning(prefix+"table", "%d", in.KeyFormat)
 	}
+	if in.VersionsByTime {
+		d.meaning(prefix+"envelope", "%s", VersionedEnvelope)
+	}
 	if in.CopyOf != "" {
 		d.meaning(prefix+"copy", "%s", in.CopyOf)
 	}
@@ -291,18 +296,19 @@ func (in *Input) pin(p *pins) {
 	p.functions(in.Key...)
 	if in.Staged {
 		p.use("stages")
-		p.useIf(in.ByStart, "stage_time")
+		p.useIf(in.ByStart || in.ByEventTime, "stage_time")
 		return
 	}
 	p.useIf(in.Unique != nil, "unique")
 	p.useIf(in.UniqueRows, UniqueRowsPin)
 	p.useIf(in.Table, "table")
+	p.useIf(in.IsPlainTable(), PlainTablePin)
 	p.use("format." + in.Format.String())
 	p.use("time")
 	in.pinReading(p)
 	p.useIf(len(in.ownFields()) > 0, "record")
 	p.useIf(in.Explode != "", "explode")
-	p.useIf(in.Envelope != NoEnvelope, "envelope")
+	p.useIf(in.Envelope != NoEnvelope || in.IsPlainTable(), "envelope")
 	p.useIf(in.RegionalRows, RegionalRowsPin)
 	p.useIf(in.Connect, "connect")
 	p.useIf(in.Typed || in.Decimals != "", "columns")

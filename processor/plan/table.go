@@ -10,6 +10,19 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
+// The envelopes of a job file that make a table of plain records. They wrap nothing, so such an Input has NoEnvelope.
+const (
+	PlainEnvelope     = "plain"     // of a row's versions in one partition, the log's order wins
+	VersionedEnvelope = "versioned" // see Input.VersionsByTime
+)
+
+// PlainTablePin is pinned by a job that has such a table.
+const PlainTablePin = "plain_table"
+
+// IsPlainTable reports whether each record of the input is a new version of the row with its key. Such a table has no deletes, so a
+// record that Where rejects is left out.
+func (in *Input) IsPlainTable() bool { return in.Table && in.Envelope == NoEnvelope }
+
 // FieldsOfKey returns all Fields that the input's key reads, also those that it can do without.
 func (in *Input) FieldsOfKey() (fields []int) { return slotsOf(in.Key) }
 
