@@ -29,6 +29,9 @@ func (p *parser) create(at Pos) Statement {
 		v.Options = p.options()
 		p.expect("as")
 		v.Select = p.query()
+		if at := p.next().Pos; v.Materialized && p.take("emit", "on", "window", "close") {
+			v.OnClose = at
+		}
 		return v
 	case p.take("sink"):
 		s := &CreateSink{Pos: at}

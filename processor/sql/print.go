@@ -23,7 +23,11 @@ func Format(s Statement) string {
 		if s.Materialized {
 			kind = "MATERIALIZED VIEW "
 		}
-		return "CREATE " + kind + spell(s.Name) + p.elements(s.Columns, nil, s.Key) + p.options(s.Options) + " AS\n" + p.query(s.Select)
+		query := p.query(s.Select)
+		if s.OnClose != (Pos{}) {
+			query += "\nEMIT ON WINDOW CLOSE"
+		}
+		return "CREATE " + kind + spell(s.Name) + p.elements(s.Columns, nil, s.Key) + p.options(s.Options) + " AS\n" + query
 	case *CreateSink:
 		if s.Select != nil {
 			return "CREATE SINK " + spell(s.Name) + p.options(s.Options) + " AS\n" + p.query(s.Select)

@@ -147,7 +147,7 @@ type CreateView struct {
 	Key          []Name      // its PRIMARY KEY
 	Options      []Option
 	Select       *Select
-	OnClose      Pos // of a script's EMIT ON WINDOW CLOSE; zero without
+	OnClose      Pos // of EMIT ON WINDOW CLOSE; zero without
 }
 
 // CreateSink is CREATE SINK [Name] FROM From WITH (...), or CREATE SINK Name WITH (...) AS Select.

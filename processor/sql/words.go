@@ -35,7 +35,7 @@ var lacking = []lack{
 	{[]string{"collate"}, "", "no collation: texts compare by their bytes"},
 	{[]string{"isnull", "notnull"}, "", "IS NULL or IS NOT NULL"},
 	{[]string{"match_recognize"}, "", "a fold, in a job's YAML file"},
-	{[]string{"emit"}, "", "options of the view, such as WITH (allowed_lateness = '1m')"},
+	{[]string{"emit"}, "", "EMIT ON WINDOW CLOSE at the end of a materialized view; or the option early of a sink"},
 	{[]string{"=="}, "the operator ==", "="},
 	{[]string{"&&", "&"}, "the operator &", "AND"},
 	{[]string{"|"}, "the operator |", "OR, or || to join texts"},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -17,6 +18,8 @@ type Deployment struct {
 	// Running returns the file of the job or pipe that runs under j's name, or nil, and the SQL that is kept with it.
 	// It is nil itself for a replay, which keeps nothing.
 	Running func(j *plan.Plan) (file []byte, sql string, _ error)
+	// Problems returns what is wrong with j's file under the versions that this job has pinned. It may be nil itself.
+	Problems func(j *plan.Plan) ([]string, error)
 	// Accepts reports whether the nodes' build and format allow j's file for a new generation.
 	Accepts func(j *plan.Plan) (bool, error)
 }
@@ -99,7 +102,7 @@ func (d Deployment) open(r result) (*File, error) {
 	if earlier == nil {
 		return corrected, refusal
 	}
-	if f, err := d.kept(r, earlier, refusal != nil); f != nil || err != nil {
+	if f, err := d.kept(r, earlier, corrected); f != nil || err != nil {
 		return f, err
 	}
 	if refusal != nil {
@@ -108,8 +111,8 @@ func (d Deployment) open(r result) (*File, error) {
 	return d.newestAccepted(r, corrected, earlier)
 }
 
-// kept returns the candidate with the version and the meaning of the running job, or nil.
-func (d Deployment) kept(r result, earlier []candidate, refused bool) (*File, error) {
+// kept returns the candidate with the version and the meaning of the running job, or nil. corrected is as for candidates.
+func (d Deployment) kept(r result, earlier []candidate, corrected *File) (*File, error) {
 	if d.Running == nil {
 		return nil, nil
 	}
@@ -128,17 +131,37 @@ func (d Deployment) kept(r result, earlier []candidate, refused bool) (*File, er
 		before.beside = schemasOf(file)
 	}
 	v, _ := before.runningAs(running)
+	if v == newest && corrected != nil {
+		lacks, err := d.lacksDeliveryFor(corrected)
+		if err != nil {
+			return nil, err
+		}
+		if lacks {
+			v = earlier[0].version
+		}
+	}
 	i := slices.IndexFunc(earlier, func(c candidate) bool { return c.version == v && c.plan.Meaning() == running.Meaning() })
 	if i < 0 {
 		return nil, nil
 	}
-	if refused {
+	if corrected == nil {
 		if _, err := before.openNewest(); err == nil { // it is the edit that is refused
 			return nil, nil
 		}
 	}
 	earlier[i].Warnings = r.keptWarnings(earlier[i].plan)
 	return earlier[i].File, nil
+}
+
+// lacksDeliveryFor reports whether a file needs plan.DeliveryPin, and the running job began without it. The job's own file can't tell:
+// without a sink it may be the same in all versions.
+func (d Deployment) lacksDeliveryFor(f *File) (bool, error) {
+	p, invalid := f.Plan()
+	if d.Problems == nil || invalid != nil {
+		return false, nil
+	}
+	problems, err := d.Problems(p)
+	return slices.ContainsFunc(problems, func(problem string) bool { return strings.Contains(problem, plan.NeedsDelivery) }), err
 }
 
 // newestAccepted returns the newest translation that the nodes accept. If there is none it returns the corrected one, and they say why.

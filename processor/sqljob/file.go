@@ -40,7 +40,7 @@ type File struct {
 
 	keyJobs []sinkKey
 	version version
-	report  []string // of the whole script, in that version
+	report  []dialect.Note // of the whole script in that version, and of its own sinks
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -131,42 +131,74 @@ func resultsInAnyEdition(ctx context.Context, text string) (_ []string, refusal 
 }
 
 // mergedReport returns the report of a script whose jobs may have different versions, with each line once.
-func mergedReport(files []*File) (report []string) {
-	seen := map[string]bool{}
+func mergedReport(files []*File) []string {
+	notes := map[dialect.Note]bool{}
 	for _, f := range files {
-		for _, line := range f.report {
-			if !seen[line] {
-				seen[line] = true
-				report = append(report, line)
-			}
+		for _, note := range f.report {
+			notes[note] = true
 		}
 	}
-	return report
+	return reportOf(files[0].Name, dialect.InOrder(notes))
 }
 
 // openNewest returns the translation that a new job gets.
 func (r result) openNewest() (*File, error) { return r.open(newest) }
 
 func (r result) open(v version) (*File, error) {
+	f, s, err := r.openTimed(v, timing{})
+	if s == nil || !s.mayGainByEventTime() || (err == nil && isValid(f)) {
+		return f, err
+	}
+	timed, _, errOfTimed := r.openTimed(v, timing{keeps: true})
+	if err == nil && (errOfTimed != nil || !isValid(timed)) {
+		return f, nil
+	}
+	return timed, errOfTimed
+}
+
+// isValid reports whether a new job can have a file.
+func isValid(f *File) bool {
+	p, err := f.Plan()
+	return err == nil && p.Review.Unfit == nil
+}
+
+// openTimed is open with one choice of timing. It also returns the script, if the text has been read.
+func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error) {
 	var t *dialect.Translation
-	s, root, err := r.translate(func() (_ *script, err error) {
+	s, root, err := r.translate(func() (s *script, err error) {
 		if t, err = dialect.TranslateContext(r.ctx, v.edition, r.text); err != nil {
 			return nil, err
 		}
-		return scriptOf(r.ctx, v.scalar, t.Statements, r.name)
+		if s, err = scriptOf(r.ctx, v.scalar, t.Statements, r.name); err == nil {
+			s.timing = chosen
+		}
+		return s, err
 	})
 	if err != nil {
-		return nil, inFile(r.file, err)
+		return nil, s, inFile(r.file, err)
 	}
 	translation, marks := write(root)
 	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates}
-	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder, version: v, report: reportOf(r.file, t)}
+	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder, version: v, report: t.Report}
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
 	f.Text = source.Attach(job.Bundle(translation, r.beside), job.MaxFileBytes)
 	if declares(s.view) {
 		f.Columns = lists.Map(s.outputs, func(o output) Column { return o.Column })
 	}
-	return f, nil
+	if !s.wantsFinalRows() {
+		return f, s, nil
+	}
+	p, invalid := f.Plan()
+	if invalid != nil { // whoever reads the file reports that
+		return f, s, nil
+	}
+	if err := s.checkFinal(p); err != nil {
+		return nil, s, inFile(r.file, err)
+	}
+	if dialect.IsScript(r.text) {
+		f.report = slices.Concat(f.report, s.waitNotes(p))
+	}
+	return f, s, nil
 }
 
 // inFile returns an *sql.Error as a job.ErrorList.

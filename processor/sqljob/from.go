@@ -28,6 +28,7 @@ type planner struct {
 	inPipe    bool
 	options   []sql.Option // of the view
 	choices   *choices
+	timing    *timing
 	wasPlain  bool // a binder was
 	functions map[string]*function
 
@@ -88,6 +89,7 @@ func tooManyStages(at sql.Node) error {
 func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 	p.ctx = file.ctx
 	p.choices = file.choices
+	p.timing = &file.timing
 	p.functions = map[string]*function{}
 	if file.view != nil {
 		p.options = file.view.Options
@@ -119,7 +121,7 @@ func (p *planner) try(file *script, q *sql.Select) ([]*stage, error) {
 		}
 		s.prompt = true
 	}
-	return s.finish()
+	return s.finish(file.showsAppendOnly())
 }
 
 func (p *planner) defineAll(relations []sql.Statement) error {
@@ -184,9 +186,12 @@ func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, 
 		}
 	}
 	r = &relation{from: f, names: lists.Filter([]string{f.Name.Text, f.As.Text}, func(name string) bool { return name != "" })}
-	if d.source != nil {
+	switch {
+	case d.source != nil:
 		s, err = p.topic(d.source, f)
-	} else {
+	case f.AsOf != nil:
+		s, err = p.lookedUpView(d, f)
+	default:
 		s, err = p.view(d, f)
 	}
 	if err != nil {

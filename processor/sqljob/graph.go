@@ -143,8 +143,12 @@ func (s *source) isTime(e sql.Expr) bool {
 // goesBy reports whether an expression is the time of the rows that the stage gives.
 func (s *stage) goesBy(e sql.Expr) bool {
 	switch {
-	case s.grouped || s.windows != nil || (s.over != nil && !s.over.forgets()):
+	case s.ranking != nil:
+		return s.ranksWithTime(e)
+	case s.grouped || s.windows != nil:
 		return false
+	case s.over != nil && !s.over.forgets():
+		return s.in.isTime(e) && s.over.timing.keepsTime()
 	case s.join != nil:
 		return s.requirePairTime(e, sql.Name{}) == nil
 	case s.union != nil:

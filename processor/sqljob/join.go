@@ -72,6 +72,9 @@ func (p *planner) join(written *sql.Join, left, right *operand, open []*conditio
 	j.on = b.record(sql.And(keyed, written.On))
 	for _, side := range j.sides {
 		side.asOf = b.record(side.asOf)
+		if side.versions != nil {
+			j.on = sql.And(j.on, side.versions.shown)
+		}
 	}
 	pairs, err := pairsOf(written.Using, operands)
 	if err = cmp.Or(b.err, err); err != nil {
@@ -232,7 +235,7 @@ func (j *join) checkLookup() error {
 	case !j.lookup:
 		return nil
 	case table.in.before != nil:
-		return sql.Errorf(table.asOf, sql.Unsupported, "a join without it, for the current rows", "FOR SYSTEM_TIME reads a table from a topic: only that has a history")
+		return sql.Errorf(table.asOf, sql.Unsupported, versionedExample, "FOR SYSTEM_TIME reads rows that have no history")
 	case !table.in.table:
 		return sql.Errorf(table.asOf, sql.WrongValue, "a PRIMARY KEY in CREATE TABLE "+table.in.create.Name.Written, "FOR SYSTEM_TIME reads a table, and this is a source of events")
 	case events.in.table:

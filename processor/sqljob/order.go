@@ -182,6 +182,9 @@ func (s *stage) filler() *sql.Call {
 	if s.version >= scalar.Corrected && len(s.groups) > 0 && s.inOrder {
 		return &sql.Call{Pos: s.Pos, Name: "first", Args: []sql.Expr{number(s, 1)}}
 	}
+	if s.showsAppendOnly && len(s.groups) > 0 && s.windows == nil {
+		return s.firstOfKey()
+	}
 	return &sql.Call{Pos: s.Pos, Name: "count"}
 }
 

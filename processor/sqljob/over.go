@@ -16,6 +16,7 @@ type sequence struct {
 	partition []sql.Expr
 	order     []sql.Order // the first is the event time
 	functions []*windowFunction
+	timing    *timing
 }
 
 // isRanking reports whether a call keeps the first rows of an order. One that numbers all rows has a frame.
@@ -59,7 +60,7 @@ func (b *binder) windowCall(call *sql.Call) sql.Expr {
 	bound := *call
 	bound.Args = lists.Map(call.Args, b.bind)
 	bound.Filter = b.bind(call.Filter)
-	along := &sequence{Pos: call.Over.Pos, partition: lists.Map(call.Over.PartitionBy, b.bind), order: slices.Clone(call.Over.OrderBy)}
+	along := &sequence{Pos: call.Over.Pos, timing: b.timing, partition: lists.Map(call.Over.PartitionBy, b.bind), order: slices.Clone(call.Over.OrderBy)}
 	for i := range along.order {
 		along.order[i].Expr = b.bind(along.order[i].Expr)
 	}

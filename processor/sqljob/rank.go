@@ -22,6 +22,7 @@ type ranking struct {
 	kept      []*column   // of each row
 	ofKey     bool        // it keeps the last row of a primary key, and no query has written it
 	where     scalar.Expr // its stage's counts, once it is written
+	timing    *timing     // nil unless a query has written its call
 }
 
 // rankingOf returns the first item of a SELECT that is a ranking, or nil.
@@ -52,6 +53,7 @@ func (b *binder) over(call *sql.Call) *ranking {
 		r.order[i].Expr = b.bind(r.order[i].Expr)
 	}
 	r.place = newPlace(call)
+	r.timing = b.timing
 	b.rankings = append(b.rankings, r)
 	return r
 }
@@ -253,6 +255,8 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 		return scalar.Aggregate{Name: "last", Args: []scalar.Expr{x}}
 	case r.byArrival(s) && r.n == 1:
 		return either("last", "first", x)
+	case s.showsAppendOnly && s.in.before != nil && s.keepsFirst():
+		return scalar.Aggregate{Name: "first", Args: []scalar.Expr{x}}
 	case r.byArrival(s) && s.in.before != nil:
 		return either("topn", "bottomn", x, untyped("$order"), n)
 	case r.byArrival(s) && !greatest: // of equal records the first wins

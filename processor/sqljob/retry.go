@@ -126,7 +126,10 @@ func withDefault(options []sql.Option, at sql.Node, name, value string) []sql.Op
 
 // viewOptions returns the options of the view that go into the job file. Without a watermark a record counts while its rows are kept.
 func (s *script) viewOptions() []sql.Option {
-	options := lists.Filter(s.view.Options, func(o sql.Option) bool { return strings.Join(o.Path, ".") != inclusiveOption })
+	options := lists.Filter(s.view.Options, func(o sql.Option) bool {
+		name := strings.Join(o.Path, ".")
+		return name != inclusiveOption && (name != eventTimeOption || s.version < scalar.Lossless)
+	})
 	if !s.choices.unbounded {
 		return options
 	}

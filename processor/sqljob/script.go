@@ -2,6 +2,7 @@ package sqljob
 
 import (
 	"fmt"
+	"io/fs"
 	"regexp"
 	"strings"
 
@@ -40,11 +41,13 @@ func Import(name string, written []byte) (text string, report []string, _ error)
 	if !dialect.IsScript(text) {
 		return text, nil, nil
 	}
-	return t.String(), reportOf(name, t), nil
+	// Only the jobs' plans tell what rows wait for. A job that is refused, or lacks its schema, adds nothing to the report.
+	files, _ := OpenAll(name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist })
+	return t.String(), mergedReport(append([]*File{{Name: name, report: t.Report}}, files...)), nil
 }
 
-func reportOf(name string, t *dialect.Translation) []string {
-	return lists.Map(t.Report, func(n dialect.Note) string { return fmt.Sprintf("%s:%d:%d: %s", name, n.Line, n.Column, n.Text) })
+func reportOf(name string, notes []dialect.Note) []string {
+	return lists.Map(notes, func(n dialect.Note) string { return fmt.Sprintf("%s:%d:%d: %s", name, n.Line, n.Column, n.Text) })
 }
 
 var reportLine = regexp.MustCompile(`(?i)\.sql:\d+:\d+: (ignored|replaced): `)

@@ -80,7 +80,7 @@ func take(all []sql.Expr, matches func(sql.Expr) bool) (rest, taken []sql.Expr) 
 // push makes a condition one of the source whose columns it has, and reports whether there is one that can test it.
 func (j *join) push(e sql.Expr) bool {
 	i := j.sideOf(e)
-	if i < 0 || j.sides[i].in.needsFunction(e) != nil {
+	if i < 0 || j.sides[i].in.needsFunction(e) != nil || j.sides[i].versions != nil {
 		return false
 	}
 	j.sides[i].where = sql.And(j.sides[i].where, e)

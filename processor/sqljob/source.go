@@ -112,7 +112,7 @@ func newSource(v scalar.Version, c *sql.CreateSource, inPipe bool, prefix ...str
 			return nil, err
 		}
 	}
-	return s, cmp.Or(s.setTime(c.Watermark), s.setKey(c.Key), s.settleKeyFields(), s.setUnique())
+	return s, cmp.Or(refuseOwnEnvelope(s.node.part("envelope")), s.setTime(c.Watermark), s.setKey(c.Key), s.settleKeyFields(), s.setUnique())
 }
 
 // declareGiven makes columns of the fields that the source's function returns.

@@ -15,14 +15,15 @@ import (
 // view computes for it. So a projection or a filter costs no stage.
 type stage struct {
 	sql.Pos
-	version scalar.Version
-	name    string
-	in      *source // nil with a join
-	join    *join
-	union   *union    // nil without; in is then empty
-	over    *sequence // nil without window functions
-	where   sql.Expr
-	windows *windowing // nil if the rows are in none
+	version  scalar.Version
+	name     string
+	in       *source // nil with a join
+	join     *join
+	union    *union    // nil without; in is then empty
+	over     *sequence // nil without window functions
+	versions *versions // nil unless it reads a versioned view
+	where    sql.Expr
+	windows  *windowing // nil if the rows are in none
 	// counts is a condition on records that are in their sessions already. The others prolong a session, and add nothing to it.
 	counts sql.Expr
 
@@ -36,11 +37,12 @@ type stage struct {
 	next     *stage     // nil until it is closed; other readers are forks of it
 	exploded bool       // its readers get a row for each element of a list
 	// inOrder says that a later stage goes by the order of events.
-	inOrder   bool
-	global    bool     // its file says so; see markGlobal
-	prompt    bool     // it selects records, and they shall wait for no watermark
-	eventTime sql.Expr // of the rows that it reads, if its aggregates go by that; see followEvents
-	node      *node    // once it is written
+	inOrder         bool
+	global          bool     // its file says so; see markGlobal
+	showsAppendOnly bool     // its aggregates shall show the plan that its rows never change, if that is so
+	prompt          bool     // it selects records, and they shall wait for no watermark
+	eventTime       sql.Expr // of the rows that it reads, if its aggregates go by that; see followEvents
+	node            *node    // once it is written
 
 	dates []string // of the last stage: the names of its results that are dates
 }
@@ -200,8 +202,8 @@ func (s *stage) neverNull(e sql.Expr) bool {
 	return c != nil && (c.notNull || c.source != nil && c.source.isEventTime(e) && !c.source.table)
 }
 
-// finish makes the stage the last one, and returns all stages, each with its node.
-func (s *stage) finish() (stages []*stage, err error) {
+// finish makes the stage the last one, and returns all stages, each with its node. They all get showsAppendOnly.
+func (s *stage) finish(showsAppendOnly bool) (stages []*stage, err error) {
 	if s.ranking.pending() {
 		return nil, s.ranking.unbounded()
 	}
@@ -235,10 +237,12 @@ func (s *stage) finish() (stages []*stage, err error) {
 		if err := s.useOwn(); err != nil {
 			return nil, err
 		}
+		s.showsAppendOnly = showsAppendOnly
 		s.askForOrder()
 		s.followEvents()
 	}
 	markGlobal(stages)
+	readByEventTime(stages)
 	var names []string
 	for _, s := range stages[:len(stages)-1] {
 		s.name = freeName(plainName(cmp.Or(s.name, s.kind())), names)

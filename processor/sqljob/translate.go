@@ -24,6 +24,10 @@ type script struct {
 	outputs   []output          // once the view is planned, if it declares columns or has a flat sink
 	dates     []string          // as of its last stage
 	choices   *choices          // of its planners
+	timing    timing
+	stages    []*stage // once the view is planned
+
+	appendsOnce []*sql.CreateSink // the sinks that reject corrections, once they are written
 
 	declared *sql.CreateView // the view before chooseKey
 	jobKey   sinkKey         // nil unless the script is that of a key job
@@ -85,6 +89,11 @@ func (s *script) jobFile() (*node, error) {
 	if err != nil {
 		return nil, err
 	}
+	asked, err := s.asksForEventTime()
+	if err != nil {
+		return nil, err
+	}
+	s.timing.keeps = s.timing.keeps || asked
 	s.chooseKey()
 	stages, err := stagesOf(s, s.view.Select, false)
 	if err == nil && (s.dropUnusedWatermark(stages) || (s.version.HasTimeTypes() && refineEventTimes(stages))) {
@@ -94,6 +103,7 @@ func (s *script) jobFile() (*node, error) {
 		return nil, err
 	}
 	last := stages[len(stages)-1]
+	s.stages = stages
 	s.dates = last.dates
 	root := last.node
 	root.Pos = s.view.Pos
@@ -101,13 +111,20 @@ func (s *script) jobFile() (*node, error) {
 	if len(stages) > 1 {
 		root.add(tall(mapping(s.view, "stages", lists.Map(stages[:len(stages)-1], func(s *stage) *node { return s.node })...)))
 	}
-	if err := cmp.Or(s.checkOnClose(stages), s.addSinks(root), setViewOptions(stages, s.viewOptions())); err != nil {
+	if err := cmp.Or(s.addSinks(root), setViewOptions(stages, s.viewOptions())); err != nil {
 		return nil, err
 	}
 	s.sendEverywhere(root)
+	if err := s.sendOnClose(root); err != nil {
+		return nil, err
+	}
 	// The job file has this default only where there are stages or a select.
 	if w := root.part("window"); len(stages) == 1 && last.grouped && last.windows == nil && len(w.parts) == 1 && s.sinks != nil {
-		w.add(text(s.view, "every", "1s"))
+		every := "1s"
+		if s.version >= scalar.Lossless {
+			every = "change"
+		}
+		w.add(text(s.view, "every", every))
 	}
 	if s.version >= scalar.Corrected {
 		followZone(stages)
@@ -159,6 +176,9 @@ func (s *script) addSinks(root *node) error {
 		}
 		if err := s.flatten(sink.parts[0], c); err != nil {
 			return err
+		}
+		if rejectsCorrections(c) {
+			s.appendsOnce = append(s.appendsOnce, c)
 		}
 		sinks.add(sink)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -133,5 +134,40 @@ func TestAnEarlierTranslationGetsItsStartupFromItsSQL(t *testing.T) {
 	}
 	if anew := Retranslate(t.Context(), running); anew == nil || !anew.Sources()[0].Startup.Transient() {
 		t.Error("the newest translation has no startup")
+	}
+}
+
+func TestASinkThatIsAddedToAnOlderJobNeedsNoReplay(t *testing.T) {
+	const (
+		view = "CREATE SOURCE s (k INT) WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS SELECT k, count(*) FROM s GROUP BY k;"
+		sink = "CREATE SINK FROM v WITH (kafka.topic = 'v')"
+	)
+	for began, want := range map[uint32]string{16: "every: 1s", 17: "every: change"} {
+		d := OfNode(format.Newest, func(string) []byte { return translated(t, ofFormat16, view) })
+		d.Problems = func(j *plan.Plan) ([]string, error) {
+			_, invalid := job.Load(j.Name, j.File, job.BuiltinsAt(began))
+			return []string{fmt.Sprint(invalid)}, nil
+		}
+		f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(view+sink), beside))
+		if err != nil || !strings.Contains(string(f.Translation()), want) {
+			t.Errorf("a job of format %d lacks %q: %v", began, want, err)
+		}
+	}
+}
+
+func TestFormat16GetsATranslationWithoutTheOptionsOfDelivery(t *testing.T) {
+	const (
+		native = "CREATE SOURCE s (k INT) WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS SELECT k, count(*) FROM s GROUP BY k"
+		sink   = "; CREATE SINK FROM v WITH (kafka.topic = 'v')"
+	)
+	script := strings.Replace(minuteCounts, "'print'", "'kafka', 'topic' = 'v', 'format' = 'json'", 1)
+	for _, text := range []string{native + sink, script} {
+		f, err := only(OpenAt(t.Context(), OfNode(16, func(string) []byte { return nil }), "x.sql", []byte(text), beside))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := job.Load(f.Name, f.Text, job.BuiltinsAt(16)); err != nil || !strings.Contains(fmt.Sprint(f.Warnings), "needs format 17") {
+			t.Errorf("%s has the warnings %q: %v", f.Translation(), f.Warnings, err)
+		}
 	}
 }

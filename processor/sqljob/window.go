@@ -244,10 +244,7 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 		return s.requirePairTime(e, name)
 	case s.goesBy(e):
 		return nil
-	case s.followsRows():
-		return sql.Errorf(w.call, sql.Unsupported, "GROUP BY date_trunc('hour', ts) or date_bin, without a window after FROM; or only RANGE with an interval",
-			"after LAG, ROWS or an unbounded frame any row may still change, so no window could close")
-	case !s.grouped && (s.union != nil || (s.in.before != nil && !s.in.before.grouped)):
+	case s.followsRows(), !s.grouped && (s.union != nil || (s.in.before != nil && !s.in.before.grouped)):
 		return notTheTime(name)
 	case s.grouped || s.in.before != nil || s.in.table:
 		return sql.Errorf(w.call, sql.Unsupported, "windows in the query that these rows come from; or the source's option unique, to drop repeats",
@@ -257,7 +254,7 @@ func (s *stage) requireTime(e sql.Expr, name sql.Name, w *windowing) error {
 }
 
 func notTheTime(name sql.Name) error {
-	return sql.Errorf(name, sql.WrongValue, "an event time that has only passed lookups, joins within an interval and UNION ALL of events; or window_time",
+	return sql.Errorf(name, sql.WrongValue, "an event time that has only passed keep-first deduplication, OVER, lookups, joins within an interval and UNION ALL; or window_time",
 		"%s is not the time of these rows", name.Written)
 }
 

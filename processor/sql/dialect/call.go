@@ -39,8 +39,7 @@ func (sc *scope) call(c *sql.Call) (none meaning.Typed) {
 // ordered translates a call whose OVER has an order. Flink's streams have their own rules for rows of equal time.
 func (sc *scope) ordered(c *sql.Call) meaning.Typed {
 	by := sc.columnOf(c.Over.OrderBy[0].Expr)
-	by.useAsTime()
-	sc.checkStateTTL(c, by)
+	sc.noteOrder(c, by)
 	switch frame := c.Over.Frame; {
 	case !sc.isFlink() || sc.batch || len(c.Over.OrderBy) > 1:
 	case c.Name == "lag":

@@ -143,10 +143,8 @@ func (r *result) onClose() (at sql.Pos) {
 	if r.of.view != nil {
 		at = r.of.view.OnClose
 	}
-	for _, o := range r.all {
-		if o.table != nil && (o == r.of || r.viewOfSink(o) == r.of) {
-			at = cmp.Or(at, o.table.OnClose)
-		}
+	for _, t := range r.sinkTables() {
+		at = cmp.Or(at, t.OnClose)
 	}
 	return at
 }

@@ -38,6 +38,9 @@ func (sc *scope) from(f *sql.From) *sql.From {
 	default:
 		sc.checkHints(f)
 		in := sc.read(f.Name)
+		if f.AsOf != nil {
+			in = sc.versionsOf(in)
+		}
 		out = in.readBy(f.Name)
 		r.columns = in.columns
 		r.source = in.source
@@ -100,6 +103,7 @@ func (sc *scope) withNamed(n sql.Name) *withQuery {
 
 func (sc *scope) join(j *sql.Join) *sql.Join {
 	out := &sql.Join{Pos: j.Pos, Type: j.Type}
+	sc.noteJoin(j)
 	first := len(sc.relations)
 	out.Left = sc.from(j.Left)
 	if c := sc.constantsOf(j.Right); c != nil {
@@ -167,11 +171,11 @@ func (sc *scope) asOf(e sql.Expr, table *relation) sql.Expr {
 		events.stamps = true
 	}
 	at := events.columnOf(e)
-	at.useAsTime()
-	if s := table.source; s != nil && at.isArrival() {
-		s.byArrival = true
-	} else if s != nil {
-		s.byWatermark = true
+	sc.useAsTime(at)
+	for _, s := range sc.sourcesOf(table) {
+		s.lookedUp = true
+		s.byArrival = s.byArrival || at.isArrival()
+		s.byWatermark = s.byWatermark || !at.isArrival()
 	}
 	return events.expr(e).Expr
 }

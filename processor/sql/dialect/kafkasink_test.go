@@ -26,7 +26,7 @@ func TestTheOptionsOfKafkasRecordsAreFollowedOrRefused(t *testing.T) {
 	ignoredOption := regexp.MustCompile(`ignored: [\w-]+\.`)
 	withMap := strings.NewReplacer("(id BIGINT)", "(m MAP<STRING, INT>)", "SELECT id", "SELECT MAP[shopId, n]")
 	for _, c := range []struct{ script, follows, refuses string }{
-		{script: table("'sink.partitioner' = 'round-robin', 'json.encode.decimal-as-plain-number' = 'true', " + dropping + ", " + spreading), follows: "kafka.times = 'sql')"},
+		{script: table("'sink.partitioner' = 'round-robin', 'json.encode.decimal-as-plain-number' = 'true', " + dropping + ", " + spreading), follows: "kafka.times = 'sql', kafka.corrections = 'reject')"},
 		{script: table("'sink.partitioner' = 'fixed'"), follows: "kafka.partitioner = 'first'"},
 		{script: table("'value.json.encode.ignore-null-fields' = 'true'"), follows: "kafka.json_style = 'omit_nulls'"},
 		{script: table(keyed + "'key.json.encode.decimal-as-plain-number' = 'false'"), follows: "kafka.key_json_style = 'short_decimals'"},

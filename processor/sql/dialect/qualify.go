@@ -42,6 +42,7 @@ func (r *result) qualified(q *sql.Select, with *withQuery, outer *scope) rows {
 	out := all.selecting(all.columns[:len(all.columns)-(len(inner.Items)-len(q.Items))])
 	sc := &scope{result: r, relations: []*relation{{columns: all.columns, arrival: all.arrival}}}
 	sc.limitDenseRanks(where)
+	sc.limitNumberings(where)
 	for _, c := range out.columns {
 		c.lastPlace = nil
 	}

@@ -25,6 +25,7 @@ type withQuery struct {
 func (r *result) query(q *sql.Select, with *withQuery, outer *scope) rows {
 	defer r.enter(q)()
 	r.relates = r.relates || outer != nil || relatesRows(q)
+	r.noteClauses(q, outer != nil)
 	for _, v := range q.With {
 		with = &withQuery{view: v, before: with}
 	}
@@ -90,6 +91,7 @@ func (sc *scope) selection(q *sql.Select) rows {
 		sc.joinLists(out.Select)
 	}
 	sc.limitDenseRanks(q.Where)
+	sc.limitNumberings(q.Where)
 	sc.cutByGroupWindow(q, out.Select)
 
 	sc.stamps = !q.Distinct
@@ -107,6 +109,9 @@ func (sc *scope) selection(q *sql.Select) rows {
 		refuse(q, "", "the query has no columns")
 	}
 
+	if slices.ContainsFunc(q.Items, hasOver) {
+		out.markOrdered()
+	}
 	sc.aliases = q.Items
 	for _, e := range q.GroupBy {
 		switch i := position(e, out); {
@@ -127,6 +132,7 @@ func (sc *scope) selection(q *sql.Select) rows {
 		out.Having = both(out.Having, sql.Fill(q, "count(*) > 0"))
 	}
 	checkSessions(q)
+	sc.noteGroups(q)
 	sc.checkRegrouping(q, lists.Map(q.GroupBy, sc.columnOf))
 	if q.Distinct {
 		sc.checkRegrouping(q, out.columns)
@@ -169,6 +175,7 @@ func (sc *scope) item(e sql.Expr, name string) (sql.Expr, column) {
 	x := sc.expr(e)
 	c := sc.columnOf(e).handedOn(name)
 	c.typ = x.Type
+	c.numbering = sc.numberingOf(e)
 	return x.Expr, c
 }
 

@@ -33,6 +33,9 @@ type reading struct {
 	keyPrefix string
 	keeps     string // of RisingWave's rows with one primary key: overwrite for the last, else the first
 
+	// impliedGroup is where Flink's default makes the source begin at the offsets of its consumer group; nil otherwise.
+	impliedGroup *sql.Literal
+
 	latest *sql.Literal // the option that says to begin at the end; nil without
 	since  *sql.Literal // the least timestamp of a record, in milliseconds; nil without
 }
@@ -283,8 +286,11 @@ func (o *options) startup(r *reading) {
 		refuse(mode, "the earliest offset", "the startup mode %q is not supported for a table of changes, which is read from its first record", mode.Text)
 	case name == "group-offsets" && o.Edition >= Lossless && o.has(groupID...):
 		o.startAtGroup(mode)
+	case name == "" && r.changes == "" && o.Edition >= Lossless && o.has(groupID...):
+		r.impliedGroup = mode
+		o.startAtGroup(mode)
 	case name == "" || name == "group-offsets":
-		o.note(mode, "replaced: the start at the group's offsets (group-offsets) by the topic's first record; SET 'watershed.start' chooses a time")
+		o.noteFirstRecord(mode)
 	case name == "latest" && r.changes != "":
 		o.note(mode, "replaced: the start at the latest offset. A table of changes is read from its first record")
 	case name == "latest":

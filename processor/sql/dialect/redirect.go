@@ -59,8 +59,8 @@ func (o *options) isSupportedSink() bool {
 	return slices.Contains([]string{"kafka", "upsert-kafka", "postgres"}, connector)
 }
 
-// redirected returns the options of the topic that stands for a sink. It has upserts if the sink has a key.
-func (o *options) redirected(to *object, connector *sql.Literal) []sql.Option {
+// redirectTo sets the options of the topic that stands for a sink. It has upserts if the sink has a key.
+func (o *options) redirectTo(to *object, connector *sql.Literal) {
 	topic := o.redirect + to.name.Text
 	o.set("kafka.topic", topic)
 	key := o.take("primary_key")
@@ -68,5 +68,4 @@ func (o *options) redirected(to *object, connector *sql.Literal) []sql.Option {
 	o.setForm(o.table.Key != nil || (key.Text != "" && !appends))
 	o.setKey("kafka", key)
 	o.note(connector, "replaced: the connector %s by flat rows in JSON, in the topic %s", cmp.Or(strict.Shorten(connector.Text), "of this table's catalog"), topic)
-	return o.finish(anyOption)
 }

@@ -22,6 +22,11 @@ type result struct {
 	relates   bool // one of its queries relatesRows or is a subquery, or it reads a result that has state
 	daysInUTC bool // it has windows that the option window.zone would move
 	arrives   bool // the rows of all its inserts have an arrival
+	keepsTime bool // it goes by a time whose rows have passed a ranking or a window function
+
+	firing
+	numberings []*numbering
+	expires    *sql.Literal // Flink's state TTL, if the job's ttl stands for it
 
 	inputs  map[*object]*input
 	order   []*input  // each after those that it reads
@@ -75,9 +80,13 @@ func (s *script) resultOf(o *object) *result {
 		})
 	}
 	r.columns = q.columns
+	r.settleNumberings()
+	r.followStateTTL()
+	r.keepEventTime(v)
 	r.writeInputs()
 	r.setStart()
 	v.Options = r.options
+	r.setStateTTL(v)
 	for _, own := range s.ownOf(o) {
 		v.Options = override(v.Options, own)
 	}
@@ -221,6 +230,7 @@ func (r *result) viewRows(v *sql.CreateView, with *withQuery) rows {
 			r.options = override(r.options, own)
 		}
 	}
+	r.closes = r.closes || v.OnClose != (sql.Pos{})
 	return r.renamed(r.query(v.Select, with, nil), namesOf(v.Columns))
 }
 
@@ -228,6 +238,7 @@ func (r *result) viewRows(v *sql.CreateView, with *withQuery) rows {
 func (r *result) resultInput(o *object) *input {
 	other := r.resultOf(o)
 	r.relates = r.relates || !other.isStateless()
+	r.inheritFiring(other)
 	for _, s := range other.sources {
 		if !slices.Contains(r.sources, s) {
 			r.sources = append(r.sources, s)
@@ -313,6 +324,7 @@ func (r *result) assigned(q rows, in *sql.Insert, defs []sql.ColumnDef) rows {
 			e = must(r.Assign(meaning.Typed{Expr: q.Items[at].Expr, Type: q.columns[at].typ}, def.Type)).Expr
 			c.typ = c.typ.WithZerosOf(q.columns[at].typ)
 			c.fields = q.columns[at].fields
+			c.ordered = q.columns[at].ordered
 		}
 		out.add(e, c)
 	}

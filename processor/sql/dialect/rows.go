@@ -76,7 +76,15 @@ func (q rows) firstOfEach(key []sql.Expr, order []sql.Order) rows {
 	place := q.add(&sql.Call{Pos: q.Pos, Name: "row_number", Over: over}, column{name: "place"})
 	first := q.selecting(shown)
 	first.Where = sql.Fill(q, "$1 = 1", reference(place))
+	first.markOrdered()
 	return first
+}
+
+// markOrdered notes that the rows have passed a ranking or a window function.
+func (q rows) markOrdered() {
+	for _, c := range q.columns {
+		c.ordered = true
+	}
 }
 
 // maxKey is how many parts the key of a stage may have.
@@ -138,7 +146,8 @@ func (s *script) combined(c sql.Compound, left, right rows) rows {
 	for i, a := range left.columns {
 		b := right.columns[i]
 		s.count(c, len(a.fields)+len(b.fields))
-		out.columns = append(out.columns, &column{name: a.name, typ: s.Engine.Common(a.typ, b.typ), fields: slices.Concat(a.fields, b.fields)})
+		out.columns = append(out.columns, &column{name: a.name, typ: s.Engine.Common(a.typ, b.typ), fields: slices.Concat(a.fields, b.fields),
+			ordered: a.ordered || b.ordered})
 	}
 	if c.Op != "UNION" || !c.All {
 		s.useAsKey(out.columns...)

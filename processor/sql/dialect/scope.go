@@ -17,6 +17,8 @@ type column struct {
 	fields    []*field     // those of sources that it hands on as they are
 	rolledUp  bool         // it is a key of grouping sets
 	lastPlace *sql.Literal // of a DENSE_RANK that no WHERE has limited yet: the rows end there
+	numbering *numbering   // that gives it; else nil
+	ordered   bool         // its rows have passed a ranking or a window function
 	translate func()       // what a source does when it is first read; else nil
 }
 
@@ -30,7 +32,7 @@ func (c *column) load() {
 
 // handedOn returns the column as a query gives it that selects it.
 func (c *column) handedOn(name string) column {
-	return column{name: name, typ: c.typ, fields: c.fields, rolledUp: c.rolledUp}
+	return column{name: name, typ: c.typ, fields: c.fields, rolledUp: c.rolledUp, ordered: c.ordered}
 }
 
 // relation is what stands after FROM.
@@ -283,7 +285,7 @@ func (sc *scope) condition(e sql.Expr) sql.Expr {
 		}
 		if found := sc.mentions(e); ofSeveral(found) {
 			for _, m := range found {
-				m.useAsTime()
+				sc.useAsTime(m.column)
 			}
 		}
 		return false

@@ -347,9 +347,14 @@ func (s *script) translate() *Translation {
 			s.note(o.name, "ignored: %s, which no result needs", o.written)
 		}
 	}
-	return &Translation{Statements: s.statements, OnlyOrder: !s.stamped, Report: slices.SortedFunc(maps.Keys(s.notes), func(a, b Note) int {
+	return &Translation{Statements: s.statements, OnlyOrder: !s.stamped, Report: InOrder(s.notes)}
+}
+
+// InOrder returns a set of notes in the order of their script.
+func InOrder(notes map[Note]bool) []Note {
+	return slices.SortedFunc(maps.Keys(notes), func(a, b Note) int {
 		return cmp.Or(a.Character-b.Character, strings.Compare(a.Text, b.Text))
-	})}
+	})
 }
 
 func (o *object) isResult() bool { return o.inserts != nil || (o.view != nil && o.view.Materialized) }

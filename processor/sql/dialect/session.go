@@ -35,10 +35,10 @@ func (s *script) setInSession(st *sql.Set) (done bool) {
 	}
 	s.session = append(s.session, st)
 	switch st.Name {
-	case idleTimeout, lateFire, allowLateness:
+	case idleTimeout, earlyFire, lateFire, allowLateness:
 		return true
 	case stateTTL:
-		s.note(st, "replaced: %s %s", stateTTL, keptState)
+		s.note(st, "replaced: %s in aggregates and joins %s", stateTTL, keptState)
 		return true
 	}
 	if !st.Reset {
@@ -89,14 +89,18 @@ func hasOption(options []sql.Option, name string) bool {
 	return slices.ContainsFunc(options, func(o sql.Option) bool { return nameOf(o) == name })
 }
 
-// followFiring has windows count late records if Flink would fire for them. Queries see open windows anyway, but sinks don't.
+// followFiring notes whether the engine sends windows that are open, and has them count late records if Flink would fire for those.
 func (r *result) followFiring(by *column, w sql.Window) {
 	if r.batch {
 		return
 	}
+	r.early = r.early || !r.isFlink()
 	if early := r.setting(earlyFire); isTrue(early) && r.hasSink() {
-		refuse(early, "no such setting, if rows may wait for the window's end; or GROUP BY a rounded time, such as FLOOR(ts TO DAY), which sends each change",
-			"%s is not supported for the windows in line %d", earlyFire, w.Line)
+		if !r.takesChanges(r.of.table) {
+			refuse(early, "a sink of upserts; or no such setting", "%s makes the rows of the windows in line %d change, and %s takes each row once", earlyFire, w.Line, r.of.written)
+		}
+		r.early = true
+		r.note(early, "replaced: firing early after a delay by sending each change of a window")
 	}
 	lateness := cmp.Or(r.setting(allowLateness), r.setting(stateTTL))
 	if lateness == nil || !isTrue(r.setting(lateFire)) || by.isArrival() {
@@ -111,20 +115,6 @@ func (r *result) followFiring(by *column, w sql.Window) {
 
 // defaultRetention is that of a job with windows, in milliseconds.
 const defaultRetention = 7 * day
-
-// checkStateTTL refuses to keep the first row of each key for ever, if Flink would forget the key and let another row pass.
-// by is what the call is ordered by.
-func (sc *scope) checkStateTTL(c *sql.Call, by *column) {
-	byTime := by.isArrival() || slices.ContainsFunc(by.fields, (*field).hasWatermark)
-	inWindows := slices.ContainsFunc(c.Over.PartitionBy, func(e sql.Expr) bool { return isBound(sc.columnOf(e).name) })
-	if c.Name != "row_number" || !byTime || c.Over.OrderBy[0].Descending || inWindows || sc.batch {
-		return
-	}
-	if ttl := sc.setting(stateTTL); millisOf(ttl) > 0 && !hasOption(sc.ownOf(sc.of), "ttl") {
-		refuse(ttl, "no such setting, to keep one row of each key for ever; or a day or a window in PARTITION BY; or SET 'watershed.ttl' beside it",
-			"%s is not supported for the deduplication in line %d: a key would never pass again", stateTTL, c.Line)
-	}
-}
 
 // checkSearchPath refuses a name whose relation may depend on RisingWave's search path.
 func (s *script) checkSearchPath(n sql.Name) {

@@ -20,8 +20,11 @@ func (r *result) addSink(to *object) {
 		r.note(connector, "replaced: the connector %s by no sink. `watershed watch %s` prints the rows", cmp.Or(connector.Text, "of this table"), strict.JobName(r.name.Text))
 		return
 	}
+	forced := isTrue(r.sinkOptions(to).take("force_append_only"))
 	if r.redirect != "" && !r.sinkOptions(to).isSupportedSink() {
-		r.statements = append(r.statements, &sql.CreateSink{Pos: to.table.Pos, From: r.name, Options: o.redirected(to, connector)})
+		o.redirectTo(to, connector)
+		r.setDelivery(o, forced)
+		r.statements = append(r.statements, &sql.CreateSink{Pos: to.table.Pos, From: r.name, Options: o.finish(anyOption)})
 		return
 	}
 	switch connector.Text {
@@ -41,6 +44,7 @@ func (r *result) addSink(to *object) {
 		refuse(connector, otherSinks, "the connector %q is not supported for a sink", strict.Shorten(connector.Text))
 	}
 	o.setMetadata(connector.Text)
+	r.setDelivery(o, forced)
 	o.refuseEffective(ofSinks)
 	r.statements = append(r.statements, &sql.CreateSink{Pos: to.table.Pos, From: r.name, Options: o.finish(operational)})
 }
@@ -135,8 +139,7 @@ func (o *options) setForm(upserts bool) {
 		o.set("kafka.form", "upsert")
 	} else {
 		o.set("kafka.form", "append")
-		o.note(o.table.Name, "replaced: one topic by one in each region, with the rows of all. "+
-			"Windows, lookups and OVER wait for a later record, and for a lost region (docs/reference/flat.md)")
+		o.note(o.table.Name, "replaced: one topic by one in each region, with the rows of all")
 	}
 }
 

@@ -26,6 +26,11 @@ type source struct {
 	byWatermark bool
 	byArrival   bool
 	byTimestamp bool // Kafka's own, which may go back
+	// firstByArrival says that the first record of each key is kept. settleNumberings decides whether that makes it go byArrival.
+	firstByArrival bool
+
+	lookedUp bool // FOR SYSTEM_TIME reads it
+	keyed    bool // that gives the primary key of its events a meaning
 }
 
 // field is a column of a source.
@@ -104,10 +109,13 @@ func (s *source) records(in *input) rows {
 	if !s.dropsRepeats() {
 		return q
 	}
-	s.byArrival = true
-	key := lists.Map(s.table.Key, func(n sql.Name) sql.Expr { return reference(s.spelled(n)) })
 	last := s.keeps == "overwrite"
-	return q.firstOfEach(key, []sql.Order{{Expr: reference(named(at, recordTime)), Descending: last, NullsFirst: last}})
+	if last || s.Edition < Lossless {
+		s.byArrival = true
+	} else {
+		s.firstByArrival = true
+	}
+	return s.oneOfEachKey(q, last)
 }
 
 const recordTime = "$timestamp"
@@ -207,7 +215,7 @@ func (s *source) addLocal(f *field) {
 // create returns the source of one of the topics.
 func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	c := &sql.CreateSource{Pos: s.table.Pos, Name: name, Table: s.changes != "", Watermark: s.watermark()}
-	c.Options = append([]sql.Option{option(topic, "topic", topic.Text)}, s.reading.options...)
+	c.Options = append([]sql.Option{option(topic, "topic", topic.Text)}, s.optionsWithStartup()...)
 	if c.Watermark != nil && !slices.ContainsFunc(c.Options, func(o sql.Option) bool { return nameOf(o) == "max_future" }) {
 		c.Options = append(c.Options, option(c.Watermark.Column, "max_future", "none")) // no time is implausible to those engines
 	}
@@ -227,7 +235,7 @@ func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 	for _, n := range s.table.Key {
 		if c.Table {
 			c.Key = append(c.Key, s.named(n))
-		} else if s.isFlink() {
+		} else if s.isFlink() && !s.keyed {
 			s.note(s.table.Key[0], "ignored: the primary key of a topic of events")
 		}
 	}
@@ -326,6 +334,9 @@ func (s *source) watermark() *sql.Watermark {
 		return nil
 	case !s.isFlink():
 		s.note(w.Column, "replaced: dropping all records behind the WATERMARK. A record is late only if its window has closed")
+	}
+	if s.firstByArrival {
+		s.note(w.Column, "replaced: the order of arrival in %s, which also goes by this WATERMARK, by that of Kafka's timestamps and then of offsets", s.name.Text)
 	}
 	return &sql.Watermark{Column: s.named(w.Column), As: sql.Rewrite(w.As, func(e sql.Expr) sql.Expr {
 		if c, ok := e.(*sql.Column); ok && len(c.Path) == 1 {

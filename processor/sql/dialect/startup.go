@@ -1,6 +1,9 @@
 package dialect
 
-import "github.com/watershed-db/watershed/processor/sql"
+import (
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/sql"
+)
 
 var groupID = []string{"properties.group.id", "connector.properties.group.id"}
 
@@ -26,4 +29,17 @@ func (o *options) startAtGroup(mode *sql.Literal) {
 	case "none":
 		o.note(mode, "replaced: the failure for a partition without a committed offset by the start at its first record")
 	}
+}
+
+func (s *script) noteFirstRecord(mode sql.Node) {
+	s.note(mode, "replaced: the start at the group's offsets (group-offsets) by the topic's first record; SET 'watershed.start' chooses a time")
+}
+
+// optionsWithStartup returns the source's options. One that is looked up is a table, which is read from its first record.
+func (s *source) optionsWithStartup() []sql.Option {
+	if s.impliedGroup == nil || !s.lookedUp {
+		return s.reading.options
+	}
+	s.noteFirstRecord(s.impliedGroup)
+	return lists.Filter(s.reading.options, func(o sql.Option) bool { return o.Path[0] != "startup" })
 }

@@ -36,7 +36,7 @@ func (sc *scope) cut(r *relation, w *sql.Window) *sql.Window {
 
 // windowBy translates windows that go by a column, and returns the type of their bounds.
 func (r *result) windowBy(by *column, w sql.Window) (*sql.Window, meaning.Type) {
-	by.useAsTime()
+	r.useAsTime(by)
 	r.followFiring(by, w)
 	w.Time = named(w.Time, by.name)
 	w.Args = lists.Map(w.Args, func(e sql.Expr) sql.Expr {
@@ -47,7 +47,7 @@ func (r *result) windowBy(by *column, w sql.Window) (*sql.Window, meaning.Type) 
 		return i
 	})
 	if by.isArrival() {
-		r.note(w, "replaced: windows of processing time by those of Kafka's timestamps. A quiet topic closes none")
+		r.note(w, "replaced: windows of processing time by those of Kafka's timestamps")
 	}
 	if !r.isFlink() {
 		return &w, by.typ

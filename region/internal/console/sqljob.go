@@ -149,6 +149,11 @@ func (v *visit) deployment() sqljob.Deployment {
 			}
 			return answer.GetJob().GetFile(), answer.GetJob().GetSql(), err
 		},
+		Problems: func(j *plan.Plan) ([]string, error) {
+			service, _ := v.serviceOf(j)
+			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File})
+			return answer.GetProblems(), err
+		},
 		Accepts: func(j *plan.Plan) (bool, error) {
 			service, _ := v.serviceOf(j)
 			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File, Replay: true})

@@ -17,6 +17,14 @@ func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 			running, err := runningAs(ctx, c, j)
 			return running.GetFile(), running.GetSql(), err
 		},
+		Problems: func(j *plan.Plan) ([]string, error) {
+			validate := c.ValidatePipe
+			if j.Needs().Shards {
+				validate = c.ValidateJob
+			}
+			answer, err := validate(ctx, j.Name, j.File)
+			return answer.GetProblems(), err
+		},
 		Accepts: func(j *plan.Plan) (bool, error) {
 			validate := c.ValidatePipe
 			if j.Needs().Shards {

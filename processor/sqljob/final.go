@@ -1,0 +1,107 @@
+package sqljob
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+)
+
+// This file follows EMIT ON WINDOW CLOSE, and the options by which a sink asks for final rows only. The job's plan.Properties tell
+// whether it has such rows. If it has not, the SQL is refused.
+
+func rejectsCorrections(c *sql.CreateSink) bool { return c.Option("corrections").Text == "reject" }
+
+func (s *script) emitsOnClose() bool { return s.view.OnClose != (sql.Pos{}) }
+
+// wantsFinalRows reports whether any sink of the view shall get no provisional rows.
+func (s *script) wantsFinalRows() bool {
+	return s.version >= scalar.Lossless && s.view != nil && (s.emitsOnClose() || slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool {
+		return rejectsCorrections(c) || c.Option("early").Text == "false"
+	}))
+}
+
+// showsAppendOnly reports whether stages whose rows never change shall have the aggregates by which the plan knows that.
+func (s *script) showsAppendOnly() bool {
+	return s.version >= scalar.Lossless && (s.wantsFinalRows() || s.timing.keeps || s.hasForm("append"))
+}
+
+// sendOnClose gives the sinks of a view with EMIT ON WINDOW CLOSE the options that it stands for.
+func (s *script) sendOnClose(root *node) error {
+	if !s.emitsOnClose() {
+		return nil
+	}
+	at := s.view.OnClose
+	if s.version < scalar.Lossless {
+		return sql.Errorf(at, sql.Unsupported, "", "earlier translations have no EMIT ON WINDOW CLOSE")
+	}
+	global := globalStages(s.stages)[s.stages[len(s.stages)-1]]
+	for i, c := range s.sinks {
+		emit := root.part("emit")
+		fields := emit.part("sinks").parts[i].parts[0]
+		switch early := c.Option("early"); {
+		case early.Text == "true":
+			return sql.Errorf(early, sql.WrongValue, "only one of the two", "the sink asks for early results, and its view has EMIT ON WINDOW CLOSE")
+		case early.Text == "" && global:
+			fields.add(bare(at, "early", "false"))
+		}
+		appends := fields.name == "kafka" && c.Option("form").Text == "append"
+		if appends && fields.part("corrections") == nil && emit.part("from").value == "every-region" {
+			fields.add(text(at, "corrections", "reject"))
+			s.appendsOnce = append(s.appendsOnce, c)
+		}
+	}
+	return nil
+}
+
+// checkFinal refuses a job that would send provisional rows to a sink that shall get none.
+func (s *script) checkFinal(p *plan.Plan) error {
+	if s.emitsOnClose() && s.sinks != nil && (slices.ContainsFunc(s.stages, (*stage).neverCloses) || passesOpenRows(p)) {
+		return sql.Errorf(s.view.OnClose, sql.Unsupported, "windows by a source's WATERMARK, and no key but that of the rows; or no such clause, and a sink of upserts",
+			"EMIT ON WINDOW CLOSE is not supported for this query, whose rows are sent whenever they change")
+	}
+	if s.appendsOnce == nil || !p.Last().Updating {
+		return nil
+	}
+	const otherwise = "a sink of upserts; or the sink's option kafka.corrections = 'append' (in a script, after watershed.), for each version of a row"
+	topic := s.appendsOnce[0].Option("topic").Text
+	if w := s.choices.firstAsColumns(); w != nil && slices.ContainsFunc(s.stages, (*stage).neverCloses) {
+		return sql.Errorf(w, sql.Unsupported, "windows by the WATERMARK of a source that nothing reads by PROCTIME(), in a job without a ttl; or "+otherwise,
+			"these windows never close, and the topic %s takes each row once", topic)
+	}
+	// A last join has one more stage in the plan, which is updating only if the join is.
+	first := slices.IndexFunc(p.Stages, func(s *plan.Stage) bool { return s.Updating })
+	return sql.Errorf(s.stages[first], sql.Unsupported, otherwise, "these rows change, and the topic %s takes each row once", topic)
+}
+
+// neverCloses reports whether the stage has aggregates that wait for no watermark.
+func (s *stage) neverCloses() bool {
+	return s.grouped && s.global && s.ranking == nil && !s.dropsRepeats()
+}
+
+// passesOpenRows reports whether an updating stage reads rows before the watermark has made them final. It passes each version on.
+func passesOpenRows(p *plan.Plan) bool {
+	return !p.ByArrival() && slices.ContainsFunc(p.Edges(), func(e plan.Edge) bool {
+		return p.Stages[e.From].WaitsForRowTime && p.Stages[e.To].Updating
+	})
+}
+
+// firstAsColumns returns the first call in the text whose windows are columns, or nil.
+func (c *choices) firstAsColumns() (first *sql.Window) {
+	for call := range c.asColumns {
+		if first == nil || call.Character < first.Character {
+			first = call
+		}
+	}
+	return first
+}
+
+// firstOfKey returns an aggregate by which the plan knows that the rows of a DISTINCT never change. Their values don't depend on
+// which record is the first, so the records of a source with a watermark need not wait for that.
+func (s *stage) firstOfKey() *sql.Call {
+	if s.in.before == nil && s.in.time != recordTime {
+		return callAt(s, "min_by", number(s, 1), s.in.find(sql.Name{Written: "$offset"}).at(s))
+	}
+	return callAt(s, "first", number(s, 1))
+}
