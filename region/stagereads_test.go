@@ -105,10 +105,10 @@ func TestAnswersAndJobShowSayThatARankingIsCut(t *testing.T) {
 	ws[0].send(2500, "p")
 	second, third := new(int64(1000)), new(int64(2000))
 	for want, s := range map[string]*watershedv1.Selection{
-		"1000 [1 2] 2000 [1 1]": {},
-		"1000 [2 [2,2]]":        {Stage: "best", ToMs: second},
-		"2000 [1 1]":            {FromMs: second},
-		"2000 [2 [2]]":          {Stage: "best", FromMs: second, ToMs: third},
+		"1000 [1 2] 2000 [1 1] 3000 [1 1]": {},
+		"1000 [2 [2,2]]":                   {Stage: "best", ToMs: second},
+		"2000 [1 1] 3000 [1 1]":            {FromMs: second},
+		"2000 [2 [2]]":                     {Stage: "best", FromMs: second, ToMs: third},
 	} {
 		s.Job = "toy"
 		cut := slices.ContainsFunc(awaitStage(t, c, s, want), func(s *watershedv1.ShardState) bool { return len(s.GetCut()) > 0 })
@@ -129,7 +129,7 @@ func TestEachStageOfAJobCanBeRead(t *testing.T) {
 	ws[0].send(500, "p", "q", "q", "r", "s", "s", "s")
 	ws[0].send(1500, "p")
 	until(t, "the last stage's watermark, without points", func(context.Context) error {
-		states := awaitStage(t, c, &watershedv1.Selection{Job: "toy"}, "1000 [1 2 4.00] 1000 [2 1 4.00]")
+		states := awaitStage(t, c, &watershedv1.Selection{Job: "toy"}, "1000 [1 2 4.00] 1000 [2 1 4.00] 2000 [1 1 2.00]")
 		if slices.ContainsFunc(states, func(s *watershedv1.ShardState) bool { return len(s.GetPoints()) > 0 || s.GetWatermarkMs() != 1000 }) {
 			return fmt.Errorf("the rows reflect %v", states)
 		}
@@ -158,7 +158,7 @@ func TestEachStageOfAJobCanBeRead(t *testing.T) {
 		t.Fatalf("%v, and the warnings %s", err, warnings)
 	}
 	stages := lists.Map(shown.GetShards()[0].GetStages(), func(s *watershedv1.StageState) string { return fmt.Sprint(s.Name, " ", s.WatermarkMs, " ", s.Fed) })
-	if got := strings.Join(stages, ", "); got != "records 1500 true, counts 1000 true,  1000 true" {
+	if got := strings.Join(stages, ", "); got != "records 1500 true, counts 1500 true,  1000 true" {
 		t.Errorf("the stages: %s", got)
 	}
 	awaitAtLeast(t, cs, "watershed_job_left_out_rows", 1)
@@ -170,7 +170,7 @@ func TestAWatchOfALaterStageRetractsWhatVanishesUnderARisingRevision(t *testing.
 	c := cs[0].auditClient()
 	ws[0].send(500, "p", "q")
 	ws[0].send(1500, "p")
-	awaitStage(t, c, &watershedv1.Selection{Job: "toy"}, "1000 [1 2 4.00]")
+	awaitStage(t, c, &watershedv1.Selection{Job: "toy"}, "1000 [1 2 4.00] 2000 [1 1 2.00]")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	ones := []*watershedv1.KeyFilter{{Name: "n", Value: textOf("1")}}
@@ -204,7 +204,7 @@ func TestAnAuditComparesLaterStagesWhereTheyAreFinal(t *testing.T) {
 		w.send(6500, "p")
 	}
 	for _, c := range cs {
-		awaitStage(t, c.auditClient(), &watershedv1.Selection{Job: "toy"}, "1000 [1 1 2.00] 1000 [2 1 4.00] 5000 [2 1 4.00]")
+		awaitStage(t, c.auditClient(), &watershedv1.Selection{Job: "toy"}, "1000 [1 1 2.00] 1000 [2 1 4.00] 5000 [2 1 4.00] 7000 [2 1 4.00]")
 	}
 	const open = "not against b, by 0: a later stage is compared where its windows are final in both regions"
 	c, toy := cs[0].auditClient(), &watershedv1.AuditRequest{Name: "toy"}

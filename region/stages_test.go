@@ -42,10 +42,10 @@ func TestThreeStagesGiveTheirRowsAndCorrectThemUnderNewLeaders(t *testing.T) {
 	first.send(0, 1500, "y")
 	second.send(0, 1500, "y")
 	scan := toyScan(watershedv1.Consistency_CONSISTENCY_UNSPECIFIED)
-	c.expect(1, scan, []string{"1000 x n=1 s=3 r=1 true", "1000 z n=2 s=2 r=1 true"})
+	c.expect(1, scan, []string{"1000 x n=1 s=3 r=1 true", "1000 z n=2 s=2 r=1 true", "2000 y n=1 s=2 r=1 false"})
 
 	first.send(0, 600, "w") // it ties with z, and its key comes first
-	c.expect(1, scan, []string{"1000 w n=2 s=2 r=1 true", "1000 x n=1 s=3 r=1 true"})
+	c.expect(1, scan, []string{"1000 w n=2 s=2 r=1 true", "1000 x n=1 s=3 r=1 true", "2000 y n=1 s=2 r=1 false"})
 
 	var gone int
 	until(t, "a leader of shard 1", func(context.Context) error {
@@ -59,7 +59,7 @@ func TestThreeStagesGiveTheirRowsAndCorrectThemUnderNewLeaders(t *testing.T) {
 	first.send(left, 700, "y", "y", "y")
 	first.send(left, 2500, "x")
 	second.send(left, 2500, "x")
-	c.expect(left, scan, []string{"1000 x n=2 s=3 r=1 true", "1000 y n=1 s=4 r=1 true", "2000 y n=1 s=2 r=1 true"})
+	c.expect(left, scan, []string{"1000 x n=2 s=3 r=1 true", "1000 y n=1 s=4 r=1 true", "2000 y n=1 s=2 r=1 true", "3000 x n=1 s=2 r=1 false"})
 }
 
 const (
