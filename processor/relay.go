@@ -192,6 +192,10 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 		r.cut(row, withdraw, "the session is longer than max_session")
 		return
 	}
+	if r.input.ByEventTime && row.Time >= crdt.MaxTime-1 { // no record of its key has passed the aggregates' condition
+		r.leaveOut(row, withdraw, "the row has no event time")
+		return
+	}
 	r.load(row)
 	if r.input.Explode == "" {
 		r.relayOne(row, 0, withdraw)

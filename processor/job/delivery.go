@@ -63,12 +63,20 @@ func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s Sink) {
 		p.Fail(m.Key, "the form upsert, or no early", "%s is true, and the sink would keep each row's first version", what)
 	case early && traits.Ordered:
 		p.Fail(m.Key, "partition_by: key, or no early", "%s is true, and open windows have no order in time", what)
+	case j.endsGloballyAfterWindows() && !plan.ChooseEarly(&p.chosen, "", early):
+		p.Fail(at, "the same early in all of them, or a job for each", "the job's sinks differ in early, and all read one global stage")
 	case !m.Given() && j.Window.Kind == keyspace.Global:
 	case !plan.ChooseEarly(&p.chosen, outlet, early):
 		p.Fail(at, "the same early in all of them, or a job for each", "the job's %s sinks differ in early, and are written in one transaction", s.Kind())
 	case m.Given():
 		plan.ChooseEarly(&j.Emit, outlet, early)
 	}
+}
+
+// endsGloballyAfterWindows reports whether the stage is global, and reads what windows give. It can't tell open ones from closed ones.
+func (j *Job) endsGloballyAfterWindows() bool {
+	hasWindows := func(s *Job) bool { return s.Window.Kind != keyspace.Global && !s.onlySlices }
+	return j.Window.Kind == keyspace.Global && slices.ContainsFunc(j.chain, hasWindows)
 }
 
 // eventTimeOf checks that the rows of a stage can count at their own event times.

@@ -84,8 +84,9 @@ func (p *Plan) planDelivery() {
 	for _, outlet := range p.Emit.Outlets() {
 		p.deliveries[outlet] = p.deliveryOf(outlet)
 	}
+	p.sendsEarly = p.delivers && slices.ContainsFunc(p.Emit.Outlets(), func(outlet string) bool { return p.Emit.early[outlet] })
 	p.holdsRows = p.AnyDelivery(func(d Delivery) bool { return d.Holds })
-	p.needs.Prompt = p.needs.Prompt || p.AnyDelivery(Delivery.Ahead)
+	p.needs.Prompt = p.needs.Prompt || p.sendsEarly || p.AnyDelivery(Delivery.Ahead)
 	for _, s := range p.Stages {
 		s.TellsDue = p.delivers && s.WaitsForRowTime
 		s.TellsTime = p.delivers && s.HasEventTime && s.Window.Kind == keyspace.Global
@@ -138,8 +139,8 @@ func (s *Stage) NewestEnd(newest int64) int64 {
 	}
 }
 
-// SendsEarly reports whether any outlet gets the rows of open windows.
-func (p *Plan) SendsEarly() bool { return p.AnyDelivery(func(d Delivery) bool { return d.Early }) }
+// SendsEarly reports whether any outlet gets the rows of open windows, or what a global stage makes of them.
+func (p *Plan) SendsEarly() bool { return p.sendsEarly }
 
 // KeepsOutbox reports whether an outlet can go on from its cursors and marks when its Delivery changes to another.
 func (d Delivery) KeepsOutbox(before Delivery) bool {

@@ -98,7 +98,9 @@ func (s *Stage) ownProperties(byArrival bool) (p Properties) {
 		p.WaitsForWindow = true
 	case aggregates:
 		keeps, byEventTime := s.keepsFirst(body)
-		p.Updating = p.Updating || !keeps
+		onlyKeys := body.Show != nil && len(body.Show) == 0 && body.Having == nil
+		p.Updating = p.Updating || !(keeps || onlyKeys)
+		p.HasEventTime = keeps
 		p.WaitsForRowTime = byEventTime && !byArrival
 	}
 	return p

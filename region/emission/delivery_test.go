@@ -422,3 +422,12 @@ func TestTheLatencyOfABatchIsThatOfItsOldestRecord(t *testing.T) {
 		t.Errorf("much later it is %v", got)
 	}
 }
+
+func TestEarlyResultsPassThroughAGlobalStage(t *testing.T) {
+	const body = `stages: {s: {` + summing + `, window: {tumbling: 1h}}}, sources: [{stage: s, key: [k], aggregates: {n: max(n)}}]`
+	for sink, want := range map[string][]string{upsertSink: nil, upsertSink + ", early: true": {"5"}} {
+		b := newDeliveryBench(t, body+", window: {global: true}", sink)
+		b.put("a", 10, 0, 7, 5)
+		b.want(sink+": of an open window", want...)
+	}
+}
