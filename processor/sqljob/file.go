@@ -192,6 +192,10 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 	if invalid != nil { // whoever reads the file reports that
 		return f, s, nil
 	}
+	if s.needsEachVersion(p) {
+		chosen.updating = true
+		return r.openTimed(v, chosen)
+	}
 	if err := s.checkFinal(p); err != nil {
 		return nil, s, inFile(r.file, err)
 	}

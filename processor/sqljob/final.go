@@ -3,6 +3,7 @@ package sqljob
 import (
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -11,14 +12,45 @@ import (
 // This file follows EMIT ON WINDOW CLOSE, and the options by which a sink asks for final rows only. The job's plan.Properties tell
 // whether it has such rows. If it has not, the SQL is refused.
 
-func rejectsCorrections(c *sql.CreateSink) bool { return c.Option("corrections").Text == "reject" }
+// autoCorrections is the option of a sink that appends each row once if the rows are append-only, and else each version.
+const autoCorrections = "auto"
+
+func (s *script) rejectsCorrections(c *sql.CreateSink) bool {
+	option := c.Option("corrections").Text
+	return option == "reject" || (option == autoCorrections && !s.timing.updating)
+}
+
+// settleCorrections replaces autoCorrections in a sink's fields, since a job file has no such value.
+func (s *script) settleCorrections(fields *node, c *sql.CreateSink) {
+	if option := fields.part("corrections"); option != nil && option.value == autoCorrections {
+		option.value = "append"
+		if s.rejectsCorrections(c) {
+			option.value = "reject"
+		}
+	}
+}
+
+// needsEachVersion reports whether the job's rows are updating, and all sinks that were taken to reject corrections leave that open.
+// Windows that never close are not meant to be updating.
+func (s *script) needsEachVersion(p *plan.Plan) bool {
+	isAuto := func(c *sql.CreateSink) bool { return c.Option("corrections").Text == autoCorrections }
+	return s.appendsOnce != nil && p.Last().Updating && !s.emitsOnClose() && s.unclosedWindows() == nil && lists.All(s.appendsOnce, isAuto)
+}
+
+// unclosedWindows returns the first call whose windows no watermark closes, or nil.
+func (s *script) unclosedWindows() *sql.Window {
+	if !slices.ContainsFunc(s.stages, (*stage).neverCloses) {
+		return nil
+	}
+	return s.choices.firstAsColumns()
+}
 
 func (s *script) emitsOnClose() bool { return s.view.OnClose != (sql.Pos{}) }
 
 // wantsFinalRows reports whether any sink of the view shall get no provisional rows.
 func (s *script) wantsFinalRows() bool {
 	return s.version >= scalar.Lossless && s.view != nil && (s.emitsOnClose() || slices.ContainsFunc(s.sinks, func(c *sql.CreateSink) bool {
-		return rejectsCorrections(c) || c.Option("early").Text == "false"
+		return s.rejectsCorrections(c) || c.Option("early").Text == "false"
 	}))
 }
 
@@ -66,7 +98,7 @@ func (s *script) checkFinal(p *plan.Plan) error {
 	}
 	const otherwise = "a sink of upserts; or the sink's option kafka.corrections = 'append' (in a script, after watershed.), for each version of a row"
 	topic := s.appendsOnce[0].Option("topic").Text
-	if w := s.choices.firstAsColumns(); w != nil && slices.ContainsFunc(s.stages, (*stage).neverCloses) {
+	if w := s.unclosedWindows(); w != nil {
 		return sql.Errorf(w, sql.Unsupported, "windows by the WATERMARK of a source that nothing reads by PROCTIME(), in a job without a ttl; or "+otherwise,
 			"these windows never close, and the topic %s takes each row once", topic)
 	}

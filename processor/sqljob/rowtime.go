@@ -23,6 +23,8 @@ const eventTimeOption = "keep_event_time"
 type timing struct {
 	keeps   bool // rows keep their event time
 	matters bool // a query has asked for a time that rows have only then
+	// updating says that an earlier try has found the rows to be so.
+	updating bool
 }
 
 // keepsTime reports whether rows keep their event time, and notes that this matters.

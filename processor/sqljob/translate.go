@@ -177,7 +177,8 @@ func (s *script) addSinks(root *node) error {
 		if err := s.flatten(sink.parts[0], c); err != nil {
 			return err
 		}
-		if rejectsCorrections(c) {
+		s.settleCorrections(sink.parts[0], c)
+		if s.rejectsCorrections(c) {
 			s.appendsOnce = append(s.appendsOnce, c)
 		}
 		sinks.add(sink)

@@ -86,12 +86,14 @@ func (r *result) setDelivery(o *options, forced bool) {
 	case forced && r.changesRows():
 	case from != nil && from.Text != "every-region":
 		r.note(from, "replaced: appending each row once. A record that comes behind the watermark appends its row again")
+	case r.changesRows(): // only the plan knows
+		o.set("kafka.corrections", "auto")
 	default:
 		o.set("kafka.corrections", "reject")
 	}
 }
 
-// changesRows reports whether RisingWave may take back rows of the result. It is true where that is not known.
+// changesRows reports whether its engine may take back rows of the result. It is true where that is not known.
 func (r *result) changesRows() bool {
 	return r.onClose() == (sql.Pos{}) && (r.mayUpdate || r.groups || slices.ContainsFunc(r.sources, func(s *source) bool {
 		return (s.changes != "" || s.dropsRepeats()) && !s.lookedUp

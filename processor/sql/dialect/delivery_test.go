@@ -128,11 +128,13 @@ func TestNoTopicOfAppendsGetsProvisionalRows(t *testing.T) {
 	flink := preludes["flink"]
 	view, _ := countsOf(firstBy("seen"))
 	for text, want := range map[string]string{
-		flink + intoTopic + "SELECT COUNT(*) FROM orders":                                            "these rows change",
-		flink + intoTopic + "SELECT id FROM " + firstBy("ts DESC"):                                   "these rows change",
-		flink + "SET 'execution.runtime-mode' = 'batch';" + intoTopic + "SELECT MAX(id) FROM orders": "these rows change",
-		flink + setTTL + view + intoTopic + strings.Replace(byMinute, "orders", "r", 1):              "never pass again",
-		flink + setTTL + intoTopic + "SELECT ROW_NUMBER() OVER (ORDER BY seen) FROM orders":          "never pass again",
+		flink + intoTopic + "SELECT COUNT(*) FROM orders":                                            "<nil>", // it gets each version, as in earlier releases
+		flink + intoTopic + "SELECT id FROM " + firstBy("ts DESC"):                                   "<nil>",
+		flink + "SET 'execution.runtime-mode' = 'batch';" + intoTopic + "SELECT MAX(id) FROM orders": "<nil>",
+		"CREATE SOURCE s (k INT) WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n FROM s;" +
+			"CREATE SINK FROM v WITH (kafka.topic = 'out', kafka.form = 'append', kafka.corrections = 'reject')": "these rows change",
+		flink + setTTL + view + intoTopic + strings.Replace(byMinute, "orders", "r", 1):     "never pass again",
+		flink + setTTL + intoTopic + "SELECT ROW_NUMBER() OVER (ORDER BY seen) FROM orders": "never pass again",
 		payments + byTown + toPlain:               "these windows never close",
 		payments + byTown + onClose + toPlain:     "EMIT ON WINDOW CLOSE",
 		payments + keyedLead + onClose + toUpsert: "EMIT ON WINDOW CLOSE",
