@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
@@ -58,6 +59,15 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 	return nil
 }
 
+// priceCommands tells the node's budget how many replicas apply a command. All shards have about as many.
+func (n *Node) priceCommands(ctx context.Context, r *replica.Replica) {
+	for range clock.Rounds(ctx, time.Minute) {
+		if m, err := r.Membership(); err == nil {
+			n.beats.SetReplicas(len(m.Seats))
+		}
+	}
+}
+
 // attach registers the tasks that a replica runs while it leads.
 func (n *Node) attach(r *replica.Replica) {
 	peers := n.peers.Attach(r)
@@ -66,6 +76,7 @@ func (n *Node) attach(r *replica.Replica) {
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
 	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Logger: n.o.Logger, Metrics: n.feedingMetrics})
+	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)
 	if !n.o.Config.Witness() {

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// commandPrice is how long the budget takes to earn one command. A node then spends about a third of a core on commands that
-	// only make rows fresher. The price is a constant, or one slow shard would slow every job.
-	commandPrice = 3 * time.Millisecond
+	// commandPrice is how long the budget takes to earn one command on one replica. A node then spends about a third of a core on
+	// commands that only make rows fresher, its own and those of other leaders. It is not measured, or one slow shard would slow every job.
+	commandPrice = time.Millisecond
 	// savedFor is how much unused income the budget keeps, so that bursts cost no time.
 	savedFor = time.Second
 	// maxRest bounds the rest after work that was slow by itself.
@@ -21,8 +21,16 @@ const (
 
 // Budget is what all feeders and sinks of a node may spend. It is safe for concurrent use. A nil Budget never runs out.
 type Budget struct {
-	mu    sync.Mutex
-	spent time.Time // up to when the income is spent
+	mu       sync.Mutex
+	spent    time.Time // up to when the income is spent
+	replicas int
+}
+
+// SetReplicas says how many replicas apply each command. That is one at first.
+func (b *Budget) SetReplicas(n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.replicas = n
 }
 
 func (b *Budget) pay(now time.Time, commands int) {
@@ -34,7 +42,7 @@ func (b *Budget) pay(now time.Time, commands int) {
 	if saved := now.Add(-savedFor); b.spent.Before(saved) {
 		b.spent = saved
 	}
-	b.spent = b.spent.Add(time.Duration(commands) * commandPrice)
+	b.spent = b.spent.Add(time.Duration(commands*max(b.replicas, 1)) * commandPrice)
 	if most := now.Add(2 * maxRest); b.spent.After(most) { // nobody waits for longer, so more debt would only outlast its cause
 		b.spent = most
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 )
 
+const replicas = 3
+
 var start = time.Unix(1e9, 0)
 
 // worker takes some commands for each piece of work, and always has more.
@@ -18,6 +20,7 @@ type worker struct {
 // run lets workers share a budget for a while. Each piece takes a millisecond.
 func run(d time.Duration, workers ...*worker) {
 	budget := new(Budget)
+	budget.SetReplicas(replicas)
 	for now := start; now.Before(start.Add(d)); now = now.Add(time.Millisecond) {
 		for _, w := range workers {
 			w.Budget = budget
@@ -43,7 +46,7 @@ func TestBusyWorkersTogetherKeepToTheBudget(t *testing.T) {
 		workers = append(workers, &worker{commands: 10})
 	}
 	run(time.Minute, workers...)
-	commands, earned := 0, int(time.Minute/commandPrice)
+	commands, earned := 0, int(time.Minute/commandPrice)/replicas
 	for _, w := range workers {
 		commands += w.rounds * w.commands
 	}
