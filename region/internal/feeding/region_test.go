@@ -321,7 +321,9 @@ func (r *region) held(edge int) slots {
 func fedSpan(g *shard.StageView, edge int) job.Span {
 	span, flow := job.Everything(), g.Plan.FlowOf(edge)
 	switch {
-	case g.Spec.Window.Kind == keyspace.Global, flow.Exact:
+	case g.Spec.Window.Kind == keyspace.Global:
+	case flow.Exact: // later slices have only the records that may still get a partner
+		span.To = max(g.Partial, g.Spec.NewestEnd(g.Newest()))
 	case flow.Ahead:
 		span.To = max(g.Partial, g.For(shard.FeederOutlet(edge)).Outbox.Full)
 	default:
