@@ -40,3 +40,20 @@ func TestARowWhoseListsWouldNestTooDeepIsLeftOut(t *testing.T) {
 		}
 	}
 }
+
+// A join could not place such a row.
+func TestARowWithoutAnEventTimeIsLeftOutOfLaterWindows(t *testing.T) {
+	const firsts = `{sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {g: first(g), v: first(v)}}], window: {global: true}}`
+	j := newChain(t, firsts, "sources: [{stage: in, time: event, aggregates: {n: count()}}], window: {tumbling: 1m}")
+	r, told := j.relay(0, 1), ""
+	r.LeftOut = func(_ *rows.Row, why string) { told += why }
+	for key, time := range map[string]int64{"timed": 1000, "timeless": crdt.MaxTime - 1} {
+		row := minuteRow(1, key, crdt.Int(1), crdt.Int(1))
+		row.Start, row.End = crdt.MinTime, crdt.MaxTime
+		row.Time = time
+		r.Add(row)
+	}
+	if got := j.rowsOf(t, r); !slices.Equal(got, []string{"60[1]"}) || told != "the row has no event time" {
+		t.Errorf("the next stage has %q, and it tells %q", got, told)
+	}
+}

@@ -384,7 +384,7 @@ func (b *deliveryBench) checkUpserts(seed uint64) {
 	}
 }
 
-func TestACalendarThatIsFullStillReleasesEachRow(t *testing.T) {
+func TestAFullCalendarKeepsItsBoundAndAllRowsUpToItsLimit(t *testing.T) {
 	var c calendar
 	c.reset()
 	key := make([]byte, 1<<10)

@@ -128,7 +128,7 @@ func TestNoTopicOfAppendsGetsProvisionalRows(t *testing.T) {
 	flink := preludes["flink"]
 	view, _ := countsOf(firstBy("seen"))
 	for text, want := range map[string]string{
-		flink + intoTopic + "SELECT COUNT(*) FROM orders":                                            "<nil>", // it gets each version, as in earlier releases
+		flink + intoTopic + "SELECT COUNT(*) FROM orders":                                            "<nil>", // updating rows: it gets each version
 		flink + intoTopic + "SELECT id FROM " + firstBy("ts DESC"):                                   "<nil>",
 		flink + "SET 'execution.runtime-mode' = 'batch';" + intoTopic + "SELECT MAX(id) FROM orders": "<nil>",
 		"CREATE SOURCE s (k INT) WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n FROM s;" +
