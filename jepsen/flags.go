@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,7 @@ func newFlags() *flags {
 	f := &flags{FlagSet: pflag.NewFlagSet("jepsen", pflag.ContinueOnError)}
 	f.SortFlags, f.Usage = false, func() {}
 	o := &f.o
+	f.BoolVar(&o.Simulate, "simulate", false, "play in virtual time, with all nodes in one process; a seed then gives the same history each time")
 	f.DurationVar(&o.For, "for", 2*time.Minute, "how long to play, such as 8h; the last schedule is played to its end")
 	f.IntVar(&o.Count, "schedules", 0, "play this `number` of schedules, however long it takes")
 	f.Uint64Var(&o.Seed, "seed", 0, "the `number` of the first schedule; the next ones count up (default random)")
@@ -43,18 +45,18 @@ func newFlags() *flags {
 	f.StringSliceVar(&f.servers, "servers", nil, "a `list` of real servers for all schedules: kafka, postgres, s3, valkey, pulsar, iceberg, mirror, archive, or none "+
 		"(default by the seed: those that are installed, but not pulsar and iceberg)")
 	f.DurationVar(&o.Choices.Length, "length", schedule.UsualLength, "how long the faults of each schedule go on")
-	f.IntVar(&o.Choices.Rate, "rate", schedule.Usual.Rate, "the `number` of records or calls a second, in each workload")
+	f.IntVar(&o.Choices.Rate, "rate", schedule.Usual.Rate, "the `number` of records or calls a second, in each workload (with --simulate the default is 8)")
 	f.IntVar(&o.Choices.Jobs, "jobs", 0, "the `number` of jobs in the workload windows (default by the seed)")
 	f.IntVar(&o.Choices.Partitions, "partitions", 0, "the `number` of partitions of each topic (default by the seed)")
 	f.StringVar(&f.file, "schedule", "", "play this `file`, once unless --for or --schedules is given")
 	f.BoolVar(&f.print, "print", false, "print the first schedule as a file, and play nothing")
-	f.StringVar(&o.Binary, "watershed", "", "the `binary` to test (default a build of this checkout)")
+	f.StringVar(&o.Binary, "watershed", "", "the `binary` to test, or with --simulate the simulator (default a build of this checkout)")
 	f.StringVar(&o.From, "from", "", "begin with this older `binary`, and upgrade in the middle of each schedule")
 	f.StringVar(&o.Processor, "processor", "", "the `command` that serves the workloads' functions, with absolute paths (default those in Go)")
 	f.BoolVar(&o.Race, "race", false, "build with the race detector, which needs a C compiler; with --watershed, say that the binary has it")
 	f.BoolVar(&o.TLS, "tls", false, "nodes and clients require TLS")
 	f.BoolVar(&o.Proxies, "proxies", false, "break links by proxies on loopback, even where network namespaces can be made")
-	f.IntVar(&o.Parallel, "parallel", 1, "play up to this `number` of schedules at once, while the machine has time to spare")
+	f.IntVar(&o.Parallel, "parallel", 1, "play up to this `number` of schedules at once, while the machine has time to spare (with --simulate the default is one for each core)")
 	f.BoolVar(&o.KeepGoing, "keep-going", false, "play on after a violation")
 	f.DurationVar(&o.Shrink, "shrink", 5*time.Minute, "how long to shrink the first violation; 0 for not at all")
 	f.StringVar(&o.Out, "out", "", "the `folder` for the report, and for the logs of what fails (default a new temporary one)")
@@ -71,6 +73,7 @@ Usage:
 
 Examples:
   go run ./jepsen
+  go run ./jepsen --simulate --seed 1 --schedules 100
   go run ./jepsen --for 8h --parallel 4 --keep-going
   go run ./jepsen --topology 2x3w --workload owned,ledger --nemesis partition,takeover
   go run ./jepsen --seed 7 --print > mine.yaml && go run ./jepsen --schedule mine.yaml
@@ -112,6 +115,9 @@ func (f *flags) parse(args []string) (series.Options, error) {
 	case o.Choices.Jobs < 0, o.Choices.Jobs > schedule.MaxJobs, o.Choices.Partitions < 0, o.Choices.Partitions > schedule.MaxPartitions:
 		return *o, fmt.Errorf("--jobs may be 1 to %d, and --partitions 1 to %d", schedule.MaxJobs, schedule.MaxPartitions)
 	}
+	if err := f.readSimulation(); err != nil {
+		return *o, err
+	}
 	if !f.Changed("seed") {
 		o.Seed = rand.Uint64N(1_000_000)
 	}
@@ -126,6 +132,28 @@ func (f *flags) parse(args []string) (series.Options, error) {
 	o.Out, err = filepath.Abs(cmp.Or(o.Out, filepath.Join(os.TempDir(), name)))
 	return *o, err
 }
+
+func (f *flags) readSimulation() error {
+	if !f.o.Simulate {
+		return nil
+	}
+	for _, name := range []string{"from", "processor", "race", "proxies"} {
+		if f.Changed(name) {
+			return fmt.Errorf("--%s needs real processes, so it does not go with --simulate", name)
+		}
+	}
+	if !f.Changed("parallel") {
+		f.o.Parallel = runtime.GOMAXPROCS(0)
+	}
+	if !f.Changed("rate") {
+		f.o.Choices.Rate = simulatedRate
+	}
+	f.o.Choices.Small = true
+	return nil
+}
+
+// simulatedRate is the default of --rate in the simulator. Many small schedules find more than few large ones.
+const simulatedRate = 8
 
 func (f *flags) readChoices() error {
 	c := &f.o.Choices
@@ -202,7 +230,7 @@ func (f *flags) again() string {
 		switch flag.Name {
 		case "watershed", "from", "processor":
 			args = append(args, "--"+flag.Name, flag.Value.String())
-		case "race", "tls", "proxies":
+		case "race", "tls", "proxies", "simulate":
 			args = append(args, "--"+flag.Name)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 func TestEveryPackageHasOneDocComment(t *testing.T) {
 	comments := map[string]int{}
 	for name := range texts(t) {
-		if path.Ext(name) == ".go" { // also generated files, which sources leaves out
+		if path.Ext(name) == ".go" && !strings.Contains(name, "/_") { // also generated files, which sources leaves out
 			comments[path.Dir(name)] = 0
 		}
 	}

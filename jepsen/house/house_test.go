@@ -236,32 +236,34 @@ var may = map[string][]string{
 	"region/group/internal/transport": {"region/group/internal/codec", "region/group/internal/store", "internal/secure"},
 	"region/group/internal/snapshot":  {"region/group/internal/codec", "region/group/internal/store", "region/group/internal/transport"},
 
-	"jepsen":          {"jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/series", "jepsen/internal/workload"},
-	"jepsen/kube":     {"jepsen/child", "jepsen/port"},
-	"jepsen/oracle":   {},
-	"jepsen/versions": {},
-	"jepsen/child":    {},
-	"jepsen/browser":  {},
-	"jepsen/port":     {},
-	"jepsen/flink":    {"jepsen/child"},
-	"jepsen/kafka":    {"jepsen/child", "jepsen/port"},
-	"jepsen/pulsar":   {"internal/secure", "jepsen/child", "jepsen/port"},
-	"jepsen/iceberg":  {"jepsen/child", "jepsen/port"},
-	"jepsen/postgres": {"jepsen/child", "jepsen/port"},
-	"jepsen/valkey":   {"jepsen/child", "jepsen/port"},
-	"jepsen/oidc":     {"jepsen/child", "jepsen/port"},
-	"jepsen/s3":       {"jepsen/child", "jepsen/port"},
-	"jepsen/cases":    {"jepsen/oracle"},
-	"jepsen/e2e":      {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/oracle"},
+	"jepsen":                 {"jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/series", "jepsen/internal/workload"},
+	"jepsen/kube":            {"jepsen/child", "jepsen/port"},
+	"jepsen/oracle":          {},
+	"jepsen/versions":        {},
+	"jepsen/child":           {},
+	"jepsen/browser":         {},
+	"jepsen/port":            {"jepsen/internal/kernel"},
+	"jepsen/internal/kernel": {},
+	"jepsen/flink":           {"jepsen/child"},
+	"jepsen/kafka":           {"jepsen/child", "jepsen/port"},
+	"jepsen/pulsar":          {"internal/secure", "jepsen/child", "jepsen/port"},
+	"jepsen/iceberg":         {"jepsen/child", "jepsen/port"},
+	"jepsen/postgres":        {"jepsen/child", "jepsen/port"},
+	"jepsen/valkey":          {"jepsen/child", "jepsen/port"},
+	"jepsen/oidc":            {"jepsen/child", "jepsen/port"},
+	"jepsen/s3":              {"jepsen/child", "jepsen/port"},
+	"jepsen/cases":           {"jepsen/oracle"},
+	"jepsen/e2e":             {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/oracle"},
 	// Workloads and faults know nothing of each other: they meet in the journal.
-	"jepsen/internal": {"jepsen/nexmark", "crdt", "crdt/table", "failover/drill", "failover/workload", "internal/objects", "internal/secure", "jepsen/child", "jepsen/oracle",
+	"jepsen/internal": {"jepsen/internal/kernel", "jepsen/nexmark", "crdt", "crdt/table", "failover/drill", "failover/workload", "internal/objects", "internal/secure", "jepsen/child", "jepsen/oracle",
 		"jepsen/iceberg", "jepsen/port", "jepsen/pulsar", "jepsen/valkey", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
 	"jepsen/internal/workload": {"jepsen/nexmark", "failover/drill", "jepsen/internal", "jepsen/oracle", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
 	"jepsen/internal/nemesis":  {"jepsen/internal", "proto", "proto/client"},
-	"jepsen/internal/play": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/workload", "jepsen/kafka", "jepsen/port",
+	"jepsen/internal/play": {"jepsen/internal/kernel", "jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/workload", "jepsen/kafka", "jepsen/port",
 		"jepsen/iceberg", "jepsen/postgres", "jepsen/pulsar", "jepsen/s3", "jepsen/valkey", "log", "proto", "proto/client"},
-	"jepsen/internal/parity":  {"jepsen/child", "jepsen/flink", "jepsen/internal", "log"},
-	"jepsen/internal/sandbox": {"jepsen/child", "jepsen/internal", "jepsen/internal/play"},
+	"jepsen/internal/simulator/guest": {"jepsen/internal", "jepsen/internal/kernel", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/workload", "jepsen/s3"},
+	"jepsen/internal/parity":          {"jepsen/child", "jepsen/flink", "jepsen/internal", "log"},
+	"jepsen/internal/sandbox":         {"jepsen/child", "jepsen/s3", "jepsen/internal", "jepsen/internal/kernel", "jepsen/internal/play"},
 	"jepsen/internal/series": {"jepsen/child", "jepsen/internal", "jepsen/internal/nemesis", "jepsen/internal/play", "jepsen/internal/sandbox", "jepsen/internal/workload",
 		"jepsen/iceberg", "jepsen/kafka", "jepsen/postgres", "jepsen/pulsar", "jepsen/s3", "jepsen/valkey"},
 
@@ -313,7 +315,7 @@ var parseTree = sync.OnceValues(func() ([]source, error) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && strings.HasPrefix(d.Name(), ".") && path != root {
+		if d.IsDir() && strings.ContainsAny(d.Name()[:1], "._") && path != root { // as the go command does
 			return filepath.SkipDir
 		}
 		if d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, ".pb.go") {

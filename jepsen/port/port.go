@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/leftout"
+	"github.com/watershed-db/watershed/jepsen/internal/kernel"
 )
 
 // The ports from first on are handed out, and as many above them are their twins.
@@ -33,7 +34,7 @@ func Reserve() (int, error) {
 			continue
 		}
 		twins.Store(p, twin)
-		if free(p) {
+		if kernel.Running() || free(p) { // a simulation has no other programs
 			return p, nil
 		}
 	}

@@ -11,9 +11,14 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
+
+	"github.com/watershed-db/watershed/jepsen/internal/kernel"
 )
 
 func (d *Disk) mount() error {
+	if kernel.Running() {
+		return d.mountSimulated()
+	}
 	root, err := fs.NewLoopbackRoot(d.backing)
 	if err != nil {
 		return err

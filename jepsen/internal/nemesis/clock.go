@@ -16,7 +16,7 @@ var clockFaults = []Kind{
 	{Name: "clock-step", About: "wall clocks jump by seconds to days", Needs: Clocks, weight: 2, by: span,
 		plan: withAmount((*planner).anyNodes, "-72h", "-10m", "-5s", "5s", "10m", "72h"),
 		play: func(a *act) error { return a.setClocks(time.Duration(a.by), 0) }},
-	{Name: "clock-drift", About: "clocks run fast or slow, the monotonic one too", Needs: Clocks, by: percent,
+	{Name: "clock-drift", About: "clocks run fast or slow, the monotonic one too", Needs: Clocks, RealOnly: true, by: percent,
 		plan: withAmount((*planner).anyNodes, "-0.9%", "0.9%"),
 		play: func(a *act) error { return a.setClocks(driftMark, a.by) }},
 }

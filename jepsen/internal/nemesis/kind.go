@@ -22,6 +22,8 @@ type Kind struct {
 	Needs Need
 	// Reshapes says that it changes the regions or the shards, which only an elastic workload can follow.
 	Reshapes bool
+	// RealOnly says that the simulator can't play it.
+	RealOnly bool
 
 	// alone says that it begins when all is well, and meets no other fault: it uses up what the deployment can bear.
 	alone bool

@@ -25,8 +25,10 @@ var processFaults = []Kind{
 	{Name: "crash-loop", About: "SIGKILL again and again, also during the start", plan: (*planner).oneNode, play: crashLoop},
 	{Name: "restart", About: "SIGTERM, and a new start", plan: (*planner).oneNode, play: restart},
 	{Name: "freeze", About: "SIGSTOP, and SIGCONT", weight: 3, plan: (*planner).anyNodes, play: freeze},
-	{Name: "freeze-writer", About: "a node freezes while it writes to a folder of files", Needs: Files, plan: planFreezeWriter, play: freezeWriter},
-	{Name: "kill-processor", About: "SIGKILL of the program that runs a node's functions", Needs: Processor, plan: (*planner).oneRegion, play: killProcessor},
+	{Name: "freeze-writer", About: "a node freezes while it writes to a folder of files", Needs: Files, RealOnly: true,
+		plan: planFreezeWriter, play: freezeWriter},
+	{Name: "kill-processor", About: "SIGKILL of the program that runs a node's functions", Needs: Processor, RealOnly: true,
+		plan: (*planner).oneRegion, play: killProcessor},
 	{Name: "kill-server", About: "SIGKILL of a broker, a mirror, or the server of a sink", weight: 2, takes: someServers, plan: (*planner).oneServer, play: killServer},
 }
 

@@ -1,6 +1,6 @@
 // Package network links the processes of a test, and breaks the link between any two of them.
 //
-// It has two modes. With Namespaces each host has a network namespace, and this process routes their IP packets, so the
+// In a simulation its mode is Memory, and no socket is made. For real processes it has two modes. With Namespaces each host has a network namespace, and this process routes their IP packets, so the
 // kernel's own TCP meets each fault. With Proxies everything stays on 127.0.0.1, which needs no right and works off Linux. A
 // proxy ends TCP on both sides, so it can only imitate what lost packets do:
 //
@@ -26,6 +26,7 @@ type Mode string
 const (
 	Namespaces Mode = "network namespaces"
 	Proxies    Mode = "proxies on loopback"
+	Memory     Mode = "simulated"
 )
 
 // Clients is the host that the calling process is.
@@ -65,6 +66,8 @@ func New(mode Mode, seed uint64) (*Network, error) {
 		n.carrier, err = newNamespaces(life, n.links)
 	case Proxies:
 		n.carrier = newProxies(life, n.links)
+	case Memory:
+		n.carrier = useMemory(n.links)
 	default:
 		err = errors.New("no such mode")
 	}

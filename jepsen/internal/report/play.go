@@ -16,10 +16,14 @@ type Play struct {
 	LeftOut  []string          `json:"left_out"` // faults, workloads and servers that could not be used, each with its reason
 	Trouble  string            `json:"trouble"`  // why the play itself has failed, which leaves it undecided
 
-	Loaded   time.Duration     `json:"loaded"` // when the load began, on the journal's clock
-	Healed   time.Duration     `json:"healed"` // when the last fault was mended
-	Ended    time.Duration     `json:"ended"`
-	Spare    float64           `json:"spare"` // the share of that time that the machine had for a thread: 1 if it was not busy
+	Loaded time.Duration `json:"loaded"` // when the load began, on the journal's clock
+	Healed time.Duration `json:"healed"` // when the last fault was mended
+	Ended  time.Duration `json:"ended"`
+	Spare  float64       `json:"spare"` // the share of that time that the machine had for a thread: 1 if it was not busy
+	// These are set for a simulated play. History names the order and the times of all that has run, and CPU is what that has taken.
+	History string        `json:"history,omitempty"`
+	CPU     time.Duration `json:"cpu,omitempty"`
+
 	Ops      []journal.Op      `json:"ops"`
 	Faults   []journal.Fault   `json:"faults"`
 	Verdicts []verdict.Verdict `json:"verdicts"`

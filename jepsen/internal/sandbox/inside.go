@@ -46,16 +46,20 @@ func RunPlay(ctx context.Context, options string) error {
 	for saved := false; ; {
 		select {
 		case err := <-ended:
-			return save(o.Dir, p.Result(err))
+			return SaveResult(o.Dir, p.Result(err))
 		case <-time.After(time.Second):
 		}
-		if !saved && p.Violated() { // it must outlive this process, however that ends
-			saved = save(o.Dir, p.Result(errors.New("it was cut short after a violation"))) == nil
-		}
+		saved = saved || saveViolation(o.Dir, p)
 	}
 }
 
-func save(dir string, result *report.Play) error {
+// saveViolation saves the result so far if it has a violation, which must outlive this process however that ends.
+func saveViolation(dir string, p *play.Play) (saved bool) {
+	return p.Violated() && SaveResult(dir, p.Result(errors.New("it was cut short after a violation"))) == nil
+}
+
+// SaveResult leaves a play's result for the sandbox.
+func SaveResult(dir string, result *report.Play) error {
 	text, err := json.Marshal(result)
 	if err != nil {
 		return err

@@ -35,25 +35,18 @@ type Sandbox struct {
 	// Why plays can't have network namespaces, mounts, or other clocks. Each is "" if they can.
 	NoNamespaces, NoMounts, NoClocks string
 
-	self     string
-	isolated bool // plays get namespaces
-	janitor  *exec.Cmd
-	alive    io.Closer // the janitor's input
+	self      string
+	simulator string // the binary that plays schedules in virtual time, if any
+	isolated  bool   // plays get namespaces
+	janitor   *exec.Cmd
+	alive     io.Closer // the janitor's input
 }
 
 // Open makes a sandbox, and finds out what the system allows. With proxies it does not try network namespaces.
-func Open(proxies bool) (s *Sandbox, err error) {
-	s = new(Sandbox)
-	s.self, err = os.Executable()
+func Open(proxies bool) (*Sandbox, error) {
+	s, err := openIn("")
 	if err != nil {
 		return nil, err
-	}
-	s.Dir, err = os.MkdirTemp("", "jepsen")
-	if err != nil {
-		return nil, err
-	}
-	if err := s.startJanitor(); err != nil {
-		return nil, errors.Join(err, os.RemoveAll(s.Dir))
 	}
 	// `go run` removes its binary when it is interrupted, and PostgreSQL runs as another user.
 	if err := errors.Join(s.copySelf(), os.Chmod(s.Dir, 0o755)); err != nil {
@@ -72,6 +65,23 @@ func Open(proxies bool) (s *Sandbox, err error) {
 		s.NoMounts = s.probe(true, "mounts")
 	}
 	s.NoClocks = s.probe(s.isolated, "clocks")
+	return s, nil
+}
+
+// openIn makes the sandbox's folder in a directory, or in the default one for temporary files.
+func openIn(parent string) (s *Sandbox, err error) {
+	s = new(Sandbox)
+	s.self, err = os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	s.Dir, err = os.MkdirTemp(parent, "jepsen")
+	if err != nil {
+		return nil, err
+	}
+	if err := s.startJanitor(); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(s.Dir))
+	}
 	return s, nil
 }
 
@@ -123,7 +133,12 @@ const resultFile = "result.json"
 func (s *Sandbox) Play(ctx context.Context, o play.Options, say func(phase string)) *report.Play {
 	o.Self, o.Network = s.self, s.Network
 	result := &report.Play{Schedule: o.Schedule, Network: string(o.Network)}
-	ended := s.run(ctx, o, say)
+	var ended error
+	if s.simulator != "" {
+		result.CPU, ended = s.simulate(ctx, o, say)
+	} else {
+		ended = s.run(ctx, o, say)
+	}
 	text, err := os.ReadFile(filepath.Join(o.Dir, resultFile))
 	if err == nil {
 		err = json.Unmarshal(text, result)
@@ -139,16 +154,23 @@ func (s *Sandbox) run(ctx context.Context, o play.Options, say func(string)) err
 	if err != nil {
 		return err
 	}
+	cmd := s.command(s.isolated, PlayRole, string(options))
+	cmd.Env = append(os.Environ(), "TMPDIR="+o.Dir, "NO_PROXY=*", "no_proxy=*")
+	if _, err := cmd.StdinPipe(); err != nil { // its end tells the play that this process is gone
+		return err
+	}
+	return follow(ctx, cmd, say)
+}
+
+// follow runs a play's process to its end, and tells say each line that it prints.
+func follow(ctx context.Context, cmd *exec.Cmd, say func(string)) error {
 	phases, out, err := os.Pipe()
 	if err != nil {
 		return err
 	}
 	defer phases.Close()
-	cmd, said := s.command(s.isolated, PlayRole, string(options)), new(child.Tail)
-	cmd.Stdout, cmd.Stderr, cmd.Env = out, said, append(os.Environ(), "TMPDIR="+o.Dir, "NO_PROXY=*", "no_proxy=*")
-	if _, err := cmd.StdinPipe(); err != nil { // its end tells the play that this process is gone
-		return errors.Join(err, out.Close())
-	}
+	said := new(child.Tail)
+	cmd.Stdout, cmd.Stderr = out, cmp.Or[io.Writer](cmd.Stderr, said)
 	p, err := child.Start(cmd)
 	if err = errors.Join(err, out.Close()); err != nil {
 		return err

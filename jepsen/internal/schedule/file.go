@@ -17,7 +17,7 @@ import (
 // Bounds on a schedule from a file.
 const (
 	maxFile   = 1 << 20
-	maxLength = time.Hour
+	maxLength = 7 * 24 * time.Hour // for virtual time
 )
 
 // Limits of a Size.

@@ -26,7 +26,11 @@ type Choices struct {
 	Jobs       int // 0: by the seed
 	Partitions int // the same
 	Upgrade    bool
+	Small      bool // no dimension is large, other than the speed of event time
 }
+
+// smallJobs is the number of jobs in a small schedule.
+const smallJobs = 3
 
 // offeredBy returns which of the faults' needs some workloads meet.
 func offeredBy(workloads []string) map[nemesis.Need]bool {
@@ -41,6 +45,9 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	random := func(part uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, part)) }
 	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Topology: c.Topologies[random(2).IntN(len(c.Topologies))]}
 	s.Size = drawSize(random(1), len(s.Topology.Regions()))
+	if c.Small {
+		s.Size = schedule.Size{Shards: min(s.Size.Shards, 3), Partitions: schedule.Usual.Partitions, Jobs: smallJobs, Value: schedule.Usual.Value, Speed: s.Size.Speed}
+	}
 	s.Size.Jobs, s.Size.Partitions = cmp.Or(c.Jobs, s.Size.Jobs), cmp.Or(c.Partitions, s.Size.Partitions)
 	s.Size.Rate, s.Flush = c.Rate, []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
 	if len(s.Topology.Regions()) > 1 {

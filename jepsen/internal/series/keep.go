@@ -61,6 +61,7 @@ func Quote(word string) string {
 }
 
 // shrinkTries is how often a smaller schedule is played before it counts as passing: timing has a part in most violations.
+// In virtual time a second play would only repeat the first.
 const shrinkTries = 2
 
 // shrink looks for the least of a play's schedule that violates one of the same promises.
@@ -71,12 +72,15 @@ func (s *series) shrink(ctx context.Context, p *report.Play) {
 	s.o.Progress.Say(fmt.Sprintf("shrinking seed %d for up to %s; Ctrl-C keeps what is found by then", p.Schedule.Seed, s.o.Shrink))
 	ctx, cancel := context.WithTimeout(ctx, s.o.Shrink)
 	defer cancel()
-	broken := violated(p)
+	broken, tries := violated(p), shrinkTries
+	if s.o.Simulate {
+		tries = 1
+	}
 	schedule.Shrink(p.Schedule, func(c schedule.Schedule) (fails bool) {
 		if nemesis.Check(c) != nil || nemesis.Wants(c, nemesis.OldBuild) != (s.o.From != "") {
 			return false
 		}
-		for try := 0; try < shrinkTries && !fails && ctx.Err() == nil; try++ {
+		for try := 0; try < tries && !fails && ctx.Err() == nil; try++ {
 			s.playOnce(ctx, s.play, c, fmt.Sprintf("%d steps", len(c.Steps)), func(again *report.Play, _ string) {
 				fails = slices.ContainsFunc(violated(again), func(name string) bool { return slices.Contains(broken, name) })
 			})

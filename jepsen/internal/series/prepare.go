@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/iceberg"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/simulator"
 	"github.com/watershed-db/watershed/jepsen/internal/workload"
 	"github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/postgres"
@@ -31,12 +32,14 @@ func (s *series) prepareBuilds(ctx context.Context) (err error) {
 	p.Builds = nemesis.Builds{New: s.o.Binary, Old: s.o.From}
 	if p.Builds.New == "" {
 		p.Builds.New = filepath.Join(s.box.Dir, "watershed")
-		s.o.Progress.Say("building watershed, which takes minutes the first time")
-		if err := build(ctx, p.Builds.New, s.o.Race); err != nil {
+		if err := s.build(ctx, p.Builds.New); err != nil {
 			return err
 		}
 	}
 	s.report.Build, p.Formats[1], err = identify(ctx, &p.Builds.New)
+	if s.o.Simulate {
+		s.box.UseSimulator(p.Builds.New)
+	}
 	p.Builds.NewName = s.report.Build
 	p.Formats[0] = p.Formats[1]
 	if err == nil && p.Builds.Old != "" {
@@ -49,11 +52,16 @@ func (s *series) prepareBuilds(ctx context.Context) (err error) {
 	return err
 }
 
-func build(ctx context.Context, binary string, race bool) error {
+func (s *series) build(ctx context.Context, binary string) error {
+	if s.o.Simulate {
+		s.o.Progress.Say("building the simulator, which takes minutes the first time")
+		return simulator.Build(ctx, simulator.Options{Output: binary})
+	}
+	s.o.Progress.Say("building watershed, which takes minutes the first time")
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary)
 	said := new(child.Tail)
 	cmd.Stdout, cmd.Stderr, cmd.Env = said, said, append(os.Environ(), "GOTMPDIR="+filepath.Dir(binary))
-	if race {
+	if s.o.Race {
 		cmd.Args, cmd.Env = append(cmd.Args, "-race"), append(cmd.Env, "CGO_ENABLED=1")
 	}
 	cmd.Args = append(cmd.Args, "github.com/watershed-db/watershed/cmd/watershed")
@@ -91,6 +99,9 @@ func identify(ctx context.Context, binary *string) (version string, format int, 
 
 // prepareServers finds out which real servers there are. One that is asked for is fetched if need be, and must be there.
 func (s *series) prepareServers(ctx context.Context, asked []string) error {
+	if s.o.Simulate {
+		return s.prepareSimulatedServers(asked)
+	}
 	for _, name := range asked {
 		var err error
 		switch name {
@@ -133,6 +144,21 @@ func (s *series) prepareServers(ctx context.Context, asked []string) error {
 	return nil
 }
 
+// simulatedServers are those that the simulator has.
+var simulatedServers = []string{schedule.S3, schedule.Mirror, schedule.Archive}
+
+func (s *series) prepareSimulatedServers(asked []string) error {
+	for _, name := range asked {
+		if !slices.Contains(simulatedServers, name) {
+			return fmt.Errorf("server %s is not simulated: take %s, or leave out --simulate", name, strings.Join(simulatedServers, ", "))
+		}
+	}
+	if !s.o.Choices.AllServers {
+		s.o.Choices.Servers = simulatedServers
+	}
+	return nil
+}
+
 // unchosen is why a fault is not played with the user's workloads. That leaves out nothing that was asked for.
 const unchosen = "none is chosen"
 
@@ -167,6 +193,10 @@ func (s *series) prepareFaults() error {
 	s.o.Choices.Faults = nil
 	for _, k := range asked {
 		switch why := lacking[k.Needs]; {
+		case s.o.Simulate && k.RealOnly && (s.o.NamedFaults || s.o.Schedule != nil):
+			return fmt.Errorf("fault %s is not simulated: leave it out, or --simulate", k.Name)
+		case s.o.Simulate && k.RealOnly:
+			s.leftOut = append(s.leftOut, fmt.Sprintf("fault %s: it is not simulated", k.Name))
 		case k.Reshapes && s.o.NamedFaults && (!workload.AreElastic(workloads) || s.o.From != ""):
 			return fmt.Errorf("fault %s goes only with the workloads %s, and without --from", k.Name, strings.Join(workload.Elastic(), ", "))
 		case why == "":

@@ -91,6 +91,9 @@ func (p *Progress) ended(play *report.Play) {
 	if len(kinds) > 0 {
 		line += " (" + strings.Join(kinds, " ") + ")"
 	}
+	if play.History != "" {
+		line += fmt.Sprintf("; %.1f CPU s; history %s", play.CPU.Seconds(), play.History)
+	}
 	if play.Trouble != "" {
 		line += "\n  " + play.Trouble
 	}

@@ -40,6 +40,7 @@ type Options struct {
 	Binary, From       string // Binary "": this checkout's build
 	Processor          string // see play.Options
 	Race, TLS, Proxies bool
+	Simulate           bool // play in virtual time. Binary is then the simulator
 
 	Command  string // as it was typed
 	Again    string // the command that plays a schedule in the same way, without --schedule
@@ -72,7 +73,7 @@ func Run(ctx context.Context, o Options) (_ *report.Run, err error) {
 	if err := errors.Join(s.prepareBuilds(ctx), os.MkdirAll(o.Out, 0o755)); err != nil {
 		return nil, err
 	}
-	o.Progress.Say("testing " + s.report.Build + "; links are broken in " + s.linkMode())
+	o.Progress.Say("testing " + s.report.Build + s.linkMode())
 	s.report.Began = time.Now()
 	defer clock.Beside(ctx, o.Progress.run)()
 	s.playAll(ctx)
@@ -90,7 +91,7 @@ func Run(ctx context.Context, o Options) (_ *report.Run, err error) {
 const loadOver = 3 * time.Second
 
 // playAll plays the schedules. One begins beside others only while the machine has half of its time to spare: beyond that, leases
-// lapse and work piles up, and no verdict comes.
+// lapse and work piles up, and no verdict comes. Virtual time does not depend on the machine.
 func (s *series) playAll(ctx context.Context) {
 	var players sync.WaitGroup
 	var playing atomic.Int64
@@ -98,9 +99,10 @@ func (s *series) playAll(ctx context.Context) {
 	now := func() time.Duration { return time.Since(s.report.Began) }
 	defer clock.Beside(ctx, func(ctx context.Context) { machine.Watch(ctx, now) })()
 	defer players.Wait()
-	for last := now(); ctx.Err() == nil; clock.Sleep(ctx, 100*time.Millisecond) {
+	for last := now(); ctx.Err() == nil; clock.Sleep(ctx, 20*time.Millisecond) {
 		at, n := now(), int(playing.Load())
-		if n >= s.o.Parallel || n > 0 && (at-last < loadOver || machine.Spare(at-loadOver, at) < loadOver/2) {
+		crowded := n > 0 && !s.o.Simulate && (at-last < loadOver || machine.Spare(at-loadOver, at) < loadOver/2)
+		if n >= s.o.Parallel || crowded {
 			continue
 		}
 		next, ok := s.next()
@@ -127,7 +129,7 @@ func First(ctx context.Context, o Options) (schedule.Schedule, error) {
 }
 
 func open(ctx context.Context, o Options) (*series, error) {
-	box, err := sandbox.Open(o.Proxies)
+	box, err := o.openSandbox()
 	if err != nil {
 		return nil, err
 	}
@@ -156,24 +158,42 @@ func open(ctx context.Context, o Options) (*series, error) {
 	return s, nil
 }
 
-func (s *series) linkMode() string {
-	if s.box.NoNamespaces != "" {
-		return fmt.Sprintf("%s, since %s", s.box.Network, s.box.NoNamespaces)
+func (o Options) openSandbox() (*sandbox.Sandbox, error) {
+	if o.Simulate {
+		return sandbox.OpenSimulated()
 	}
-	return string(s.box.Network)
+	return sandbox.Open(o.Proxies)
+}
+
+func (s *series) linkMode() string {
+	switch {
+	case s.o.Simulate:
+		return " in virtual time"
+	case s.box.NoNamespaces != "":
+		return fmt.Sprintf("; links are broken in %s, since %s", s.box.Network, s.box.NoNamespaces)
+	}
+	return "; links are broken in " + string(s.box.Network)
 }
 
 // next returns the next schedule, unless the series is over. One that would mostly lie beyond Options.For does not begin.
 func (s *series) next() (schedule.Schedule, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	late := s.o.For > 0 && s.begun > 0 && time.Since(s.report.Began)+s.o.Choices.Length > s.o.For
+	takes := s.o.Choices.Length
+	if s.o.Simulate {
+		takes = 0
+	}
+	late := s.o.For > 0 && s.begun > 0 && time.Since(s.report.Began)+takes > s.o.For
 	if late || s.o.Count > 0 && s.begun >= s.o.Count || s.first != nil && !s.o.KeepGoing {
 		return schedule.Schedule{}, false
 	}
 	s.begun++
 	if s.o.Schedule != nil {
-		return *s.o.Schedule, true
+		next := *s.o.Schedule
+		if s.o.Simulate { // the same seed would give the same history
+			next.Seed += uint64(s.begun - 1)
+		}
+		return next, true
 	}
 	return s.o.Choices.Draw(s.o.Seed + uint64(s.begun-1)), true
 }

@@ -14,6 +14,8 @@ import (
 	"math"
 	"math/bits"
 	"time"
+
+	"github.com/watershed-db/watershed/jepsen/internal/kernel"
 )
 
 // Clock is the wall clock and the monotonic clock of a child process.
@@ -31,6 +33,9 @@ func Available() error {
 
 // Open returns the clocks of a child of this process. It changes nothing, and a Clock needs no closing.
 func Open(pid int) (*Clock, error) {
+	if kernel.Running() {
+		return &Clock{pid}, nil
+	}
 	if err := checkChild(pid); err != nil {
 		return nil, fmt.Errorf("open the clocks of process %d: %w", pid, err)
 	}
@@ -47,6 +52,9 @@ func (c *Clock) Set(step time.Duration, drift float64) error {
 	}
 	if time.Now().Add(step).Unix() < 0 {
 		return fmt.Errorf("a step of %v leads to before 1970", step)
+	}
+	if kernel.Running() { // which has no drift
+		return kernel.StepClock(c.pid, step)
 	}
 	if err := set(c.pid, step, drift); err != nil {
 		return fmt.Errorf("set the clocks of process %d: %w", c.pid, err)
