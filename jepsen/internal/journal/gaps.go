@@ -3,7 +3,6 @@ package journal
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -41,34 +40,4 @@ func Gaps(ops []Op, least time.Duration) (gaps []Gap) {
 		return cmp.Or(cmp.Compare(b.Length(), a.Length()), cmp.Compare(a.Series, b.Series))
 	})
 	return gaps
-}
-
-// Unexcused returns the longest part of a gap in which service was promised: no fault lasted, or only one that its series
-// must outlast.
-func (g Gap) Unexcused(faults []Fault) (longest Gap) {
-	edges := []time.Duration{g.From, g.To}
-	for _, f := range faults {
-		edges = append(edges, f.Begin, f.End)
-	}
-	slices.Sort(edges)
-	from := g.From
-	for i := 1; i < len(edges); i++ {
-		switch a, b := edges[i-1], edges[i]; {
-		case a < g.From || b > g.To || a == b:
-		case g.excused(faults, a):
-			from = b
-		case b-from > longest.Length():
-			longest = Gap{g.Series, from, b}
-		}
-	}
-	return longest
-}
-
-func (g Gap) excused(faults []Fault, at time.Duration) bool {
-	lasting := slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return at < f.Begin || f.End != 0 && at >= f.End })
-	if len(lasting) != 1 {
-		return len(lasting) > 1
-	}
-	promised := lasting[0].Tolerated || (lasting[0].Lost != "" && strings.HasPrefix(g.Series, NewRows))
-	return !promised
 }

@@ -27,9 +27,6 @@ type Op struct {
 	Outcome Outcome       `json:"outcome"`
 }
 
-// NewRows begins the name of each series that waits for the rows of a job with `partial`. These outlast a lost region.
-const NewRows = "new rows in "
-
 // Fault is a step of a schedule, as it was played.
 type Fault struct {
 	Name  string        `json:"name"`
@@ -39,10 +36,10 @@ type Fault struct {
 	Seen  bool          `json:"seen"` // whether its effect was seen. Only then it counts
 	Note  string        `json:"note"` // the effect, or why there was none
 
-	// Tolerated says that the deployment promises full service through this fault, if it meets no other.
-	Tolerated bool `json:"tolerated,omitempty"`
-	// Lost names the region whose nodes or broker it takes away, if the others promise to go on sending rows.
-	Lost string `json:"lost,omitempty"`
+	// Operation says that it is an operator's command or procedure.
+	Operation bool `json:"operation,omitempty"`
+	// Removes says that it removes a region.
+	Removes bool `json:"removes,omitempty"`
 	// Abandoned says that a region was removed by force, so nobody has read what it sent last.
 	Abandoned bool `json:"abandoned,omitempty"`
 	// Forced says that a takeover was forced, and Lacking that the command said that confirmed writes may be lost.
@@ -54,23 +51,27 @@ type Fault struct {
 
 // Amnesia is the time of which a region has forgotten what it did. What other regions had taken by its end is still with them.
 type Amnesia struct {
-	Region   string        `json:"region"`
-	From     time.Duration `json:"from"`
-	To       time.Duration `json:"to"`
-	Restored bool          `json:"restored,omitempty"` // from a checkpoint, as a new member
+	Region     string        `json:"region"`
+	Everywhere bool          `json:"everywhere,omitempty"` // all other regions have gone back too
+	From       time.Duration `json:"from"`
+	To         time.Duration `json:"to"`
+	Restored   bool          `json:"restored,omitempty"` // from a checkpoint, as a new member
 }
 
 // Journal is safe for concurrent use.
 type Journal struct {
 	start time.Time
 
-	mu     sync.Mutex
-	ops    []Op
-	faults []Fault
+	mu       sync.Mutex
+	ops      []Op
+	faults   []Fault
+	promises Promises
 }
 
 // New starts a journal.
-func New() *Journal { return &Journal{start: time.Now()} }
+func New() *Journal {
+	return &Journal{start: time.Now(), promises: Promises{Terms: map[string]Terms{}}}
+}
 
 // Start returns when the journal has started.
 func (j *Journal) Start() time.Time { return j.start }

@@ -13,10 +13,10 @@ import (
 
 // Leases bear clocks that differ in speed by 2%, so seeds stay within 0.9% each way. A file may ask for more.
 var clockFaults = []Kind{
-	{Name: "clock-step", About: "wall clocks jump by seconds to days", Needs: Clocks, weight: 2, by: span,
+	{Name: "clock-step", About: "wall clocks jump by seconds to days", harm: harmless, Needs: Clocks, weight: 2, by: span,
 		plan: withAmount((*planner).anyNodes, "-72h", "-10m", "-5s", "5s", "10m", "72h"),
 		play: func(a *act) error { return a.setClocks(time.Duration(a.by), 0) }},
-	{Name: "clock-drift", About: "clocks run fast or slow, the monotonic one too", Needs: Clocks, RealOnly: true, by: percent,
+	{Name: "clock-drift", About: "clocks run fast or slow, the monotonic one too", harm: harmless, Needs: Clocks, RealOnly: true, by: percent,
 		plan: withAmount((*planner).anyNodes, "-0.9%", "0.9%"),
 		play: func(a *act) error { return a.setClocks(driftMark, a.by) }},
 }

@@ -22,25 +22,32 @@ import (
 )
 
 var diskFaults = []Kind{
-	{Name: "power-loss", About: "SIGKILL, and what was not synced is gone or torn", Needs: Mounts, weight: 3, plan: (*planner).anyNodes, play: powerLoss},
-	{Name: "full-disk", About: "a disk has almost no room, or none", Needs: Mounts, plan: (*planner).anyNodes,
+	{Name: "power-loss", About: "SIGKILL, and what was not synced is gone or torn",
+		harm: kills, Needs: Mounts, weight: 3, plan: (*planner).anyNodes, play: powerLoss},
+	{Name: "full-disk", About: "a disk has almost no room, or none",
+		harm: sickens, Needs: Mounts, plan: (*planner).anyNodes,
 		play: diskFault(func(a *act) disk.Fault { return disk.Fault{Full: true, Free: uint64(a.random.IntN(2)) * 64 << 20} })},
-	{Name: "slow-disk", About: "each fsync takes long", Needs: Mounts, by: span, plan: withAmount((*planner).anyNodes, "20ms", "300ms"),
+	{Name: "slow-disk", About: "each fsync takes long",
+		harm: sickens, Needs: Mounts, by: span, plan: withAmount((*planner).anyNodes, "20ms", "300ms"),
 		play: diskFault(func(a *act) disk.Fault { return disk.Fault{Slow: time.Duration(a.by)} })},
-	{Name: "hung-disk", About: "a disk does not answer", Needs: Mounts, plan: (*planner).oneNode,
+	{Name: "hung-disk", About: "a disk does not answer",
+		harm: sickens, Needs: Mounts, plan: (*planner).oneNode,
 		play: diskFault(func(*act) disk.Fault { return disk.Fault{Hang: true} })},
-	{Name: "failed-disk", About: "fsync fails with EIO", Needs: Mounts, plan: (*planner).oneNode,
+	{Name: "failed-disk", About: "fsync fails with EIO",
+		harm: sickens, Needs: Mounts, plan: (*planner).oneNode,
 		play: diskFault(func(*act) disk.Fault { return disk.Fault{FailSync: true} })},
-	{Name: "flipped-byte", About: "a byte of a node's store or Raft log changes", alone: true, final: true, takes: spareNode, plan: (*planner).spareNode, play: flipByte},
-	{Name: "empty-disk", About: "a node comes back without its data", alone: true, final: true, takes: spareNode, plan: (*planner).spareNode, play: emptyDisk},
-	{Name: "old-disk", About: "a node comes back on a copy of its disk from before its last start", alone: true, final: true,
+	{Name: "flipped-byte", About: "a byte of a node's store or Raft log changes",
+		harm: sickens, alone: true, final: true, takes: spareNode, plan: (*planner).spareNode, play: flipByte},
+	{Name: "empty-disk", About: "a node comes back without its data",
+		harm: sickens, alone: true, final: true, takes: spareNode, plan: (*planner).spareNode, play: emptyDisk},
+	{Name: "old-disk", About: "a node comes back on a copy of its disk from before its last start",
+		harm: sickens, alone: true, final: true,
 		takes: spareNode, plan: (*planner).spareNode, play: oldDisk},
 	{Name: "old-disks", About: "a region comes back on copies of its disks that are `by` old, perhaps cut off from `to`", weight: 3, alone: true, final: true,
 		takes: oneRegion, by: span, plan: planOldDisks, before: (*act).copyDisks, play: oldDisks},
 }
 
 func powerLoss(a *act) (err error) {
-	a.promiseWithout(a.hit())
 	start := a.keepDown(a.hit())
 	hung := lists.Filter(a.hit(), func(node *cluster.Node) bool { return !a.machine(node).diskTaken.Swap(true) })
 	for _, node := range hung { // syncs take no time here, so without this none would be under way
@@ -98,7 +105,6 @@ func diskFault(fault func(*act) disk.Fault) func(*act) error {
 }
 
 func emptyDisk(a *act) error {
-	a.tolerated(minority(a.hit()))
 	start := a.keepDown(a.hit())
 	a.hit().Kill()
 	err := a.erase(a.hit()...)

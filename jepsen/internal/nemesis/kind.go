@@ -22,10 +22,14 @@ type Kind struct {
 	Needs Need
 	// Reshapes says that it changes the regions or the shards, which only an elastic workload can follow.
 	Reshapes bool
+	// Operation says that it is an operator's command or procedure, which seeds play during faults.
+	Operation bool
 	// RealOnly says that the simulator can't play it.
 	RealOnly bool
 
-	// alone says that it begins when all is well, and meets no other fault: it uses up what the deployment can bear.
+	// harm is what it does to the promise of service.
+	harm harm
+	// alone says that it begins when all is well, and meets only a step with `beside`: it uses up what the deployment can bear.
 	alone bool
 	// final says that no copy of a disk from before it is put back after it. The manual promises nothing for that.
 	final bool
@@ -55,13 +59,14 @@ const (
 	OldBuild  Need = "an old build, by --from"
 	Processor Need = "a workload with functions, on Linux"
 	Files     Need = "a workload that writes files, on Linux"
+	Jobs      Need = "the workload random or slow"
 )
 
 // Servers has the server that meets each need for one.
 var Servers = map[Need]string{Bucket: schedule.S3, Copies: schedule.Mirror, Archives: schedule.Archive}
 
 // Kinds lists all faults.
-var Kinds = slices.Concat(processFaults, networkFaults, diskFaults, clockFaults, operatorFaults, regionFaults,
+var Kinds = slices.Concat(processFaults, networkFaults, diskFaults, clockFaults, operatorFaults, jobFaults, regionFaults,
 	[]Kind{splitShards, trim, upgrade})
 
 // Find returns a kind by its name.
@@ -101,6 +106,9 @@ func Check(s schedule.Schedule) error {
 		}
 		if err == nil {
 			_, err = k.by.parse(step.By)
+		}
+		if err == nil && k.alone && step.Beside {
+			err = errors.New("this fault begins when all is well, so it can't have `beside`")
 		}
 		if err == nil && k.alone && !k.Fits(s) {
 			err = fmt.Errorf("it does not fit topology %s", s.Topology)

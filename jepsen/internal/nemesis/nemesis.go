@@ -29,6 +29,7 @@ type Nemesis struct {
 	mu        sync.Mutex
 	lastOwner *cluster.Region
 	epoch     uint64 // of lastOwner
+	injuries  []*injury
 }
 
 // Builds are the binaries of an upgrade.
@@ -58,6 +59,7 @@ func New(s *stage.Stage, builds Builds) (*Nemesis, error) {
 			})
 		}
 	}
+	n.publishHealth(false)
 	return n, nil
 }
 
@@ -80,8 +82,21 @@ func (n *Nemesis) Play(ctx context.Context) (whole bool, err error) {
 	cues := n.cues(ctx)
 	going, stop := context.WithCancel(ctx) // ends with the first step that fails
 	defer stop()
+	playBeside := func(a *act, after time.Duration) {
+		playing.Go(func() {
+			if !clock.Sleep(going, after) && after > 0 {
+				return
+			}
+			if a.play(); a.err != nil {
+				stop()
+			}
+		})
+	}
 	zero := time.Now()
 	for _, c := range cues {
+		if c.act.companion {
+			continue
+		}
 		if !clock.Sleep(going, time.Until(zero.Add(c.at))) {
 			break
 		}
@@ -97,15 +112,14 @@ func (n *Nemesis) Play(ctx context.Context) (whole bool, err error) {
 				a.err = errAbandoned
 			}
 			if a.err == nil {
+				for _, companion := range a.companions {
+					playBeside(companion, companion.step.At-a.step.At)
+				}
 				a.play()
 			}
 			zero = time.Now().Add(-c.at - a.step.For)
 		default:
-			playing.Go(func() {
-				if a.play(); a.err != nil {
-					stop()
-				}
-			})
+			playBeside(a, 0)
 			continue
 		}
 		if c.act.err != nil {
@@ -123,10 +137,18 @@ func (n *Nemesis) Play(ctx context.Context) (whole bool, err error) {
 }
 
 func (n *Nemesis) cues(ctx context.Context) (cues []cue) {
+	var lastAlone *act
 	for _, step := range n.stage.Schedule.Steps {
 		a := &act{Nemesis: n, ctx: ctx, step: step, random: n.stage.Random(step.String())}
 		a.kind, _ = Find(step.Fault) // Check has seen both
 		a.by, _ = a.kind.by.parse(step.By)
+		switch {
+		case a.kind.alone:
+			lastAlone = a
+		case step.Beside && lastAlone != nil:
+			a.companion = true
+			lastAlone.companions = append(lastAlone.companions, a)
+		}
 		if a.kind.before != nil {
 			cues = append(cues, cue{step.At - time.Duration(a.by).Abs(), a, true})
 		}
@@ -144,6 +166,10 @@ type act struct {
 	step   schedule.Step
 	random *rand.Rand
 	by     float64
+	// companions are the steps that are played beside one that is otherwise alone. companion says that this is one of them.
+	companions []*act
+	companion  bool
+
 	on, to []string      // hosts
 	copied time.Duration // when the disks were copied
 	update func(func(*journal.Fault))
@@ -159,7 +185,8 @@ func (a *act) play() {
 	if len(a.to) > 0 {
 		where += " | " + a.describe(a.to)
 	}
-	a.update = a.stage.Journal.Begin(journal.Fault{Name: a.kind.Name, On: where, Note: "no effect was seen"})
+	a.update = a.stage.Journal.Begin(journal.Fault{Name: a.kind.Name, Operation: a.kind.Operation, On: where, Note: "no effect was seen"})
+	defer a.injure(injury{a.kind.harm, a.on, a.to})()
 	a.err = a.kind.play(a)
 	a.update(func(f *journal.Fault) { f.End = a.stage.Journal.Now() })
 }
@@ -181,9 +208,6 @@ func (a *act) saw(effect bool, format string, args ...any) {
 func (a *act) missed(why any) {
 	a.update(func(f *journal.Fault) { f.Note = fmt.Sprint(why) })
 }
-
-// tolerated records whether the deployment promises full service through the fault.
-func (a *act) tolerated(is bool) { a.update(func(f *journal.Fault) { f.Tolerated = is }) }
 
 // await waits for what the deployment has promised to do. If it does not, that is a finding, and the steps are abandoned.
 func (a *act) await(p verdict.Promise, what string, try func(context.Context) error) error {

@@ -1,7 +1,6 @@
 package nemesis
 
 import (
-	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -10,24 +9,34 @@ import (
 )
 
 var networkFaults = []Kind{
-	{Name: "partition", About: "nothing passes between two sides", weight: 4, takes: twoSides, plan: (*planner).twoSides, play: partition},
-	{Name: "mute", About: "one way: nothing passes from `on` to `to`", takes: twoSides, plan: (*planner).twoSides,
+	{Name: "partition", About: "nothing passes between two sides",
+		harm: severs, weight: 4, takes: twoSides, plan: (*planner).twoSides, play: partition},
+	{Name: "mute", About: "one way: nothing passes from `on` to `to`",
+		harm: degrades, takes: twoSides, plan: (*planner).twoSides,
 		play: func(a *act) error { return a.oneWay(a.on, a.to) }},
-	{Name: "deaf", About: "one way: nothing passes from `to` to `on`", takes: twoSides, plan: (*planner).twoSides,
+	{Name: "deaf", About: "one way: nothing passes from `to` to `on`",
+		harm: degrades, takes: twoSides, plan: (*planner).twoSides,
 		play: func(a *act) error { return a.oneWay(a.to, a.on) }},
-	{Name: "bridge", About: "two nodes or regions are parted, and a third reaches both", weight: 2, takes: twoSides, plan: planBridge, play: partition},
-	{Name: "flap", About: "a partition that comes and goes", takes: twoSides, by: span, plan: withAmount((*planner).twoSides, "150ms", "400ms", "1100ms"), play: flap},
-	{Name: "refuse", About: "connections are reset, and new ones refused", takes: twoSides, plan: (*planner).twoSides,
+	{Name: "bridge", About: "two nodes or regions are parted, and a third reaches both",
+		harm: degrades, weight: 2, takes: twoSides, plan: planBridge, play: partition},
+	{Name: "flap", About: "a partition that comes and goes",
+		harm: degrades, takes: twoSides, by: span, plan: withAmount((*planner).twoSides, "150ms", "400ms", "1100ms"), play: flap},
+	{Name: "refuse", About: "connections are reset, and new ones refused",
+		harm: degrades, takes: twoSides, plan: (*planner).twoSides,
 		play: impair(func(float64) network.Link { return network.Link{Reset: true} })},
-	{Name: "hang", About: "connections go silent for good, and new ones work", takes: twoSides, plan: (*planner).twoSides,
+	{Name: "hang", About: "connections go silent for good, and new ones work",
+		harm: degrades, takes: twoSides, plan: (*planner).twoSides,
 		play: impair(func(float64) network.Link { return network.Link{Hang: true} })},
-	{Name: "delay", About: "delay with jitter, which reorders packets", takes: twoSides, by: span, plan: withAmount((*planner).twoSides, "20ms", "150ms", "600ms"),
+	{Name: "delay", About: "delay with jitter, which reorders packets",
+		harm: degrades, takes: twoSides, by: span, plan: withAmount((*planner).twoSides, "20ms", "150ms", "600ms"),
 		play: impair(func(by float64) network.Link {
 			return network.Link{Delay: time.Duration(by), Jitter: time.Duration(by / 2)}
 		})},
-	{Name: "loss", About: "some packets are lost, and some come twice", takes: twoSides, by: percent, plan: withAmount((*planner).twoSides, "1%", "10%", "30%"),
+	{Name: "loss", About: "some packets are lost, and some come twice",
+		harm: degrades, takes: twoSides, by: percent, plan: withAmount((*planner).twoSides, "1%", "10%", "30%"),
 		play: impair(func(by float64) network.Link { return network.Link{Loss: by, Duplicate: by / 2} })},
-	{Name: "slow-link", About: "a link with little bandwidth", takes: twoSides, by: bitRate, plan: withAmount((*planner).twoSides, "64kbit", "512kbit"),
+	{Name: "slow-link", About: "a link with little bandwidth",
+		harm: degrades, takes: twoSides, by: bitRate, plan: withAmount((*planner).twoSides, "64kbit", "512kbit"),
 		play: impair(func(by float64) network.Link { return network.Link{BytesPerSecond: int(by)} })},
 }
 
@@ -56,9 +65,6 @@ func impair(link func(by float64) network.Link) func(*act) error {
 }
 
 func partition(a *act) error {
-	if slices.Equal(a.step.To, []string{rest}) {
-		a.promiseWithout(a.hit())
-	}
 	return impair(func(float64) network.Link { return cut })(a)
 }
 

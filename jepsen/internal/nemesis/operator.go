@@ -19,16 +19,22 @@ import (
 )
 
 var operatorFaults = []Kind{
-	{Name: "flip", About: "some shards, or all, are handed to a region", weight: 4, takes: oneRegion, plan: planFlip, play: flip},
-	{Name: "takeover", About: "a region is cut off and dies, and the others take over", weight: 3, alone: true, takes: oneRegion,
+	{Name: "flip", About: "some shards, or all, are handed to a region",
+		harm: harmless, Operation: true, weight: 4, takes: oneRegion, plan: planFlip, play: flip},
+	{Name: "takeover", About: "a region is cut off and dies, and the others take over",
+		harm: kills, weight: 3, alone: true, takes: oneRegion,
 		plan: planLoss(true), play: takeover},
-	{Name: "force", About: "one of two regions is cut off and dies, and an operator forces a takeover", weight: 3, alone: true, final: true,
+	{Name: "force", About: "one of two regions is cut off and dies, and an operator forces a takeover",
+		harm: kills, weight: 3, alone: true, final: true,
 		takes: oneRegion, plan: planLoss(false), play: takeover},
-	{Name: "split", About: "the same, but the region lives on behind the cut", weight: 3, alone: true, final: true, takes: oneRegion,
+	{Name: "split", About: "the same, but the region lives on behind the cut",
+		harm: kills, weight: 3, alone: true, final: true, takes: oneRegion,
 		plan: planLoss(false), play: split},
-	{Name: "drain", About: "a node is added, another is drained and taken back, and the first is removed", alone: true, final: true,
+	{Name: "drain", About: "a node is added, another is drained and taken back, and the first is removed",
+		harm: harmless, Operation: true, alone: true, final: true,
 		takes: spareNode, plan: (*planner).spareNode, play: drain},
-	{Name: "restore", About: "a region loses all disks, and is restored from its checkpoint", Needs: Bucket, weight: 3, alone: true, final: true,
+	{Name: "restore", About: "a region loses all disks, and is restored from its checkpoint", Operation: true,
+		Needs: Bucket, weight: 3, alone: true, final: true,
 		takes: oneRegion, plan: planRestore, play: restore},
 }
 
@@ -41,7 +47,6 @@ func planFlip(p *planner, s *schedule.Step) bool {
 }
 
 func flip(a *act) error {
-	a.tolerated(true)
 	ctx, cancel := context.WithTimeout(a.ctx, operateWithin)
 	defer cancel()
 	to, shards := a.hit()[0].Region, a.random.Perm(a.stage.Cluster.Shards)
@@ -72,7 +77,6 @@ func (a *act) isolate() (mend func() int64) {
 }
 
 func takeover(a *act) error {
-	a.promiseRows(a.hit()[0].Region)
 	mend, start := a.isolate(), a.keepDown(a.hit())
 	a.hit().Kill()
 	mend()
@@ -82,7 +86,6 @@ func takeover(a *act) error {
 }
 
 func split(a *act) error {
-	a.promiseRows(a.hit()[0].Region)
 	defer a.isolate()()
 	err := a.replaceOwner()
 	a.last()
@@ -128,7 +131,6 @@ func (a *act) force(ctx context.Context, to *cluster.Region, shard uint32) error
 
 // drain needs one node more, which takes the replicas. That one is removed in the end.
 func drain(a *act) error {
-	a.tolerated(true)
 	node := a.hit()[0]
 	guest, err := node.Region.NewNode(fmt.Sprintf("%s-guest-%d", node.Region.Name, a.stage.Journal.Now().Milliseconds()))
 	if err != nil {

@@ -23,6 +23,7 @@ const (
 type planner struct {
 	schedule.Schedule
 	random   *rand.Rand
+	outlasts time.Duration // what a long fault lasts at least
 	final    time.Duration // when the last step of a final kind has ended
 	reshaped bool          // a step changes the regions or the shards. Seeds choose one such step at most, since each takes long
 }
@@ -46,8 +47,9 @@ func Choose(random *rand.Rand, kinds []Kind, n int) (chosen []Kind) {
 }
 
 // Plan returns steps for a schedule's length, in rounds of up to three that overlap. All kinds must fit the schedule.
-func Plan(random *rand.Rand, s schedule.Schedule, kinds []Kind) (steps []schedule.Step) {
-	p := &planner{Schedule: s, random: random}
+// A fault that tests the promise of service outlasts the longest gap that the checkers allow.
+func Plan(random *rand.Rand, s schedule.Schedule, kinds []Kind, allowedGap time.Duration) (steps []schedule.Step) {
+	p := &planner{Schedule: s, random: random, outlasts: allowedGap}
 	for at := warmUp; at < s.Length-warmUp && len(kinds) > 0; at += p.between(0, 3*time.Second) {
 		round := p.round(kinds, at)
 		for _, step := range round {
@@ -55,6 +57,7 @@ func Plan(random *rand.Rand, s schedule.Schedule, kinds []Kind) (steps []schedul
 		}
 		steps = append(steps, round...)
 	}
+	slices.SortStableFunc(steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
 	return steps
 }
 
@@ -72,11 +75,27 @@ func (p *planner) round(kinds []Kind, at time.Duration) (steps []schedule.Step) 
 		if k.final {
 			p.final = step.At + step.For + grain
 		}
-		if steps, at = append(steps, step), at+p.between(0, time.Second); k.alone || step.For >= longFault {
-			break
+		steps = append(steps, step)
+		if k.alone {
+			return append(steps, p.companion(kinds, k, step)...)
 		}
+		at += p.between(0, max(step.For/2, time.Second))
 	}
 	return steps
+}
+
+// companion mostly chooses a fault for the time of a procedure, or a command for the time of a fault that is otherwise alone.
+func (p *planner) companion(kinds []Kind, alone Kind, during schedule.Step) []schedule.Step {
+	kinds = lists.Filter(kinds, func(k Kind) bool { return !k.alone && k.Operation != alone.Operation })
+	if len(kinds) == 0 || p.random.IntN(4) == 0 {
+		return nil
+	}
+	k := kinds[p.random.IntN(len(kinds))]
+	step := schedule.Step{At: during.At + p.between(grain, during.For+4*time.Second), Fault: k.Name, For: p.length(), Beside: true}
+	if !k.plan(p, &step) {
+		return nil
+	}
+	return []schedule.Step{step}
 }
 
 // WithUpgrade returns a schedule with an upgrade after its first third, unless it has one.
@@ -90,18 +109,19 @@ func WithUpgrade(s schedule.Schedule) schedule.Schedule {
 	return s
 }
 
-// longFault outlasts the bound on a gap in service, and most of the nodes' timeouts.
-const longFault = 32 * time.Second
+func (p *planner) long() time.Duration { return p.outlasts + p.between(2*time.Second, 5*time.Second) }
 
-func (p *planner) long() time.Duration { return longFault + p.between(0, 5*time.Second) }
+// timeouts are the product's, each as often as seeds choose it: probes, leases, Raft and unreachable regions, idle partitions and
+// requests to Kafka, and reports of stalls.
+var timeouts = []time.Duration{
+	400 * time.Millisecond, 400 * time.Millisecond, time.Second, time.Second, 2 * time.Second, 3 * time.Second, 3 * time.Second, 3 * time.Second,
+	5 * time.Second, 5 * time.Second, 10 * time.Second, 10 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
+}
 
-// length is mostly near the nodes' timeouts: probes at 0.3 s, leases at 1 s, Raft and unreachable regions at 3 s.
+// length lies just below or above a timeout.
 func (p *planner) length() time.Duration {
-	if p.random.IntN(40) == 0 {
-		return p.long()
-	}
-	near := []time.Duration{300 * time.Millisecond, time.Second, 2 * time.Second, 4 * time.Second, 7 * time.Second}[p.random.IntN(5)]
-	return p.between(near*7/10, near*14/10)
+	timeout := timeouts[p.random.IntN(len(timeouts))]
+	return p.between(timeout*3/4, timeout*5/4)
 }
 
 func (p *planner) between(least, most time.Duration) time.Duration {

@@ -21,19 +21,25 @@ import (
 )
 
 var processFaults = []Kind{
-	{Name: "kill", About: "SIGKILL of a node, a majority, a region or all", weight: 4, plan: (*planner).anyNodes, play: kill},
-	{Name: "crash-loop", About: "SIGKILL again and again, also during the start", plan: (*planner).oneNode, play: crashLoop},
-	{Name: "restart", About: "SIGTERM, and a new start", plan: (*planner).oneNode, play: restart},
-	{Name: "freeze", About: "SIGSTOP, and SIGCONT", weight: 3, plan: (*planner).anyNodes, play: freeze},
-	{Name: "freeze-writer", About: "a node freezes while it writes to a folder of files", Needs: Files, RealOnly: true,
+	{Name: "kill", About: "SIGKILL of a node, a majority, a region or all",
+		harm: kills, weight: 4, plan: (*planner).anyNodes, play: kill},
+	{Name: "crash-loop", About: "SIGKILL again and again, also during the start",
+		harm: sickens, plan: (*planner).oneNode, play: crashLoop},
+	{Name: "restart", About: "SIGTERM, and a new start",
+		harm: kills, plan: (*planner).oneNode, play: restart},
+	{Name: "freeze", About: "SIGSTOP, and SIGCONT",
+		harm: kills, weight: 3, plan: (*planner).anyNodes, play: freeze},
+	{Name: "freeze-writer", About: "a node freezes while it writes to a folder of files",
+		harm: harmless, Needs: Files, RealOnly: true,
 		plan: planFreezeWriter, play: freezeWriter},
-	{Name: "kill-processor", About: "SIGKILL of the program that runs a node's functions", Needs: Processor, RealOnly: true,
+	{Name: "kill-processor", About: "SIGKILL of the program that runs a node's functions",
+		harm: harmless, Needs: Processor, RealOnly: true,
 		plan: (*planner).oneRegion, play: killProcessor},
-	{Name: "kill-server", About: "SIGKILL of a broker, a mirror, or the server of a sink", weight: 2, takes: someServers, plan: (*planner).oneServer, play: killServer},
+	{Name: "kill-server", About: "SIGKILL of a broker, a mirror, or the server of a sink",
+		harm: sickens, weight: 2, takes: someServers, plan: (*planner).oneServer, play: killServer},
 }
 
 func kill(a *act) error {
-	a.promiseWithout(a.hit())
 	start := a.keepDown(a.hit())
 	killed := a.hit().Kill()
 	a.saw(killed > 0, "%d processes have ended", killed)
@@ -42,7 +48,6 @@ func kill(a *act) error {
 }
 
 func crashLoop(a *act) (err error) {
-	a.tolerated(minority(a.hit()))
 	killed := 0
 	for end := time.Now().Add(a.step.For); err == nil && a.ctx.Err() == nil && time.Now().Before(end); {
 		start := a.keepDown(a.hit())
@@ -55,7 +60,6 @@ func crashLoop(a *act) (err error) {
 }
 
 func restart(a *act) error {
-	a.promiseWithout(a.hit())
 	start := a.keepDown(a.hit())
 	for _, node := range a.hit() {
 		a.saw(node.Runs(), "%s has stopped", node.ID)
@@ -74,7 +78,6 @@ func (a *act) stop(node *cluster.Node) {
 }
 
 func freeze(a *act) error {
-	a.promiseWithout(a.hit())
 	thaw := a.freeze(a.hit())
 	a.last()
 	still := lists.Count(a.hit(), standsStill)
@@ -107,7 +110,6 @@ func planFreezeWriter(p *planner, s *schedule.Step) bool {
 }
 
 func freezeWriter(a *act) error {
-	a.tolerated(true)
 	lake := filepath.Join(a.stage.Dir, stage.LakeFolder)
 	for end := time.Now().Add(lookForWriter); time.Now().Before(end) && clock.Sleep(a.ctx, 2*time.Millisecond); {
 		for _, node := range a.hit() {
@@ -117,7 +119,7 @@ func freezeWriter(a *act) error {
 			thaw := a.freeze(cluster.Nodes{node})
 			awaitStill(a.ctx, cluster.Nodes{node})
 			if file := openFile(node, lake); file != "" {
-				a.tolerated(minority(cluster.Nodes{node}))
+				defer a.injure(injury{harm: sickens, on: []string{node.ID}})()
 				a.saw(true, "%s stood still with %s open", node.ID, strings.TrimPrefix(file, lake))
 				a.last()
 				return thaw()
@@ -143,7 +145,6 @@ func openFile(node *cluster.Node, folder string) string {
 }
 
 func killProcessor(a *act) error {
-	a.tolerated(true)
 	killed := 0
 	for _, node := range a.hit() {
 		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", node.Process().Pid()))
@@ -161,9 +162,6 @@ func killProcessor(a *act) error {
 }
 
 func killServer(a *act) error {
-	if len(a.on) == 1 {
-		a.promiseWithoutServer(a.on[0])
-	}
 	return errors.Join(lists.Concurrently(a.on, func(name string) error {
 		server := a.stage.Servers[name]
 		if _, down := a.servers.LoadOrStore(name, true); down || server == nil {

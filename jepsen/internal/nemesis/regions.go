@@ -25,11 +25,13 @@ const (
 )
 
 var regionFaults = []Kind{
-	{Name: "region-loss", About: "a region dies with its broker, and its producers return `by` later than it does", weight: 2,
+	{Name: "region-loss", About: "a region dies with its broker, and its producers return `by` later than it does",
+		harm: harmless, weight: 2,
 		alone: true, final: true, takes: oneRegion, by: span, plan: planRegionLoss, play: loseRegion},
-	{Name: addRegion, About: "a region is added", Reshapes: true, weight: 3, alone: true, final: true, takes: nothing,
+	{Name: addRegion, About: "a region is added", Operation: true, Reshapes: true, weight: 3, alone: true, final: true, takes: nothing,
 		plan: planAddition, play: (*act).addRegion},
-	{Name: removeRegion, About: "a region is removed as planned; if it is one of two, another is added first", Reshapes: true, weight: 3,
+	{Name: removeRegion, About: "a region is removed as planned; if it is one of two, another is added first", Operation: true,
+		Reshapes: true, weight: 3,
 		alone: true, final: true, takes: oneRegion, plan: planRemoval, play: removal((*act).retire)},
 	{Name: abandonRegion, About: "the same, but it dies, its logs are read from copies, and it is removed by force", Needs: Copies,
 		Reshapes: true, weight: 3, alone: true, final: true, takes: oneRegion, plan: planRemoval, play: removal((*act).abandon)},
@@ -87,9 +89,9 @@ func (a *act) serversOf(r *cluster.Region) []stage.Server {
 
 func loseRegion(a *act) error {
 	lost := a.hit()[0].Region
-	a.promiseWithoutServer(stage.Broker(lost.Name))
 	a.divert(lost)
 	defer a.stage.Divert(lost.Name, false)
+	heal := a.injure(injury{harm: kills, on: append(lost.Nodes.IDs(), stage.Broker(lost.Name))})
 	start := a.keepDown(lost.Nodes)
 	lost.Nodes.Kill()
 	for _, server := range a.serversOf(lost) {
@@ -101,6 +103,7 @@ func loseRegion(a *act) error {
 		err = errors.Join(err, server.Run(a.ctx))
 	}
 	err = errors.Join(err, start())
+	heal()
 	clock.Sleep(a.ctx, time.Duration(a.by))
 	return err
 }
@@ -159,6 +162,7 @@ func (a *act) addRegion() error {
 func removal(leave func(a *act, gone, heir *cluster.Region) error) func(*act) error {
 	return func(a *act) error {
 		gone := a.hit()[0].Region
+		a.update(func(f *journal.Fault) { f.Removes = true })
 		if len(a.stage.Cluster.DataRegions()) <= leastRegions {
 			if err := a.addRegion(); err != nil {
 				return err

@@ -19,7 +19,7 @@ var splitShards = Kind{Name: "split-shards", About: "all regions stop, and are r
 func playSplitShards(a *act) error {
 	c := a.stage.Cluster
 	first := c.DataRegions()[0]
-	forgot := journal.Amnesia{Region: first.Name, From: a.stage.Journal.Now(), Restored: true}
+	forgot := journal.Amnesia{Region: first.Name, From: a.stage.Journal.Now(), Restored: true, Everywhere: true}
 	savepoints, err := a.saveAll(first)
 	if err != nil {
 		return err

@@ -138,10 +138,3 @@ func (n *Nemesis) describe(hosts []string) string {
 	}
 	return strings.Join(hosts, ", ")
 }
-
-// minority reports whether every region has a majority of its nodes without these.
-func minority(nodes cluster.Nodes) bool {
-	return len(nodes) > 0 && lists.All(nodes, func(node *cluster.Node) bool {
-		return 2*lists.Count(nodes, func(x *cluster.Node) bool { return x.Region == node.Region }) < len(node.Region.Nodes)
-	})
-}

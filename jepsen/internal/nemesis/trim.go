@@ -11,13 +11,13 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
 
-var trim = Kind{Name: "trim", About: "a region is down while its broker deletes the events that are archived", Needs: Archives, weight: 4,
+var trim = Kind{Name: "trim", About: "a region is down while its broker deletes the events that are archived",
+	harm: kills, Needs: Archives, weight: 4,
 	alone: true, takes: oneRegion, plan: (*planner).oneRegion, play: playTrim}
 
 // playTrim leaves the region's sources, its later replays and the audit with records that only the archive has.
 func playTrim(a *act) error {
 	r := a.hit()[0].Region
-	a.promiseWithout(r.Nodes)
 	start := a.keepDown(r.Nodes)
 	r.Nodes.Kill()
 	a.last()

@@ -21,10 +21,14 @@ const repairFormat = 13
 type Costs struct {
 	// Takeover: a shard was seen to change hands other than by a flip that went well. Rows may come again under a higher epoch.
 	Takeover bool
-	// Copied are the regions that have taken a whole copy of a state. They may send versions again in the same epoch.
+	// TakenOver are the epochs that began so, if nothing else has set Takeover.
+	TakenOver []uint64
+	// Copied are the regions that have taken a whole copy of a state before there were repairs. They may send versions again in the same epoch.
 	Copied []string
 	// OldDisks and Restored: a region has gone back to an earlier state. Forced: a force has left a region alone.
 	OldDisks, Restored, Forced bool
+	// Forgot are the times at which regions went back, and how far.
+	Forgot []journal.Amnesia
 	// Removed are the regions that have left. Abandoned: one of them by force.
 	Removed   []string
 	Abandoned bool
@@ -39,7 +43,7 @@ func CostsOf(s *stage.Stage) Costs {
 	c.Repairs = s.Formats[1] >= repairFormat
 	c.Removed = cluster.Names(s.Cluster.With(cluster.Removed))
 	for _, r := range s.Cluster.LogRegions() {
-		if r.Nodes.Logged("took an origin's state") {
+		if !c.AlwaysRepairs && r.Nodes.Logged("took an origin's state") {
 			c.Copied = append(c.Copied, r.Name)
 		}
 	}
@@ -48,8 +52,34 @@ func CostsOf(s *stage.Stage) Costs {
 		text, _ := os.ReadFile(file) // the play reports a log that can't be read
 		logs.Write(text)
 	}
-	c.Takeover = c.Takeover || showsTakeover(logs.String())
+	c.readLogs(logs.String())
 	return c
+}
+
+func (c *Costs) readLogs(logs string) {
+	c.Takeover = c.Takeover || failedFlip.MatchString(logs)
+	if !c.Takeover {
+		c.TakenOver = takenOver(logs)
+		c.Takeover = len(c.TakenOver) > 0
+	}
+}
+
+// TakeoverBetween reports whether a takeover may have made an owner in one epoch repeat what was sent in another.
+func (c Costs) TakeoverBetween(first, again uint64) bool {
+	if len(c.TakenOver) == 0 {
+		return c.Takeover
+	}
+	return slices.ContainsFunc(c.TakenOver, func(epoch uint64) bool { return min(first, again) <= epoch && epoch <= max(first, again) })
+}
+
+// Forgotten reports whether a region may have forgotten one version by the time it sent another.
+func (c Costs) Forgotten(first, next Version) bool {
+	if first.Arrived == 0 || len(c.Forgot) == 0 {
+		return c.Restored || c.OldDisks
+	}
+	return slices.ContainsFunc(c.Forgot, func(f journal.Amnesia) bool {
+		return (f.Everywhere || f.Region == next.Region) && f.To <= next.Arrived
+	})
 }
 
 func costsOfFaults(faults []journal.Fault) (c Costs) {
@@ -57,6 +87,7 @@ func costsOfFaults(faults []journal.Fault) (c Costs) {
 		c.Forced = c.Forced || f.Forced
 		c.Abandoned = c.Abandoned || f.Abandoned
 		if f.Forgot != nil {
+			c.Forgot = append(c.Forgot, *f.Forgot)
 			c.Restored = c.Restored || f.Forgot.Restored
 			c.OldDisks = c.OldDisks || !f.Forgot.Restored
 		}
@@ -72,8 +103,8 @@ var (
 	newEpoch = regexp.MustCompile(`ownership: .*shard=(\d+) what=(began|flip-done) epoch="?(\d+)@(\d+)`)
 )
 
-// showsTakeover reports whether the logs of all nodes have an epoch that follows another member's without a flip, or a failed flip.
-func showsTakeover(logs string) bool {
+// takenOver returns the epochs in the logs of all nodes that follow another member's without a flip, as rows have them.
+func takenOver(logs string) (epochs []uint64) {
 	type epoch struct {
 		shard, member string
 		counter       int
@@ -88,9 +119,10 @@ func showsTakeover(logs string) bool {
 	owners := map[string]string{}
 	for _, e := range slices.SortedFunc(maps.Keys(flipped), func(a, b epoch) int { return a.counter - b.counter }) {
 		if e.member != cmp.Or(owners[e.shard], founder) && !flipped[e] {
-			return true
+			member, _ := strconv.Atoi(e.member) // it is digits
+			epochs = append(epochs, uint64(e.counter<<16|member))
 		}
 		owners[e.shard] = e.member
 	}
-	return failedFlip.MatchString(logs)
+	return epochs
 }

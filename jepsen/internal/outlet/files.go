@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
 
@@ -44,7 +45,9 @@ func Bucket(s *stage.Stage, job Job, format Format) (Outlet, error) {
 	}
 	s.Cleanup(s3.Close)
 	addTarget(s, "files", "bucket", s.Bucket)
-	return filesOutlet("a bucket", "bucket", bucket{s3}, job, format), nil
+	o := filesOutlet("a bucket", "bucket", bucket{s3}, job, format)
+	o.Host = schedule.S3
+	return o, nil
 }
 
 func filesOutlet(kind, target string, in store, job Job, format Format) Outlet {

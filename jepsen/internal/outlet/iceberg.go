@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/avro/ocf"
 
 	"github.com/watershed-db/watershed/jepsen/iceberg"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
 
@@ -28,7 +29,7 @@ func Iceberg(s *stage.Stage, job Job) (Outlet, error) {
 	if err := os.MkdirAll(filepath.Join(dir, name), 0o755); err != nil {
 		return Outlet{}, err
 	}
-	o := Outlet{Kind: "Iceberg", Relayed: true, Entry: fmt.Sprintf("{files: {target: lake, path: %s, every: 1s}}", name),
+	o := Outlet{Kind: "Iceberg", Host: schedule.Iceberg, Relayed: true, Entry: fmt.Sprintf("{files: {target: lake, path: %s, every: 1s}}", name),
 		Reader: &icebergTable{lake: s.Lake, name: name, job: job, manifests: map[string][]string{}, read: map[string]bool{}}}
 	return o, s.Lake.Commit(filepath.Join(dir, name), namespace+"."+name)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 	"github.com/watershed-db/watershed/jepsen/versions"
@@ -26,6 +27,7 @@ type Job struct {
 type Outlet struct {
 	Kind  string // completes "rows in ..."
 	Entry string // of the job's emit.sinks, as YAML on one line
+	Host  string // the server that all regions write to, or "" if there is none
 	// AtLeastOnce says that any crash may repeat a version. InPlace says that the sink holds only the current rows.
 	AtLeastOnce, InPlace bool
 	// Regional says that each region has its own. Relayed says that another program carries the rows on from where nodes put them.
@@ -35,6 +37,14 @@ type Outlet struct {
 	// Fenced says that it refuses a former owner's rows, and keeps every version.
 	Fenced bool
 	Reader
+}
+
+// Promise returns the name of a series that waits for new rows in the sink, and has the journal promise them within some time of a
+// region's death. The job must have `partial`.
+func (o Outlet) Promise(j *journal.Journal, of string, within time.Duration) (series string) {
+	series = "new rows in " + o.Kind + of
+	j.Promise(series, journal.Terms{Owner: true, Target: o.Host, Within: within})
+	return series
 }
 
 // Peek is Read, but does not wait for any broker. So it may lack rows, and it works while a region is lost.

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
 
@@ -33,7 +34,7 @@ func Postgres(s *stage.Stage, job Job, mode Mode) (Outlet, error) {
 	}
 	s.Cleanup(func() { go pool.Close() }) // it would wait for a server that is frozen or cut off
 	name := strings.ReplaceAll(job.Name, "-", "_") + "_" + string(mode)
-	return Outlet{Kind: "PostgreSQL", InPlace: mode == Upsert, Fenced: mode == Append, Reader: &table{pool: pool, job: job, name: name},
+	return Outlet{Kind: "PostgreSQL", Host: schedule.Postgres, InPlace: mode == Upsert, Fenced: mode == Append, Reader: &table{pool: pool, job: job, name: name},
 		Entry: fmt.Sprintf(`{postgres: {dsn: "env:%s", table: %s, mode: %s}}`, stage.PostgresEnv, name, mode)}, nil
 }
 

@@ -17,7 +17,8 @@ func Pulsar(ctx context.Context, s *stage.Stage, job Job) (Outlet, error) {
 	if err != nil {
 		return Outlet{}, err
 	}
-	return Outlet{Kind: "Pulsar", Entry: "{pulsar: {target: bus, topic: " + t.Name + "}}", AtLeastOnce: true, Reader: &messages{Topic: t}}, nil
+	return Outlet{Kind: "Pulsar", Host: stage.Broker(s.Cluster.Regions[0].Name),
+		Entry: "{pulsar: {target: bus, topic: " + t.Name + "}}", AtLeastOnce: true, Reader: &messages{Topic: t}}, nil
 }
 
 type messages struct {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 )
@@ -18,7 +19,7 @@ func HasValkey(s *stage.Stage) bool { return s.Valkey != "" && s.Formats[0] >= v
 // Valkey returns the keys of all windows in the Valkey of a stage that has one.
 func Valkey(s *stage.Stage, job Job) Outlet {
 	addTarget(s, "valkey", "cache", "env:"+stage.ValkeyEnv)
-	return Outlet{Kind: "Valkey", InPlace: true, Reader: keys{s.Valkey, job.Name},
+	return Outlet{Kind: "Valkey", Host: schedule.Valkey, InPlace: true, Reader: keys{s.Valkey, job.Name},
 		Entry: fmt.Sprintf("{valkey: {target: cache, prefix: %s, keep: windows}}", job.Name)}
 }
 

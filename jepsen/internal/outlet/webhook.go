@@ -25,6 +25,21 @@ type Endpoint struct {
 	jobs   map[string]*hook
 }
 
+// endpoints has the shared endpoint of each stage.
+var endpoints sync.Map
+
+// SharedEndpoint returns the endpoint that the host "webhook" of a schedule is. Call it in a stage.Kind's New.
+func SharedEndpoint(s *stage.Stage) (*Endpoint, error) {
+	if e, ok := endpoints.Load(s); ok {
+		return e.(*Endpoint), nil
+	}
+	e, err := NewEndpoint(s, "webhook")
+	if err == nil {
+		endpoints.Store(s, e)
+	}
+	return e, err
+}
+
 // NewEndpoint serves until the stage closes. name is that of its host and of its target, and no other may have it.
 func NewEndpoint(s *stage.Stage, name string) (*Endpoint, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,7 +64,7 @@ func (e *Endpoint) Webhook(job Job) Outlet {
 	defer e.mu.Unlock()
 	h := &hook{endpoint: e, bodies: map[string]string{}, keys: map[string]string{}}
 	e.jobs[job.Name] = h
-	return Outlet{Kind: "a webhook", Entry: "{webhook: {target: " + e.name + "}}", AtLeastOnce: true, WriteOnly: true, Reader: h}
+	return Outlet{Kind: "a webhook", Host: e.name, Entry: "{webhook: {target: " + e.name + "}}", AtLeastOnce: true, WriteOnly: true, Reader: h}
 }
 
 // ServeHTTP implements http.Handler.

@@ -12,13 +12,13 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/kernel"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 )
 
-// serviceWithin is the longest gap in a series while service is promised. It is far above all failover times, so that only work
-// that waits for the fault's end passes it.
-const serviceWithin = 20 * time.Second
+// RealGrace is added to the promised bounds for real processes, which share one machine with each other and with the checkers.
+const RealGrace = 15 * time.Second
 
 // awaitService waits until each series has had an operation that began after a time, and succeeded.
 func (p *Play) awaitService(ctx context.Context, since time.Duration) {
@@ -37,25 +37,36 @@ func (p *Play) awaitService(ctx context.Context, since time.Duration) {
 }
 
 func (p *Play) judgeService() {
-	judgeService(p.stage.Verdicts, p.stage.Journal.Ops(), p.stage.Journal.Faults(), p.stage.Machine)
+	grace := RealGrace
+	if kernel.Running() {
+		grace = 0
+	}
+	s := p.stage
+	s.Verdicts.Held(verdict.Service, lists.Count(s.Journal.Ops(), func(o journal.Op) bool { return o.Outcome == journal.OK }))
+	promises := s.Journal.Promises()
+	for _, gap := range journal.Gaps(s.Journal.Ops(), time.Second/2) {
+		for _, stall := range promises.Stalls(gap) {
+			judgeStall(s.Verdicts, stall, grace, s.Journal.Faults(), s.Machine)
+		}
+	}
 }
 
-func judgeService(book *verdict.Book, ops []journal.Op, faults []journal.Fault, machine *stage.Machine) {
-	book.Held(verdict.Service, lists.Count(ops, func(o journal.Op) bool { return o.Outcome == journal.OK }))
-	for _, gap := range journal.Gaps(ops, serviceWithin) {
-		g := gap.Unexcused(faults)
-		if g.Length() < serviceWithin {
-			continue
+func judgeStall(book *verdict.Book, stall journal.Stall, grace time.Duration, faults []journal.Fault, machine *stage.Machine) {
+	if stall.Excess() <= grace {
+		return
+	}
+	summary := fmt.Sprintf("%s: no success from %.1f s to %.1f s, and at most %.1f s are promised", stall.Series, stall.From.Seconds(),
+		stall.To.Seconds(), stall.Allowed.Seconds())
+	var during []string
+	for _, f := range faults {
+		if f.Begin < stall.To && f.End >= stall.From-journal.GrayAllowance {
+			during = append(during, fmt.Sprintf("%.1f s to %.1f s: %s of %s: %s", f.Begin.Seconds(), f.End.Seconds(), f.Name, f.On, f.Note))
 		}
-		summary := fmt.Sprintf("%s: no success from %.1f s to %.1f s", g.Series, g.From.Seconds(), g.To.Seconds())
-		during := lists.Map(lists.Filter(faults, func(f journal.Fault) bool { return f.Begin < gap.To && f.End >= gap.From }), func(f journal.Fault) string {
-			return fmt.Sprintf("%.1f s to %.1f s: %s of %s: %s", f.Begin.Seconds(), f.End.Seconds(), f.Name, f.On, f.Note)
-		})
-		if machine.Idled(g.From, g.To, serviceWithin) {
-			book.ViolatedAt(g.From, verdict.Service, summary, during...)
-		} else {
-			book.Undecided(verdict.Service, summary+", but the machine was busy", during...)
-		}
+	}
+	if grace == 0 || machine.Idled(stall.From, stall.To, stall.Allowed+grace) {
+		book.ViolatedAt(stall.From, verdict.Service, summary, during...)
+	} else {
+		book.Undecided(verdict.Service, summary+", but the machine was busy", during...)
 	}
 }
 

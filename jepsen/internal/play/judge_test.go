@@ -10,26 +10,26 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-func TestALongGapIsAViolationUnlessAFaultOrTheMachineExplainsIt(t *testing.T) {
+func TestAStallIsAViolationAtItsBoundUnlessTheMachineExplainsIt(t *testing.T) {
 	const s = time.Second
-	ops := []journal.Op{{Series: "rows", End: s, Outcome: journal.OK}, {Series: "rows", Begin: 2 * s, End: 40 * s, Outcome: journal.OK}}
 	for _, c := range []struct {
-		fault journal.Fault
-		load  float64
-		want  verdict.Status
+		lasts, grace time.Duration
+		load         float64
+		want         verdict.Status
 	}{
-		{journal.Fault{Begin: s, End: 38 * s, Tolerated: true}, 1, verdict.Violated},
-		{journal.Fault{Begin: s, End: 10 * s}, 1, verdict.Violated},
-		{journal.Fault{Begin: s, End: 38 * s}, 1, verdict.Held},
-		{journal.Fault{Begin: s, End: 38 * s, Tolerated: true}, 5, verdict.Undecided},
+		{s, 0, 1, verdict.Unchecked},
+		{s + s/10, 0, 5, verdict.Violated},
+		{10 * s, RealGrace, 1, verdict.Unchecked},
+		{38 * s, RealGrace, 1, verdict.Violated},
+		{38 * s, RealGrace, 5, verdict.Undecided},
 	} {
 		book, machine := new(verdict.Book), new(stage.Machine)
 		for at := time.Duration(0); at < time.Minute; at += s / 4 {
 			machine.Record(at, c.load)
 		}
-		judgeService(book, ops, []journal.Fault{c.fault}, machine)
+		judgeStall(book, journal.Stall{Gap: journal.Gap{Series: "rows", From: s, To: s + c.lasts}, Allowed: s}, c.grace, nil, machine)
 		if got := book.Of(verdict.Service); got.Status != c.want {
-			t.Errorf("%+v at a load of %v: %+v, want %s", c.fault, c.load, got, c.want)
+			t.Errorf("%+v: %+v", c, got)
 		}
 	}
 }

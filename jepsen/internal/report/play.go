@@ -26,6 +26,7 @@ type Play struct {
 
 	Ops      []journal.Op      `json:"ops"`
 	Faults   []journal.Fault   `json:"faults"`
+	Promises journal.Promises  `json:"promises"`
 	Verdicts []verdict.Verdict `json:"verdicts"`
 
 	// These are set unless every promise has held.

@@ -36,6 +36,8 @@ type Run struct {
 	lines    []line
 	drawn    []*drawnPlay // the most telling first
 	faults   map[string]faultCount
+	pairs    map[pair]int   // how often an operation has met a fault
+	cpu      time.Duration  // of the simulated plays
 	networks map[string]int // plays by their mode
 	leftOut  map[string]int // plays by what they have left out
 }
@@ -99,7 +101,11 @@ func (r *Run) Add(p *Play) {
 // count adds a play to the sums over all plays.
 func (r *Run) count(p *Play) {
 	if r.faults == nil {
-		r.faults, r.networks, r.leftOut = map[string]faultCount{}, map[string]int{}, map[string]int{}
+		r.faults, r.pairs, r.networks, r.leftOut = map[string]faultCount{}, map[pair]int{}, map[string]int{}, map[string]int{}
+	}
+	r.cpu += p.CPU
+	for _, met := range pairsOf(p.Faults) {
+		r.pairs[met]++
 	}
 	for _, v := range p.Verdicts {
 		v.Findings = slices.Clone(v.Findings)
@@ -156,7 +162,7 @@ func lineOf(p *Play, number int, gaps []journal.Gap, findings []finding) line {
 		}
 	}
 	for _, g := range gaps {
-		l.Gap, l.Unexcused = longer(l.Gap, g), longer(l.Unexcused, g.Unexcused(p.Faults))
+		l.Gap, l.Unexcused = longer(l.Gap, g), longer(l.Unexcused, p.Promises.Unexcused(g))
 	}
 	return l
 }
@@ -202,6 +208,8 @@ type summary struct {
 	Lines              []line
 	Failing, Holding   []*drawnPlay
 	Faults             []faultCount // by name
+	Pairs              pairTable
+	CPU                time.Duration
 	Played, Seen, Ops  int
 	Longest, Unexcused line // the plays with the longest gap of each kind
 	Networks, LeftOut  map[string]int
@@ -211,7 +219,7 @@ func (r *Run) sum() *summary {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := &summary{Run: r, Plays: map[verdict.Status]int{}, Verdicts: r.book.All(), Lines: slices.Clip(r.lines),
-		Networks: maps.Clone(r.networks), LeftOut: maps.Clone(r.leftOut)}
+		Pairs: newPairTable(r.pairs), CPU: r.cpu, Networks: maps.Clone(r.networks), LeftOut: maps.Clone(r.leftOut)}
 	if len(r.lines) == 0 {
 		s.Status = verdict.Undecided
 	}

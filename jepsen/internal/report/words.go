@@ -54,6 +54,10 @@ func (s *summary) Facts() []fact {
 	if s.Ops > 0 {
 		facts = append(facts, fact{"No service", s.withoutService()})
 	}
+	if s.CPU > 0 {
+		facts = append(facts, fact{"CPU time", fmt.Sprintf("%s, which is %s schedules for each core and hour", span(s.CPU),
+			number(int(float64(len(s.Lines))/s.CPU.Hours())))})
+	}
 	for _, mode := range lists.SortedKeys(s.Networks) {
 		facts = append(facts, fact{"Network", mode + s.share(s.Networks[mode])})
 	}

@@ -128,5 +128,8 @@ func (s Step) String() string {
 	if s.By != "" {
 		text += ", by: " + s.By
 	}
+	if s.Beside {
+		text += ", beside: true"
+	}
 	return text + "}"
 }

@@ -78,6 +78,8 @@ type Step struct {
 	To  []string      `yaml:"to,omitempty" json:"to,omitempty"`
 	For time.Duration `yaml:"for,omitempty" json:"for,omitempty"`
 	By  string        `yaml:"by,omitempty" json:"by,omitempty"` // how much, in the fault's own unit
+	// Beside says that it does not wait for the end of the last step that otherwise meets no other, such as a restore.
+	Beside bool `yaml:"beside,omitempty" json:"beside,omitempty"`
 }
 
 // Topology is REGIONSxNODES, with w behind it for a witness: 2x3w.

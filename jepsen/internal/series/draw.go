@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
+	"github.com/watershed-db/watershed/jepsen/internal/play"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/workload"
 )
@@ -26,17 +28,19 @@ type Choices struct {
 	Jobs       int // 0: by the seed
 	Partitions int // the same
 	Upgrade    bool
-	Small      bool // no dimension is large, other than the speed of event time
+	// Small says that no dimension is large, other than the speed of event time, and that most seeds play the workload of random jobs.
+	Small bool
 }
 
-// smallJobs is the number of jobs in a small schedule.
-const smallJobs = 3
+// The bounds of a small schedule.
+const smallJobs, smallShards = 2, 2
 
 // offeredBy returns which of the faults' needs some workloads meet.
 func offeredBy(workloads []string) map[nemesis.Need]bool {
 	return map[nemesis.Need]bool{
 		nemesis.Files:     slices.Contains(workloads, "sinks") || slices.Contains(workloads, "folds"),
 		nemesis.Processor: workload.HaveFunctions(workloads),
+		nemesis.Jobs:      workload.OfferJobs(workloads),
 	}
 }
 
@@ -46,14 +50,18 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Topology: c.Topologies[random(2).IntN(len(c.Topologies))]}
 	s.Size = drawSize(random(1), len(s.Topology.Regions()))
 	if c.Small {
-		s.Size = schedule.Size{Shards: min(s.Size.Shards, 3), Partitions: schedule.Usual.Partitions, Jobs: smallJobs, Value: schedule.Usual.Value, Speed: s.Size.Speed}
+		s.Size = schedule.Size{Shards: min(s.Size.Shards, smallShards), Partitions: schedule.Usual.Partitions, Jobs: smallJobs, Value: schedule.Usual.Value, Speed: s.Size.Speed}
 	}
 	s.Size.Jobs, s.Size.Partitions = cmp.Or(c.Jobs, s.Size.Jobs), cmp.Or(c.Partitions, s.Size.Partitions)
 	s.Size.Rate, s.Flush = c.Rate, []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
 	if len(s.Topology.Regions()) > 1 {
 		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
 	}
-	if len(s.Workloads) == 0 {
+	switch {
+	case len(s.Workloads) > 0:
+	case c.Small && random(9).IntN(5) > 0, c.allFaults(func(k nemesis.Kind) bool { return k.Needs == nemesis.Jobs }):
+		s.Workloads = []string{workload.Random}
+	default:
 		s.Workloads = c.drawWorkloads(random(4), random(8).IntN(5) == 0)
 	}
 	// An old build may lack what the procedures need, and they count offsets as Kafka does.
@@ -68,7 +76,13 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 		return (is || !depends) && (elastic || !k.Reshapes) && k.Fits(s)
 	})
 	r := random(6)
-	s.Steps = nemesis.Plan(r, s, nemesis.Choose(r, fitting, 3+r.IntN(4)))
+	faults := lists.Filter(fitting, func(k nemesis.Kind) bool { return !k.Operation })
+	operations := lists.Filter(fitting, func(k nemesis.Kind) bool { return k.Operation })
+	allowedGap := journal.UsualWithin + journal.GrayAllowance
+	if !c.Small {
+		allowedGap += play.RealGrace
+	}
+	s.Steps = nemesis.Plan(r, s, append(nemesis.Choose(r, faults, 2+r.IntN(3)), nemesis.Choose(r, operations, 1+r.IntN(2))...), allowedGap)
 	if c.Upgrade {
 		return nemesis.WithUpgrade(s)
 	}

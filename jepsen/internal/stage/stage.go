@@ -55,6 +55,7 @@ type Stage struct {
 	mu       sync.Mutex
 	cleanups []func()
 	inputs   map[string]Input
+	jobs     []Job
 	diverted sync.Map // by region: whether its producers are away
 }
 
@@ -74,8 +75,9 @@ func Mirror(region string) string { return region + "/" + schedule.Mirror }
 
 // ConfigureCheckpoints has all regions keep checkpoints from their next start. alone, if any, is restored without the others.
 func (s *Stage) ConfigureCheckpoints(alone *cluster.Region) {
+	interval := max(5*time.Second, (s.Schedule.Length / 200).Round(time.Second))
 	for _, r := range s.Cluster.LogRegions() {
-		r.More = fmt.Sprintf("checkpoints:\n  url: %q\n  interval: 5s\n  keep: 3\n", s.Checkpoints(s.Cluster.Shards))
+		r.More = fmt.Sprintf("checkpoints:\n  url: %q\n  interval: %s\n  keep: 3\n", s.Checkpoints(s.Cluster.Shards), interval)
 		if r == alone {
 			r.More += "  alone: true\n"
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/jepsen/internal/kernel"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
 )
 
@@ -32,7 +33,7 @@ func (m *Mismatch) Error() string { return m.Summary }
 
 // Eventually tries until try returns nil, and reports whether it has. Otherwise it records a finding of the promise, with try's last
 // error. That is a violation if the error's text has not changed for a long time in which the machine was not busy. Slow is not
-// wrong: in all other cases the promise is undecided.
+// wrong: in all other cases the promise is undecided. Virtual time is never slow, so there every wait that gives up is a violation.
 func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, try func(context.Context) error) bool {
 	pause := clock.Backoff{First: 200 * time.Millisecond, Last: 3 * time.Second}
 	begin := s.Journal.Now()
@@ -75,7 +76,7 @@ func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, 
 // short.
 func (s *Stage) judgeWait(begin, changed, now time.Duration) verdict.Status {
 	switch {
-	case s.Machine.Idled(changed, now, stuckAfter):
+	case s.Machine.Idled(changed, now, stuckAfter), kernel.Running() && now-begin > giveUpAfter:
 		return verdict.Violated
 	case now-begin > giveUpAfter, now-begin > sayAfter && verdict.Worst(s.Verdicts.All()) == verdict.Violated:
 		return verdict.Undecided

@@ -29,6 +29,10 @@ type Kind struct {
 	NeedsKafka bool
 	// Elastic says that its checkers follow mirrors, archives, and changes of the regions and shards. It calls AddInput.
 	Elastic bool
+	// OffersJobs says that it calls AddJob.
+	OffersJobs bool
+	// OnRequest says that no seed chooses it.
+	OnRequest bool
 	// Functions are what its jobs call. The command itself is the processor that offers them.
 	Functions []processor.Function
 	// New makes the workload before any node runs, so it may add to their configuration.

@@ -38,6 +38,14 @@ func (l kafkaLog) create(ctx context.Context, partitions int) error {
 	return err
 }
 
+func (l kafkaLog) delete(ctx context.Context) error {
+	_, err := kadm.NewClient(l.client).DeleteTopic(ctx, l.name)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) { // by an earlier try
+		return nil
+	}
+	return err
+}
+
 func (l kafkaLog) produce(partition int, value []byte, at time.Time, done func(int64, error)) {
 	record := &kgo.Record{Topic: l.name, Partition: int32(partition), Value: value, Timestamp: at}
 	l.client.TryProduce(context.Background(), record, func(r *kgo.Record, err error) { done(r.Offset, err) })

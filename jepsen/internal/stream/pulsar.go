@@ -98,4 +98,6 @@ func (l *pulsarLog) ends(ctx context.Context) (ends map[int]int64, err error) {
 	return ends, err
 }
 
+func (*pulsarLog) delete(context.Context) error { return errors.ErrUnsupported }
+
 func (*pulsarLog) trim(context.Context, int, int64) error { return errors.ErrUnsupported }

@@ -46,6 +46,8 @@ func (r Record) String() string {
 type log interface {
 	// create may be called again after an error.
 	create(ctx context.Context, partitions int) error
+	// delete may be called again too.
+	delete(ctx context.Context) error
 	// produce does not wait. done gets the record's offset, or unknownOffset.
 	produce(partition int, value []byte, at time.Time, done func(offset int64, err error))
 	// tail reads committed records, and the markers of transactions, until ctx ends.
@@ -68,6 +70,7 @@ type Topic struct {
 	regions    []string
 	partitions int
 	logs       map[string]log
+	stopTails  []func()
 
 	mu      sync.Mutex
 	records []Record
@@ -101,11 +104,26 @@ func NewTopicIn(ctx context.Context, s *stage.Stage, regions []*cluster.Region, 
 		}
 	}
 	for region, l := range t.logs {
-		s.Cleanup(clock.Beside(context.WithoutCancel(ctx), func(ctx context.Context) {
+		stop := sync.OnceFunc(clock.Beside(context.WithoutCancel(ctx), func(ctx context.Context) {
 			l.tail(ctx, func(r Record, marker bool) { t.take(region, r, marker) })
 		}))
+		t.stopTails = append(t.stopTails, stop)
+		s.Cleanup(stop)
 	}
 	return t, nil
+}
+
+// Delete deletes the topic in its regions. It waits for brokers that are down. Records still returns what the tail had read.
+func (t *Topic) Delete(ctx context.Context) error {
+	for _, stop := range t.stopTails {
+		stop()
+	}
+	for region, l := range t.logs {
+		if err := stage.Retry(ctx, func() error { return l.delete(ctx) }); err != nil {
+			return fmt.Errorf("delete topic %s in %s: %w", t.Name, region, err)
+		}
+	}
+	return nil
 }
 
 func dial(s *stage.Stage, r *cluster.Region, name string) (log, error) {

@@ -25,7 +25,7 @@ var (
 	CRDTs        = Promise{"crdts", "counters, sets and registers end as their writes say"}
 	Residency    = Promise{"residency", "a regional job has the rows of its own region's records, and none of their values leaves"}
 	Processes    = Promise{"processes", "no node crashes, races, or outgrows its memory"}
-	Service      = Promise{"service", "service continues while a majority is well, and new rows come while a region or broker is lost"}
+	Service      = Promise{"service", "service continues while a majority is well, and new rows come while a region is lost or sick"}
 	Drain        = Promise{"drain", "when the faults end, everything catches up by itself"}
 	Upgrade      = Promise{"upgrade", "nodes change builds one by one, and the format rises, under load"}
 )

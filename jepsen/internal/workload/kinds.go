@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/workload/ledger"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/owned"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/pipes"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/random"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/registry"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/residency"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/sinks"
@@ -28,7 +29,10 @@ import (
 
 // Kinds lists all workloads.
 var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, stages.Chains, stages.Star, auctions.Kind,
-	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind, residency.Kind}
+	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind, residency.Kind, random.Kind, random.Slow}
+
+// Random is the name of the workload of random jobs.
+var Random = random.Kind.Name
 
 // Find returns a workload by its name.
 func Find(name string) (stage.Kind, error) {
@@ -39,12 +43,14 @@ func Find(name string) (stage.Kind, error) {
 	return k, nil
 }
 
-// Names returns the names of all workloads.
+// Names returns the names of the workloads that seeds choose from.
 func Names() []string { return Fitting(nil) }
 
 // Fitting returns the names of the workloads that can run with some real servers.
 func Fitting(servers []string) []string {
-	fits := func(k stage.Kind) bool { return !k.NeedsKafka || !slices.Contains(servers, schedule.Pulsar) }
+	fits := func(k stage.Kind) bool {
+		return !k.OnRequest && (!k.NeedsKafka || !slices.Contains(servers, schedule.Pulsar))
+	}
 	return lists.Map(lists.Filter(Kinds, fits), func(k stage.Kind) string { return k.Name })
 }
 
@@ -56,6 +62,11 @@ func Elastic() []string {
 // AreElastic reports whether all named workloads are among them.
 func AreElastic(names []string) bool {
 	return lists.All(names, func(name string) bool { return slices.Contains(Elastic(), name) })
+}
+
+// OfferJobs reports whether one of the named workloads offers jobs to the schedule's steps.
+func OfferJobs(names []string) bool {
+	return slices.ContainsFunc(Kinds, func(k stage.Kind) bool { return k.OffersJobs && slices.Contains(names, k.Name) })
 }
 
 // HaveFunctions reports whether one of the named workloads needs a processor.

@@ -59,7 +59,7 @@ func newJobs(s *stage.Stage) ([]*job, error) {
 		{Job: named("global"), window: global, having: true, partial: true}}[s.Schedule.Seed%3]
 	third.everyRegion = third.everyRegion && s.Pulsar == nil // whose one topic does not say who has sent a row
 
-	endpoint, err := outlet.NewEndpoint(s, "webhook")
+	endpoint, err := outlet.SharedEndpoint(s)
 	if err != nil {
 		return nil, err
 	}

@@ -83,12 +83,12 @@ func (j judge) breaches(view []outlet.Version) map[breach][]offence {
 		}
 		same := sent{v.ID, v.Rank, v.Retracted}
 		alike := sent{v.ID, versions.Rank{Revision: v.Rank.Records(), Complete: v.Rank.Complete}, v.Retracted}
-		if before, ok := inEpoch[same]; ok && !j.mayRepeat(v.Region) {
+		if before, ok := inEpoch[same]; ok && !j.mayRepeat(before, v) {
 			found[twice] = append(found[twice], offence{v, &before})
-		} else if before, ok := ever[alike]; ok && !j.mayRepeat("") && !j.costs.Takeover && !j.lost(before) {
+		} else if before, ok := ever[alike]; ok && !j.maySendAgain(before, v) {
 			found[sentAgain] = append(found[sentAgain], offence{v, &before})
 		}
-		if before, ok := last[logged{v.Region, v.ID}]; ok && v.Ordered && v.Rank.Compare(before.Rank) < 0 && !j.startsOver() {
+		if before, ok := last[logged{v.Region, v.ID}]; ok && v.Ordered && v.Rank.Compare(before.Rank) < 0 && !j.startsOver(before, v) {
 			found[goesBack] = append(found[goesBack], offence{v, &before})
 		}
 		inEpoch[same], ever[alike], last[logged{v.Region, v.ID}] = v, v, v
@@ -123,16 +123,21 @@ func (j judge) needless(view []outlet.Version) (found []offence) {
 	return found
 }
 
-// mayRepeat reports whether a region may send a version twice in one epoch. "" stands for any region.
-func (j judge) mayRepeat(region string) bool {
-	copied := slices.ContainsFunc(j.costs.Copied, func(r string) bool { return region == "" || region == r })
-	return j.sink.AtLeastOnce || copied || j.startsOver()
+// mayRepeat reports whether a version may come twice in one epoch.
+func (j judge) mayRepeat(first, again outlet.Version) bool {
+	copied := slices.ContainsFunc(j.costs.Copied, func(r string) bool { return again.Region == "" || again.Region == r })
+	return j.sink.AtLeastOnce || copied || j.startsOver(first, again)
+}
+
+// maySendAgain reports whether a version may come again under another epoch or revision.
+func (j judge) maySendAgain(first, again outlet.Version) bool {
+	return j.mayRepeat(first, again) || len(j.costs.Copied) > 0 || j.costs.TakeoverBetween(first.Rank.Epoch, again.Rank.Epoch) || j.lost(first)
 }
 
 // startsOver reports whether a region may send again in an epoch what it has forgotten: one with every-region that is restored
 // (docs/reference/delivery.md), or one from old disks that a force had left alone (docs/reference/checkpoints.md).
-func (j judge) startsOver() bool {
-	return j.everyRegion && j.costs.Restored || j.costs.OldDisks && j.costs.Forced
+func (j judge) startsOver(first, next outlet.Version) bool {
+	return (j.everyRegion && j.costs.Restored || j.costs.OldDisks && j.costs.Forced) && j.costs.Forgotten(first, next)
 }
 
 // contents judges a version by itself.
@@ -161,7 +166,7 @@ func (j judge) ending(view []outlet.Version) error {
 	if err := j.costs.JudgeConsumers(j.sink, view, j.window == session, j.compare); err != nil {
 		return err
 	}
-	if j.costs.Takeover || j.mayRepeat("") {
+	if j.costs.Takeover || j.sink.AtLeastOnce || len(j.costs.Copied) > 0 {
 		return nil
 	}
 	return j.compare(versions.ByOneRule(outlet.Plain(view))) // retractions are exact until versions repeat, also without repairs

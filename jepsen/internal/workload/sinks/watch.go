@@ -18,6 +18,8 @@ import (
 
 const (
 	pollEvery = 500 * time.Millisecond
+	// rowsWithin covers `partial`, a takeover, a batch of files, and the pauses between polls.
+	rowsWithin = 8 * time.Second
 	// waitWithin is how long a wait lasts before it is recorded as failed.
 	waitWithin = 10 * time.Second
 )
@@ -28,6 +30,7 @@ type watch struct {
 	stage  *stage.Stage
 	events *stream.Stream
 	kind   string
+	series string
 	jobs   []*job
 }
 
@@ -37,7 +40,7 @@ func (w *workload) watches() (watches []*watch) {
 	for _, j := range jobs {
 		for _, o := range j.outlets {
 			if !slices.ContainsFunc(watches, func(other *watch) bool { return other.kind == o.Kind }) {
-				watches = append(watches, &watch{w.stage, w.events, o.Kind, jobs})
+				watches = append(watches, &watch{w.stage, w.events, o.Kind, o.Promise(w.stage.Journal, "", rowsWithin), jobs})
 			}
 		}
 	}
@@ -54,7 +57,7 @@ func (w *watch) run(ctx context.Context) {
 			if outcome = w.await(ctx, due); ctx.Err() != nil {
 				return
 			}
-			w.stage.Journal.Record(journal.NewRows+w.kind, begin, outcome)
+			w.stage.Journal.Record(w.series, begin, outcome)
 		}
 	}
 }
@@ -79,10 +82,10 @@ func (w *watch) arrived(ctx context.Context, j *job, o outlet.Outlet, due times)
 	return err == nil && lists.All(j.views(contents.Versions, w.sending()), due.reachedBy)
 }
 
-// sending returns the regions that are not lost now.
+// sending returns the regions that are well now.
 func (w *watch) sending() []string {
 	return lists.Filter(cluster.Names(w.stage.Cluster.DataRegions()), func(region string) bool {
-		return !w.stage.Journal.Any(func(f journal.Fault) bool { return f.End == 0 && f.Lost == region })
+		return w.stage.Journal.IsPromised(journal.Terms{Region: region})
 	})
 }
 

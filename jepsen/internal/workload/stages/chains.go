@@ -71,8 +71,7 @@ func (c *chains) Check(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(func() { c.holdings.finish(ctx, m) })
-	// The job behind keeps what it has read from an abandoned region's topic, and nobody can name those rows.
-	if first, right := c.spent.finish(ctx, m); right && !outlet.CostsOf(c.stage).Abandoned {
+	if first, right := c.spent.finish(ctx, m); right {
 		c.settle(ctx, behind(first), m)
 	}
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
@@ -38,6 +37,8 @@ const (
 	branches      = 4
 	// delay is how far, in ms, a late order may be behind the clock. That is after its window has closed.
 	delay = 8000
+	// rowsWithin covers a window, an idle table, `partial`, a takeover, and a switch that waits for a region.
+	rowsWithin = 15 * time.Second
 	// endGap is how long after all others the last records lie, in ms.
 	endGap = 60_000
 )
@@ -114,9 +115,10 @@ func (w *workload) Load(ctx context.Context) {
 
 // watch waits, again and again, until a sink has a window that was still open when the wait began.
 func (w *workload) watch(ctx context.Context, j job, sink outlet.Outlet) {
+	series := sink.Promise(w.stage.Journal, " of "+j.name, rowsWithin)
 	for ctx.Err() == nil {
 		now := time.Now().UnixMilli()
-		stream.AwaitShown(ctx, w.stage, journal.NewRows+sink.Kind+" of "+j.name, func(ctx context.Context) bool {
+		stream.AwaitShown(ctx, w.stage, series, func(ctx context.Context) bool {
 			clock.Sleep(ctx, time.Second) // a table is read whole
 			contents, _ := sink.Peek(ctx) // one that is away shows nothing
 			return slices.ContainsFunc(contents.Versions, func(v outlet.Version) bool { return !v.Retracted && v.ID.End > now })

@@ -1,0 +1,107 @@
+package random
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/outlet"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+)
+
+// check judges the job's queries and sinks, once the logs have ended.
+func (j *job) check(ctx context.Context) (right bool) {
+	c := j.stage.Cluster
+	if !j.regional {
+		return j.checkIn(ctx, c.DataRegions(), cluster.Names(c.LogRegions()))
+	}
+	return lists.All(c.DataRegions(), func(r *cluster.Region) bool { return j.checkIn(ctx, []*cluster.Region{r}, []string{r.Name}) })
+}
+
+// checkIn judges some regions, whose rows come from the logs of some origins.
+func (j *job) checkIn(ctx context.Context, regions []*cluster.Region, origins []string) (right bool) {
+	var want []row
+	if !j.stage.Eventually(ctx, verdict.Switches, "the expected rows of "+j.name, func(ctx context.Context) (err error) {
+		want, err = j.expected(ctx, origins)
+		return err
+	}) {
+		return false
+	}
+	for _, r := range regions {
+		if !outlet.SettleJob(ctx, j.stage, verdict.Answers, j.name, fmt.Sprintf("the rows of %s in %s", j.name, r.Name), func(ctx context.Context) (int, error) {
+			return len(want), j.compareQuery(ctx, r, want)
+		}) {
+			return false
+		}
+	}
+	var sinks sinks
+	what := fmt.Sprintf("the %s topic of %s", j.form, j.name)
+	right = outlet.SettleJob(ctx, j.stage, verdict.Output, j.name, what, func(ctx context.Context) (_ int, err error) {
+		sinks, err = j.readSinks(ctx, origins)
+		if err != nil {
+			return 0, err
+		}
+		return sinks.records(), sinks.judge(cluster.Names(regions), want)
+	})
+	if !right {
+		for region, records := range sinks.topics {
+			lines := lists.Map(records, func(r record) string { return r.String() + "\n" })
+			_ = j.stage.Keep(fmt.Sprintf("%s-in-%s.txt", j.sinkTopic(), region), []byte(strings.Join(lines, ""))) // a verdict stands without it
+		}
+	}
+	return right
+}
+
+func (j *job) compareQuery(ctx context.Context, in *cluster.Region, want []row) error {
+	printed, err := j.workload.command(ctx, in.Nodes.Endpoints(), "query", j.name, "--output", "jsonl")
+	if err != nil {
+		return err
+	}
+	got, err := j.parseRows(printed)
+	if err != nil {
+		return stream.Violates(verdict.Answers, err.Error())
+	}
+	return compare(got, want)
+}
+
+// readSinks returns what the topics of some regions hold now.
+func (j *job) readSinks(ctx context.Context, regions []string) (sinks, error) {
+	s := sinks{spec: j.spec, topics: map[string][]record{}, corrected: map[string]map[string]bool{}, faults: j.stage.Journal.Faults(),
+		waits: !j.partial && !j.workload.partialByDefault}
+	topics := j.sinkTopics()
+	for _, region := range regions {
+		if err := topics[region].CatchUp(ctx); err != nil {
+			return s, err
+		}
+		s.corrected[region] = map[string]bool{}
+		for _, r := range topics[region].Records() {
+			parsed, err := j.parseRecord(r)
+			if err != nil {
+				return s, stream.Violates(verdict.Output, err.Error(), r.String())
+			}
+			s.topics[region] = append(s.topics[region], parsed)
+		}
+	}
+	return s, j.readCorrections(ctx, s.corrected)
+}
+
+// readCorrections notes the keys of the rows whose corrections were rejected, by region.
+func (j *job) readCorrections(ctx context.Context, into map[string]map[string]bool) error {
+	if err := j.workload.rejected.CatchUp(ctx); err != nil {
+		return err
+	}
+	for _, r := range j.workload.rejected.Records() {
+		if r.Headers["topic"] != j.sinkTopic() || into[r.Region] == nil {
+			continue
+		}
+		parsed, err := j.parseRow(r.Value)
+		if err != nil || !strings.HasPrefix(r.Headers["reason"], "correction") {
+			return stream.Violates(verdict.Output, "a row is rejected that is no correction", r.String())
+		}
+		into[r.Region][parsed.key] = true
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package random
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+const (
+	// partialAfter is the README's setting.
+	partialAfter = 400 * time.Millisecond
+	idleUnits    = 5
+	ttlUnits     = 12
+	// versionMark begins the comment by which a running job's file tells its version.
+	versionMark = "-- version "
+)
+
+func (s *spec) sinkTopic() string { return s.name + "-rows" }
+
+// changesRows reports whether the job's versions have different rows. Appends can't be taken back, so they must not.
+func (s *spec) changesRows() bool { return s.form != appends }
+
+// excludedBy returns the value that a version leaves out.
+func (s *spec) excludedBy(version int) string {
+	if !s.changesRows() {
+		version += 1000
+	}
+	return strconv.Itoa(version)
+}
+
+// file returns a version of the job's file.
+func (s *spec) file(version int) string {
+	statements := lists.Map(s.inputs, s.declareInput)
+	if s.writer != nil {
+		statements = append(statements, s.declareWritten())
+	}
+	return s.finish(statements, version)
+}
+
+// oracleFile returns a file with the rows of a version that reads only the inputs. It has a writer's query in place of its topic.
+func (s *spec) oracleFile(version, writersVersion int) string {
+	w := s.writer
+	if w == nil {
+		return s.file(version)
+	}
+	whole := *s
+	whole.script, whole.ttl, whole.writer, whole.form = w.script, w.ttl, nil, upserts
+	statements := slices.Concat(lists.Map(w.inputs, whole.declareInput), w.views, []string{fmt.Sprintf("CREATE VIEW %s AS %s", chained, w.query)})
+	for i := range statements {
+		statements[i] = strings.ReplaceAll(statements[i], excluded, w.excludedBy(writersVersion))
+	}
+	return whole.finish(statements, version)
+}
+
+func (s *spec) finish(declarations []string, version int) string {
+	statements := slices.Concat(declarations, s.views, s.nativeResult())
+	if s.script {
+		idle := fmt.Sprintf("SET 'table.exec.source.idle-timeout' = '%.0f s'", (idleUnits * s.unit).Seconds())
+		statements = slices.Concat([]string{idle}, declarations, s.views, s.scriptResult())
+	}
+	text := fmt.Sprintf("%s%d\n%s;\n", versionMark, version, strings.Join(statements, ";\n"))
+	return strings.ReplaceAll(text, excluded, s.excludedBy(version))
+}
+
+// versionOf returns the version of a running job's file.
+func versionOf(file string) (version int, err error) {
+	_, rest, _ := strings.Cut(file, versionMark)
+	if _, err := fmt.Sscanf(rest, "%d", &version); err != nil {
+		return 0, fmt.Errorf("the job's file has no version: %w", err)
+	}
+	return version, nil
+}
+
+func scriptOptions(connector, topic string) string {
+	return fmt.Sprintf("'connector' = '%s', 'topic' = '%s', 'properties.bootstrap.servers' = 'kafka:9092'", connector, topic)
+}
+
+const (
+	fromEarliest  = ", 'scan.startup.mode' = 'earliest-offset'"
+	upsertFormats = ", 'key.format' = 'json', 'value.format' = 'json'"
+)
+
+func (s *spec) declareInput(input string) string {
+	watermark := ", WATERMARK FOR ts AS ts - " + s.interval(1)
+	if s.script {
+		columns, format := "id BIGINT, k STRING, v BIGINT, millis BIGINT, ts AS TO_TIMESTAMP_LTZ(millis, 3)"+watermark, "json"
+		if input == prices {
+			columns, format = columns+", PRIMARY KEY (k) NOT ENFORCED", "debezium-json"
+		}
+		return fmt.Sprintf("CREATE TABLE %s (%s) WITH (%s, 'format' = '%s'%s)", input, columns, scriptOptions("kafka", s.topic(input)), format, fromEarliest)
+	}
+	columns := "id BIGINT, k TEXT, v BIGINT, ts TIMESTAMP" + watermark
+	options := fmt.Sprintf("topic = '%s', format = 'json', time.unit = 'ms', idle_after = '%s'", s.topic(input), idleUnits*s.unit)
+	if input == prices {
+		columns, options = columns+", PRIMARY KEY (k)", options+", envelope = 'debezium'"
+	}
+	return fmt.Sprintf("CREATE TABLE %s (%s) WITH (%s)", input, columns, options)
+}
+
+func (s *spec) columnList() string {
+	return strings.Join(lists.Map(s.columns, func(c column) string { return c.name + " " + c.kind }), ", ")
+}
+
+func (s *spec) primaryKey() string { return ", PRIMARY KEY (" + strings.Join(s.key, ", ") + ")" }
+
+// declareWritten declares the topic of the job's writer.
+func (s *spec) declareWritten() string {
+	w := s.writer
+	columns, options := w.columnList(), fmt.Sprintf("topic = '%s', format = 'json'", w.sinkTopic())
+	switch {
+	case s.script && w.form == upserts:
+		columns, options = columns+w.primaryKey()+" NOT ENFORCED", scriptOptions("upsert-kafka", w.sinkTopic())+upsertFormats
+	case s.script:
+		options = scriptOptions("kafka", w.sinkTopic()) + ", 'format' = 'json'" + fromEarliest
+	case w.form == upserts:
+		columns, options = columns+w.primaryKey(), options+", envelope = 'upsert'"
+	}
+	return fmt.Sprintf("CREATE TABLE %s (%s) WITH (%s)", chained, columns, options)
+}
+
+func (s *spec) scriptResult() []string {
+	columns, options := s.columnList(), scriptOptions("kafka", s.sinkTopic())+", 'format' = 'json'"
+	if s.form == upserts {
+		columns, options = columns+s.primaryKey()+" NOT ENFORCED", scriptOptions("upsert-kafka", s.sinkTopic())+upsertFormats
+	}
+	return []string{fmt.Sprintf("CREATE TABLE %s (%s) WITH (%s)", s.name, columns, options), fmt.Sprintf("INSERT INTO %s %s", s.name, s.query)}
+}
+
+func (s *spec) nativeResult() []string {
+	options := []string{"retention = 'forever'", "keep_event_time = true"}
+	if s.ttl {
+		options = []string{fmt.Sprintf("ttl = '%s'", ttlUnits*s.unit)}
+	}
+	if s.partial {
+		options = append(options, fmt.Sprintf("emit.unreachable.partial = '%s'", partialAfter))
+	}
+	switch {
+	case s.regional:
+		options = append(options, "scope = 'region'")
+	case s.form == versioned && !s.fromOwner:
+		options = append(options, "emit.from = 'every-region'")
+	}
+	declared, sink := "", fmt.Sprintf("kafka.topic = '%s'", s.sinkTopic())
+	switch s.form {
+	case appends:
+		sink += ", kafka.form = 'append', kafka.corrections = 'reject'"
+	case upserts:
+		declared = " (" + strings.TrimPrefix(s.primaryKey(), ", ") + ")"
+		sink += ", kafka.form = 'upsert'"
+	}
+	return []string{
+		fmt.Sprintf("CREATE MATERIALIZED VIEW %s%s WITH (%s) AS %s", s.name, declared, strings.Join(options, ", "), s.query),
+		fmt.Sprintf("CREATE SINK FROM %s WITH (%s)", s.name, sink),
+	}
+}

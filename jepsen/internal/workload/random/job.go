@@ -1,0 +1,227 @@
+package random
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+)
+
+// sinkPartitions is how many a sink's topic has.
+const sinkPartitions = 2
+
+// job is a job that runs. It implements stage.Job.
+type job struct {
+	*spec
+	workload *workload
+	stage    *stage.Stage
+
+	replacing sync.Mutex
+	newest    int // the last version that an operator has asked for
+
+	recreating sync.Mutex
+	mu         sync.Mutex
+	topics     map[string]*stream.Topic // of its sink, by region
+}
+
+func (w *workload) newJob(ctx context.Context, s *spec) (*job, error) {
+	j := &job{spec: s, workload: w, stage: w.stage, topics: map[string]*stream.Topic{}}
+	for _, r := range w.stage.Cluster.LogRegions() {
+		if err := j.createTopic(ctx, r); err != nil {
+			return nil, err
+		}
+	}
+	return j, j.save(0)
+}
+
+func (j *job) createTopic(ctx context.Context, in *cluster.Region) error {
+	topic, err := stream.NewTopicIn(ctx, j.stage, []*cluster.Region{in}, j.sinkTopic(), sinkPartitions)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.topics[in.Name] = topic
+	return nil
+}
+
+func (j *job) sinkTopics() map[string]*stream.Topic {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return maps.Clone(j.topics)
+}
+
+func (j *job) fileName(version int) string { return fmt.Sprintf("%s-version-%d.sql", j.name, version) }
+
+func (j *job) path(version int) string {
+	return filepath.Join(j.stage.Dir, stage.KeptFolder, j.fileName(version))
+}
+
+func (j *job) save(version int) error {
+	return j.stage.Keep(j.fileName(version), []byte(j.file(version)))
+}
+
+// command runs a command of watershed as an operator would, and returns its standard output.
+func (w *workload) command(ctx context.Context, endpoints []string, args ...string) ([]byte, error) {
+	c := w.stage.Cluster
+	cmd := exec.CommandContext(ctx, c.Nodes()[0].Binary(), args...)
+	cmd.Env = append(cluster.Environment(), "WATERSHED_ENDPOINT="+strings.Join(endpoints, ","), "WATERSHED_ACCESS="+c.Access())
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		lines := strings.Split(strings.TrimSpace(stderr.String()), "\n")
+		return nil, fmt.Errorf("watershed %s: %w: %s", strings.Join(args[:min(len(args), 2)], " "), err, lines[len(lines)-1])
+	}
+	return stdout.Bytes(), nil
+}
+
+func (j *job) command(ctx context.Context, endpoints []string, args ...string) error {
+	_, err := j.workload.command(ctx, endpoints, args...)
+	return err
+}
+
+// Name implements stage.Job.
+func (j *job) Name() string { return j.name }
+
+// Pause implements stage.Job.
+func (j *job) Pause(ctx context.Context, endpoints []string) error {
+	return j.command(ctx, endpoints, "job", "pause", j.name)
+}
+
+// Resume implements stage.Job.
+func (j *job) Resume(ctx context.Context, endpoints []string) error {
+	return j.command(ctx, endpoints, "job", "resume", j.name)
+}
+
+// Repair implements stage.Job.
+func (j *job) Repair(ctx context.Context, endpoints []string) error {
+	return j.command(ctx, endpoints, "job", "repair", j.name)
+}
+
+// Replace implements stage.Job.
+func (j *job) Replace(ctx context.Context, endpoints []string) error {
+	if !j.replacing.TryLock() {
+		return errors.New("another operator is replacing it")
+	}
+	defer j.replacing.Unlock()
+	j.newest++
+	if err := j.save(j.newest); err != nil {
+		return err
+	}
+	return j.applyNewest(ctx, endpoints)
+}
+
+// applyNewest gives all windows to the newest version, unless all versions have the same rows. It does not wait for a region that is down.
+func (j *job) applyNewest(ctx context.Context, endpoints []string) error {
+	at := "earliest"
+	if !j.changesRows() && (j.stage.Schedule.Seed+uint64(j.newest))%2 == 0 {
+		at = "next"
+	}
+	args := []string{"job", "apply", j.path(j.newest), "--replace", "--abandon", "--from", "earliest", "--at", at, "--keep", "1s"}
+	for _, r := range j.stage.Cluster.DataRegions() {
+		if !slices.ContainsFunc(r.Nodes, (*cluster.Node).Runs) {
+			args = append(args, "--without", r.Name)
+		}
+	}
+	return j.command(ctx, endpoints, args...)
+}
+
+// finishReplacement repeats the last replacement, which a fault may have interrupted. After a region's removal it is rightly refused,
+// since the new version would lack that region's records.
+func (j *job) finishReplacement(ctx context.Context) (ok bool) {
+	c := j.stage.Cluster
+	if j.newest == 0 || len(c.With(cluster.Removed)) > 0 {
+		return true
+	}
+	return j.stage.Eventually(ctx, verdict.Switches, j.name+" is to be replaced", func(ctx context.Context) error {
+		return j.applyNewest(ctx, c.DataRegions()[0].Nodes.Endpoints())
+	})
+}
+
+// servingVersion returns the version that serves the newest windows.
+func (j *job) servingVersion(ctx context.Context) (int, error) {
+	c, err := j.stage.Cluster.Client(j.stage.Cluster.DataRegions()[0].Nodes)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	shown, err := c.ShowJobBriefly(ctx, j.name)
+	if err != nil {
+		return 0, err
+	}
+	lineage := shown.GetJob().GetLineage()
+	if lineage.GetHeld() {
+		return 0, errors.New("a switch is being decided")
+	}
+	if timeline := lineage.GetTimeline(); len(timeline) > 0 {
+		shown, err = c.ShowJobBriefly(ctx, timeline[len(timeline)-1].GetGeneration())
+		if err != nil {
+			return 0, err
+		}
+	}
+	return versionOf(shown.GetJob().GetSql())
+}
+
+// RecreateTopic implements stage.Job.
+func (j *job) RecreateTopic(ctx context.Context, in *cluster.Region) error {
+	if j.read {
+		return fmt.Errorf("another job reads the topic of %s: %w", j.name, errors.ErrUnsupported)
+	}
+	j.recreating.Lock()
+	defer j.recreating.Unlock()
+	if err := j.sinkTopics()[in.Name].Delete(ctx); err != nil {
+		return err
+	}
+	return j.createTopic(ctx, in)
+}
+
+// expected returns the rows that `watershed run` computes from the logs of some regions.
+func (j *job) expected(ctx context.Context, regions []string) ([]row, error) {
+	version, err := j.servingVersion(ctx)
+	if err != nil {
+		return nil, err
+	}
+	writersVersion, inputs := 0, j.inputs
+	if writer, chained := lists.Find(j.workload.jobs, func(other *job) bool { return other.spec == j.writer }); chained {
+		inputs = writer.inputs
+		writersVersion, err = writer.servingVersion(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
+	dir, err := os.MkdirTemp(j.stage.Dir, "oracle")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, j.name+".sql")
+	args := []string{"run", "--job", file, "--memory", "512MiB"}
+	for _, input := range inputs {
+		files, err := j.workload.inputs.files(dir, input, regions)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, files...)
+	}
+	if err := os.WriteFile(file, []byte(j.oracleFile(version, writersVersion)), 0o644); err != nil {
+		return nil, err
+	}
+	printed, err := j.workload.command(ctx, nil, args...)
+	if err != nil {
+		return nil, err
+	}
+	return j.parseRows(printed)
+}

@@ -1,0 +1,107 @@
+// Package random is the workload of jobs that the seed draws: graphs and scripts, chained and regional, with flat and versioned sinks.
+// Operators replace, pause and repair them during faults. Their sinks are judged record by record, and must end with the rows that
+// `watershed run` computes from the logs. Beside them run probes, whose rows must come within the times that the README promises.
+package random
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/outlet"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
+)
+
+// Kind is the workload.
+var Kind = stage.Kind{Name: "random", About: "random graphs and scripts with flat and versioned sinks, which operators change during faults",
+	NeedsKafka: true, Elastic: true, OffersJobs: true, New: paced("random", time.Second)}
+
+// Slow is the same at a pace that lets the simulator play days.
+var Slow = stage.Kind{Name: "slow", About: "the same with minutes for seconds, for schedules of many hours",
+	NeedsKafka: true, Elastic: true, OffersJobs: true, OnRequest: true, New: paced("slow", time.Minute)}
+
+// deliveryFormat is the shard format that brings the guarantees by which the sinks are judged.
+const deliveryFormat = 17
+
+type workload struct {
+	stage *stage.Stage
+	pace
+	partialByDefault bool // jobs that make no choice go on without a lost region
+	inputs           *inputs
+	probes           []*probe
+	jobs             []*job
+	webhook          *outlet.Endpoint
+	rejected         *stream.Topic
+}
+
+// pace names a workload's topics and jobs, and scales all their times.
+type pace struct {
+	prefix string
+	unit   time.Duration
+}
+
+func paced(prefix string, unit time.Duration) func(*stage.Stage) (stage.Workload, error) {
+	return func(s *stage.Stage) (stage.Workload, error) {
+		if s.Formats[0] < deliveryFormat {
+			return nil, fmt.Errorf("its guarantees need format %d: %w", deliveryFormat, errors.ErrUnsupported)
+		}
+		w := &workload{stage: s, pace: pace{prefix, unit}}
+		w.partialByDefault = len(s.Schedule.Workloads) == 1 && s.Random(prefix+" defaults").IntN(2) == 0
+		var err error
+		w.webhook, err = outlet.SharedEndpoint(s)
+		return w, err
+	}
+}
+
+// Setup implements stage.Workload.
+func (w *workload) Setup(ctx context.Context) (err error) {
+	w.rejected, err = stream.NewTopic(ctx, w.stage, "watershed-rejected", 1)
+	if err != nil {
+		return err
+	}
+	endpoints := w.stage.Cluster.DataRegions()[0].Nodes.Endpoints()
+	if w.partialByDefault {
+		if _, err := w.command(ctx, endpoints, "job", "defaults", "--unreachable", "partial="+partialAfter.String()); err != nil {
+			return err
+		}
+	}
+	specs := drawJobs(w.stage.Random(w.prefix+" jobs"), w.pace, w.stage.Schedule.Size.Jobs)
+	w.inputs, err = newInputs(ctx, w.stage, w.pace, specs)
+	if err != nil {
+		return err
+	}
+	for _, s := range specs {
+		j, err := w.newJob(ctx, s)
+		if err != nil {
+			return err
+		}
+		if _, err := w.command(ctx, endpoints, "job", "apply", j.path(0)); err != nil {
+			return err
+		}
+		w.jobs = append(w.jobs, j)
+		w.stage.AddJob(j)
+	}
+	return w.startProbes(ctx)
+}
+
+// Load implements stage.Workload.
+func (w *workload) Load(ctx context.Context) {
+	var all sync.WaitGroup
+	for _, p := range w.probes {
+		all.Go(func() { p.watch(ctx) })
+	}
+	w.inputs.produce(ctx)
+	all.Wait()
+}
+
+// Check implements stage.Workload.
+func (w *workload) Check(ctx context.Context) {
+	finished := lists.Concurrently(w.jobs, func(j *job) bool { return j.finishReplacement(ctx) })
+	if lists.All(finished, func(ok bool) bool { return ok }) && w.inputs.end(ctx) {
+		lists.Concurrently(w.jobs, func(j *job) bool { return j.check(ctx) })
+	}
+}

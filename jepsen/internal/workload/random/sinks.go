@@ -1,0 +1,192 @@
+package random
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
+	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/versions"
+)
+
+// record is a record of a sink's topic.
+type record struct {
+	stream.Record
+	version versions.Version
+	row     row // zero in a retraction
+}
+
+func (s *spec) parseRecord(r stream.Record) (parsed record, err error) {
+	parsed.Record = r
+	epoch, err := strconv.ParseUint(r.Headers["epoch"], 10, 64)
+	if err != nil {
+		return parsed, fmt.Errorf("a record has no epoch: %w", err)
+	}
+	if s.form == versioned {
+		parsed.version, err = versions.Parse(r.Value, r.Headers["generation"], epoch)
+	} else {
+		v := &parsed.version
+		v.ID.Key, v.Text, v.Retracted = string(r.Key), string(r.Value), r.Value == nil
+		if s.form == appends {
+			v.ID.Key = r.Headers["row"]
+		}
+		v.Rank = versions.Rank{Epoch: epoch, Complete: r.Headers["complete"] == "true"}
+		v.Rank.Revision, err = strconv.ParseUint(r.Headers["revision"], 10, 64)
+	}
+	if err == nil && !parsed.version.Retracted {
+		parsed.row, err = s.parseRow(r.Value)
+	}
+	return parsed, err
+}
+
+// sinks is what a job's topics hold, with all else that a verdict on them needs.
+type sinks struct {
+	*spec
+	topics    map[string][]record        // by region, in the order of arrival
+	corrected map[string]map[string]bool // by region: the keys of rows whose corrections were rejected
+	faults    []journal.Fault
+	waits     bool // for a lost region
+}
+
+func (s sinks) records() (n int) {
+	for _, topic := range s.topics {
+		n += len(topic)
+	}
+	return n
+}
+
+// judge judges each record, and then what consumers end with. It returns errors as stream.Settle asks.
+func (s sinks) judge(present []string, want []row) error {
+	for _, region := range lists.SortedKeys(s.topics) {
+		if err := s.judgeStream(s.topics[region]); err != nil {
+			return err
+		}
+	}
+	if !s.fromOwner {
+		for _, region := range present {
+			if err := s.judgeEnd(region, want); err != nil {
+				return fmt.Errorf("in %s, %w", region, err)
+			}
+		}
+	}
+	if s.form == appends || s.regional {
+		return nil
+	}
+	return s.judgeFailovers(present, want)
+}
+
+// judgeStream judges the records of one topic by the rules that no later record can mend.
+func (s sinks) judgeStream(topic []record) error {
+	last := map[versions.ID]record{}
+	for _, r := range topic {
+		before, repeated := last[r.version.ID]
+		last[r.version.ID] = r
+		if s.windowed && s.waits && !r.version.Retracted && !r.version.Rank.Complete {
+			return stream.Violates(verdict.Output, "a row is not complete, though the job waits for all regions", r.String())
+		}
+		if !repeated || r.version.Sweep {
+			continue
+		}
+		if breach := s.breach(before, r); breach != "" {
+			return stream.Violates(verdict.Output, breach, before.String(), r.String())
+		}
+	}
+	return nil
+}
+
+// breach returns the rule that a record breaks after an earlier one of its row, or "".
+func (s sinks) breach(before, r record) string {
+	order := r.version.Rank.Compare(before.version.Rank)
+	unchanged := r.row == before.row && (before.version.Rank.Complete || !r.version.Rank.Complete)
+	switch {
+	case s.form == appends:
+		return "a row is appended twice"
+	case order < 0 && !s.forgotBy(r):
+		return "a version comes after a higher one"
+	case order == 0 && unchanged && !s.forgotBy(r):
+		return "a version is there twice"
+	case s.form == upserts && unchanged && !s.forgotBy(r) && !s.removedBy(r):
+		return "a row whose columns have not changed is sent again"
+	}
+	return ""
+}
+
+// forgotBy reports whether a record's region had gone back to an earlier state when it arrived.
+func (s sinks) forgotBy(r record) bool {
+	return slices.ContainsFunc(s.faults, func(f journal.Fault) bool {
+		return f.Forgot != nil && f.Forgot.To <= r.Arrived && (f.Forgot.Region == r.Region || f.Forgot.Everywhere)
+	})
+}
+
+// removedBy reports whether a region was being removed by the time a record arrived. Upserts are then sent again, to outrank its versions.
+func (s sinks) removedBy(r record) bool {
+	return slices.ContainsFunc(s.faults, func(f journal.Fault) bool { return f.Removes && f.Begin <= r.Arrived })
+}
+
+// judgeEnd judges what a consumer of one region's topic ends with.
+func (s sinks) judgeEnd(region string, want []row) error {
+	topic := s.topics[region]
+	switch s.form {
+	case appends:
+		// A row whose correction went aside stays as it was first appended.
+		uncorrected := func(rows []row) []row {
+			return lists.Filter(rows, func(r row) bool { return !s.corrected[region][r.key] })
+		}
+		return compare(uncorrected(lists.Map(topic, func(r record) row { return r.row })), uncorrected(want))
+	case upserts:
+		last := map[string]row{}
+		for _, r := range topic {
+			last[string(r.Key)] = r.row
+		}
+		var got []row
+		for _, r := range last {
+			if r != (row{}) {
+				got = append(got, r)
+			}
+		}
+		return compare(got, want)
+	}
+	return s.compareHighest(topic, want)
+}
+
+// compareHighest judges a consumer that keeps the highest version of each row.
+func (s sinks) compareHighest(read []record, want []row) error {
+	rows := map[string]row{}
+	for _, r := range read {
+		rows[r.version.Text] = r.row
+	}
+	current := versions.Current(lists.Map(read, func(r record) versions.Version { return r.version }), false)
+	return compare(lists.Map(current, func(v versions.Version) row { return rows[v.Text] }), want)
+}
+
+// judgeFailovers judges consumers that read the topics of several regions.
+func (s sinks) judgeFailovers(present []string, want []row) error {
+	var all []record
+	for _, region := range present {
+		all = append(all, s.topics[region]...)
+	}
+	slices.SortStableFunc(all, func(a, b record) int { return cmp.Compare(a.Arrived, b.Arrived) })
+	if err := s.compareHighest(all, want); err != nil {
+		return fmt.Errorf("for a consumer of all regions, %w", err)
+	}
+	// Where a revision counts records, a consumer can leave a region for good, unless a correction has raised revisions since.
+	if !s.oneStage || s.fromOwner || slices.ContainsFunc(all, func(r record) bool { return r.version.Rank.Revision >= versions.CorrectionStep }) {
+		return nil
+	}
+	for i, f := range s.faults {
+		from, to := present[i%len(present)], present[(i+1)%len(present)]
+		if err := s.compareHighest(slices.Concat(until(s.topics[from], f.End), s.topics[to]), want); err != nil {
+			return fmt.Errorf("for a consumer that fails over from %s to %s at %.1f s, %w", from, to, f.End.Seconds(), err)
+		}
+	}
+	return nil
+}
+
+func until(topic []record, at time.Duration) []record {
+	return lists.Filter(topic, func(r record) bool { return r.Arrived <= at })
+}

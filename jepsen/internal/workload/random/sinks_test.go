@@ -1,0 +1,69 @@
+package random
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
+)
+
+// sent is a record of the row with the key k. A negative total stands for a tombstone.
+type sent struct {
+	k               string
+	total, revision int
+	partial         bool
+}
+
+func (s sent) value() []byte {
+	if s.total < 0 {
+		return nil
+	}
+	return fmt.Appendf(nil, `{"k":%q,"total":%d}`, s.k, s.total)
+}
+
+func TestEachWrongStreamOfFlatRowsIsFound(t *testing.T) {
+	restored := []journal.Fault{{Forgot: &journal.Amnesia{Region: "east"}}}
+	for name, c := range map[string]struct {
+		form      form
+		waits     bool
+		faults    []journal.Fault
+		corrected string
+		topic     []sent
+		want      string // in the error
+	}{
+		"appended once":            {form: appends, topic: []sent{{"a", 5, 1, false}}},
+		"appended twice":           {form: appends, topic: []sent{{"a", 5, 1, false}, {"a", 5, 2, false}}, want: "appended twice"},
+		"twice after a restore":    {form: appends, faults: restored, topic: []sent{{"a", 5, 1, false}, {"a", 5, 1, false}}, want: "appended twice"},
+		"never appended":           {form: appends, want: "missing"},
+		"a correction went aside":  {form: appends, corrected: "k=a", topic: []sent{{"a", 3, 1, false}}},
+		"a correction is silent":   {form: appends, corrected: "k=b", topic: []sent{{"a", 3, 1, false}}, want: "not expected"},
+		"partial though it waits":  {form: appends, waits: true, topic: []sent{{"a", 5, 1, true}}, want: "waits for all regions"},
+		"updated and completed":    {form: upserts, topic: []sent{{"a", 3, 1, true}, {"a", 5, 2, true}, {"a", 5, 2, false}}},
+		"deleted":                  {form: upserts, topic: []sent{{"a", 5, 1, false}, {"b", 1, 1, false}, {"b", -1, 2, false}}},
+		"not deleted":              {form: upserts, topic: []sent{{"a", 5, 1, false}, {"b", 1, 1, false}}, want: "not expected"},
+		"unchanged":                {form: upserts, topic: []sent{{"a", 5, 1, false}, {"a", 5, 2, false}}, want: "have not changed"},
+		"the same version":         {form: upserts, topic: []sent{{"a", 5, 1, false}, {"a", 5, 1, false}}, want: "there twice"},
+		"an older version follows": {form: upserts, topic: []sent{{"a", 3, 2, false}, {"a", 5, 1, false}}, want: "after a higher one"},
+	} {
+		job := &spec{form: c.form, columns: []column{keyColumn, totalColumn}, key: []string{"k"}, windowed: true}
+		s := sinks{spec: job, waits: c.waits, faults: c.faults, topics: map[string][]record{}, corrected: map[string]map[string]bool{"east": {c.corrected: true}}}
+		for _, r := range c.topic {
+			parsed, err := job.parseRecord(stream.Record{Region: "east", Key: []byte(r.k), Value: r.value(), Arrived: time.Second,
+				Headers: map[string]string{"epoch": "1", "revision": strconv.Itoa(r.revision), "complete": strconv.FormatBool(!r.partial), "row": r.k}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.topics["east"] = append(s.topics["east"], parsed)
+		}
+		want, err := job.parseRows(sent{k: "a", total: 5}.value())
+		err = errors.Join(err, s.judge([]string{"east"}, want))
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
+	}
+}
