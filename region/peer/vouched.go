@@ -23,6 +23,15 @@ type vouched struct {
 // untimelyPause is the pause between checks of whether a command may advance time.
 const untimelyPause = 20 * time.Millisecond
 
+// withdrawWithin bounds the proposal that withdraws idle flags.
+const withdrawWithin = time.Second
+
+// LeastSilence is the shortest silence of a region from which anything follows: three heartbeats.
+const LeastSilence = 300 * time.Millisecond
+
+// Current reports whether the region's idle flags can be relied on. Once it is silent, it may take records that nobody hears of.
+func (c Contact) Current(now time.Time) bool { return c.Connected && now.Sub(c.Heard) < LeastSilence }
+
 // Vouch declares that the idle flags of this region's sources were checked, and stay valid for a while. Peers are told them
 // during the first half, which ends before they count this region as unreachable. See Options.Vouched.
 func (s *Shard) Vouch(now time.Time, after time.Duration) {
@@ -37,10 +46,11 @@ func (s *Shard) tellsIdle(now time.Time) bool {
 	return !s.o.Vouched || now.UnixNano() < s.vouched.tells.Load()
 }
 
-// Timely fails if a command would advance time past idle sources of this region while nobody vouches for their flags. The
-// region's processes may have been paused, and those sources written to meanwhile.
+// Timely keeps a command from advancing time past idle flags that may be stale. It first withdraws those of other regions that have
+// fallen silent. It fails while nobody vouches for this region's own flags: its processes may have been paused, and those sources
+// written to meanwhile.
 func (s *Shard) Timely(c shard.Command) error {
-	if !s.o.Vouched || time.Now().UnixNano() < s.vouched.holds.Load() {
+	if !s.o.Vouched {
 		return nil
 	}
 	st := s.o.Replica.State()
@@ -55,10 +65,36 @@ func (s *Shard) Timely(c shard.Command) error {
 	case *shard.Install:
 		g = st.Generation(c.Generation)
 	}
-	if g == nil || !slices.ContainsFunc(g.Idle(), func(at crdt.Source) bool { return at.Region == s.o.Self }) {
+	if g == nil {
+		return nil
+	}
+	if err := s.withdrawIdleFlags(g); err != nil {
+		return fmt.Errorf("%w: withdraw the idle flags of a silent region: %w", group.ErrUnavailable, err)
+	}
+	own := func(at crdt.Source) bool { return at.Region == s.o.Self }
+	if time.Now().UnixNano() < s.vouched.holds.Load() || !slices.ContainsFunc(g.Idle(), own) {
 		return nil
 	}
 	return fmt.Errorf("%w: which of this region's sources are idle is to be looked at first", group.ErrUnavailable)
+}
+
+// withdrawIdleFlags removes a generation's idle flags for the regions that are silent. Waiting for region/upkeep to do so would let
+// the command that is under way complete a window without them.
+func (s *Shard) withdrawIdleFlags(g *shard.Generation) error {
+	for _, c := range s.Contacts() {
+		if c.Current(time.Now()) {
+			continue
+		}
+		if awake := g.ClearIdle(c.Region); awake != nil {
+			ctx, cancel := context.WithTimeout(context.Background(), withdrawWithin)
+			_, err := s.o.Replica.Propose(ctx, awake)
+			cancel()
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // awaitTimely waits until a command may move time on, or ctx ends.

@@ -40,6 +40,20 @@ func (a *applier) idle(c *Idle) {
 	}
 }
 
+// ClearIdle returns the command that removes the idle flags of a region's sources, or nil if none has one.
+func (g *Generation) ClearIdle(region crdt.RegionID) *Idle {
+	if t := g.sourcesOf(region).times(); t.awake == t.all {
+		return nil
+	}
+	c := &Idle{Generation: g.ID}
+	for st := range g.Sources(region) {
+		if st.Idle {
+			c.Sources = append(c.Sources, SourceMark{Source: st.Source, Mark: st.Point.Mark()})
+		}
+	}
+	return c
+}
+
 func (a *applier) reach(c *Reach) {
 	a.st.Unreachable = c.Unreachable
 	a.headChanged = true

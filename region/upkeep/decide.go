@@ -65,7 +65,7 @@ type Observation struct {
 
 // Decide returns what to propose, in order. Where one of them fails, those after it must not be proposed.
 func (d *Decider) Decide(s *Observation) []shard.Command {
-	list := slices.Concat(dropLostGenerations(s), stopped(s), paused(s), d.idle(s), advanceIdleTime(s))
+	list := slices.Concat(dropLostGenerations(s), stopped(s), paused(s), followIdleFlags(s), advanceIdleTime(s))
 	if reach := d.reach(s); reach != nil {
 		list = append(list, reach)
 	}
@@ -212,16 +212,22 @@ func (d *Decider) reach(s *Observation) shard.Command {
 	return c
 }
 
-// idle copies the idle flags that other regions reported for their sources at the shard's points. First it clears the flags
-// that those regions no longer hold, so that a region that becomes reachable again has no stale flags.
-func (d *Decider) idle(s *Observation) []shard.Command {
+// followIdleFlags copies the idle flags that other regions reported for their sources at the shard's points. First it clears the flags
+// that those regions no longer hold, and all flags of a region that is silent.
+func followIdleFlags(s *Observation) []shard.Command {
 	var clears, sets []shard.Command
 	for _, g := range s.State.Generations() {
 		var set, unset []shard.SourceMark
 		for i := range s.Peers {
 			p := &s.Peers[i]
 			told := p.Told[g.ID]
-			if told == nil || s.State.Paused(g) || !p.Connected || s.Now.Sub(p.Heard) > d.UnreachableAfter {
+			if !(peer.Contact{Heard: p.Heard, Connected: p.Connected}).Current(s.Now) {
+				if c := g.ClearIdle(p.Region); c != nil {
+					unset = append(unset, c.Sources...)
+				}
+				continue
+			}
+			if told == nil || s.State.Paused(g) {
 				continue
 			}
 			for st := range g.Sources(p.Region) {
@@ -248,13 +254,7 @@ func (d *Decider) idle(s *Observation) []shard.Command {
 // clearOwnIdle returns the commands that remove the idle flags of a region's own sources.
 func clearOwnIdle(st *shard.State, self crdt.RegionID) (list []shard.Command) {
 	for _, g := range st.Generations() {
-		c := &shard.Idle{Generation: g.ID}
-		for at := range g.Sources(self) {
-			if at.Idle {
-				c.Sources = append(c.Sources, shard.SourceMark{Source: at.Source, Mark: at.Point.Mark()})
-			}
-		}
-		if len(c.Sources) > 0 {
+		if c := g.ClearIdle(self); c != nil {
 			list = append(list, c)
 		}
 	}
