@@ -27,7 +27,7 @@ func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, owned *owner.
 		return
 	}
 	o := absence.Options{
-		Replica: r, Contacts: peers.Contacts, Logs: &n.logs, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
+		Replica: r, Contacts: peers.Contacts, Peers: peers.Peers, Logs: &n.logs, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
 		Logger: n.o.Logger.Named("absence").With("shard", r.Shard()),
 		First:  func() *shard.State { return n.env.Router.State(0) },
 		Flip: func(ctx context.Context, to crdt.RegionID) error {
@@ -80,7 +80,7 @@ func (n *Node) askAboutLogs(ctx context.Context, region crdt.RegionID) (out *pee
 	}
 	in := &peerv1.LogsRequest{Hello: workflow.HelloOf(n.o.Config, n.o.Config.Region)}
 	for _, r := range n.local.All() {
-		in.Ends = in.Ends || slices.Contains(absence.Without(r.State()), region)
+		in.Ends = in.Ends || absence.NeedsEnds(r.State(), region)
 	}
 	err = n.server.AtRegion(ctx, string(region), func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
 		out, err = peerv1.NewPeerServiceClient(there).Logs(ctx, in)

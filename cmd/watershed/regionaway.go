@@ -23,10 +23,11 @@ type awayJSON struct {
 
 func newRegionAway() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "away REGION", Short: "Let all sinks go on without a region that is down",
-		Long: "While a region or its log is down, let the jobs that wait for it send partial windows, with complete: false. They\n" +
+		Use: "away REGION", Short: "Let all sinks go on without a region that is down, stalls or lags",
+		Long: "Let the jobs that wait for a region send partial windows, with complete: false, whatever that region answers. They\n" +
 			"send them again when they are complete. Folds keep waiting. Ask any region that is up: it needs no quorum, and tells\n" +
-			"the others. This removes nothing, and ends by itself once the region's sources have caught up or are idle.\n" +
+			"the others. This removes nothing, and ends by itself once the region's sources have caught up or are idle. If the\n" +
+			"region's records still arrive, the command takes 6 s, and leaves out the sources whose event time trails by over 3 s.\n" +
 			"If nobody could take over the region's shards, the command prints the `owner force` that their sinks need.",
 		Example: "  watershed region away us-east --endpoint 10.2.1.1:7401",
 		Args:    exactArgs(1),

@@ -168,6 +168,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), importedFuncti
 	{"syntax.forever", 1, 10},
 	{globalPin, 1, format.Scopes},
 	{"syntax.lists", 1, 7},
+	{maxLagPin, 1, format.MaxLag},
 	{"table", 1, 10},
 	{plan.DeletesPin, 1, format.TTL},
 	{"time", 1, 1},

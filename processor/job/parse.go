@@ -279,10 +279,11 @@ func (p *parser) emit(n *yaml.Node) {
 	e.EveryRegion = p.everyRegion(m["from"])
 	if u := m["unreachable"]; u.Given() {
 		if u.Value.Kind == yaml.MappingNode {
-			um := p.Fields(u.Value, "emit.unreachable", "partial")
+			um := p.Fields(u.Value, "emit.unreachable", "partial", "max_lag")
 			if after, ok := p.Need(u.Value, um, "emit.unreachable", "partial", "wait, or {partial: 5s}"); ok {
 				e.PartialAfter, e.Partial = p.Duration(after, "emit.unreachable.partial", 0)
 			}
+			p.duration(&e.MaxLag, um["max_lag"], "emit.unreachable.max_lag", 1000)
 		} else if s, ok := p.Text(u.Value, "emit.unreachable", "wait, or {partial: 5s}"); ok && s != "wait" {
 			p.Fail(u.Value, "wait, or {partial: 5s}", "emit.unreachable is %q", strict.Shorten(s))
 		}

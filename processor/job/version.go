@@ -83,6 +83,7 @@ const (
 	listsPin   = syntaxPin + "lists"
 	foreverPin = syntaxPin + "forever"
 	globalPin  = syntaxPin + "global"
+	maxLagPin  = syntaxPin + "max_lag"
 )
 
 // SyntaxPins returns those of the job's Builtins that a build needs to read its file.
@@ -98,6 +99,9 @@ func (j *Job) SyntaxPins() (pins []Pinned) {
 	}
 	if j.longLists {
 		pins = append(pins, Pinned{listsPin, 1})
+	}
+	if j.Emit.MaxLag > 0 {
+		pins = append(pins, Pinned{maxLagPin, 1})
 	}
 	return pins
 }

@@ -39,7 +39,7 @@ func (o *Outage) lines() []string {
 	if o == nil {
 		return nil
 	}
-	out := []string{"sources of " + strings.Join(o.Regions, ", ") + " could not be read, and are left out until they have caught up or are idle"}
+	out := []string{"sources of " + strings.Join(o.Regions, ", ") + " could not be read in time, and are left out until they have caught up or are idle"}
 	if len(o.Away) > 0 {
 		out = append(out, "declared away: "+strings.Join(o.Away, ", "))
 	}

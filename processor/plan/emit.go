@@ -14,8 +14,10 @@ type Emit struct {
 	// with them; otherwise they wait.
 	Partial      bool
 	PartialAfter int64
-	Waits        bool // the file says so, or a sink appends. Otherwise the deployment chooses.
-	Sinks        []sinks.Sink
+	// MaxLag is by how many milliseconds of event time a source may trail another region before it is left out; 0 for no bound.
+	MaxLag int64
+	Waits  bool // the file says so, or a sink appends. Otherwise the deployment chooses.
+	Sinks  []sinks.Sink
 
 	unasked bool            // it Waits, and the file does not say so
 	early   map[string]bool // by outlet, if the file says whether it gets early results

@@ -55,6 +55,9 @@ func (p *Plan) describe() description {
 		}
 		d.inPlace("emit.from", "%t", p.Emit.EveryRegion)
 		d.inPlace("emit.unreachable", "%t %d", p.Emit.Partial, p.Emit.PartialAfter)
+		if p.Emit.MaxLag > 0 {
+			d.inPlace("emit.unreachable.max_lag", "%d", p.Emit.MaxLag)
+		}
 		d.inPlace("emit.sinks", "%s", p.describeOutputs(Rows))
 		if p.Emit.early != nil {
 			d.inPlace("emit.sinks.early", "%v", p.Emit.early)

@@ -46,7 +46,7 @@ func (s peerService) Logs(_ context.Context, in *peerv1.LogsRequest) (*peerv1.Lo
 	first := s.o.Router.State(0)
 	report := s.o.LogWatch.Of(s.o.RegionID())
 	report.Without = absence.Without(first)
-	report.Away = absence.Away(first)
+	report.Away = absence.Declarations(first)
 	return report.Encode(time.Now(), in.GetEnds()), nil
 }
 
@@ -75,18 +75,16 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 	return out, nil
 }
 
-// declareAway records a region as away, as soon as it is missed.
+// declareAway records a region as away, as soon as it is missed. One that is not missed in time is declared away whatever it answers.
 func (s *Server) declareAway(ctx context.Context, region crdt.RegionID) error {
 	for began := time.Now(); ; {
 		first := s.o.Router.State(0)
-		if absence.Missed(time.Now(), first, region, s.o.LogWatch.Of(region)) {
-			result, err := s.o.Router.Propose(ctx, 0, absence.SetAway(first, append(absence.Away(first), region)))
+		missed := absence.Missed(time.Now(), first, region, s.o.LogWatch.Of(region))
+		if missed || time.Since(began) > missedWithin {
+			result, err := s.o.Router.Propose(ctx, 0, absence.Declare(first, region, missed))
 			if err != nil || result.Code.Accepted() {
 				return err
 			}
-		} else if time.Since(began) > missedWithin {
-			return status.Errorf(codes.FailedPrecondition, "region %s and its logs answer, as %s sees it: nothing was done; "+
-				"watershed explain JOB says what a job waits for", region, s.o.Region)
 		}
 		if !clock.Sleep(ctx, awayPause) {
 			return status.FromContextError(ctx.Err()).Err()

@@ -130,6 +130,34 @@ func (g *Generation) leastPresent(region crdt.RegionID, away bool) (least int64,
 	return least, active
 }
 
+// TimeIn returns how far event time has come in a region: the least watermark of its sources that count, or the greatest if all are
+// idle. It is crdt.MinTime if the region is left out.
+func (g *Generation) TimeIn(region crdt.RegionID) int64 {
+	if least, active := g.leastPresent(region, false); active {
+		return least
+	}
+	if t := g.sourcesOf(region).times(); g.AbsentSources(region) < t.all {
+		return t.most
+	}
+	return crdt.MinTime
+}
+
+// Trails reports whether an active source of a region is behind any other source by more than some milliseconds of event time.
+func (g *Generation) Trails(region crdt.RegionID, by int64) bool {
+	least, active := g.leastActive(region, false)
+	for _, origin := range g.origins {
+		if active && g.Declared(region) && Behind(least, origin.sources.times().most, by) {
+			return true
+		}
+	}
+	return false
+}
+
+// Behind reports whether a watermark is more than some milliseconds below another. The watermark of a source that has ended is no time.
+func Behind(watermark, other, by int64) bool {
+	return other != crdt.MaxTime && watermark < saturatingSub(other, by)
+}
+
 // SendsPartial reports whether sinks get partial windows. Feeders always do.
 func (g *Generation) SendsPartial() bool { return g.Plan.Emit.Partial || g.Absence.Sinks }
 

@@ -105,8 +105,8 @@ type ClusterServiceClient interface {
 	RemoveRegion(ctx context.Context, in *RemoveRegionRequest, opts ...grpc.CallOption) (*RemoveRegionResponse, error)
 	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(ctx context.Context, in *AddRegionRequest, opts ...grpc.CallOption) (*AddRegionResponse, error)
-	// RegionAway lets the sinks of waiting jobs go on without a region whose sources can't be read, until they can. It needs no
-	// quorum. It fails with FAILED_PRECONDITION if the answering region reads them all.
+	// RegionAway lets the sinks of waiting jobs go on without a region that is down, stalls or lags, until it has caught up. It needs no
+	// quorum, and succeeds whatever that region answers.
 	RegionAway(ctx context.Context, in *RegionAwayRequest, opts ...grpc.CallOption) (*RegionAwayResponse, error)
 	// ResyncRegion lets a region take the other regions' states without proof that what it holds now lies on their
 	// histories. It returns before the states are taken, and changes nothing unless a shard waits for such a proof.
@@ -416,8 +416,8 @@ type ClusterServiceServer interface {
 	RemoveRegion(context.Context, *RemoveRegionRequest) (*RemoveRegionResponse, error)
 	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(context.Context, *AddRegionRequest) (*AddRegionResponse, error)
-	// RegionAway lets the sinks of waiting jobs go on without a region whose sources can't be read, until they can. It needs no
-	// quorum. It fails with FAILED_PRECONDITION if the answering region reads them all.
+	// RegionAway lets the sinks of waiting jobs go on without a region that is down, stalls or lags, until it has caught up. It needs no
+	// quorum, and succeeds whatever that region answers.
 	RegionAway(context.Context, *RegionAwayRequest) (*RegionAwayResponse, error)
 	// ResyncRegion lets a region take the other regions' states without proof that what it holds now lies on their
 	// histories. It returns before the states are taken, and changes nothing unless a shard waits for such a proof.

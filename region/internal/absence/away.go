@@ -15,14 +15,37 @@ import (
 // takes no quorum.
 const awayNote = "away"
 
+// laggingSuffix marks a second entry for a region that was declared away while its sources were being read. Such a declaration also
+// leaves out sources that trail in event time. Others must not: a region whose producers always trail would stay away for ever.
+const laggingSuffix = ":lagging"
+
+func lagging(id crdt.RegionID) crdt.RegionID { return id + laggingSuffix }
+
 // Away returns the regions that are declared away, sorted. first is a state of shard 0.
 func Away(first *shard.State) []crdt.RegionID {
+	return lists.Filter(Declarations(first), func(id crdt.RegionID) bool { return !strings.HasSuffix(string(id), laggingSuffix) })
+}
+
+// Declarations is Away with the entries that have laggingSuffix.
+func Declarations(first *shard.State) []crdt.RegionID {
 	names := strings.Fields(string(first.Note(awayNote).Value))
 	return lists.Map(names, func(name string) crdt.RegionID { return crdt.RegionID(name) })
 }
 
-// SetAway returns the command that replaces them. It is refused if they have changed since first.
-func SetAway(first *shard.State, regions []crdt.RegionID) *shard.Note {
+// Declare returns the command that declares a region away. missed is what Missed says of it.
+func Declare(first *shard.State, id crdt.RegionID, missed bool) *shard.Note {
+	list := append(Declarations(first), id)
+	forItsLag := func(g *shard.Generation) bool {
+		return g.Plan.Emit.MaxLag > 0 && !g.Without(id) && g.AbsentSources(id) > 0
+	}
+	if !missed || slices.ContainsFunc(first.Generations(), forItsLag) {
+		list = append(list, lagging(id))
+	}
+	return setAway(first, list)
+}
+
+// setAway returns the command that replaces the Declarations. It is refused if they have changed since first.
+func setAway(first *shard.State, regions []crdt.RegionID) *shard.Note {
 	names := lists.Strings(regions)
 	slices.Sort(names)
 	value := strings.Join(slices.Compact(names), " ")
@@ -56,9 +79,16 @@ func (s *sight) stillAway() (list []crdt.RegionID) {
 		declared = append(declared, r.logs.Away...)
 	}
 	for _, r := range s.regions {
-		if slices.Contains(declared, r.Region) && Missed(s.now, s.state, r.Region, r.logs) {
+		if !slices.Contains(declared, r.Region) {
+			continue
+		}
+		switch missed := Missed(s.now, s.state, r.Region, r.logs); {
+		case slices.Contains(declared, lagging(r.Region)) && (missed || lags(s.state, r.Region)):
+			list = append(list, r.Region, lagging(r.Region))
+		case missed:
 			list = append(list, r.Region)
 		}
 	}
+	slices.Sort(list)
 	return list
 }

@@ -48,6 +48,9 @@ func Timed(j *plan.Plan) bool {
 	}))
 }
 
+// followsSources reports whether a job has any use for a partial watermark.
+func followsSources(j *plan.Plan) bool { return Timed(j) }
+
 // Folds reports whether a job is a fold. It can't correct a row, so nothing but its own file lets it go on without a source.
 func Folds(j *plan.Plan) bool { return j.Needs().Owner }
 

@@ -8,24 +8,25 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// leastSilence is the shortest silence that leaves a region out: three heartbeats.
-const leastSilence = 300 * time.Millisecond
-
 // sight is what a shard's leader sees at one moment. Its methods are pure.
 type sight struct {
 	now      time.Time
 	self     crdt.RegionID
 	state    *shard.State
-	earlier  *shard.State // about movedWithin ago
-	regions  []region     // all members, by name
+	regions  []region // all members, by name
 	defaults registry.Defaults
-	away     []crdt.RegionID
+	away     []crdt.RegionID // see Declarations
+	seen     history
+	// earlier is the state at earlierAt, about movedWithin ago.
+	earlier   *shard.State
+	earlierAt time.Time
 	// returned says that this region was left out by the others until a moment ago.
 	returned bool
 	// unreachableAfter is the node's setting.
@@ -35,7 +36,8 @@ type sight struct {
 // region is what the leader knows of a member. Its own region is always heard.
 type region struct {
 	peer.Contact
-	logs logwatch.Report
+	logs        logwatch.Report
+	earlierEnds map[log.Partition]int64 // at sight.earlierAt
 }
 
 // changes returns the commands that bring all generations up to date.
@@ -51,7 +53,7 @@ func (s *sight) changes() (list []*shard.Absent) {
 // absence returns what a generation should go on without.
 func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
 	choice := ChoiceOf(g.Plan, s.defaults)
-	if !Timed(g.Plan) || (Folds(g.Plan) && !choice.Partial) {
+	if !followsSources(g.Plan) || (Folds(g.Plan) && !choice.Partial) {
 		return next
 	}
 	for _, r := range s.regions {
@@ -66,7 +68,13 @@ func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
 			next.Sources = append(next.Sources, s.absent(g, r, patience)...)
 		}
 	}
+	for _, source := range s.stalling(g) {
+		if !slices.Contains(next.Regions, source.Region) {
+			next.Sources = append(next.Sources, source)
+		}
+	}
 	slices.SortFunc(next.Sources, crdt.CompareSources)
+	next.Sources = slices.Compact(next.Sources)
 	excused := len(s.away) > 0 && lists.All(next.Origins(), func(id crdt.RegionID) bool { return slices.Contains(s.away, id) })
 	next.Sinks = !g.Plan.Emit.Partial && (choice.Partial || excused)
 	return next
@@ -75,7 +83,7 @@ func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
 // patience returns how long a generation waits for a region that is silent.
 func (s *sight) patience(g *shard.Generation, id crdt.RegionID) time.Duration {
 	choice := ChoiceOf(g.Plan, s.defaults)
-	after := max(millis(choice.PartialAfter), leastSilence)
+	after := max(millis(choice.PartialAfter), peer.LeastSilence)
 	switch {
 	case Folds(g.Plan): // a false alarm changes the order of its events for good
 		return max(after, s.unreachableAfter)
@@ -95,7 +103,7 @@ func (s *sight) lost(g *shard.Generation, r region, patience time.Duration) bool
 	case g.Without(r.Region):
 		return !declared || !s.reaches(r)
 	default:
-		return !declared && r.logs.Downtime(s.now) >= max(patience, logwatch.Noticed)
+		return !declared && (r.logs.Downtime(s.now) >= max(patience, logwatch.Noticed) || s.overdue(g, r.Region, patience))
 	}
 }
 
@@ -122,13 +130,16 @@ func (s *sight) reaches(r region) bool {
 // absent returns the sources that are left out of a region that is not lost.
 func (s *sight) absent(g *shard.Generation, r region, patience time.Duration) (list []crdt.Source) {
 	returned := s.returned && r.Region == s.self && !Folds(g.Plan) && !g.Regional()
-	if len(r.logs.Silent) == 0 && g.Absence.Empty() && !returned {
+	lag := s.lagBound(g, r.Region)
+	if len(r.logs.Silent) == 0 && g.Absence.Empty() && !returned && lag.limit == 0 {
 		return nil
 	}
 	for st := range g.Sources(r.Region) {
 		var out bool
 		switch {
 		case g.Superseded(st.Source):
+		case lag.exceededBy(g, st):
+			out = true
 		case returned || g.Absence.Has(st.Source):
 			out = !s.back(g, r, st)
 		default: // a source that moves is being read, whatever the node that asks its log may find
@@ -150,10 +161,10 @@ func (s *sight) back(g *shard.Generation, r region, st *shard.SourceState) bool 
 	if st.Idle {
 		return true
 	}
-	if Folds(g.Plan) { // waiting for a backlog is better than folding all of it out of order
-		return r.logs.Up
-	}
 	end, known := r.logs.Ends[logwatch.PartitionOf(st.Source)]
+	if Folds(g.Plan) { // waiting for a backlog that moves is better than folding all of it out of order
+		return r.logs.Up && (s.moved(g, st) || (known && end >= st.Point.Offset && end <= st.Point.Offset+1))
+	}
 	return known && st.Point.Offset > end && s.moved(g, st)
 }
 
@@ -176,12 +187,14 @@ func (s *sight) anyMoved(g *shard.Generation, id crdt.RegionID) bool {
 	return false
 }
 
-// due returns how long it takes until silence alone may leave a region out, but no more than limit.
+// due returns how long it takes until silence alone may leave a region out or count as an interruption, but no more than limit.
 func (s *sight) due(limit time.Duration) time.Duration {
 	for _, g := range s.state.Generations() {
 		for _, r := range s.regions {
-			if left := s.patience(g, r.Region) - max(s.now.Sub(r.Heard), 0); left > 0 {
-				limit = min(limit, left)
+			for _, silence := range []time.Duration{peer.LeastSilence, s.patience(g, r.Region)} {
+				if left := silence - max(s.now.Sub(r.Heard), 0); left > 0 {
+					limit = min(limit, left)
+				}
 			}
 		}
 	}

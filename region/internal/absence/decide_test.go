@@ -42,7 +42,7 @@ func newRig(t *testing.T, emit string) *rig {
 	r := &rig{t: t, fs: vfs.NewMem(), job: peertest.NewJob(t, 1, peertest.File(emit))}
 	r.sight = sight{now: time.Unix(1000, 0), self: "a", unreachableAfter: 3 * time.Second}
 	for _, id := range []crdt.RegionID{"a", "b", "c"} {
-		r.regions = append(r.regions, region{peer.Contact{Region: id, Heard: r.now, Connected: true}, logwatch.Report{Up: true}})
+		r.regions = append(r.regions, region{peer.Contact{Region: id, Heard: r.now, Connected: true}, logwatch.Report{Up: true}, nil})
 	}
 	r.a, r.b, r.c = &r.regions[0], &r.regions[1], &r.regions[2]
 	r.open()

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -36,6 +37,7 @@ const (
 type Replica interface {
 	Config() *shard.Config
 	State() *shard.State
+	Room() error
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 }
 
@@ -44,6 +46,7 @@ type Options struct {
 	Replica          Replica
 	First            func() *shard.State // returns this node's state of shard 0
 	Contacts         func() []peer.Contact
+	Peers            func() []peer.View
 	Logs             *logwatch.Watch
 	Flip             func(ctx context.Context, to crdt.RegionID) error
 	UnreachableAfter time.Duration
@@ -56,11 +59,14 @@ type leader struct {
 	began    time.Time
 	past     []pastState // of the last movedWithin, the oldest first
 	returned bool        // it has acted on its region's return
+	seen     history
+	full     fullDisk
 }
 
 type pastState struct {
 	at    time.Time
 	state *shard.State
+	ends  map[crdt.RegionID]map[log.Partition]int64
 }
 
 // Run keeps a shard's Absences up to date until ctx ends. Call it while this node leads the shard.
@@ -76,7 +82,7 @@ func Run(ctx context.Context, o Options) {
 		if err := l.act(ctx, s); err != nil && ctx.Err() == nil {
 			o.Logger.Debug("could not record which sources are left out", "error", err)
 		}
-		if list := s.successors(); len(list) > 0 && s.now.Sub(l.began) >= movedWithin {
+		if list := append(s.successors(), l.successorsWithRoom(s)...); len(list) > 0 && s.now.Sub(l.began) >= movedWithin {
 			select {
 			case successors <- list:
 			default: // a flip is under way
@@ -97,22 +103,37 @@ func rest(ctx context.Context, pause time.Duration) bool {
 
 func (l *leader) look(now time.Time) *sight {
 	st, first := l.Replica.State(), l.First()
-	l.past = append(l.past, pastState{now, st})
+	ends := map[crdt.RegionID]map[log.Partition]int64{}
+	l.past = append(l.past, pastState{now, st, ends})
 	for len(l.past) > 1 && now.Sub(l.past[1].at) >= movedWithin {
 		l.past = slices.Delete(l.past, 0, 1)
 	}
 	s := &sight{
 		now: now, self: l.Replica.Config().Self, state: st, earlier: l.past[0].state, unreachableAfter: l.UnreachableAfter,
-		defaults: first.Registry().Defaults(), away: Away(first), returned: !l.returned && l.Logs.Returned(),
+		defaults: first.Registry().Defaults(), away: Declarations(first), returned: !l.returned && l.Logs.Returned(),
+		earlierAt: l.past[0].at, seen: l.seen,
 	}
 	for _, c := range append(l.Contacts(), peer.Contact{Region: s.self, Heard: now, Connected: true}) {
 		if !c.Connected && now.Sub(l.began) < connectWithin {
 			c.Heard = now
 		}
-		s.regions = append(s.regions, region{c, l.Logs.Of(c.Region)})
+		logs := l.Logs.Of(c.Region)
+		ends[c.Region] = logs.Ends
+		s.regions = append(s.regions, region{c, logs, l.past[0].ends[c.Region]})
 	}
 	slices.SortFunc(s.regions, func(a, b region) int { return cmp.Compare(a.Region, b.Region) })
+	s.seen = s.observe()
+	l.seen = s.seen
 	return s
+}
+
+// successorsWithRoom returns the regions that the shard should be handed to because this region's disks are full.
+func (l *leader) successorsWithRoom(s *sight) []crdt.RegionID {
+	if l.Replica.Room() == nil {
+		l.full = fullDisk{}
+		return nil
+	}
+	return l.full.successors(s, l.Peers)
 }
 
 // act proposes what has changed, all at once: no job waits for the fsyncs of the others.
@@ -138,7 +159,7 @@ func (l *leader) act(ctx context.Context, s *sight) error {
 	}
 	if away := s.stillAway(); !slices.Equal(away, s.away) {
 		l.Logger.Info("regions that are declared away", "regions", lists.Strings(away))
-		return l.propose(ctx, SetAway(s.state, away))
+		return l.propose(ctx, setAway(s.state, away))
 	}
 	return nil
 }
@@ -161,12 +182,12 @@ func (l *leader) handOver(ctx context.Context, successors <-chan []crdt.RegionID
 			to := list[failures%len(list)]
 			err := l.Flip(ctx, to)
 			if err == nil {
-				l.Logger.Warn("the shard was handed over, since this region's log does not answer", "to", to)
+				l.Logger.Warn("the shard was handed over, since this region's log does not answer or its disks are full", "to", to)
 				failures = 0
 				continue
 			}
 			if ctx.Err() == nil && warned.Due("") {
-				l.Logger.Warn("this region's log does not answer, and the shard can't be handed over", "to", to, "error", err)
+				l.Logger.Warn("this region's log does not answer or its disks are full, and the shard can't be handed over", "to", to, "error", err)
 			}
 			failures++
 			clock.Sleep(ctx, flipPause)

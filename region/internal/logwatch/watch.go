@@ -125,7 +125,7 @@ func (w *Watch) hear(ctx context.Context, o Options, region crdt.RegionID) {
 		m, err := o.Ask(within, region)
 		cancel()
 		if err != nil || m == nil {
-			w.put(region, Report{})
+			w.put(region, Report{Unanswered: err != nil})
 			continue
 		}
 		r := decode(time.Now(), m)
