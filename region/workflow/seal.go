@@ -260,11 +260,14 @@ func begins(seal *registry.Seal, now *peerv1.HoldLogResponse, from *int64) (int6
 }
 
 // agreeOnSeal makes regions promise to take no more of a log, and returns a seal at the greatest points that any of them holds. It fails unless a
-// majority answers. A region that does not answer drops what it has taken beyond these points, once it hears of the seal.
+// majority answers, or a witness backs the others. A region that does not answer drops what it has taken beyond these points, once it hears of the seal.
 func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log crdt.Source, leaveCopies bool) (*registry.Seal, error) {
 	answering := w.answering(ctx, regions)
-	if 2*len(answering) <= len(regions) { // nobody is to promise what only a seal ends
-		return nil, status.Errorf(codes.FailedPrecondition, "%d of %d regions answer, a majority has to agree", len(answering), len(regions))
+	witnessed := 2*len(answering) <= len(regions)
+	if witnessed { // nobody is to promise what only a seal ends
+		if err := w.checkWitnessed(ctx, log, regions, answering); err != nil {
+			return nil, err
+		}
 	}
 	if err := w.checkOwnWord(log, regions, answering); err != nil {
 		return nil, err
@@ -300,7 +303,7 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 			seal.Silent = append(seal.Silent, crdt.RegionID(r.Name))
 		}
 	}
-	if !ballot.HasMajority(len(regions)) {
+	if !ballot.HasMajority(len(regions)) && (!witnessed || len(answered) < len(answering)) {
 		return nil, status.Errorf(codes.FailedPrecondition, "%d of %d regions agree, a majority has to: %s do not answer (%v)", len(answered),
 			len(regions), joined(seal.Silent), failed)
 	}
@@ -310,6 +313,28 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 	slices.Sort(seal.Silent)
 	seal.Ends, seal.Whole = ballot.Ends(w.Shards)
 	return seal, nil
+}
+
+// checkWitnessed fails unless a log may be sealed by fewer than a majority of the regions that hold data. A witness holds no points and
+// promises nothing, so it can stand in only for the log's own region. Any other seal of that log then needs a region that takes part in
+// this one. The registry's owner must take part too, since only it can enter the seal.
+func (w *Runner) checkWitnessed(ctx context.Context, log crdt.Source, regions, answering []config.Region) error {
+	has := func(name crdt.RegionID) bool {
+		return slices.ContainsFunc(answering, func(r config.Region) bool { return r.Name == string(name) })
+	}
+	all := w.Present()
+	witnesses := lists.Filter(all, func(r config.Region) bool { return r.Witness })
+	if len(witnesses) == 0 || has(log.Region) || len(answering) < len(regions)-1 {
+		return status.Errorf(codes.FailedPrecondition, "%d of %d regions answer, a majority has to agree", len(answering), len(regions))
+	}
+	if n := len(answering) + len(w.answering(ctx, witnesses)); 2*n <= len(all) {
+		return status.Errorf(codes.FailedPrecondition, "%d of %d regions and witnesses answer, a majority has to agree", n, len(all))
+	}
+	if owner, _ := w.Router.State(0).Owner(); !has(owner) {
+		return status.Errorf(codes.FailedPrecondition, "%s still owns the registry, so it may only be cut off from here: "+
+			"try again after the takeover (watershed owner show)", log.Region)
+	}
+	return nil
 }
 
 func joined(regions []crdt.RegionID) string { return strings.Trim(fmt.Sprint(regions), "[]") }

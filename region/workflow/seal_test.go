@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -103,4 +104,39 @@ func TestASealIsFinishedWhenTheRegionAnswers(t *testing.T) {
 			t.Errorf("finished: %v, %v", got, err)
 		}
 	})
+}
+
+func TestAWitnessStandsInOnlyForTheRegionWhoseLogIsSealed(t *testing.T) {
+	for name, x := range map[string]struct {
+		log     crdt.RegionID
+		silent  []string
+		refused string
+	}{
+		"the log's region is lost": {log: "b", silent: []string{"b"}},
+		"the witness is silent":    {log: "b", silent: []string{"b", "w"}, refused: "1 of 3 regions and witnesses answer"},
+		"the other region is lost": {log: "a", silent: []string{"b"}, refused: "1 of 2 regions answer"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, "b")
+				w.Regions = append(w.Regions, config.Region{Name: "w", Member: 3, Witness: true})
+				w.play = func(region string, _ proto.Message) (proto.Message, error) {
+					if slices.Contains(x.silent, region) {
+						return nil, errSilent
+					}
+					return nil, nil
+				}
+				log := crdt.Source{Region: x.log, Topic: "rides"}
+				seal, err := w.agreeOnSeal(t.Context(), w.Holders(), log, false)
+				switch {
+				case x.refused != "":
+					if !strings.Contains(status.Convert(err).Message(), x.refused) || w.promised(log) {
+						t.Errorf("%v, and a takes no more of the log: %v", err, w.promised(log))
+					}
+				case err != nil || !slices.Equal(seal.Silent, []crdt.RegionID{"b"}) || !w.promised(log):
+					t.Errorf("sealed: %+v, %v", seal, err)
+				}
+			})
+		})
+	}
 }
