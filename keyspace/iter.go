@@ -27,13 +27,14 @@ type Iter struct {
 	to      int64  // the last time
 	end     []byte // the least tail of that time that is left out; nil for none
 	prefix  string // see Copy.Under
+	filter  Filter // see Copy.Without
 }
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
 func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
-	under := c.prefix
-	c = c.Under("")
-	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to, prefix: under}
+	under, filter := c.prefix, c.filter
+	c = c.Stored()
+	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to, prefix: under, filter: filter}
 	low, hidden := from, from > to
 	for _, t := range v.tables {
 		if hidden {
@@ -106,10 +107,10 @@ func (it *Iter) SkipTo(s crdt.Slot) {
 	it.db.seek(s.Time, it.sought)
 }
 
-// gather moves to the lowest slot that any layer is at and that is not deleted.
+// gather moves to the lowest slot that any layer is at and that is neither deleted nor hidden.
 func (it *Iter) gather() bool {
 	for it.sumLeast() {
-		if len(it.sum.parts) > 0 {
+		if len(it.sum.parts) > 0 && (it.filter == nil || !it.filter.Hides(slotOfTail(it.slot.Time, it.tail))) {
 			return true
 		}
 	}

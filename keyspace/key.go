@@ -48,6 +48,7 @@ type Copy struct {
 	Origin     crdt.RegionID
 	Number     uint32
 	prefix     string // see Under
+	filter     Filter // see Without; may be nil
 }
 
 // String returns generation/origin/number for messages.

@@ -133,8 +133,8 @@ func (w *twin) apply(op write) {
 var (
 	partedCopy = Copy{Generation: crdt.GenerationID{1}, Origin: "aa"}
 	testCopies = []Copy{
-		{crdt.GenerationID{1}, "a", 0, ""}, {crdt.GenerationID{1}, "a", 1, ""}, {crdt.GenerationID{1}, "ab", 0, ""},
-		{crdt.GenerationID{2}, "a", 0, ""}, partedCopy,
+		{crdt.GenerationID{1}, "a", 0, "", nil}, {crdt.GenerationID{1}, "a", 1, "", nil}, {crdt.GenerationID{1}, "ab", 0, "", nil},
+		{crdt.GenerationID{2}, "a", 0, "", nil}, partedCopy,
 	}
 	testTimes = []int64{-10, 0, 10, 20, crdt.MaxTime}
 	testKeys  = []string{"k1", "k2", "k3", "k4"}

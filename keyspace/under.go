@@ -9,6 +9,23 @@ func (c Copy) Under(prefix string) Copy {
 	return c
 }
 
+// Filter hides slots from a reader. Its type must be comparable, as a Copy is.
+type Filter interface {
+	// Hides is given the slot as it is stored, with any prefix.
+	Hides(crdt.Slot) bool
+}
+
+// Without returns the copy for a reader who does not see the slots that a filter hides. As with Under, it is never for a write.
+func (c Copy) Without(f Filter) Copy {
+	c.filter = f
+	return c
+}
+
+// Stored undoes Under and Without.
+func (c Copy) Stored() Copy {
+	return Copy{Generation: c.Generation, Origin: c.Origin, Number: c.Number}
+}
+
 // leastUnder is least for the slots under the iterator's prefix. It jumps over the others, with two seeks for each time at most.
 func (it *Iter) leastUnder() (time int64, ok bool) {
 	for {

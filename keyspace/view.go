@@ -183,8 +183,11 @@ func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err err
 func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 	if c.prefix != "" {
 		s.Key = append([]byte(c.prefix), s.Key...)
-		c = c.Under("")
 	}
+	if c.filter != nil && c.filter.Hides(s) {
+		return nil, false, nil
+	}
+	c = c.Stored()
 	tail := appendTail(nil, s)
 	var sum layerSum
 	for _, t := range v.tables {

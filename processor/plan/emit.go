@@ -46,6 +46,14 @@ func ChooseEarly(e *Emit, outlet string, early bool) bool {
 	return true
 }
 
+// Appends reports whether any sink appends flat rows.
+func (e Emit) Appends() bool {
+	return slices.ContainsFunc(e.Sinks, func(s sinks.Sink) bool {
+		flat := sinks.TraitsOf(s).Flat
+		return flat != nil && !flat.Upsert
+	})
+}
+
 // Outlets returns the names of the job's outlets, sorted.
 func (e Emit) Outlets() []string {
 	names := lists.Map(e.Sinks, sinks.OutletOf)

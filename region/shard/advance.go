@@ -142,11 +142,12 @@ func (a *applier) add(g *Generation, c *Advance) {
 	if len(keep) == 0 {
 		return
 	}
+	visible := g.visible(keep)
 	for _, stage := range g.Plan.TopicStages() {
-		a.touch(g, stage.Number, stage.Own(keep))
+		a.touch(g, stage.Number, stage.Own(visible))
 	}
 	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep, a.inParts(g)})
-	a.change.Added = keep
+	a.change.Added = visible
 }
 
 // inParts reports whether the store may keep the large sets of a generation's origins in parts.

@@ -76,6 +76,7 @@ func examples(tb testing.TB) []Command {
 		&outbox.Repair{Generation: id, Epoch: 2<<16 | 1, Step: outbox.RepairAsk, Asked: 3, Causes: outbox.NewOwner, Count: 4, Full: 5, Partial: 6, UpTo: 7, Shown: 8, Away: true},
 		&Expire{id, []crdt.Slot{{Time: -5, Key: []byte{2}}, {Time: crdt.MaxTime, Key: []byte{1}}}},
 		&Recall{id, []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 3)}}, []Winner{{[]byte{1}, "b", 40_000, 5, -6, -8}}},
+		&Hide{id, -5},
 		&Trim{id, "b", [][]byte{{1}, {2, 3}}},
 		&PinEras{id, "a", "b", 300, false})...)...)
 }

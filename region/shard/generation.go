@@ -116,6 +116,9 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	if g.dropped != nil {
 		a.Set(droppedKey(c.ID), nil)
 	}
+	if g.hidden != nil {
+		a.Set(hiddenKey(c.ID), nil)
+	}
 	if len(g.edges) > 0 {
 		a.Clear(keyspace.PrefixRange(name(namePart, c.ID[:])))
 	}

@@ -111,6 +111,7 @@ var rules = [Kinds]rule{
 	KindPinEras:          ruleFor(format.Eras, "pin_eras", (*applier).pinEras),
 	KindAdoptTime:        ruleFor(format.History, "adopt_time", (*applier).adoptTime),
 	KindExpire:           ruleFor(format.TTL, "expire", (*applier).expire),
+	KindHide:             ruleFor(format.Hiding, "hide", (*applier).hide),
 	KindRecall:           ruleFor(format.Recall, "recall", (*applier).recall),
 	KindTrim:             ruleFor(format.Stages, "trim", (*applier).trim),
 	KindFeed:             ruleFor(format.Stages, "feed", (*applier).feed),

@@ -66,6 +66,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameOrigin, l.origin)
 	l.scan(nameAbsence, l.absence)
 	l.scan(nameDropped, l.dropped)
+	l.scan(nameHidden, l.hidden)
 	l.scan(nameSource, l.source)
 	l.scan(namePart, l.part)
 	outbox.LoadDirtyRows(l.scanName, func(name *registry.Reader) outbox.Set { return l.of(name).outboxes })

@@ -20,6 +20,7 @@ import (
 //	'f' generation                            its job file
 //	'A' generation                            the sources that it leaves out
 //	'T' generation                            what it remembers of the deletes that it has dropped
+//	'E' generation                            which expired events it hides
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
 //	'h' generation source count (8)          a mark the source stood at, before format.Eras
@@ -46,6 +47,7 @@ const (
 	nameFile       = 'f'
 	nameAbsence    = 'A'
 	nameDropped    = 'T'
+	nameHidden     = 'E'
 	nameOrigin     = 'k'
 	nameSource     = 'p'
 	nameMark       = 'h'

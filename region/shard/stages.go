@@ -240,7 +240,7 @@ func (g *StageView) copies() []keyspace.Copy {
 	list := make([]keyspace.Copy, 0, len(g.origins)+len(g.Spec.Edges))
 	if g.Spec.ReadsTopics() {
 		for _, region := range g.Origins() {
-			list = append(list, g.Current(region).Under(g.Spec.Prefix))
+			list = append(list, g.Current(region).Under(g.Spec.Prefix).Without(g.filter()))
 		}
 	}
 	for _, e := range g.Spec.Edges {

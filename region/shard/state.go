@@ -58,6 +58,7 @@ type Generation struct {
 	// any digest.
 	Expired uint64
 	dropped *droppedDeletes // nil before the first; replaced, never changed
+	hidden  *hiddenEvents   // nil before the first Hide; replaced, never changed
 
 	self [1]crdt.RegionID // this region, as a list; set only if the generation is regional
 

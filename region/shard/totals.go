@@ -100,7 +100,7 @@ func (m *Machine) noteTotals(before, after *State, stored storeReader, w *Writes
 
 // takeFrom reports whether the writes delete or replace slots of the global window in any of some copies.
 func (w *Writes) takeFrom(copies []keyspace.Copy) bool {
-	copies = lists.Map(copies, func(c keyspace.Copy) keyspace.Copy { return c.Under("") })
+	copies = lists.Map(copies, keyspace.Copy.Stored)
 	return slices.ContainsFunc(w.Drops, func(d Drop) bool {
 		return d.All || (d.UpTo == crdt.MaxTime && slices.Contains(copies, keyspace.Copy{Generation: d.Generation, Origin: d.Origin, Number: d.Copy}))
 	}) || slices.ContainsFunc(w.Replaces, func(r Replace) bool {

@@ -229,3 +229,27 @@ func TestRegionsAgreeOnAnOldVersionThatOnlyOneHasMetWithItsDelete(t *testing.T) 
 		})
 	}
 }
+
+func TestEventsExpireWhileARegionIsAwayAndTheirSlotsWaitForIt(t *testing.T) {
+	t.Parallel()
+	x := newExpiring(t, `{name: count, ttl: 12s, window: {global: true},
+  sources: [{topic: events, format: json, time: {field: ts, unit: ms}, key: [k], aggregates: {n: count()}}]}`)
+	const event = `{"k":%q,"ts":%d}`
+	x.write("a", event, "ann", 100_000)
+	x.write("b", event, "bob", 100_000)
+	x.await("ann=1 bob=1", 2, "a", "b")
+
+	x.Between("a", "b", (*peertest.Proxy).Cut)
+	x.Region("a").Must(&shard.Absent{Generation: x.job.ID, Absence: shard.Absence{Regions: []crdt.RegionID{"b"}}})
+	x.write("a", event, "ann", 120_000)
+	x.write("b", event, "bob", 101_000)
+	x.await("ann=1", 3, "a")
+
+	x.Between("a", "b", (*peertest.Proxy).Heal)
+	x.await("ann=2 bob=2", 4, "b")
+	x.await("ann=1", 4, "a")
+	x.AwaitAlike(x.job)
+	x.write("b", event, "bob", 120_000)
+	x.await("ann=1 bob=1", 2, "a", "b")
+	x.AwaitAlike(x.job)
+}

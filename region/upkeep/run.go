@@ -73,9 +73,9 @@ func Run(ctx context.Context, o Options) {
 	pins, pinned := &pinner{replica: o.Replica}, time.Time{}
 	defer clock.Beside(ctx, func(ctx context.Context) { // it may read for long, and the rounds below must not pause
 		failures := 0
-		t, e := &trimmer{replica: o.Replica}, &expirer{replica: o.Replica}
+		t, e, h := &trimmer{replica: o.Replica}, &expirer{replica: o.Replica}, &hider{replica: o.Replica}
 		for clock.Sleep(ctx, clock.Next(pinRounds*o.Every)) {
-			if err := errors.Join(t.round(ctx), e.round(ctx)); err == nil || ctx.Err() != nil {
+			if err := errors.Join(h.round(ctx), t.round(ctx), e.round(ctx)); err == nil || ctx.Err() != nil {
 				failures = 0
 			} else if failures++; failures%warnEvery == 0 {
 				logger.Warn("expired events or old versions of a table's rows can't be deleted, and take up disk", "error", err)

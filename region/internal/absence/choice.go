@@ -49,7 +49,7 @@ func Timed(j *plan.Plan) bool {
 }
 
 // followsSources reports whether a job has any use for a partial watermark.
-func followsSources(j *plan.Plan) bool { return Timed(j) }
+func followsSources(j *plan.Plan) bool { return Timed(j) || j.TTL > 0 }
 
 // Folds reports whether a job is a fold. It can't correct a row, so nothing but its own file lets it go on without a source.
 func Folds(j *plan.Plan) bool { return j.Needs().Owner }
@@ -59,7 +59,7 @@ func Unchosen(j *plan.Plan) bool { return Timed(j) && !j.Emit.Partial && !j.Emit
 
 // ChoiceOf returns what holds for a job.
 func ChoiceOf(j *plan.Plan, d registry.Defaults) registry.Defaults {
-	if Unchosen(j) && !Folds(j) {
+	if followsSources(j) && !j.Emit.Partial && !j.Emit.Waits && !Folds(j) {
 		return d
 	}
 	return registry.Defaults{Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter}

@@ -39,6 +39,16 @@ func (r *region) age() (horizon int64) {
 	return horizon
 }
 
+// hide hides what has expired by the partial watermark, and deletes nothing.
+func (r *region) hide() {
+	for _, id := range keyspace.Shards(len(r.machines)) {
+		r.view(id, 0, func(_ *shard.Snapshot, g *shard.StageView) error {
+			_, err := r.machines[id].Propose(r.t.Context(), &shard.Hide{Generation: r.id, UpTo: g.Plan.ExpiredAt(g.Generation.Partial, g.Points())})
+			return err
+		})
+	}
+}
+
 // outcome returns the values of the job's rows, sorted, and the number of slots in all stages.
 func (r *region) outcome() (list []string, slots int) {
 	for _, id := range keyspace.Shards(len(r.machines)) {
@@ -116,6 +126,20 @@ func TestAJobWithATTLHoldsWhatItWouldIfOldEventsHadNeverCome(t *testing.T) {
 			want, wantSlots := play(horizon, func(*region, int) {})
 			if horizon < 1e12+40_000 || len(want) == 0 || !slices.Equal(got, want) || slots != wantSlots {
 				t.Errorf("at the horizon %d, %d slots give\n%s\nwant %d, and\n%s", horizon, slots, got, wantSlots, want)
+			}
+			got, _ = play(crdt.MinTime, func(r *region, i int) {
+				switch {
+				case i == 79: // deletes what is hidden, and more
+					r.age()
+				case i%10 == 9:
+					r.pass(2 * time.Second)
+					r.hide()
+				case i == 100:
+					r.elect(0)
+				}
+			})
+			if !slices.Equal(got, want) {
+				t.Errorf("with hidden events the rows are\n%s\nwant\n%s", got, want)
 			}
 		})
 	}

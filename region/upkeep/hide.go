@@ -1,0 +1,66 @@
+package upkeep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// hideStretches is the most stretches of one generation's slots that a round hides, so that a large job does not starve the others.
+const hideStretches = 64
+
+// hider takes expired events out of the rows while the horizon waits for another region. It serves one leadership.
+type hider struct {
+	replica Replica
+	due     map[crdt.GenerationID]int64 // what had expired by this region's time in the last round
+}
+
+// hidesEvents reports whether a generation's ttl follows the partial watermark. The events of a region that returns may be hidden as
+// they arrive, so a sink that appends would never get their rows.
+func hidesEvents(g *shard.Generation) bool {
+	return g.Plan.TTL > 0 && !g.Plan.Emit.Appends() && (!g.Plan.Emit.Waits || g.SendsPartial())
+}
+
+func (h *hider) round(ctx context.Context) (err error) {
+	st, last := h.replica.State(), h.due
+	h.due = map[crdt.GenerationID]int64{}
+	for _, g := range st.Generations() {
+		if st.Format < format.Hiding || g.Plan.TTL == 0 {
+			continue
+		}
+		upTo := int64(crdt.MinTime)
+		if hidesEvents(g) {
+			h.due[g.ID] = g.Plan.ExpiredAt(g.Partial, g.Points())
+			// With all regions in good health the horizon follows within a round, and then nothing needs hiding.
+			if overdue, known := last[g.ID]; g.Partial > g.Watermark || (known && overdue > g.Horizon) {
+				upTo = h.due[g.ID]
+			}
+		}
+		err = errors.Join(err, h.hide(ctx, g.ID, upTo))
+	}
+	return err
+}
+
+// hide ends the walk that is under way, and then hides the events up to a time.
+func (h *hider) hide(ctx context.Context, id crdt.GenerationID, upTo int64) error {
+	for range hideStretches {
+		g := h.replica.State().Generation(id)
+		if g == nil {
+			return nil
+		}
+		if hidden, walking := g.Hidden(); !walking && upTo <= max(hidden, g.Horizon) {
+			return nil
+		}
+		within, cancel := context.WithTimeout(ctx, proposeWithin)
+		_, err := h.replica.Propose(within, &shard.Hide{Generation: id, UpTo: upTo})
+		cancel()
+		if err != nil {
+			return fmt.Errorf("hide the expired events of %s: %w", g.Name, err)
+		}
+	}
+	return nil
+}
