@@ -82,15 +82,15 @@ func (a *applier) hide(c *Hide) {
 		a.unknown()
 		return
 	}
-	walk := hiddenEvents{upTo: c.UpTo, next: crdt.Slot{Time: crdt.MinTime}}
-	var walking bool
-	switch walk.done, walking = g.Hidden(); {
+	done, walking := g.Hidden()
+	walk := hiddenEvents{done: done, upTo: c.UpTo, next: crdt.Slot{Time: crdt.MinTime}}
+	switch {
 	case g.Plan.TTL == 0 || c.UpTo >= rows.SweepsTime:
 		a.end(Malformed, "only the events of a job with a ttl can be hidden")
 		return
 	case walking:
 		walk = *g.hidden
-	case c.UpTo <= walk.done:
+	case c.UpTo <= done:
 		a.end(Duplicate, "")
 		return
 	}

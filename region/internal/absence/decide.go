@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
@@ -37,7 +36,7 @@ type sight struct {
 type region struct {
 	peer.Contact
 	logs        logwatch.Report
-	earlierEnds map[log.Partition]int64 // at sight.earlierAt
+	earlierEnds logwatch.Ends // at sight.earlierAt
 }
 
 // changes returns the commands that bring all generations up to date.

@@ -151,11 +151,12 @@ func (s *sight) sick(g *shard.Generation, st *shard.SourceState) bool {
 	id := st.Source.Region
 	patience := s.patience(g, id)
 	unread := s.lasts(x.unread, max(patience-logwatch.Noticed, unreadFor))
-	if s.lasts(x.standing, max(patience, stuckAfter)) && (unread || s.lasts(x.shrunk, logwatch.Noticed)) {
-		return true
+	stands, shrunk := s.lasts(x.standing, max(patience, stuckAfter)), s.lasts(x.shrunk, logwatch.Noticed)
+	if Folds(g.Plan) { // a false alarm changes the order of its events for good, so only signs count that markers can't cause
+		return stands && (shrunk || (unread && !x.growing.IsZero()))
 	}
-	if Folds(g.Plan) { // the signs below are weaker, and a false alarm changes the order of its events for good
-		return false
+	if stands && (unread || shrunk) {
+		return true
 	}
 	idleAfter := millis(g.Plan.Sources()[st.Source.Input].IdleAfter)
 	if s.lasts(x.standing, idleAfter) && s.lasts(x.standing.Add(idleAfter), max(patience, overdueAfter)) {

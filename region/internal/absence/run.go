@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -66,7 +65,7 @@ type leader struct {
 type pastState struct {
 	at    time.Time
 	state *shard.State
-	ends  map[crdt.RegionID]map[log.Partition]int64
+	ends  map[crdt.RegionID]logwatch.Ends
 }
 
 // Run keeps a shard's Absences up to date until ctx ends. Call it while this node leads the shard.
@@ -103,7 +102,7 @@ func rest(ctx context.Context, pause time.Duration) bool {
 
 func (l *leader) look(now time.Time) *sight {
 	st, first := l.Replica.State(), l.First()
-	ends := map[crdt.RegionID]map[log.Partition]int64{}
+	ends := map[crdt.RegionID]logwatch.Ends{}
 	l.past = append(l.past, pastState{now, st, ends})
 	for len(l.past) > 1 && now.Sub(l.past[1].at) >= movedWithin {
 		l.past = slices.Delete(l.past, 0, 1)

@@ -23,12 +23,15 @@ type Report struct {
 	Silent map[log.Partition]time.Time
 	// Ends says where the other logs ended a few seconds ago. Whoever has read further has caught up. Another region tells them
 	// only while some of its sources trail or are left out here.
-	Ends map[log.Partition]int64
+	Ends Ends
 	// Unanswered says that another region has not answered the last question in time. Nothing else is known then.
 	Unanswered bool
 	// Without lists the regions of which that one leaves sources out, and Away those that an operator has declared away there.
 	Without, Away []crdt.RegionID
 }
+
+// Ends has the offset at which each of some logs ends.
+type Ends = map[log.Partition]int64
 
 // PartitionOf returns the partition that a source reads.
 func PartitionOf(s crdt.Source) log.Partition {
