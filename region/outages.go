@@ -21,7 +21,7 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-// watchAbsence makes a replica, while it leads, go on without the sources that nobody can read.
+// watchAbsence makes a replica, while it leads, go on without the sources that make no progress.
 func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, owned *owner.Shard) {
 	if n.o.Config.Witness() {
 		return

@@ -29,7 +29,7 @@ func newJobDefaults() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "defaults", Short: "Show or choose what jobs do while a region is down",
 		Long: "Choose emit.unreachable once, for all jobs whose files don't, also those that run. With partial=DURATION their sinks\n" +
-			"get windows without the sources that nobody has been able to read for that long, and get them again when they are\n" +
+			"get windows without the sources that have made no progress for that long, and get them again when they are\n" +
 			"complete. With wait they get no new window meanwhile. Folds can't correct a row, so they follow only their files.\n" +
 			"Without --unreachable the command changes nothing, and lists the jobs that a change would reach.",
 		Example: "  watershed job defaults --endpoint 127.0.0.1:7401\n" +
