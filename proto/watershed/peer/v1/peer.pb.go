@@ -1880,6 +1880,170 @@ func (x *LogState) GetEnd() int64 {
 	return 0
 }
 
+type TrySinksRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Outlets       []*SinkTrial           `protobuf:"bytes,2,rep,name=outlets,proto3" json:"outlets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrySinksRequest) Reset() {
+	*x = TrySinksRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrySinksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrySinksRequest) ProtoMessage() {}
+
+func (x *TrySinksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrySinksRequest.ProtoReflect.Descriptor instead.
+func (*TrySinksRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *TrySinksRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *TrySinksRequest) GetOutlets() []*SinkTrial {
+	if x != nil {
+		return x.Outlets
+	}
+	return nil
+}
+
+type TrySinksResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Passed        []*SinkTrial           `protobuf:"bytes,1,rep,name=passed,proto3" json:"passed,omitempty"`
+	Shards        []uint32               `protobuf:"varint,2,rep,packed,name=shards,proto3" json:"shards,omitempty"` // that the node leads
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrySinksResponse) Reset() {
+	*x = TrySinksResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrySinksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrySinksResponse) ProtoMessage() {}
+
+func (x *TrySinksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrySinksResponse.ProtoReflect.Descriptor instead.
+func (*TrySinksResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *TrySinksResponse) GetPassed() []*SinkTrial {
+	if x != nil {
+		return x.Passed
+	}
+	return nil
+}
+
+func (x *TrySinksResponse) GetShards() []uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+type SinkTrial struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Generation    []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	Outlet        string                 `protobuf:"bytes,2,opt,name=outlet,proto3" json:"outlet,omitempty"`
+	TookMs        uint32                 `protobuf:"varint,3,opt,name=took_ms,json=tookMs,proto3" json:"took_ms,omitempty"` // in a response
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkTrial) Reset() {
+	*x = SinkTrial{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkTrial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkTrial) ProtoMessage() {}
+
+func (x *SinkTrial) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkTrial.ProtoReflect.Descriptor instead.
+func (*SinkTrial) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *SinkTrial) GetGeneration() []byte {
+	if x != nil {
+		return x.Generation
+	}
+	return nil
+}
+
+func (x *SinkTrial) GetOutlet() string {
+	if x != nil {
+		return x.Outlet
+	}
+	return ""
+}
+
+func (x *SinkTrial) GetTookMs() uint32 {
+	if x != nil {
+		return x.TookMs
+	}
+	return 0
+}
+
 type NodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -1889,7 +2053,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +2065,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +2078,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *NodesRequest) GetHello() *Hello {
@@ -1937,7 +2101,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2113,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2126,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NodesResponse) GetRegion() string {
@@ -2012,7 +2176,7 @@ type OwnRequest struct {
 
 func (x *OwnRequest) Reset() {
 	*x = OwnRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2188,7 @@ func (x *OwnRequest) String() string {
 func (*OwnRequest) ProtoMessage() {}
 
 func (x *OwnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2201,7 @@ func (x *OwnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnRequest.ProtoReflect.Descriptor instead.
 func (*OwnRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *OwnRequest) GetHello() *Hello {
@@ -2079,7 +2243,7 @@ type OwnMessage struct {
 
 func (x *OwnMessage) Reset() {
 	*x = OwnMessage{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2255,7 @@ func (x *OwnMessage) String() string {
 func (*OwnMessage) ProtoMessage() {}
 
 func (x *OwnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2268,7 @@ func (x *OwnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMessage.ProtoReflect.Descriptor instead.
 func (*OwnMessage) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *OwnMessage) GetShard() uint32 {
@@ -2137,7 +2301,7 @@ type OwnResponse struct {
 
 func (x *OwnResponse) Reset() {
 	*x = OwnResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2149,7 +2313,7 @@ func (x *OwnResponse) String() string {
 func (*OwnResponse) ProtoMessage() {}
 
 func (x *OwnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2162,7 +2326,7 @@ func (x *OwnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnResponse.ProtoReflect.Descriptor instead.
 func (*OwnResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *OwnResponse) GetTimeMs() int64 {
@@ -2183,7 +2347,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2359,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2372,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JoinRequest) GetHello() *Hello {
@@ -2242,7 +2406,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2418,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2431,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *JoinResponse) GetMember() uint32 {
@@ -2294,7 +2458,7 @@ type OwnMark struct {
 
 func (x *OwnMark) Reset() {
 	*x = OwnMark{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2306,7 +2470,7 @@ func (x *OwnMark) String() string {
 func (*OwnMark) ProtoMessage() {}
 
 func (x *OwnMark) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2319,7 +2483,7 @@ func (x *OwnMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMark.ProtoReflect.Descriptor instead.
 func (*OwnMark) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OwnMark) GetEpoch() uint64 {
@@ -2347,7 +2511,7 @@ type OwnStateRequest struct {
 
 func (x *OwnStateRequest) Reset() {
 	*x = OwnStateRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2523,7 @@ func (x *OwnStateRequest) String() string {
 func (*OwnStateRequest) ProtoMessage() {}
 
 func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2536,7 @@ func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateRequest.ProtoReflect.Descriptor instead.
 func (*OwnStateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OwnStateRequest) GetHello() *Hello {
@@ -2406,7 +2570,7 @@ type OwnStateResponse struct {
 
 func (x *OwnStateResponse) Reset() {
 	*x = OwnStateResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2418,7 +2582,7 @@ func (x *OwnStateResponse) String() string {
 func (*OwnStateResponse) ProtoMessage() {}
 
 func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2431,7 +2595,7 @@ func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateResponse.ProtoReflect.Descriptor instead.
 func (*OwnStateResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnStateResponse) GetDigest() []byte {
@@ -2464,7 +2628,7 @@ type HoldLogRequest struct {
 
 func (x *HoldLogRequest) Reset() {
 	*x = HoldLogRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2476,7 +2640,7 @@ func (x *HoldLogRequest) String() string {
 func (*HoldLogRequest) ProtoMessage() {}
 
 func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2489,7 +2653,7 @@ func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogRequest.ProtoReflect.Descriptor instead.
 func (*HoldLogRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HoldLogRequest) GetHello() *Hello {
@@ -2549,7 +2713,7 @@ type HoldLogResponse struct {
 
 func (x *HoldLogResponse) Reset() {
 	*x = HoldLogResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2725,7 @@ func (x *HoldLogResponse) String() string {
 func (*HoldLogResponse) ProtoMessage() {}
 
 func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2738,7 @@ func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogResponse.ProtoReflect.Descriptor instead.
 func (*HoldLogResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *HoldLogResponse) GetEnds() []*SealedAt {
@@ -2631,7 +2795,7 @@ type SealedAt struct {
 
 func (x *SealedAt) Reset() {
 	*x = SealedAt{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2643,7 +2807,7 @@ func (x *SealedAt) String() string {
 func (*SealedAt) ProtoMessage() {}
 
 func (x *SealedAt) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2656,7 +2820,7 @@ func (x *SealedAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedAt.ProtoReflect.Descriptor instead.
 func (*SealedAt) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SealedAt) GetGeneration() []byte {
@@ -2700,7 +2864,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +2876,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +2889,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AccountRequest) GetHello() *Hello {
@@ -2774,7 +2938,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2786,7 +2950,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2799,7 +2963,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AccountResponse) GetHead() *AccountHead {
@@ -2844,7 +3008,7 @@ type AccountHead struct {
 
 func (x *AccountHead) Reset() {
 	*x = AccountHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2856,7 +3020,7 @@ func (x *AccountHead) String() string {
 func (*AccountHead) ProtoMessage() {}
 
 func (x *AccountHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2869,7 +3033,7 @@ func (x *AccountHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountHead.ProtoReflect.Descriptor instead.
 func (*AccountHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AccountHead) GetFull() int64 {
@@ -2959,7 +3123,7 @@ type ChangedRow struct {
 
 func (x *ChangedRow) Reset() {
 	*x = ChangedRow{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2971,7 +3135,7 @@ func (x *ChangedRow) String() string {
 func (*ChangedRow) ProtoMessage() {}
 
 func (x *ChangedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2984,7 +3148,7 @@ func (x *ChangedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedRow.ProtoReflect.Descriptor instead.
 func (*ChangedRow) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ChangedRow) GetWindowEnd() int64 {
@@ -3015,7 +3179,7 @@ type SinkRequest struct {
 
 func (x *SinkRequest) Reset() {
 	*x = SinkRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3027,7 +3191,7 @@ func (x *SinkRequest) String() string {
 func (*SinkRequest) ProtoMessage() {}
 
 func (x *SinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3040,7 +3204,7 @@ func (x *SinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRequest.ProtoReflect.Descriptor instead.
 func (*SinkRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SinkRequest) GetHello() *Hello {
@@ -3094,7 +3258,7 @@ type SinkResponse struct {
 
 func (x *SinkResponse) Reset() {
 	*x = SinkResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3106,7 +3270,7 @@ func (x *SinkResponse) String() string {
 func (*SinkResponse) ProtoMessage() {}
 
 func (x *SinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3119,7 +3283,7 @@ func (x *SinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkResponse.ProtoReflect.Descriptor instead.
 func (*SinkResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SinkResponse) GetEntries() []byte {
@@ -3143,7 +3307,7 @@ type RepairOrder struct {
 
 func (x *RepairOrder) Reset() {
 	*x = RepairOrder{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3319,7 @@ func (x *RepairOrder) String() string {
 func (*RepairOrder) ProtoMessage() {}
 
 func (x *RepairOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3332,7 @@ func (x *RepairOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairOrder.ProtoReflect.Descriptor instead.
 func (*RepairOrder) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RepairOrder) GetId() string {
@@ -3216,7 +3380,7 @@ type RepairRequest struct {
 
 func (x *RepairRequest) Reset() {
 	*x = RepairRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3228,7 +3392,7 @@ func (x *RepairRequest) String() string {
 func (*RepairRequest) ProtoMessage() {}
 
 func (x *RepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3241,7 +3405,7 @@ func (x *RepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
 func (*RepairRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RepairRequest) GetHello() *Hello {
@@ -3267,7 +3431,7 @@ type RepairResponse struct {
 
 func (x *RepairResponse) Reset() {
 	*x = RepairResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3279,7 +3443,7 @@ func (x *RepairResponse) String() string {
 func (*RepairResponse) ProtoMessage() {}
 
 func (x *RepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3292,7 +3456,7 @@ func (x *RepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
 func (*RepairResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RepairResponse) GetSinks() []*v1.SinkRepair {
@@ -3313,7 +3477,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3489,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3502,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -3371,7 +3535,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3383,7 +3547,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3396,7 +3560,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -3426,7 +3590,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3438,7 +3602,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3451,7 +3615,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -3547,7 +3711,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3723,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3736,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -3798,7 +3962,19 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x1b\n" +
 	"\tsilent_ms\x18\x03 \x01(\x03R\bsilentMs\x12\x10\n" +
-	"\x03end\x18\x04 \x01(\x03R\x03end\">\n" +
+	"\x03end\x18\x04 \x01(\x03R\x03end\"y\n" +
+	"\x0fTrySinksRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x126\n" +
+	"\aoutlets\x18\x02 \x03(\v2\x1c.watershed.peer.v1.SinkTrialR\aoutlets\"`\n" +
+	"\x10TrySinksResponse\x124\n" +
+	"\x06passed\x18\x01 \x03(\v2\x1c.watershed.peer.v1.SinkTrialR\x06passed\x12\x16\n" +
+	"\x06shards\x18\x02 \x03(\rR\x06shards\"\\\n" +
+	"\tSinkTrial\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x01 \x01(\fR\n" +
+	"generation\x12\x16\n" +
+	"\x06outlet\x18\x02 \x01(\tR\x06outlet\x12\x17\n" +
+	"\atook_ms\x18\x03 \x01(\rR\x06tookMs\">\n" +
 	"\fNodesRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"\x7f\n" +
 	"\rNodesResponse\x12\x16\n" +
@@ -3944,8 +4120,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\x12R\x05until\x12\x16\n" +
-	"\x06coming\x18\a \x01(\bR\x06coming2\xc6\n" +
-	"\n" +
+	"\x06coming\x18\a \x01(\bR\x06coming2\x9b\v\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
@@ -3955,7 +4130,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\aSummary\x12!.watershed.peer.v1.SummaryRequest\x1a\".watershed.peer.v1.SummaryResponse\x12M\n" +
 	"\x06Submit\x12 .watershed.peer.v1.SubmitRequest\x1a!.watershed.peer.v1.SubmitResponse\x12J\n" +
 	"\x05Nodes\x12\x1f.watershed.peer.v1.NodesRequest\x1a .watershed.peer.v1.NodesResponse\x12G\n" +
-	"\x04Logs\x12\x1e.watershed.peer.v1.LogsRequest\x1a\x1f.watershed.peer.v1.LogsResponse\x12H\n" +
+	"\x04Logs\x12\x1e.watershed.peer.v1.LogsRequest\x1a\x1f.watershed.peer.v1.LogsResponse\x12S\n" +
+	"\bTrySinks\x12\".watershed.peer.v1.TrySinksRequest\x1a#.watershed.peer.v1.TrySinksResponse\x12H\n" +
 	"\x03Own\x12\x1d.watershed.peer.v1.OwnRequest\x1a\x1e.watershed.peer.v1.OwnResponse(\x010\x01\x12G\n" +
 	"\x04Join\x12\x1e.watershed.peer.v1.JoinRequest\x1a\x1f.watershed.peer.v1.JoinResponse\x12U\n" +
 	"\bOwnState\x12\".watershed.peer.v1.OwnStateRequest\x1a#.watershed.peer.v1.OwnStateResponse0\x01\x12P\n" +
@@ -3977,7 +4153,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -4004,33 +4180,36 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*LogsRequest)(nil),      // 22: watershed.peer.v1.LogsRequest
 	(*LogsResponse)(nil),     // 23: watershed.peer.v1.LogsResponse
 	(*LogState)(nil),         // 24: watershed.peer.v1.LogState
-	(*NodesRequest)(nil),     // 25: watershed.peer.v1.NodesRequest
-	(*NodesResponse)(nil),    // 26: watershed.peer.v1.NodesResponse
-	(*OwnRequest)(nil),       // 27: watershed.peer.v1.OwnRequest
-	(*OwnMessage)(nil),       // 28: watershed.peer.v1.OwnMessage
-	(*OwnResponse)(nil),      // 29: watershed.peer.v1.OwnResponse
-	(*JoinRequest)(nil),      // 30: watershed.peer.v1.JoinRequest
-	(*JoinResponse)(nil),     // 31: watershed.peer.v1.JoinResponse
-	(*OwnMark)(nil),          // 32: watershed.peer.v1.OwnMark
-	(*OwnStateRequest)(nil),  // 33: watershed.peer.v1.OwnStateRequest
-	(*OwnStateResponse)(nil), // 34: watershed.peer.v1.OwnStateResponse
-	(*HoldLogRequest)(nil),   // 35: watershed.peer.v1.HoldLogRequest
-	(*HoldLogResponse)(nil),  // 36: watershed.peer.v1.HoldLogResponse
-	(*SealedAt)(nil),         // 37: watershed.peer.v1.SealedAt
-	(*AccountRequest)(nil),   // 38: watershed.peer.v1.AccountRequest
-	(*AccountResponse)(nil),  // 39: watershed.peer.v1.AccountResponse
-	(*AccountHead)(nil),      // 40: watershed.peer.v1.AccountHead
-	(*ChangedRow)(nil),       // 41: watershed.peer.v1.ChangedRow
-	(*SinkRequest)(nil),      // 42: watershed.peer.v1.SinkRequest
-	(*SinkResponse)(nil),     // 43: watershed.peer.v1.SinkResponse
-	(*RepairOrder)(nil),      // 44: watershed.peer.v1.RepairOrder
-	(*RepairRequest)(nil),    // 45: watershed.peer.v1.RepairRequest
-	(*RepairResponse)(nil),   // 46: watershed.peer.v1.RepairResponse
-	(*SurveyRequest)(nil),    // 47: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),   // 48: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),           // 49: watershed.peer.v1.Extent
-	(*Lack)(nil),             // 50: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),    // 51: watershed.v1.SinkRepair
+	(*TrySinksRequest)(nil),  // 25: watershed.peer.v1.TrySinksRequest
+	(*TrySinksResponse)(nil), // 26: watershed.peer.v1.TrySinksResponse
+	(*SinkTrial)(nil),        // 27: watershed.peer.v1.SinkTrial
+	(*NodesRequest)(nil),     // 28: watershed.peer.v1.NodesRequest
+	(*NodesResponse)(nil),    // 29: watershed.peer.v1.NodesResponse
+	(*OwnRequest)(nil),       // 30: watershed.peer.v1.OwnRequest
+	(*OwnMessage)(nil),       // 31: watershed.peer.v1.OwnMessage
+	(*OwnResponse)(nil),      // 32: watershed.peer.v1.OwnResponse
+	(*JoinRequest)(nil),      // 33: watershed.peer.v1.JoinRequest
+	(*JoinResponse)(nil),     // 34: watershed.peer.v1.JoinResponse
+	(*OwnMark)(nil),          // 35: watershed.peer.v1.OwnMark
+	(*OwnStateRequest)(nil),  // 36: watershed.peer.v1.OwnStateRequest
+	(*OwnStateResponse)(nil), // 37: watershed.peer.v1.OwnStateResponse
+	(*HoldLogRequest)(nil),   // 38: watershed.peer.v1.HoldLogRequest
+	(*HoldLogResponse)(nil),  // 39: watershed.peer.v1.HoldLogResponse
+	(*SealedAt)(nil),         // 40: watershed.peer.v1.SealedAt
+	(*AccountRequest)(nil),   // 41: watershed.peer.v1.AccountRequest
+	(*AccountResponse)(nil),  // 42: watershed.peer.v1.AccountResponse
+	(*AccountHead)(nil),      // 43: watershed.peer.v1.AccountHead
+	(*ChangedRow)(nil),       // 44: watershed.peer.v1.ChangedRow
+	(*SinkRequest)(nil),      // 45: watershed.peer.v1.SinkRequest
+	(*SinkResponse)(nil),     // 46: watershed.peer.v1.SinkResponse
+	(*RepairOrder)(nil),      // 47: watershed.peer.v1.RepairOrder
+	(*RepairRequest)(nil),    // 48: watershed.peer.v1.RepairRequest
+	(*RepairResponse)(nil),   // 49: watershed.peer.v1.RepairResponse
+	(*SurveyRequest)(nil),    // 50: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),   // 51: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),           // 52: watershed.peer.v1.Extent
+	(*Lack)(nil),             // 53: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),    // 54: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -4050,63 +4229,68 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 14: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
 	0,  // 15: watershed.peer.v1.LogsRequest.hello:type_name -> watershed.peer.v1.Hello
 	24, // 16: watershed.peer.v1.LogsResponse.logs:type_name -> watershed.peer.v1.LogState
-	0,  // 17: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 18: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
-	28, // 19: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
-	0,  // 20: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
-	32, // 21: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
-	0,  // 22: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 23: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
-	37, // 24: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
-	0,  // 25: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
-	40, // 26: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
-	41, // 27: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
-	0,  // 28: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 29: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
-	44, // 30: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	51, // 31: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	0,  // 32: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	49, // 33: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	50, // 34: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	2,  // 35: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	6,  // 36: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	9,  // 37: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	12, // 38: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	14, // 39: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	18, // 40: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	20, // 41: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	25, // 42: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	22, // 43: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	27, // 44: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	30, // 45: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	33, // 46: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	35, // 47: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	38, // 48: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	42, // 49: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	45, // 50: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	47, // 51: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 52: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	7,  // 53: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	10, // 54: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	13, // 55: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	17, // 56: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	19, // 57: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	21, // 58: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	26, // 59: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	23, // 60: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	29, // 61: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	31, // 62: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	34, // 63: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	36, // 64: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	39, // 65: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	43, // 66: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	46, // 67: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	48, // 68: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	52, // [52:69] is the sub-list for method output_type
-	35, // [35:52] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	0,  // 17: watershed.peer.v1.TrySinksRequest.hello:type_name -> watershed.peer.v1.Hello
+	27, // 18: watershed.peer.v1.TrySinksRequest.outlets:type_name -> watershed.peer.v1.SinkTrial
+	27, // 19: watershed.peer.v1.TrySinksResponse.passed:type_name -> watershed.peer.v1.SinkTrial
+	0,  // 20: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 21: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
+	31, // 22: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
+	0,  // 23: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
+	35, // 24: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
+	0,  // 25: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 26: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
+	40, // 27: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
+	0,  // 28: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
+	43, // 29: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
+	44, // 30: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
+	0,  // 31: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 32: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
+	47, // 33: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	54, // 34: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	0,  // 35: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	52, // 36: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	53, // 37: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	2,  // 38: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	6,  // 39: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	9,  // 40: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	12, // 41: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	14, // 42: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	18, // 43: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	20, // 44: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	28, // 45: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	22, // 46: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	25, // 47: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	30, // 48: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	33, // 49: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	36, // 50: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	38, // 51: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	41, // 52: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	45, // 53: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	48, // 54: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	50, // 55: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 56: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	7,  // 57: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	10, // 58: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	13, // 59: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	17, // 60: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	19, // 61: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	21, // 62: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	29, // 63: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	23, // 64: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	26, // 65: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	32, // 66: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	34, // 67: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	37, // 68: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	39, // 69: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	42, // 70: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	46, // 71: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	49, // 72: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	51, // 73: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	56, // [56:74] is the sub-list for method output_type
+	38, // [38:56] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -4115,15 +4299,15 @@ func file_watershed_peer_v1_peer_proto_init() {
 		return
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[3].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[35].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[40].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[38].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   51,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

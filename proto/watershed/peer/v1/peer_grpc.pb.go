@@ -30,6 +30,7 @@ const (
 	PeerService_Submit_FullMethodName   = "/watershed.peer.v1.PeerService/Submit"
 	PeerService_Nodes_FullMethodName    = "/watershed.peer.v1.PeerService/Nodes"
 	PeerService_Logs_FullMethodName     = "/watershed.peer.v1.PeerService/Logs"
+	PeerService_TrySinks_FullMethodName = "/watershed.peer.v1.PeerService/TrySinks"
 	PeerService_Own_FullMethodName      = "/watershed.peer.v1.PeerService/Own"
 	PeerService_Join_FullMethodName     = "/watershed.peer.v1.PeerService/Join"
 	PeerService_OwnState_FullMethodName = "/watershed.peer.v1.PeerService/OwnState"
@@ -68,6 +69,8 @@ type PeerServiceClient interface {
 	Nodes(ctx context.Context, in *NodesRequest, opts ...grpc.CallOption) (*NodesResponse, error)
 	// Logs says which logs of this region answer. Any node replies, from memory.
 	Logs(ctx context.Context, in *LogsRequest, opts ...grpc.CallOption) (*LogsResponse, error)
+	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
+	TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
 	// the sender knows that it is listening. It forwards a message for a shard that it does not lead, at most once.
 	Own(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OwnRequest, OwnResponse], error)
@@ -221,6 +224,16 @@ func (c *peerServiceClient) Logs(ctx context.Context, in *LogsRequest, opts ...g
 	return out, nil
 }
 
+func (c *peerServiceClient) TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TrySinksResponse)
+	err := c.cc.Invoke(ctx, PeerService_TrySinks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) Own(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OwnRequest, OwnResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[5], PeerService_Own_FullMethodName, cOpts...)
@@ -359,6 +372,8 @@ type PeerServiceServer interface {
 	Nodes(context.Context, *NodesRequest) (*NodesResponse, error)
 	// Logs says which logs of this region answer. Any node replies, from memory.
 	Logs(context.Context, *LogsRequest) (*LogsResponse, error)
+	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
+	TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
 	// the sender knows that it is listening. It forwards a message for a shard that it does not lead, at most once.
 	Own(grpc.BidiStreamingServer[OwnRequest, OwnResponse]) error
@@ -415,6 +430,9 @@ func (UnimplementedPeerServiceServer) Nodes(context.Context, *NodesRequest) (*No
 }
 func (UnimplementedPeerServiceServer) Logs(context.Context, *LogsRequest) (*LogsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Logs not implemented")
+}
+func (UnimplementedPeerServiceServer) TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method TrySinks not implemented")
 }
 func (UnimplementedPeerServiceServer) Own(grpc.BidiStreamingServer[OwnRequest, OwnResponse]) error {
 	return status.Error(codes.Unimplemented, "method Own not implemented")
@@ -580,6 +598,24 @@ func _PeerService_Logs_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_TrySinks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TrySinksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).TrySinks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_TrySinks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).TrySinks(ctx, req.(*TrySinksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_Own_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(PeerServiceServer).Own(&grpc.GenericServerStream[OwnRequest, OwnResponse]{ServerStream: stream})
 }
@@ -714,6 +750,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Logs",
 			Handler:    _PeerService_Logs_Handler,
+		},
+		{
+			MethodName: "TrySinks",
+			Handler:    _PeerService_TrySinks_Handler,
 		},
 		{
 			MethodName: "Join",
