@@ -131,6 +131,7 @@ func New(c Config) *Emission {
 		pageWithin: pageWithin, firstChunk: firstChunk, partialSlots: partialSlots, now: time.Now, beside: clock.Beside}
 	e.runners = supervisor.New(supervisor.Config[outletID, *runner]{
 		Changed: c.Replica.Changed, Rest: minCheckInterval, Wanted: e.wanted, Start: e.start, Quiesce: quiesce, Exempt: (*runner).needsNoOwner,
+		Outdated: (*runner).overtakenByReturn,
 	})
 	return e
 }
@@ -154,6 +155,17 @@ func (e *Emission) wanted() (list []outletID) {
 		}
 	}
 	return list
+}
+
+// overtakenByReturn reports whether the region sends again while the runner still tries to close the batch of an earlier ownership.
+// That try may hang on a connection from the outage, and a new runner's claim does the same work.
+func (r *runner) overtakenByReturn() bool {
+	if !r.finishing.Load() {
+		return false
+	}
+	st := r.e.c.Replica.State()
+	g := st.Generation(r.id)
+	return g != nil && st.Emits(g)
 }
 
 // awaitChange waits for a change, and no less than minCheckInterval; false when ctx has ended.

@@ -390,3 +390,26 @@ func (p *pair) some() {
 		p.produce()
 	}
 }
+
+// An owner that has lost its way to a sink can't close its batch, and so never tells what it has sent.
+func TestRowsGoOnAfterAFlipFromAnOwnerThatCannotCloseItsBatch(t *testing.T) {
+	long.Test(t, "it waits for the former owner")
+	t.Parallel()
+	p := newPair(t, 0)
+	a, b := p.world.Region("a"), p.world.Region("b")
+	p.tables["a"].set(errors.New("no route"))
+	p.now = 15
+	p.record(a, "x", 5)
+	p.record(b, "y", 6)
+	p.world.Await("the table's batch is open", func() bool { return p.generation(a).For(table).Outbox.Open != nil })
+	p.tables["a"].mu.Lock() // every call hangs
+	defer p.tables["a"].mu.Unlock()
+	p.claim(b)()
+	p.now = 25
+	p.record(a, "x", 15)
+	p.record(b, "y", 16)
+	p.world.Await("the new owner sends", func() bool { return len(p.tables["b"].taken()) > 0 })
+	if p.generation(b).For(table).Outbox.Began == 0 {
+		t.Error("the former owner has told what it has sent")
+	}
+}

@@ -24,7 +24,8 @@ const (
 	handoverWithin = 30 * time.Second
 	// handoverOfAbsent is that bound while its sources can't be read. If its Kafka is down, it can't close its last batch.
 	handoverOfAbsent = 400 * time.Millisecond
-	// handoverSlow is how long that wait lasts before `job show` reports it.
+	// handoverSlow is how long that wait lasts before a repair takes its place, or else `job show` reports it. A former owner that
+	// can't reach the sink never closes its last batch, and a repair learns the same from the sink.
 	handoverSlow = 2 * time.Second
 	// handoverPause is the pause between two requests.
 	handoverPause = 25 * time.Millisecond
@@ -36,6 +37,7 @@ const (
 // sink is repaired, or before format.Repair gets everything again.
 func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	h := &successor{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
+	began := r.e.now()
 	within, cancel := context.WithTimeout(ctx, handoverWithin)
 	defer cancel()
 	err := errSilent
@@ -49,6 +51,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 		return err
 	}
 	r.logger.Info("the sink is repaired or filled again: nobody can tell what was sent before", "job", g.Name, "owner before", h.from, "error", err)
+	r.chase = chase{since: began} // the wait for the former owner has begun then
 	_, err = h.propose(ctx, &outbox.Inherit{Step: outbox.InheritNothing, Shown: r.e.c.Others.Shown(g.Generation)})
 	return err
 }
@@ -130,7 +133,8 @@ func (h *successor) sentUnnoticed(a *shard.Handover) bool {
 	return ownCursors && o.Partial > *a.Theirs
 }
 
-// ask asks until there is an answer, the region is lost, or ctx ends. Without points it is about the cursors alone.
+// ask asks until there is an answer, the region is lost, a repair is the faster way, or ctx ends. Without points it is about the
+// cursors alone.
 func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Handover, error) {
 	for began := time.Now(); ; {
 		a, err := h.e.c.Others.Handover(ctx, h.from, h.id, h.sink, uint64(h.epoch), at)
@@ -140,10 +144,15 @@ func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Handover,
 		if gone := h.gone(); gone != nil {
 			return nil, errors.Join(gone, err)
 		}
-		if g := h.in(h.e.c.Replica.State()); g != nil && g.AbsentSources(h.from) > 0 && time.Since(began) > handoverOfAbsent {
+		st := h.e.c.Replica.State()
+		g := h.in(st)
+		if g != nil && g.AbsentSources(h.from) > 0 && time.Since(began) > handoverOfAbsent {
 			return nil, err
 		}
 		if time.Since(began) > handoverSlow {
+			if g != nil && g.Outbox.Compares(st.Format) {
+				return nil, err
+			}
 			h.setWaitReason(fmt.Errorf("region %s, the owner before, has yet to say what it has sent: %w", h.from, err))
 		}
 		if !clock.Sleep(ctx, handoverPause) {

@@ -37,6 +37,7 @@ type runner struct {
 	steps        stall.Steps            // within the open batch
 	fencedUnder  atomic.Uint64          // the epoch under which it last fenced the outlet
 	lastTick     atomic.Uint64          // see tick
+	finishing    atomic.Bool            // it is closing the batch of an ownership that has ended
 	sharesTarget atomic.Bool            // another region has a cursor there
 	report       atomic.Pointer[Report] // never nil
 	watchers     watchers
@@ -264,6 +265,8 @@ func (r *runner) stranger(err error) error {
 // end releases the outlet of a generation that this region no longer emits. First it makes sure that no other node of the region can
 // write, and finds out whether the last batch was written.
 func (r *runner) end(ctx context.Context, g *shard.OutletView) bool {
+	r.finishing.Store(!r.ended)
+	defer r.finishing.Store(false)
 	backoff := clock.Backoff{First: firstPause, Last: maxPause}
 	for !r.ended && g != nil {
 		err := r.finish(ctx, g)
