@@ -21,7 +21,7 @@ const (
 )
 
 // begin begins a transaction whose commit is durable whatever the server's default is, and that ends if its node falls silent.
-var begin = pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '60s';
+var begin = pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL READ COMMITTED; ` + endWhenSilent + `;
 	SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`}
 
 // briefly bounds the cleanup after a failure.
@@ -42,6 +42,7 @@ type outlet struct {
 
 	tx       pgx.Tx       // nil between transactions
 	leased   *lease.Lease // for the connection of that
+	beats    *heartbeat   // nil unless that waits for the caller
 	rejected int          // rows in this transaction
 	reason   string       // for the last of them
 }
@@ -95,7 +96,7 @@ func (o *outlet) Cursors(context.Context) ([]string, error) {
 // begin makes sure that a transaction is open, and that this outlet has the right to write until it ends.
 func (o *outlet) begin(ctx context.Context) (err error) {
 	if o.tx != nil {
-		return nil
+		return o.stopHeartbeat(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -130,6 +131,9 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	}
 	if err == nil { // afterwards, since nobody can alter a table that the transaction has written to
 		err = o.table.checkUnaltered(ctx, o.tx)
+	}
+	if err == nil {
+		o.beats = startHeartbeat(o.tx)
 	}
 	return o.failed(ctx, err)
 }
@@ -251,6 +255,9 @@ func (o *outlet) failed(ctx context.Context, err error) error {
 
 func (o *outlet) rollback() {
 	if o.tx != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), briefly)
+		defer cancel()
+		_ = o.stopHeartbeat(ctx) // the transaction ends either way
 		rollback(o.tx)
 		o.tx, o.rejected = nil, 0
 	}
