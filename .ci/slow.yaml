@@ -61,7 +61,7 @@ steps:
   - name: e2e-sinks
     seconds: 100
     e2e: [chained, compaction, flat, once, outage, sharedsinks, sinktargets, stagedsinks, targets, valkey]
-    paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence]
+    paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence, region/internal/stepdown]
   - name: e2e-functions
     seconds: 100
     e2e: [faultyprocessor, folds, functions, pipes, recorded, reload]

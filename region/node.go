@@ -160,6 +160,8 @@ type Node struct {
 	peers           *peering.Peers
 	owners          *owners
 	emissions       sync.Map // by shard, of the replicas that are here
+	senders         sync.Map // by shard, of the replicas that lead
+	handovers       *prometheus.CounterVec
 	scans           *repair.Scans
 	emissionMetrics *emission.Metrics
 	courier         *feeding.Courier
@@ -183,6 +185,7 @@ func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{})}
 	n.env = &Env{Config: o.Config, Conns: router.NewConns(), Registerer: n.metrics.Now, Logger: o.Logger}
+	n.handovers = newHandoverCounter(n.metrics.Now)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.Close())
@@ -379,6 +382,7 @@ func (n *Node) Run(ctx context.Context) error {
 	stopSampling := clock.Beside(ctx, n.server.Auditor.Sample)
 	stopReporting := clock.Beside(ctx, n.server.Reporter.Run)
 	stopWatchingLogs := clock.Beside(ctx, n.watchLogs)
+	stopWatchingSinks := clock.Beside(ctx, n.watchSinks)
 	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.Run(ctx, n.local, n.o.Logger) })
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.serveSQL(ctx) })
@@ -425,6 +429,7 @@ func (n *Node) Run(ctx context.Context) error {
 	stopScrubbing()
 	stopSampling()
 	stopReporting()
+	stopWatchingSinks()
 	stopWatchingLogs()
 	closed := n.Close()
 	err := errors.Join(running.Wait(), closed)

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/feeding"
 	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/replicaset"
+	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
@@ -79,6 +80,7 @@ func (n *Node) attach(r *replica.Replica) {
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)
+	n.watchSender(sender{r, owned, func() []stall.Sight { return append(rows.Due(), folds.Due()...) }})
 	if !n.o.Config.Witness() {
 		r.Lead(feeders.Run)
 	}

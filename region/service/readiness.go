@@ -101,19 +101,25 @@ func (s *Server) sinkChecks(ref jobRef, j *plan.Plan) []standby.Check {
 	}
 	return lists.Map(j.Emit.Sinks, func(sink job.Sink) standby.Check {
 		name := sink.Kind() + ":" + sink.Target()
-		spec := emit.Spec{
-			Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
-			Shard: uint32(s.o.Shards - 1), Shards: s.o.Shards, Sinks: []job.Sink{sink},
-		}
-		if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, job.OutletOf(sink)); ok {
-			spec.Began = shared.Began
-		}
+		spec := s.trialSpec(ref, j, sink)
 		return standby.Check{
 			Kind: standby.Sink, Job: ref.name(), Subject: name, OfOwner: !j.Emit.EveryRegion,
 			Action: fmt.Sprintf("write the rows of %s to %s", ref.name(), name),
 			Try:    func(ctx context.Context) error { return s.o.TrySink(ctx, spec) },
 		}
 	})
+}
+
+// trialSpec describes one of a job's sinks for an emit.Trier.
+func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink job.Sink) emit.Spec {
+	spec := emit.Spec{
+		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
+		Shard: uint32(s.o.Shards - 1), Shards: s.o.Shards, Sinks: []job.Sink{sink},
+	}
+	if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, job.OutletOf(sink)); ok {
+		spec.Began = shared.Began
+	}
+	return spec
 }
 
 // outageChecks gives a note about the sinks that would stand still if the region were on its own.

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
@@ -71,10 +72,7 @@ func (s *Server) AtRegion(ctx context.Context, region string, call func(ctx cont
 		return err
 	}
 	err = fmt.Errorf("no node of %s is known", r.Name)
-	addresses := r.GRPC
-	if s.o.Addresses != nil {
-		addresses = s.o.Addresses(r.Name)
-	}
+	addresses := s.addressesOf(r)
 	if len(addresses) > 0 {
 		err = fmt.Errorf("no node of %s has answered", r.Name)
 	}
@@ -98,6 +96,14 @@ func (s *Server) AtRegion(ctx context.Context, region string, call func(ctx cont
 		}
 	}
 	return err
+}
+
+// addressesOf returns the addresses of another region's nodes.
+func (s *Server) addressesOf(r config.Region) []string {
+	if s.o.Addresses != nil {
+		return s.o.Addresses(r.Name)
+	}
+	return r.GRPC
 }
 
 // CatchUp returns when this node's replica of shard 0 has applied every command acknowledged before the call.

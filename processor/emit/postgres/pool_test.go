@@ -1,14 +1,17 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 	"strconv"
+	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	server "github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
@@ -59,4 +62,19 @@ func manyTables(d *database) {
 	d.must(waiting.Wait())
 	d.want(fmt.Sprintf("SELECT count(*) BETWEEN %d AND %d FROM pg_stat_activity WHERE application_name = 'many'", connections, shared), "t")
 	d.want("SELECT count(*) FROM locked", strconv.Itoa(many))
+}
+
+// A trial that waited for the writers would fail only in the owner's region, and so move the shards whenever the table is locked.
+func TestATrialPassesWhileWritersHoldAllConnections(t *testing.T) {
+	d := empty(t, server.Serve(t))
+	d.connectAs(d.server.DSN() + "?pool_max_conns=1")
+	node := d.opener()
+	spec := emittest.Spec(t, counts, "{postgres: {target: db, table: out}}")
+	o, err := node.Open(t.Context(), spec)
+	d.must(err)
+	defer o.Close()
+	d.must(o.Write(t.Context(), []job.Row{count("x", 1)}))
+	ctx, cancel := context.WithTimeout(t.Context(), stepTimeout/2)
+	defer cancel()
+	d.must(node.(emit.Trier).Try(ctx, spec))
 }

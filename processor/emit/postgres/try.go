@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
+
+// leaseWithin is how long a trial waits for one of the pool's connections before it makes its own.
+const leaseWithin = 250 * time.Millisecond
 
 // Try implements emit.Trier. It only reads, so it waits for no writer.
 func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
@@ -20,9 +24,21 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 		return err
 	}
 	defer o.release(p)
-	return explain(p.use(ctx, sink, func() error {
-		return pgx.BeginFunc(ctx, p, func(tx pgx.Tx) error { return newTable(spec, sink).try(ctx, tx, spec.Shared()) })
-	}))
+	try := func(tx pgx.Tx) error { return newTable(spec, sink).try(ctx, tx, spec.Shared()) }
+	waiting, cancel := context.WithTimeout(ctx, leaseWithin)
+	defer cancel()
+	if l, err := p.lease(waiting, sink); err == nil {
+		err := pgx.BeginFunc(ctx, p, try)
+		l.Release(err != nil)
+		return explain(err)
+	}
+	// Writers that wait for a lock hold all connections of the table. That says nothing about this node.
+	conn, err := pgx.ConnectConfig(ctx, p.Config().ConnConfig)
+	if err != nil {
+		return explain(err)
+	}
+	defer conn.Close(ctx)
+	return explain(pgx.BeginFunc(ctx, conn, try))
 }
 
 // try fails where prepare or the first write would.

@@ -109,10 +109,7 @@ func (e *endpoint) post(ctx context.Context, job, id string, body []byte) error 
 	}
 	answer, err := e.client.Do(req)
 	if err != nil {
-		if withURL := new(url.Error); errors.As(err, &withURL) {
-			err = withURL.Err
-		}
-		return fmt.Errorf("the endpoint does not answer: %w", err)
+		return noResponse(err)
 	}
 	defer answer.Body.Close()
 	_, _ = io.CopyN(io.Discard, answer.Body, maxAnswer) // the status alone counts
@@ -120,6 +117,14 @@ func (e *endpoint) post(ctx context.Context, job, id string, body []byte) error 
 		return nil
 	}
 	return &statusError{answer.StatusCode, retryAfter(answer.Header.Get("Retry-After"), time.Now())}
+}
+
+// noResponse describes a request that has failed, without its URL.
+func noResponse(err error) error {
+	if withURL := new(url.Error); errors.As(err, &withURL) {
+		err = withURL.Err
+	}
+	return fmt.Errorf("the endpoint does not answer: %w", err)
 }
 
 // retryAfter reads the header of that name: seconds or a date.

@@ -32,6 +32,16 @@ func (s *sight) successors() (list []crdt.RegionID) {
 	return list
 }
 
+// Successors returns the regions that may get a shard whose owner can't write to a sink. It leaves out those that would hand it back
+// since their log is dead.
+func Successors(st *shard.State, members, away []crdt.RegionID, logs func(crdt.RegionID) logwatch.Report) []crdt.RegionID {
+	needsLog := slices.ContainsFunc(st.Generations(), ownerWritesToLog)
+	return lists.Filter(members, func(id crdt.RegionID) bool {
+		present := !slices.Contains(st.Unreachable, id) && !slices.Contains(away, id) && st.Regions().Stage(id) <= registry.Member
+		return present && (!needsLog || logs(id).Down.IsZero())
+	})
+}
+
 // ownerWritesToLog reports whether a generation's rows go to the cluster of the region that owns the shard.
 func ownerWritesToLog(g *shard.Generation) bool {
 	withoutTarget := func(sink job.Sink) bool { return len(sinks.Named(sink.Kind()).Settings) == 0 }

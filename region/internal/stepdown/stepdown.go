@@ -1,0 +1,213 @@
+// Package stepdown hands a node's shards to another region when the node can't write to a sink and that region can.
+// DESIGN.md gives the reasons.
+package stepdown
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/stall"
+)
+
+const (
+	lookEvery = 500 * time.Millisecond
+	// stuckAfter is how long rows may be due without progress before the sinks are tried.
+	stuckAfter = 900 * time.Millisecond
+	// roundPause is the pause between two comparisons.
+	roundPause = 1500 * time.Millisecond
+	// keepFor is how long a new owner keeps a shard at least. It doubles with each handover of the shard within rememberFor, from
+	// the second one on.
+	keepFor     = 5 * time.Second
+	rememberFor = 10 * time.Minute
+)
+
+// Shard is a shard that this node leads and its region owns, as one look finds it.
+type Shard struct {
+	ID    keyspace.ShardID
+	Epoch uint64
+	// Outlets has those that only the owner writes to, each with the name of its job.
+	Outlets map[Outlet]string
+	Due     []stall.Sight
+	// Successors are the regions that may get the shard, the best first.
+	Successors []crdt.RegionID
+	Flip       func(ctx context.Context, to crdt.RegionID) error
+}
+
+// Options says what a Watch works on.
+type Options struct {
+	Look func() []Shard
+	// Try returns why this node can't write to an outlet.
+	Try func(context.Context, Outlet) error
+	// Ask has all nodes of the other regions try some outlets, and returns the responses that it gets.
+	Ask    func(context.Context, []Outlet) []Response
+	Logger hclog.Logger
+}
+
+// Watch watches the outlets of one node.
+type Watch struct {
+	o         Options
+	handovers map[keyspace.ShardID][]time.Time // within rememberFor; only rounds use it
+	warned    clock.Seldom
+
+	mu     sync.Mutex
+	shards []watched
+}
+
+// watched is a Shard with what earlier looks have found under the same epoch. It is immutable.
+type watched struct {
+	Shard
+	since    time.Time
+	progress map[Outlet]progress // of the outlets that have rows to send
+}
+
+// progress is how far an outlet has come, and from when on it is stuck if it comes no further.
+type progress struct {
+	done, steps int64
+	stuckFrom   time.Time
+}
+
+// New returns a Watch that is not running.
+func New(o Options) *Watch {
+	return &Watch{o: o, handovers: map[keyspace.ShardID][]time.Time{}}
+}
+
+// Run watches until ctx ends.
+func (w *Watch) Run(ctx context.Context) {
+	stuck := make(chan struct{})
+	defer clock.Beside(ctx, func(ctx context.Context) {
+		for clock.Await(ctx, stuck) == nil {
+			w.round(ctx)
+			clock.Sleep(ctx, roundPause)
+		}
+	})()
+	for clock.Sleep(ctx, clock.Next(lookEvery)) {
+		if now := time.Now(); len(stuckOutlets(w.look(now), now)) > 0 {
+			clock.Wake(stuck)
+		}
+	}
+}
+
+// look brings the shards up to date, and returns them.
+func (w *Watch) look(now time.Time) []watched {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := map[keyspace.ShardID]watched{}
+	for _, s := range w.shards {
+		before[s.ID] = s
+	}
+	w.shards = lists.Map(w.o.Look(), func(s Shard) watched { return before[s.ID].next(s, now) })
+	return w.shards
+}
+
+// next returns what is known of a shard after another look.
+func (was watched) next(s Shard, now time.Time) watched {
+	if was.since.IsZero() || was.Epoch != s.Epoch {
+		was = watched{since: now}
+	}
+	is := watched{Shard: s, since: was.since, progress: map[Outlet]progress{}}
+	for _, due := range s.Due {
+		o := Outlet{due.Generation, due.Subject}
+		if _, owned := s.Outlets[o]; !owned || due.Kind != stall.Rows {
+			continue
+		}
+		p := progress{due.Done, due.Steps, now.Add(stuckAfter)}
+		if due.Cause == "" {
+			p.stuckFrom = p.stuckFrom.Add(due.Pace)
+		}
+		if old, ok := was.progress[o]; ok && old.done == p.done && old.steps == p.steps && old.stuckFrom.Before(p.stuckFrom) {
+			p = old
+		}
+		is.progress[o] = p
+	}
+	return is
+}
+
+// stuckOutlets lists the outlets that have made no progress on some shard since before a time. A shard that nobody could take
+// does not count.
+func stuckOutlets(shards []watched, at time.Time) []Outlet {
+	stuck := map[Outlet]bool{}
+	for _, s := range shards {
+		for o, p := range s.progress {
+			if !at.Before(p.stuckFrom) && len(s.Successors) > 0 {
+				stuck[o] = true
+			}
+		}
+	}
+	return slices.Collect(maps.Keys(stuck))
+}
+
+// round compares this node with those of the other regions, and hands over the shards that are better off there. That includes shards
+// without rows to send, since their next rows would wait too.
+func (w *Watch) round(ctx context.Context) {
+	began := time.Now()
+	shards := w.look(began)
+	stuck := stuckOutlets(shards, began)
+	if len(stuck) == 0 {
+		return
+	}
+	jobs := map[Outlet]string{}
+	for _, s := range shards {
+		maps.Copy(jobs, s.Outlets)
+	}
+	rest := lists.Filter(slices.Collect(maps.Keys(jobs)), func(o Outlet) bool { return !slices.Contains(stuck, o) })
+	v := w.compare(ctx, stuck, rest)
+
+	now := time.Now()
+	shards = w.look(now)
+	stuck = lists.Filter(stuckOutlets(shards, began), func(o Outlet) bool { return v.failed[o] != nil })
+	reasons := lists.Map(stuck, func(o Outlet) string { return fmt.Sprintf("sink %s of job %s: %v", o.Name, jobs[o], v.failed[o]) })
+	slices.Sort(reasons)
+	var moves []move
+	for _, s := range shards {
+		if to, ok := v.successor(s.Shard, stuck); ok && now.Sub(s.since) >= w.keepsFor(s.ID, now) {
+			moves = append(moves, move{s.Shard, to})
+		}
+	}
+	w.handOver(ctx, moves, strings.Join(reasons, "; "))
+}
+
+// successor returns the first region whose leader of a shard is better off than this node, and can write to one of the stuck outlets.
+func (v verdict) successor(s Shard, stuck []Outlet) (crdt.RegionID, bool) {
+	return lists.Find(s.Successors, func(region crdt.RegionID) bool {
+		return slices.ContainsFunc(v.better, func(r Response) bool {
+			return r.Region == region && slices.Contains(r.Shards, s.ID) && slices.ContainsFunc(stuck, r.passes)
+		})
+	})
+}
+
+// keepsFor returns how long the region must have owned a shard before it hands it over.
+func (w *Watch) keepsFor(id keyspace.ShardID, now time.Time) time.Duration {
+	w.handovers[id] = slices.DeleteFunc(w.handovers[id], func(at time.Time) bool { return now.Sub(at) > rememberFor })
+	return keepFor << max(len(w.handovers[id])-1, 0)
+}
+
+type move struct {
+	Shard
+	to crdt.RegionID
+}
+
+// handOver flips all shards at once, since each flip waits a second for the sink that does not respond.
+func (w *Watch) handOver(ctx context.Context, moves []move, why string) {
+	errs := lists.Concurrently(moves, func(m move) error { return m.Flip(ctx, m.to) })
+	for i, m := range moves {
+		switch {
+		case errs[i] == nil:
+			w.handovers[m.ID] = append(w.handovers[m.ID], time.Now())
+			w.o.Logger.Warn("the shard was handed over, since this node can't write to a sink", "shard", m.ID, "to", m.to, "reason", why)
+		case ctx.Err() == nil && w.warned.Due(""):
+			w.o.Logger.Warn("this node can't write to a sink, and the shard can't be handed over", "shard", m.ID, "to", m.to,
+				"reason", why, "error", errs[i])
+		}
+	}
+}

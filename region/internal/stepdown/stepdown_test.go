@@ -1,0 +1,221 @@
+package stepdown
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/stall"
+)
+
+// fault is what a region meets at a sink.
+type fault int
+
+const (
+	refused fault = iota + 1
+	hangs
+	rejects // trials pass, and writes fail
+	slow    // the same, and trials take 3 s
+)
+
+type faults map[string]fault // by region and sink, as in "a x"
+
+// world is the regions a and b with one node each, one shard, and the sinks x and y.
+type world struct {
+	mu     sync.Mutex
+	faults faults
+	owner  crdt.RegionID
+	flips  int
+	done   map[string]int64
+	leads  []keyspace.ShardID // the node that responds
+	asked  func()             // nil, or called when a request for trials ends
+}
+
+// start runs both watches, and returns when a has owned the shard for a long time.
+func start(t *testing.T) *world {
+	w := &world{owner: "a", done: map[string]int64{}, leads: []keyspace.ShardID{0}}
+	for self, other := range map[crdt.RegionID]crdt.RegionID{"a": "b", "b": "a"} {
+		t.Cleanup(clock.Beside(t.Context(), New(Options{
+			Look:   func() []Shard { return w.look(self, other) },
+			Try:    func(ctx context.Context, o Outlet) error { return w.try(ctx, self, o) },
+			Ask:    func(ctx context.Context, list []Outlet) []Response { return w.ask(ctx, other, list) },
+			Logger: hclog.NewNullLogger(),
+		}).Run))
+	}
+	pass(t, time.Minute)
+	return w
+}
+
+// pass lets virtual time pass.
+func pass(t *testing.T, d time.Duration) {
+	clock.Sleep(t.Context(), d)
+	synctest.Wait()
+}
+
+func (w *world) with(do func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	do()
+}
+
+func (w *world) look(self, other crdt.RegionID) []Shard {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.owner != self {
+		return nil
+	}
+	s := Shard{Epoch: uint64(w.flips), Outlets: map[Outlet]string{}, Successors: []crdt.RegionID{other}}
+	s.Flip = func(_ context.Context, to crdt.RegionID) error {
+		w.flip(to)
+		return nil
+	}
+	for _, sink := range []string{"x", "y"} {
+		if w.faults[string(self)+" "+sink] == 0 {
+			w.done[sink]++
+		}
+		s.Outlets[Outlet{Name: sink}] = "job"
+		s.Due = append(s.Due, stall.Sight{Part: stall.Part{Work: stall.Work{Kind: stall.Rows, Subject: sink}}, Done: w.done[sink]})
+	}
+	return []Shard{s}
+}
+
+func (w *world) flip(to crdt.RegionID) {
+	w.with(func() {
+		w.owner = to
+		w.flips++
+	})
+}
+
+func (w *world) try(ctx context.Context, region crdt.RegionID, o Outlet) error {
+	var f fault
+	w.with(func() { f = w.faults[string(region)+" "+o.Name] })
+	switch f {
+	case refused:
+		return errors.New("refused")
+	case hangs:
+		<-ctx.Done()
+	case slow:
+		clock.Sleep(ctx, 3*time.Second)
+	}
+	return ctx.Err()
+}
+
+func (w *world) ask(ctx context.Context, region crdt.RegionID, outlets []Outlet) []Response {
+	r := Response{Region: region, Passed: map[Outlet]time.Duration{}}
+	var trials sync.WaitGroup
+	for _, o := range outlets {
+		trials.Go(func() {
+			began := time.Now()
+			if Try(ctx, TrialWithin, func(ctx context.Context) error { return w.try(ctx, region, o) }) == nil {
+				w.with(func() { r.Passed[o] = time.Since(began) })
+			}
+		})
+	}
+	trials.Wait()
+	w.with(func() {
+		r.Shards = slices.Clone(w.leads)
+		if w.asked != nil {
+			w.asked()
+		}
+	})
+	return []Response{r}
+}
+
+func (w *world) set(f faults) { w.with(func() { w.faults = maps.Clone(f) }) }
+
+func (w *world) want(t *testing.T, owner crdt.RegionID, flips int) {
+	t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.owner != owner || w.flips != flips {
+		t.Fatalf("%s owns the shard after %d flips, want %s after %d", w.owner, w.flips, owner, flips)
+	}
+}
+
+func TestAShardMovesOnceToARegionThatCanWriteMore(t *testing.T) {
+	for name, c := range map[string]struct {
+		faults faults
+		within time.Duration
+	}{
+		"refused":                  {faults{"a x": refused}, 2 * time.Second},
+		"hangs":                    {faults{"a x": hangs}, 4 * time.Second},
+		"both sinks hang":          {faults{"a x": hangs, "a y": hangs}, 4 * time.Second},
+		"another is down for both": {faults{"a x": refused, "a y": refused, "b y": refused}, 2 * time.Second},
+		"another rejects rows":     {faults{"a x": refused, "a y": rejects, "b y": rejects}, 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := start(t)
+				w.set(c.faults)
+				pass(t, c.within)
+				w.want(t, "b", 1)
+				pass(t, time.Hour)
+				w.want(t, "b", 1)
+			})
+		})
+	}
+}
+
+func TestAShardStaysIfNoRegionCanWriteMore(t *testing.T) {
+	for name, f := range map[string]faults{
+		"the target is down":        {"a x": refused, "b x": refused},
+		"the target hangs":          {"a x": hangs, "b x": hangs},
+		"the target rejects rows":   {"a x": rejects, "b x": rejects},
+		"the target is slow":        {"a x": slow, "b x": slow},
+		"each reaches one sink":     {"a x": refused, "b y": hangs},
+		"only the other is cut off": {"b x": refused},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := start(t)
+				w.set(f)
+				pass(t, time.Hour)
+				w.want(t, "a", 0)
+			})
+		})
+	}
+}
+
+func TestATargetThatReturnsDuringATrialMovesNoShard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.set(faults{"a x": refused})
+		w.with(func() { w.asked = func() { w.faults = faults{"a x": rejects} } }) // the writer has yet to try again
+		pass(t, time.Minute)
+		w.want(t, "a", 0)
+	})
+}
+
+func TestOnlyTheShardsOwnLeaderSpeaksForARegion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.with(func() { w.leads = []keyspace.ShardID{1} })
+		w.set(faults{"a x": refused})
+		pass(t, time.Minute)
+		w.want(t, "a", 0)
+	})
+}
+
+func TestANewOwnerKeepsAShardLongerAfterEachHandover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.set(faults{"b x": refused})
+		for i, keeps := range []time.Duration{keepFor, keepFor, 2 * keepFor, 4 * keepFor} {
+			w.flip("b")
+			pass(t, keeps-time.Millisecond)
+			w.want(t, "b", 2*i+1)
+			pass(t, roundPause+3*lookEvery)
+			w.want(t, "a", 2*i+2)
+		}
+	})
+}
