@@ -13,6 +13,9 @@ import (
 // unreadAnswers is how many answers of a pipeline may wait for Raft. It reads them at once unless it is about to close the pipeline.
 const unreadAnswers = 64
 
+// repeatWithin bounds how long a repeat waits for an answer. Raft can't stop the pipeline meanwhile.
+const repeatWithin = 20 * time.Millisecond
+
 // AppendEntriesPipeline returns a pipeline that sends nothing while the disk stalls, and that ends with the first answer
 // that is not a success.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
@@ -21,7 +24,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		return nil, err
 	}
 	p := &pipeline{under: under, transport: t, id: id, target: target, done: make(chan raft.AppendFuture, unreadAnswers),
-		closed: make(chan struct{}), onTrunk: make(chan struct{}, 1)}
+		closed: make(chan struct{}), onTrunk: make(chan struct{}, 1), settled: make(chan struct{}, 1)}
 	t.pipelines.Store(p, true)
 	go p.pass()
 	return p, nil
@@ -53,6 +56,8 @@ type pipeline struct {
 	closed    chan struct{}
 	closeErr  error
 	sent      sentState                   // what AppendEntries sent last; only that uses it
+	repeated  bool                        // its last call sent nothing
+	settled   chan struct{}               // signalled when a message has its answer
 	term      atomic.Uint64               // of its messages; 0 before the first
 	onTrunk   chan struct{}               // holds a value while a message is on a trunk
 	onOwn     atomic.Int32                // messages on the pipeline's own connection
@@ -75,6 +80,10 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	p.term.Store(args.Term)
 	now := sentState{args.PrevLogEntry + uint64(len(args.Entries)), args.LeaderCommitIndex, p.transport.ended()}
 	if len(args.Entries) == 0 && now == p.sent {
+		if p.repeated {
+			p.awaitAnswer()
+		}
+		p.repeated = true
 		select {
 		case <-p.closed:
 			return nil, raft.ErrPipelineShutdown
@@ -82,7 +91,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 			return nil, nil // which Raft does not look at
 		}
 	}
-	p.sent = now
+	p.sent, p.repeated = now, false
 	select {
 	case p.onTrunk <- struct{}{}:
 	case <-p.closed:
@@ -102,9 +111,23 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		*resp = a.resp
 		if p.answered(&trunkFuture{began, args, resp, err}) {
 			<-p.onTrunk
+			clock.Wake(p.settled)
 		}
 	})
 	return nil, nil
+}
+
+// awaitAnswer waits while a message is on its way. In a transfer of leadership, Raft repeats without a pause until the follower has
+// answered. A single repeat also occurs under load, and must not hold up the entries behind it.
+func (p *pipeline) awaitAnswer() {
+	if len(p.onTrunk) == 0 && p.onOwn.Load() == 0 {
+		return
+	}
+	select {
+	case <-p.settled:
+	case <-p.closed:
+	case <-time.After(repeatWithin):
+	}
 }
 
 // answered hands an answer to Raft, without waiting. It returns false if that has closed the pipeline.
@@ -146,6 +169,7 @@ func (p *pipeline) pass() {
 				return
 			}
 			p.onOwn.Add(-1)
+			clock.Wake(p.settled)
 		case <-p.closed:
 			return
 		}
