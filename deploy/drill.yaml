@@ -23,3 +23,5 @@ commands:
   resume: ssh "$HOST" sudo systemctl kill -s CONT watershed
 #  cut: ./firewall deny "$REGION" "$OTHER"
 #  heal: ./firewall allow "$REGION" "$OTHER"
+#  block: ./firewall deny "$REGION" kafka-and-sinks
+#  unblock: ./firewall allow "$REGION" kafka-and-sinks

@@ -177,6 +177,7 @@ func (o *drillRun) configure(d *drill.Drill) (map[string]kafka.Config, error) {
 	commands := map[drill.Verb]string{
 		drill.Kill: c.Commands.Kill, drill.Restart: c.Commands.Restart, drill.Pause: c.Commands.Pause,
 		drill.Resume: c.Commands.Resume, drill.Cut: c.Commands.Cut, drill.Heal: c.Commands.Heal,
+		drill.Block: c.Commands.Block, drill.Unblock: c.Commands.Unblock,
 	}
 	maps.Copy(commands, d.Commands)
 	d.Commands = commands

@@ -51,6 +51,8 @@ const (
 	Restart Verb = "restart"
 	Cut     Verb = "cut"
 	Heal    Verb = "heal"
+	Block   Verb = "block" // a region's nodes run and reach the other regions, but not their Kafka or sinks
+	Unblock Verb = "unblock"
 	Wait    Verb = "wait"
 	Begin   Verb = "load"
 	Switch  Verb = "switch"
@@ -58,13 +60,13 @@ const (
 
 // verbs lists all of them.
 var verbs = []string{string(Flip), string(Force), string(Kill), string(Pause), string(Resume), string(Restart), string(Cut),
-	string(Heal), string(Wait), string(Begin), string(Switch)}
+	string(Heal), string(Block), string(Unblock), string(Wait), string(Begin), string(Switch)}
 
 // handy lists the verbs that act on processes or links.
-var handy = []string{string(Kill), string(Pause), string(Resume), string(Restart), string(Cut), string(Heal)}
+var handy = []string{string(Kill), string(Pause), string(Resume), string(Restart), string(Cut), string(Heal), string(Block), string(Unblock)}
 
 // repairs has the verb that repairs each fault.
-var repairs = map[Verb]Verb{Kill: Restart, Pause: Resume, Cut: Heal}
+var repairs = map[Verb]Verb{Kill: Restart, Pause: Resume, Cut: Heal, Block: Unblock}
 
 // Manual reports whether a verb acts on processes or links, which no API can do.
 func (v Verb) Manual() bool { return slices.Contains(handy, string(v)) }
@@ -99,8 +101,8 @@ type Step struct {
 	Line, Column int
 	At           time.Duration // its earliest start, measured from the start of the drill
 	Verb         Verb
-	// Target is the region that a flip or force is for, the region or node that is killed, paused, resumed or restarted, or one
-	// end of a link. Of a switch it is the kind.
+	// Target is the region that a flip or force is for, the region or node that is killed, paused, resumed or restarted, the region
+	// that is blocked, or one end of a link. Of a switch it is the kind.
 	Target string
 	Leader bool   // it is the node of the region that leads most shards
 	Other  string // the link's other end

@@ -79,6 +79,9 @@ func TestRepairsListOnlyWhatIsStillBroken(t *testing.T) {
 	b.Note(Heal, "a", "b")
 	b.Note(Flip, "a")
 	says("restart n2")
+	b.Note(Block, "a")
+	says("unblock a; restart n2")
+	b.Note(Unblock, "a")
 	b.Note(Restart, "n2")
 	says("")
 }

@@ -253,6 +253,8 @@ func (p *parser) step(n *yaml.Node, m map[string]strict.Pair) (Step, bool) {
 		p.owner(&s, is.Value)
 	case Cut, Heal:
 		p.link(&s, is.Value)
+	case Block, Unblock:
+		s.Target, _ = p.Text(is.Value, string(s.Verb), "a region")
 	case Wait:
 		p.wait(&s, is.Value)
 	case Begin:

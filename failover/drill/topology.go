@@ -104,7 +104,7 @@ func (d *Drill) Check(filename string, p Topology) error {
 		case s.Verb == Cut, s.Verb == Heal:
 			region(s.Target, regions)
 			region(s.Other, regions)
-		case s.Leader:
+		case s.Leader, s.Verb == Block, s.Verb == Unblock:
 			region(s.Target, data)
 		case s.Verb == Wait && s.By != "":
 			region(s.By, data)
@@ -139,13 +139,16 @@ func (d *Drill) missingCommand(v Verb) Verb {
 type Faults struct {
 	links map[[2]string]bool
 	nodes map[string]Verb // Kill or Pause
+	// blocked has regions.
+	blocked map[string]bool
 }
 
-// Note records that a verb was carried out on a link's ends or on a node. It ignores verbs that don't act on processes or
+// Note records that a verb was carried out on a link's ends, a node or a region. It ignores verbs that don't act on processes or
 // links.
 func (b *Faults) Note(v Verb, ends ...string) {
 	if b.links == nil {
 		b.links, b.nodes = map[[2]string]bool{}, map[string]Verb{}
+		b.blocked = map[string]bool{}
 	}
 	switch v {
 	case Cut, Heal:
@@ -153,6 +156,10 @@ func (b *Faults) Note(v Verb, ends ...string) {
 		if delete(b.links, link); v == Cut {
 			b.links[link] = true
 		}
+	case Block:
+		b.blocked[ends[0]] = true
+	case Unblock:
+		delete(b.blocked, ends[0])
 	case Kill, Pause:
 		if b.nodes[ends[0]] != Kill { // a dead process can't be paused
 			b.nodes[ends[0]] = v
@@ -166,7 +173,10 @@ func (b *Faults) Note(v Verb, ends ...string) {
 	}
 }
 
-// Order is a verb and what it is carried out on: a node, or the ends of a link.
+// Blocked lists the regions that are blocked.
+func (b *Faults) Blocked() []string { return lists.SortedKeys(b.blocked) }
+
+// Order is a verb and what it is carried out on: a node, a region, or the ends of a link.
 type Order struct {
 	Verb Verb
 	Ends []string
@@ -179,6 +189,9 @@ func (o Order) String() string { return string(o.Verb) + " " + strings.Join(o.En
 func (b *Faults) Repairs() (out []Order) {
 	for _, link := range slices.SortedFunc(maps.Keys(b.links), func(x, y [2]string) int { return slices.Compare(x[:], y[:]) }) {
 		out = append(out, Order{Heal, []string{link[0], link[1]}})
+	}
+	for _, region := range b.Blocked() {
+		out = append(out, Order{Unblock, []string{region}})
 	}
 	for _, node := range lists.SortedKeys(b.nodes) {
 		verb := Restart

@@ -67,6 +67,14 @@ func TestADrillReportsWhatFailsAndMendsWhatItBroke(t *testing.T) {
 	d.interruptDrill()
 }
 
+func TestADrillBlocksTheOwnerWhichHandsOverByItself(t *testing.T) {
+	t.Parallel()
+	r := watershed(t, nil, "drill", "run", "../../examples/drills/sick-region.yaml", "--output", "table")
+	if r.status != 0 || !strings.Contains(string(r.stdout), "sick-region: passed") || !strings.Contains(string(r.stdout), "4 shards from "+west) {
+		t.Errorf("status %d:\n%s%s", r.status, r.stdout, r.stderr)
+	}
+}
+
 // interruptDrill interrupts a drill when it has cut the regions apart.
 func (d *dev) interruptDrill() {
 	d.t.Helper()

@@ -26,6 +26,8 @@ type DrillCommands struct {
 	Resume  string `yaml:"resume,omitempty"`
 	Cut     string `yaml:"cut,omitempty"`
 	Heal    string `yaml:"heal,omitempty"`
+	Block   string `yaml:"block,omitempty"`
+	Unblock string `yaml:"unblock,omitempty"`
 }
 
 // ParseDrill reads the configuration of drills as Parse reads a node's.

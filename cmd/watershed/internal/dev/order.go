@@ -7,7 +7,7 @@ import (
 )
 
 // Do carries out the order with a name, and returns when it is done: restart, kill, pause or resume a node, cut or heal two
-// regions, or make the topics of all running jobs.
+// regions, block or unblock a region, or make the topics of all running jobs.
 func (d *Deployment) Do(ctx context.Context, order string, to ...string) error {
 	if order == "topics" {
 		return d.makeLaterTopics(ctx, true)
@@ -32,8 +32,20 @@ func (d *Deployment) Do(ctx context.Context, order string, to ...string) error {
 		return d.Cut(to[0], to[1])
 	case "heal":
 		return d.Heal(to[0], to[1])
+	case "block":
+		return d.signalKafka(to[0], syscall.SIGSTOP)
+	case "unblock":
+		return d.signalKafka(to[0], syscall.SIGCONT)
 	}
 	return fmt.Errorf("no order %q", order)
+}
+
+// signalKafka signals a region's embedded Kafka. While that is stopped, its connections stay open and get no response.
+func (d *Deployment) signalKafka(region string, sig syscall.Signal) error {
+	if r := d.region(region); r == nil || !d.embeds(r) {
+		return fmt.Errorf("there is no region %q with an embedded Kafka", region)
+	}
+	return d.signal(kafkaName(region), sig)
 }
 
 // Kill ends a process at once, as kill -9 does, and returns when it is gone. It stays dead until Restart.

@@ -31,7 +31,7 @@ func (p *Player) patient() (*client.Client, error) {
 
 // checkReady fails unless each region could take over the deployment's own jobs, which a drill must not stop.
 func (p *Player) checkReady(ctx context.Context) error {
-	if len(p.target.Place.Data()) < 2 || !p.drill.Has(drill.Flip, drill.Force, drill.Kill, drill.Pause, drill.Restart, drill.Cut) {
+	if len(p.target.Place.Data()) < 2 || !p.drill.Has(drill.Flip, drill.Force, drill.Kill, drill.Pause, drill.Restart, drill.Cut, drill.Block) {
 		return nil
 	}
 	c, err := p.patient()
@@ -79,7 +79,7 @@ func obstacles(answer *watershedv1.ReadinessResponse) (unknown []string, err err
 
 // warnOfWaiting names the jobs whose results stop during an outage, however soon writes or the canary's rows go on.
 func (p *Player) warnOfWaiting(ctx context.Context, c *client.Client) {
-	if !p.drill.Has(drill.Kill, drill.Pause, drill.Cut) {
+	if !p.drill.Has(drill.Kill, drill.Pause, drill.Cut, drill.Block) {
 		return
 	}
 	defaults, err := c.JobDefaults(ctx)

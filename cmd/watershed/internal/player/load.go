@@ -248,7 +248,7 @@ func (l *load) after() func() (bool, error) {
 	now := int64(l.player.now())
 	return func() (bool, error) {
 		for _, w := range l.writers {
-			if w.latest.Load() < now && !w.ended.Load() && !l.player.needsOneOf(w, l.player.down()) {
+			if w.latest.Load() < now && !w.ended.Load() && !l.player.needsOneOf(w, l.player.withoutKafka()) {
 				why := errors.New("there is no answer")
 				if last := w.lastErr.Load(); last != nil {
 					why = *last

@@ -45,7 +45,7 @@ type Player struct {
 		started time.Time
 		history drill.History
 		broken  drill.Faults
-		stopped []string // the nodes that were ever killed or paused
+		stopped []string // the nodes that were ever killed, paused or blocked
 	}
 }
 
@@ -90,7 +90,7 @@ func (p *Player) Play(ctx context.Context) error {
 	if ctx.Err() != nil && p.o.Forsaken {
 		return ctx.Err()
 	}
-	p.record(func(h *drill.History) { h.Repairing(drill.Restart, drill.Resume, drill.Heal) })
+	p.record(func(h *drill.History) { h.Repairing(drill.Restart, drill.Resume, drill.Heal, drill.Unblock) })
 	p.unmended = p.repair(ctx)
 	return errors.Join(ctx.Err(), p.unmended)
 }
@@ -146,9 +146,9 @@ func (p *Player) repair(ctx context.Context) error {
 	})
 }
 
-// inject acts on a node or a link, and records what that breaks or repairs.
+// inject acts on a node, a region or a link, and records what that breaks or repairs.
 func (p *Player) inject(ctx context.Context, v drill.Verb, to ...string) error {
-	if v == drill.Cut || v == drill.Kill || v == drill.Pause { // record it even if it fails halfway
+	if v == drill.Cut || v == drill.Block || v == drill.Kill || v == drill.Pause { // record it even if it fails halfway
 		p.note(v, to...)
 	}
 	if err := p.target.injector(ctx, string(v), to...); err != nil {
@@ -165,6 +165,20 @@ func (p *Player) note(v drill.Verb, to ...string) {
 	if (v == drill.Kill || v == drill.Pause) && !slices.Contains(p.mu.stopped, to[0]) {
 		p.mu.stopped = append(p.mu.stopped, to[0])
 	}
+	if v == drill.Block {
+		p.mu.stopped = append(p.mu.stopped, p.target.Place.Nodes(to[0])...)
+	}
+}
+
+// withoutKafka lists the nodes whose region may take no events: those that are down, and those of blocked regions.
+func (p *Player) withoutKafka() []string {
+	nodes := p.down()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, region := range p.mu.broken.Blocked() {
+		nodes = append(nodes, p.target.Place.Nodes(region)...)
+	}
+	return nodes
 }
 
 // down lists the killed or paused nodes. With mends, it lists only those that these verbs repair.
@@ -172,7 +186,7 @@ func (p *Player) down(mends ...drill.Verb) (nodes []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, o := range p.mu.broken.Repairs() {
-		if len(o.Ends) == 1 && (len(mends) == 0 || slices.Contains(mends, o.Verb)) {
+		if (o.Verb == drill.Restart || o.Verb == drill.Resume) && (len(mends) == 0 || slices.Contains(mends, o.Verb)) {
 			nodes = append(nodes, o.Ends[0])
 		}
 	}

@@ -36,6 +36,8 @@ func (p *Player) do(ctx context.Context, s drill.Step) (note string, err error) 
 		return p.change(ctx, s)
 	case drill.Cut, drill.Heal:
 		return "", p.inject(ctx, s.Verb, s.Target, s.Other)
+	case drill.Block, drill.Unblock:
+		return "", p.inject(ctx, s.Verb, s.Target)
 	}
 	nodes, rolling, err := p.nodes(ctx, s)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// FaultInjector carries out an order that has no API, on a node or on both ends of a link, and returns when it is done.
+// FaultInjector carries out an order that has no API, on a node, a region or both ends of a link, and returns when it is done.
 type FaultInjector func(ctx context.Context, order string, to ...string) error
 
 const (
@@ -151,15 +151,18 @@ func local(ctx context.Context, e dev.Endpoints, injector FaultInjector) (*Targe
 	return t, nil
 }
 
-// shell returns a FaultInjector that runs an operator's own commands. They get a node in $NODE and the host of its address in $HOST, or
-// the ends of a link in $REGION and $OTHER.
+// shell returns a FaultInjector that runs an operator's own commands. They get a node in $NODE and the host of its address in $HOST, a
+// region in $REGION, or the ends of a link in $REGION and $OTHER.
 func (t *Target) shell(commands map[drill.Verb]string) FaultInjector {
 	return func(ctx context.Context, order string, to ...string) error {
 		cmd := exec.CommandContext(ctx, "sh", "-c", commands[drill.Verb(order)])
 		host, _, _ := net.SplitHostPort(t.addresses[to[0]])
 		cmd.Env = append(os.Environ(), "NODE="+to[0], "HOST="+host)
-		if len(to) == 2 {
+		switch drill.Verb(order) {
+		case drill.Cut, drill.Heal:
 			cmd.Env = append(os.Environ(), "REGION="+to[0], "OTHER="+to[1])
+		case drill.Block, drill.Unblock:
+			cmd.Env = append(os.Environ(), "REGION="+to[0])
 		}
 		cmd.WaitDelay = callWithin
 		if out, err := cmd.CombinedOutput(); err != nil {

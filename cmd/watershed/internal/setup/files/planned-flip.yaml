@@ -1,5 +1,5 @@
-# All shards go to another region and back while clients write. It is safe in a live deployment. The report says how long they
-# waited: to judge that too, copy this file, and add your own `recover` and `rto` to `expect` (docs/operations/drills.md).
+# All shards go to another region and back while clients write. It is safe in a live deployment. It fails if a client or a consumer
+# of rows waits for more than 10 seconds. For stricter limits, copy this file, and change `expect` (docs/operations/drills.md).
 name: planned-flip
 steps:
   - load: {values: quorum, counters: true, events: {{.}}, rate: 20}
@@ -11,4 +11,4 @@ steps:
 {{- end}}
   - flip: $owner
   - wait: {until: written}
-expect: {lost: 0, doubled: 0, divergence: 0}
+expect: {recover: 10s,{{if .}} rto: 10s,{{end}} lost: 0, doubled: 0, divergence: 0}
