@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/absence"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/stepdown"
@@ -87,7 +87,7 @@ func (n *Node) ownedShards() (list []stepdown.Shard) {
 				continue
 			}
 			for _, sink := range g.Plan.Emit.Sinks {
-				shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: sinks.OutletOf(sink)}] = g.Name
+				shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: job.OutletOf(sink)}] = g.Name
 			}
 		}
 		list = append(list, shard)

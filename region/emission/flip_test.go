@@ -408,7 +408,14 @@ func TestRowsGoOnAfterAFlipFromAnOwnerThatCannotCloseItsBatch(t *testing.T) {
 	p.now = 25
 	p.record(a, "x", 15)
 	p.record(b, "y", 16)
-	p.world.Await("the new owner sends", func() bool { return len(p.tables["b"].taken()) > 0 })
+	p.world.Await("the new owner sends", func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if why := p.emission["b"].reasons.of(outletID{p.id, table}); strings.Contains(why, "has yet to say") {
+			t.Fatalf("the rows wait: %s", why)
+		}
+		return len(p.tables["b"].taken()) > 0
+	})
 	if p.generation(b).For(table).Outbox.Began == 0 {
 		t.Error("the former owner has told what it has sent")
 	}
