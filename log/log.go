@@ -74,6 +74,11 @@ func (id TopicID) String() string {
 	return hex.EncodeToString(id[:])
 }
 
+// Contradicts reports whether both ids are known, and differ.
+func (id TopicID) Contradicts(other TopicID) bool {
+	return id != TopicID{} && other != TopicID{} && id != other
+}
+
 // Partition names one partition of a topic of one cluster.
 type Partition struct {
 	Topic string

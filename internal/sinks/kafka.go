@@ -20,6 +20,7 @@ var kafka = &Kind{
 	Transactional: true,
 	Readable:      true,
 	BlocksReaders: true,
+	Watched:       true,
 	SharesOutlet:  true,
 	ForFolds:      KafkaKind,
 

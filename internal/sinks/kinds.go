@@ -46,6 +46,8 @@ type Kind struct {
 	Readable bool
 	// FailsOver says that a target may be replaced by a replica that lacks its last commits. It is probed while it is idle.
 	FailsOver bool
+	// Watched says that a target may lose rows and keep the cursor. Its outlet notices that, and so stays open while it is idle.
+	Watched bool
 	// TriedFirst says that users prepare its targets, so a node tries one before it accepts a new sink.
 	TriedFirst bool
 	// BlocksReaders says that readers wait for an open transaction, so a writer's successor must abort it, even with nothing to send.

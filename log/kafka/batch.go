@@ -36,6 +36,8 @@ type batch struct {
 	done   part   // the records that are acknowledged
 	next   part   // those that follow them in sealed
 	sealed []byte // as it is sent
+
+	placed log.Span // the offsets of those that are acknowledged, as far as the broker has told them
 }
 
 // part is the size of consecutive records.
@@ -49,7 +51,7 @@ var spareBatches = sync.Pool{New: func() any { return new(batch) }}
 // free keeps the batch's buffers for another one.
 func (b *batch) free() {
 	if cap(b.records) <= 2*usualBatch {
-		b.count, b.records, b.done = 0, b.records[:0], part{}
+		b.count, b.records, b.done, b.placed = 0, b.records[:0], part{}, log.Span{}
 		spareBatches.Put(b)
 	}
 }

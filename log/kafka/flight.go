@@ -150,6 +150,17 @@ func (f *flight) reroute(ctx context.Context, batches []*batch) error {
 	return nil
 }
 
+// widened returns the span that covers two. An empty one does not count.
+func widened(a, b log.Span) log.Span {
+	if a.Start == a.End {
+		return b
+	}
+	if b.Start == b.End {
+		return a
+	}
+	return log.Span{Start: min(a.Start, b.Start), End: max(a.End, b.End)}
+}
+
 func topicOf(b *batch) string { return b.Topic }
 
 func lacksID(b *batch) bool { return b.topicID == log.TopicID{} }
@@ -275,6 +286,9 @@ func (f *flight) unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (l
 		case a == nil:
 			why = errors.New("the broker's answer leaves the partition out")
 		case a.ErrorCode == 0 || a.ErrorCode == kerr.DuplicateSequenceNumber.Code:
+			if a.ErrorCode == 0 && a.BaseOffset >= 0 {
+				b.placed = widened(b.placed, log.Span{Start: a.BaseOffset, End: a.BaseOffset + int64(b.next.count)})
+			}
 			if b.advance(f.identity, f.shared.client.compression) {
 				left = append(left, b)
 			}

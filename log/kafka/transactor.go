@@ -59,6 +59,8 @@ type Transactor struct {
 	open   bool              // the cluster may have a transaction that is not ended
 	err    error             // the first failure
 
+	placed, committed map[log.Partition]log.Span // the offsets of the open transaction's records, and of the last one's
+
 	cursors    map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
 	prefetched *prefetchedCursor // the cursor that was sent ahead of the records; nil for none
 	failed     int               // how often old cursors could not be removed
@@ -86,7 +88,7 @@ func newTransactor(ctx context.Context, client *Client, id string, fill, largest
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
 	t := &Transactor{identity: identity{id: id}, client: client, shared: client.shared(ctx), logger: logger, fill: fill, largest: largest,
-		routes: make(map[string]*route)}
+		routes: make(map[string]*route), placed: map[log.Partition]log.Span{}, committed: map[log.Partition]log.Span{}}
 	if err := t.initProducer(ctx); err != nil {
 		return nil, fmt.Errorf("begin to write as %s: %w", id, asTransactorError(ctx, err))
 	}
@@ -183,9 +185,15 @@ func (t *Transactor) CommitRecords(ctx context.Context) error {
 func (t *Transactor) commit(ctx context.Context) error {
 	if err := t.end(ctx, true); err != nil {
 		t.err = fmt.Errorf("commit a transaction of %s: %w", t.id, asTransactorError(ctx, err))
+		return t.err
 	}
-	return t.err
+	t.committed, t.placed = t.placed, t.committed
+	clear(t.placed)
+	return nil
 }
+
+// Committed implements log.OffsetReporter.
+func (t *Transactor) Committed() map[log.Partition]log.Span { return t.committed }
 
 // retryWhileConcurrent retries while the cluster is still ending the previous transaction.
 func retryWhileConcurrent(ctx context.Context, try func() error) error {

@@ -171,6 +171,9 @@ func (t *Transactor) awaitFlight(ctx context.Context) error {
 		if b.limit > 0 {
 			t.routes[b.Topic].limit = b.limit
 		}
+		if b.placed.End > 0 {
+			t.placed[b.Partition] = widened(t.placed[b.Partition], b.placed)
+		}
 		b.free()
 	}
 	t.flight = nil

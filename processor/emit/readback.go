@@ -59,9 +59,21 @@ type Neighbors interface {
 	OtherCursors(ctx context.Context) ([]string, error)
 }
 
+// Watched is an Outlet whose target can lose rows and keep its cursor. So the cursor includes an extent: a text without spaces that says
+// how far the target has reached.
+type Watched interface {
+	// Watch is called once, before the first transaction, with the extent of the last cursor or with "". If the target is known to have
+	// lost rows that no committed cursor accounts for, loss says how. The caller then records a repair before it commits anything.
+	// After a later loss, notify is called, and Lost reports true. Transactions that begin then fail with ErrLost.
+	Watch(extent string, notify func()) (loss error)
+	Lost() bool
+	// Extent returns the one for the open transaction's cursor, or for the next one's. It covers all earlier transactions.
+	Extent() string
+}
+
 var (
 	// ErrUnreadable says that a target can't be read until somebody changes that: its kind can't be, or the login may not.
 	ErrUnreadable = errors.New("the target can't be read back")
-	// ErrLost says that the target's cursor is not the one that the outlet has last read or written, so it has lost commits.
+	// ErrLost says that the target has lost commits: its cursor is not the one that the outlet has last read or written, or see Watched.
 	ErrLost = errors.New("the target has lost what it had committed")
 )

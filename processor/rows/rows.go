@@ -77,11 +77,16 @@ type Row struct {
 	Due int64
 	// Change says how the row differs from what an outlet has got before. Only an outlet's rows have it.
 	Change Change
+	// Intact has a bit for each of an outlet's sinks, by its place, that is not to get the row: a repair has found it right there.
+	Intact uint64
 	// Events is set only if the next stage goes by the order of events. It has the row's, or one for each item of its ranking.
 	Events []Event
 	// Sweep is set only in a sweep, which a sink gets: the window end after which it voids rows, up to End.
 	Sweep int64
 }
+
+// IntactIn reports whether Intact has the bit of a place.
+func (r *Row) IntactIn(place int) bool { return r.Intact>>place&1 != 0 }
 
 // Global reports whether r is a row of the global window.
 func (r *Row) Global() bool { return r.End == crdt.MaxTime }

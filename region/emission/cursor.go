@@ -60,7 +60,12 @@ type cursor struct {
 	Read  uint64 // see recordsRead
 	// Beginning is Config.Beginning for a regional job, and otherwise 0.
 	Beginning uint64
+	// Extent is that of an emit.Watched outlet, or "". Only a cursor that Tells has one.
+	Extent string
 }
+
+// extentMark stands before a cursor's Extent. Builds that do not know of it ignore what follows the fields of Tells.
+const extentMark = " ~ "
 
 // tellsMark stands before the fields of a cursor that Tells.
 const tellsMark = " @ "
@@ -103,6 +108,9 @@ func (c cursor) String() string {
 	}
 	if c.Tells {
 		s += fmt.Sprintf("%s%d %d %d", tellsMark, c.Sent, c.Count, c.Read)
+		if c.Extent != "" {
+			s += extentMark + c.Extent
+		}
 	}
 	if c.Beginning != 0 {
 		s += fmt.Sprintf("%s%x", beginningMark, c.Beginning)
@@ -118,6 +126,7 @@ func parseCursor(s string) (c cursor, err error) {
 			return c, fmt.Errorf("cursor %q: %w", s, err)
 		}
 	}
+	plain, c.Extent, _ = strings.Cut(plain, extentMark)
 	plain, told, _ := strings.Cut(plain, tellsMark)
 	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")

@@ -56,6 +56,7 @@ type situation struct {
 	behind time.Duration // how much longer a backlog keeps it from that
 
 	open         bool          // the outlet is
+	lostRows     bool          // the open outlet has seen its sink lose some
 	minInterval  time.Duration // between the batches of the open outlet; 0 if it names none
 	renewEvery   time.Duration // how long the sink's cursor may go without being written
 	mustFence    bool          // see runner.mustFence
@@ -93,7 +94,7 @@ func (s *situation) decide() action {
 		return repair
 	case !s.open:
 		return action{verb: claim}
-	case o.PendingRepair.Unsure || (s.stale(s.st, s.g) && !s.written(s.g)):
+	case o.PendingRepair.Unsure || s.lostRows || (s.stale(s.st, s.g) && !s.written(s.g)):
 		return action{verb: release}
 	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.g) && !s.written(s.g): // it looks only below the cursors
 		return action{verb: retractHidden}
@@ -148,7 +149,7 @@ func unstarted(st *shard.State, g *shard.OutletView) bool {
 // hasChores reports whether there is a step to take although no plan is due.
 func (s *situation) hasChores() bool {
 	_, begun := next(s.g)
-	return begun || s.cursorExpiring() || s.unwatched() || s.othersSentMore || s.mustFence || s.returned
+	return begun || s.cursorExpiring() || s.unwatched() || s.lostRows || s.othersSentMore || s.mustFence || s.returned
 }
 
 // cursorExpiring says that the sink's cursor is to be written again.
@@ -158,7 +159,7 @@ func (s *situation) cursorExpiring() bool {
 
 // unwatched reports whether the sink could lose rows without this runner noticing.
 func (s *situation) unwatched() bool {
-	return probed(s.st, s.g) && !s.open && s.g.Outbox.Planned() > crdt.MinTime
+	return (probed(s.st, s.g) || watched(s.st, s.g)) && !s.open && s.g.Outbox.Planned() > crdt.MinTime
 }
 
 // probed reports whether an outlet's cursor is written again and again, so that a loss shows while nothing is sent.

@@ -29,6 +29,7 @@ const (
 type page struct {
 	names   []repair.Name
 	changes map[pageKey]rows.Change // of those that a sink which appends each row once is to hear of
+	intact  map[pageKey]uint64      // of those that only some of the outlet's sinks are to get; see job.Row.Intact
 	rows    int                     // that the last try has written of them
 	reaches int64                   // the window end up to which no differences follow; crdt.MaxTime in the last page
 	batch   cursor                  // of the last try, or zero if that did not have the page
@@ -43,13 +44,15 @@ type pageKey struct {
 // add adds a difference to the page.
 func (p *page) add(e *repair.Entry) {
 	p.names = append(p.names, e.Name)
-	if e.Revision == 0 {
-		return
-	}
 	if p.changes == nil {
-		p.changes = map[pageKey]rows.Change{}
+		p.changes, p.intact = map[pageKey]rows.Change{}, map[pageKey]uint64{}
 	}
-	p.changes[pageKey{e.Start, e.End, string(e.Key)}] = onceChanges[e.Revision]
+	if e.Revision != 0 {
+		p.changes[pageKey{e.Start, e.End, string(e.Key)}] = onceChanges[e.Revision]
+	}
+	if e.Epoch != 0 {
+		p.intact[pageKey{e.Start, e.End, string(e.Key)}] = e.Epoch
+	}
 }
 
 // changeOf returns the Change that a row of the page is written with, if a sink of the outlet appends each row once.
@@ -192,6 +195,7 @@ func (w *writer) restateRow(row job.Row, full int64) error {
 	if w.g.Delivery.Once {
 		row.Change = w.pass.page.changeOf(&row)
 	}
+	row.Intact = w.pass.page.intact[pageKey{row.Start, row.End, string(row.Key)}]
 	return w.putAny(row)
 }
 

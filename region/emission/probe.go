@@ -3,6 +3,12 @@ package emission
 import (
 	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/transaction"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -13,9 +19,44 @@ import (
 const probeEvery = 5 * time.Second
 
 // renewEvery returns how long the sink's cursor may go without being written.
-func (e *Emission) renewEvery(st *shard.State, g *shard.OutletView) time.Duration {
-	if probed(st, g) {
-		return e.probe
+func (r *runner) renewEvery(st *shard.State, g *shard.OutletView) time.Duration {
+	switch {
+	case probed(st, g):
+		return r.e.probe
+	case r.extentLags:
+		return min(extentWithin, r.e.renew)
 	}
-	return e.renew
+	return r.e.renew
+}
+
+// A topic's cursor lies apart from its rows, and outlives them. So the outlet watches the topic, and the cursor has the topic's extent
+// for the next leader. A cursor is sent ahead of its batch, so the last batch's extent needs a cursor of its own.
+
+// extentWithin is how long after the last batch that cursor is written. By then the node has also seen the partitions' leader epochs.
+const extentWithin = 2 * time.Second
+
+// watched reports whether an outlet tells of losses by itself, as long as it is open.
+func watched(st *shard.State, g *shard.OutletView) bool {
+	return sinks.KindOf(g.Outbox.Outlet).Watched && st.Format >= format.Repair
+}
+
+// watch begins to watch the sink that was just opened, and returns what it has lost since its last cursor, which may be nil.
+func (r *runner) watch(last *cursor) (loss error) {
+	outlet, ok := r.outlet.Sink().(emit.Watched)
+	if !ok {
+		return nil
+	}
+	extent := ""
+	if last != nil {
+		extent = last.Extent
+	}
+	return outlet.Watch(extent, func() { clock.Wake(r.wake) })
+}
+
+// withExtent returns a cursor for an outlet's open transaction.
+func withExtent(c cursor, outlet transaction.Sink[job.Row, string]) cursor {
+	if outlet, ok := outlet.(emit.Watched); ok && c.Tells {
+		c.Extent = outlet.Extent()
+	}
+	return c
 }

@@ -1,6 +1,7 @@
 package emission
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ type evidence struct {
 	told   int64    // how far other regions say that they have sent
 	alone  bool     // there are none
 	cutOff bool     // some are silent
+	loss   error    // nil, or how the sink has lost rows, whatever its cursors say
 }
 
 // diagnose returns the repair that a sink needs; without Causes it needs none. It is a pure function.
@@ -99,6 +101,8 @@ func (e *evidence) mayReplay(g *shard.OutletView) bool {
 func (e *evidence) lost(st *shard.State, g *shard.OutletView) bool {
 	o := &g.Outbox
 	switch {
+	case e.loss != nil:
+		return true
 	case sinks.KindOf(o.Outlet).Volatile && mayLack(st, g, e.found):
 		return true
 	case slices.Contains(e.found, ""): // it keeps no cursor, or an operator has set it back
@@ -130,13 +134,14 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	}
 	e := evidence{found: found, last: last, others: others, stored: r.stored, told: r.peers().Shown(g.Generation), alone: len(r.otherRegions(st)) == 0}
 	e.cutOff = len(r.peers().Silent(silentAfter)) > 0
+	e.loss = r.watch(last)
 	ask := diagnose(st, g, e)
 	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, r.e.now()) {
 		return errReplaying
 	}
 	if ask.Causes.Has(outbox.LostCommits) {
 		r.e.c.Metrics.bySink.refills.WithLabelValues(r.job, r.sink).Inc()
-		r.logger.Warn("the sink has lost rows that it had committed, or may have, and is filled again", "job", g.Name)
+		r.logger.Warn("the sink has lost rows that it had committed, or may have, and is filled again", "job", g.Name, "why", cmp.Or(e.loss, errCursorBehind))
 	}
 	if ask.Causes != 0 {
 		if err := r.proposeRepair(ctx, st, ask); err != nil {
@@ -150,17 +155,24 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 		begin = true
 	}
 	c.Behind = false
+	_, isWatched := r.outlet.Sink().(emit.Watched)
 	if !begin {
 		r.continueFrom(c)
 		r.stored = c
+		r.extentLags = isWatched && c.Tells // the former writer may have ended before it wrote the last extent
 		return nil
 	}
 	end, _ := e.sent(g)
 	c.tell(g, max(end, g.Outbox.Partial))
 	c.Beginning = r.beginning(g)
 	c.Count = max(c.Count, ask.Count)
-	return r.write(ctx, c)
+	err = r.write(ctx, c)
+	r.extentLags = isWatched // the node may not have inspected the sink yet
+	return err
 }
+
+// errCursorBehind is the evidence of a loss, if the outlet has no other.
+var errCursorBehind = errors.New("its cursor is gone, or may be behind")
 
 // otherCursors returns the cursors of the regions that share the target, as far as this build can read them.
 func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {

@@ -67,6 +67,8 @@ type memory struct {
 	exposed uint64
 	// overtaking is the number of the last plan that went ahead of windows that are being completed.
 	overtaking uint64
+	// extentLags says that the sink's cursor lacks the extent of its last rows.
+	extentLags bool
 
 	calendar calendar
 
@@ -239,13 +241,16 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 	now := r.e.now()
 	s := &situation{
 		memory: &r.memory, st: st, g: g, now: now,
-		open: r.outlet.IsOpen(), renewEvery: r.e.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsSharer: r.awaitsSharer(st, g),
+		open: r.outlet.IsOpen(), renewEvery: r.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsSharer: r.awaitsSharer(st, g),
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
 	s.ahead, s.behind = r.lookAhead(st, g, now)
 	if paced, ok := r.outlet.Sink().(emit.MinInterval); ok {
 		s.minInterval = paced.MinInterval()
+	}
+	if watched, ok := r.outlet.Sink().(emit.Watched); ok {
+		s.lostRows = watched.Lost()
 	}
 	return s
 }
@@ -430,11 +435,13 @@ func (r *runner) write(ctx context.Context, c cursor) error {
 
 // commit commits what was written to the sinks, together with the cursor.
 func (r *runner) commit(ctx context.Context, c cursor) error {
+	c = withExtent(c, r.outlet.Sink())
 	if err := r.outlet.Commit(ctx, c.String()); err != nil {
 		r.retracted = nil // the sink may have the batch or not
 		return err
 	}
 	r.cursor, r.stored, r.committed = c, c, r.e.now()
+	r.extentLags = false
 	return nil
 }
 

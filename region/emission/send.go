@@ -133,6 +133,7 @@ func (r *runner) batch(ctx context.Context) error {
 			r.calendar.follows = calendarMark{}
 			return err
 		}
+		r.extentLags = r.cursor.Extent != ""
 		r.worked(g, planCommands+commitCommands)
 		r.countBatch(g, w.sent, arrived)
 		r.measured = w.index
@@ -459,7 +460,7 @@ func (w *writer) gather(row job.Row) error {
 // prefetchCursor is called once it is sure that there will be a transaction.
 func (w *writer) prefetchCursor() {
 	if prefetcher, ok := w.outlet.Sink().(emit.CursorPrefetcher); ok {
-		prefetcher.PrefetchCursor(w.ctx, w.cursor.String())
+		prefetcher.PrefetchCursor(w.ctx, withExtent(w.cursor, w.outlet.Sink()).String())
 	}
 }
 

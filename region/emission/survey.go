@@ -99,38 +99,63 @@ var errSilent = errors.New("the region does not answer")
 // bySessions reports whether the survey relates the sessions of a key to each other.
 func (s *survey) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }
 
-func (s *survey) newSorter() *repair.Sorter {
+func (s *survey) order() repair.Order {
 	if s.bySessions() {
-		return repair.NewSorter(s.differences.Dir, repair.ByKey)
+		return repair.ByKey
 	}
-	return repair.NewSorter(s.differences.Dir, repair.ByWindow)
+	return repair.ByWindow
 }
 
-// run fills in the results. The topics of an outlet get the same rows in one transaction, so the first stands for all. Only people make
-// them differ, so only their requests read the others. But a flat topic keeps its rows by other rules, and stands for none.
+// run fills in the results. The topics of an outlet get the same rows in one transaction, so the first stands for all. Only people and
+// losses make them differ, so only those have the others read. But a flat topic keeps its rows by other rules, and stands for none.
 func (s *survey) run(ctx context.Context) error {
 	all := s.g.Plan.Emit.SinksOf(s.r.sink)
 	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
-	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.PendingRepair.Causes.Has(outbox.Requested)) {
+	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.PendingRepair.Causes.Has(outbox.Requested|outbox.LostCommits)) {
 		s.keep = s.differences.Add
 		return s.runSink(ctx, 0)
 	}
-	union := s.newSorter()
+	union := repair.NewSorter(s.differences.Dir, func(a, b *repair.Entry) int { return cmp.Or(s.order()(a, b), cmp.Compare(a.Epoch, b.Epoch)) })
 	defer union.Close()
-	s.keep = union.Add
 	for place := range uint32(len(all)) {
+		s.keep = func(difference *repair.Entry) error {
+			difference.Epoch = ^(uint64(1) << place)
+			return union.Add(difference)
+		}
 		if err := s.runSink(ctx, place); err != nil {
 			return err
 		}
 	}
-	return union.Drain(s.differences.Add)
+	return s.mergeDifferences(union)
+}
+
+// mergeDifferences keeps one difference for each name. Its Epoch is the row's job.Row.Intact, so that no topic gets a row again
+// because another one lacks it.
+func (s *survey) mergeDifferences(union *repair.Sorter) error {
+	var merged *repair.Entry
+	err := union.Drain(func(e *repair.Entry) (err error) {
+		if merged != nil && s.order()(merged, e) == 0 {
+			merged.Epoch &= e.Epoch
+			merged.Revision = max(merged.Revision, e.Revision)
+			return nil
+		}
+		if merged != nil {
+			err = s.differences.Add(merged)
+		}
+		merged = new(*e)
+		return err
+	})
+	if err != nil || merged == nil {
+		return err
+	}
+	return s.differences.Add(merged)
 }
 
 // runSink is run for one of the outlet's sinks.
 func (s *survey) runSink(ctx context.Context, place uint32) error {
 	scans := s.r.e.c.Scans
 	s.sink = sinks.TraitsOf(s.g.Plan.Emit.SinksOf(s.r.sink)[place])
-	entries := s.newSorter()
+	entries := repair.NewSorter(s.differences.Dir, s.order())
 	defer entries.Close()
 	if s.unread {
 		return s.compare(ctx, entries, nil)

@@ -28,6 +28,7 @@ const (
 // flatRows makes the records of a flat topic.
 type flatRows struct {
 	sink       job.KafkaSink
+	place      int // among the outlet's sinks
 	key, value flatPart
 	topic      log.Topic // known only if records have keys
 	keying     keying
@@ -168,6 +169,9 @@ func (o *outlet) appendFlat(messages []log.Message, f *flatRows, rows []job.Row)
 	homes, duplicate := o.homes(), o.duplicateHeader(f.sink)
 	for i := range rows {
 		row := &rows[i]
+		if row.IntactIn(f.place) {
+			continue
+		}
 		switch fateOf(f.sink, row) {
 		case skipped:
 			continue

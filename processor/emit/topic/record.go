@@ -51,6 +51,9 @@ func (o *outlet) messages(in *messageBuffer, rows []job.Row) []log.Message {
 		}
 		duplicate := homes.IsDuplicate(&o.spec, &rows[i])
 		for k, to := range o.ranked {
+			if rows[i].IntactIn(o.places[k]) {
+				continue
+			}
 			headers := common
 			if duplicate {
 				headers = ofDuplicates[k]

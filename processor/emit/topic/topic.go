@@ -28,11 +28,14 @@ type Opener struct {
 	logger  hclog.Logger
 	logged  clock.Seldom
 	strays  sync.Map // *strays by topic
+	watcher *watcher
 }
 
 // NewOpener returns the opener of a node.
 func NewOpener(cluster log.Cluster, logger hclog.Logger) *Opener {
-	return &Opener{Rejects: emit.NewRejects(logger), cluster: cluster, logger: logger}
+	inspector, _ := cluster.(log.Inspector)
+	w := &watcher{cluster: inspector, topics: map[string]*watchedTopic{}, watches: map[*watch]bool{}}
+	return &Opener{Rejects: emit.NewRejects(logger), cluster: cluster, logger: logger, watcher: w}
 }
 
 // warnSeldom logs a warning about a topic, unless it has just done so.
@@ -48,28 +51,31 @@ type outlet struct {
 	spec     emit.Spec
 	sinks    []job.KafkaSink
 	ranked   []job.KafkaSink // those that get rows with their ranks
+	places   []int           // of each of those among sinks
 	flat     []*flatRows     // the others, once the outlet may write
 	rejected rejections
 	formats  formats
 	t        log.Transactor
+	topicIDs map[string]log.TopicID // when it was opened
+	watch    *watch                 // nil before Watch
 	// keyMembers is how many members of a row's key make its record's key, if not all. A select's last one, row, counts only if it is alone.
 	keyMembers int
 }
 
 // Open implements emit.Opener.
 func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	o := &outlet{opener: k, spec: spec}
+	o := &outlet{opener: k, spec: spec, topicIDs: map[string]log.TopicID{}}
 	if spec.Selects() {
 		o.keyMembers = len(spec.Stage.Key) - 1
 	}
-	for _, s := range spec.Sinks {
+	for place, s := range spec.Sinks {
 		sink, ok := s.(job.KafkaSink)
 		if !ok {
 			return nil, fmt.Errorf("a %s sink is not a Kafka topic", s.Kind())
 		}
 		o.sinks = append(o.sinks, sink)
 		if sink.Flat == nil {
-			o.ranked = append(o.ranked, sink)
+			o.ranked, o.places = append(o.ranked, sink), append(o.places, place)
 		}
 	}
 	var err error
@@ -89,8 +95,9 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 // check refuses a topic that does not exist or lacks the shard's partition, and registers the rows' schemas. Any other problem is left to
 // the first write, whose error says more.
 func (o *outlet) check(ctx context.Context) error {
-	for _, s := range o.sinks {
+	for place, s := range o.sinks {
 		found, err := o.opener.cluster.Describe(ctx, s.Topic)
+		o.topicIDs[s.Topic] = found[s.Topic].ID
 		switch t := found[s.Topic]; {
 		case err == nil && t.Refused == nil && t.Partitions == 0:
 			return fmt.Errorf("%w: topic %s does not exist (UNKNOWN_TOPIC_OR_PARTITION): create it", emit.ErrShape, s.Topic)
@@ -102,6 +109,7 @@ func (o *outlet) check(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
+			f.place = place
 			o.flat = append(o.flat, f)
 		}
 	}
@@ -120,6 +128,9 @@ var spareMessages = sync.Pool{New: func() any { return new(messageBuffer) }}
 
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+	if err := o.watch.begin(); err != nil {
+		return err
+	}
 	if len(rows) == 1 && emit.IsSweep(&rows[0]) {
 		return o.writeSweep(ctx, rows[0])
 	}
@@ -148,9 +159,13 @@ func (o *outlet) PrefetchCursor(ctx context.Context, cursor string) {
 
 // Commit implements emit.Outlet.
 func (o *outlet) Commit(ctx context.Context, cursor string) error {
+	if err := o.watch.begin(); err != nil {
+		return err
+	}
 	if err := o.t.Commit(ctx, log.Cursor{Topic: o.sinks[0].Topic, Text: cursor}); err != nil {
 		return err
 	}
+	o.watch.committed(o.t)
 	o.opener.Rejects.Add(o.spec, o.rejected.rows, "topic "+rejectedTopic, o.rejected.reason)
 	o.rejected.rows = 0
 	for _, f := range o.flat {
@@ -195,4 +210,7 @@ func (o *outlet) Sent(ctx context.Context, see func(emit.Sent)) error {
 }
 
 // Close implements emit.Outlet.
-func (o *outlet) Close() { o.t.Close() }
+func (o *outlet) Close() {
+	o.opener.watcher.remove(o.watch)
+	o.t.Close()
+}
