@@ -75,11 +75,16 @@ func (t *Transactor) readCursors(ctx context.Context) error {
 			return fmt.Errorf("read the cursor of %s: %w", t.id, asTransactorError(ctx, err))
 		}
 		t.cursors = map[string]string{}
+		last := noCursor
 		found.Each(func(o kadm.OffsetResponse) {
 			if o.Partition == 0 && o.At >= 0 {
 				t.cursors[o.Topic] = o.Metadata
+				last = max(last, stamp(o.LeaderEpoch))
 			}
 		})
+		if t.inherited == nil {
+			t.inherited = &last
+		}
 		return nil
 	}
 }
@@ -150,7 +155,7 @@ func (t *Transactor) commitOffset(ctx context.Context, beside []string, cursor s
 		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = t.id, t.producer, t.epoch, t.id
 		for _, topic := range beside {
 			partition := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-			partition.Metadata = &cursor
+			partition.Metadata, partition.LeaderEpoch = &cursor, int32(t.stamp())
 			of := kmsg.NewTxnOffsetCommitRequestTopic()
 			of.Topic, of.Partitions = topic, append(of.Partitions, partition)
 			req.Topics = append(req.Topics, of)

@@ -63,6 +63,9 @@ type Transactor struct {
 
 	cursors    map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
 	prefetched *prefetchedCursor // the cursor that was sent ahead of the records; nil for none
+	inherited  *stamp            // of the last cursor of earlier Transactors; nil: not read yet
+	first      bool              // there were none with this producer id
+	examined   []string          // the topics in which none of their transactions hangs
 	failed     int               // how often old cursors could not be removed
 }
 
@@ -113,6 +116,7 @@ func (t *Transactor) initProducer(ctx context.Context) (err error) {
 			return fmt.Errorf("%w (lower kafka.transaction_timeout, which is %s)", kerr.InvalidTransactionTimeout, timeout)
 		}
 		t.producer, t.epoch = resp.ProducerID, resp.ProducerEpoch
+		t.first = t.epoch == 0
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 }

@@ -46,6 +46,9 @@ func Open(ctx context.Context, cluster log.Cluster, id string, j *plan.Plan, s S
 		return nil, err
 	}
 	err = w.out.Resume(ctx, nil, func(cursors []log.Cursor) (err error) {
+		if err := log.EndHanging(ctx, w.out.Sink(), topicsOf(j)...); err != nil {
+			return err
+		}
 		w.at, err = begin(cursors, s)
 		if errors.Is(err, ErrCursorLost) && j.Pipe.Resume {
 			logger.Warn("a pipe resumes from the region's point: later rows may be written twice", "offset", s.Known.Offset, "why", err)
@@ -59,11 +62,17 @@ func Open(ctx context.Context, cluster log.Cluster, id string, j *plan.Plan, s S
 	return w, nil
 }
 
-func checkTopics(ctx context.Context, cluster log.Cluster, j *plan.Plan, partition int32) error {
+// topicsOf returns the topics that a pipe writes.
+func topicsOf(j *plan.Plan) []string {
 	names := []string{j.Pipe.To}
 	if j.SideOutputs.Invalid != "" {
 		names = append(names, j.SideOutputs.Invalid)
 	}
+	return names
+}
+
+func checkTopics(ctx context.Context, cluster log.Cluster, j *plan.Plan, partition int32) error {
+	names := topicsOf(j)
 	found, err := cluster.Describe(ctx, names...)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -105,11 +106,19 @@ func (a *sideWriters) open(ctx context.Context, o *sideWriter, id string, of sid
 // commit writes the records that the cursor does not cover, in one transaction.
 func (a *sideWriters) commit(ctx context.Context, o *sideWriter, list []sideRecord) error {
 	var messages []log.Message
+	var topics []string
 	for i := range list {
+		if !slices.Contains(topics, list[i].Topic) {
+			topics = append(topics, list[i].Topic)
+		}
 		if m := &list[i]; !o.cursor.has(m) {
 			messages = append(messages, m.Message)
 			o.cursor.add(m) // after an error the cursor is read again
 		}
+	}
+	if err := log.EndHanging(ctx, o.writer.Sink(), topics...); err != nil {
+		o.writer.Close()
+		return err
 	}
 	if len(messages) == 0 {
 		return nil

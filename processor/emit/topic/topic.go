@@ -84,12 +84,25 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 		return nil, err
 	}
 	if spec.Epoch > 0 {
-		if err := o.check(ctx); err != nil {
-			o.Close()
-			return nil, err
-		}
+		err = o.check(ctx)
+	}
+	if err == nil {
+		err = log.EndHanging(ctx, o.t, o.topics()...)
+	}
+	if err != nil {
+		o.Close()
+		return nil, err
 	}
 	return o, nil
+}
+
+// topics returns all that the outlet may write to.
+func (o *outlet) topics() []string {
+	names := lists.Map(o.sinks, func(s job.KafkaSink) string { return s.Topic })
+	if len(o.ranked) < len(o.sinks) {
+		names = append(names, rejectedTopic)
+	}
+	return names
 }
 
 // check refuses a topic that does not exist or lacks the shard's partition, and registers the rows' schemas. Any other problem is left to
