@@ -329,13 +329,13 @@ func (n *Node) wire() (err error) {
 	n.emissionMetrics = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
 	n.courier = feeding.NewCourier(n.env.Router, n.o.Config.Shards, n.takesFeeds)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Now)
+	n.server = service.New(o)
 	for _, r := range n.local.All() {
 		n.attach(r)
 	}
 	n.registerMetrics()
 	n.scrubber = integrity.NewScrubber(n.metrics.Now, n.host, n.o.ScrubEvery)
 	n.exportBounds()
-	n.server = service.New(o)
 	n.sqlServer = n.newSQL()
 	first.Lead(n.server.Workflows.KeepFormat)
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })

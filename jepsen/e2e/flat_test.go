@@ -126,7 +126,7 @@ func TestFlatTopicsAreRightAfterARestore(t *testing.T) {
 		for topic, want := range map[string]string{"totals": totals, "by-total": totals, "teams": teams} {
 			await(t, settleWithin, topic+" to have "+want, func() (bool, string) {
 				got := compacted(t, topic, "--kafka", kafka.ListenAddrs()[0])
-				return strings.Join(slices.Compact(strings.Fields(got)), " ") == want, got // a restore may repeat appends
+				return got == want, got
 			})
 		}
 	}

@@ -40,7 +40,7 @@ func (c *Client) Inspect(ctx context.Context, earlier map[string]log.Extent) (ma
 			now.Marks[i] = marks[log.Partition{Topic: name, Index: int32(i)}]
 		}
 		switch {
-		case !exists:
+		case !exists && (before.ID != log.TopicID{} || len(before.Marks) > 0):
 			now.Loss = log.ErrUnknownTopic
 		case before.ID.Contradicts(now.ID):
 			now.Loss = log.ErrTopicReplaced

@@ -39,8 +39,8 @@ type Spec struct {
 	Sharers func() []*plan.Stage
 	Shard   uint32
 	Shards  int // of the deployment; only rows of a later stage name it
-	// Epoch is the one that rows are sent under. With 0 the outlet writes nothing: it only ends the region's earlier outlet and reads
-	// the cursor, whichever region owns the shard now.
+	// Epoch is the one that rows are sent under. With 0 the outlet writes no rows: it only ends the region's earlier outlet and reads
+	// the cursor, whichever region owns the shard now. A Watched one can also commit that cursor again.
 	Epoch uint64
 	// Sinks are the job's sinks that share the outlet: one, or all Kafka topics.
 	Sinks []job.Sink

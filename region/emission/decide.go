@@ -172,6 +172,9 @@ func probed(st *shard.State, g *shard.OutletView) bool {
 func (s *situation) duePlan() (*outbox.Plan, time.Duration) {
 	o := &s.g.Outbox
 	pause := min(cmp.Or(s.behind, checkEvery), s.renewEvery)
+	if left := s.committed.Add(s.renewEvery).Sub(s.now); left > 0 {
+		pause = min(pause, left)
+	}
 	plan, begun := next(s.g)
 	if plan != nil {
 		plan = s.reorder(plan)

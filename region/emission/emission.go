@@ -56,10 +56,12 @@ type Config struct {
 	// Beginning returns a hash of where the region has begun to read for a generation, or 0 if that is not known. It may be nil.
 	Beginning func(crdt.GenerationID) uint64
 	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.
-	Tell    func(id crdt.GenerationID, why string)
-	Sent    func(Batch) // nil, or called for each delivered batch
-	Logger  hclog.Logger
-	Metrics *Metrics // nil: counted and not shown
+	Tell func(id crdt.GenerationID, why string)
+	// AskOwner has the shard's owner repair an outlet, and returns when it has. It may be nil if there are no other regions.
+	AskOwner func(ctx context.Context, id crdt.GenerationID, outlet string) error
+	Sent     func(Batch) // nil, or called for each delivered batch
+	Logger   hclog.Logger
+	Metrics  *Metrics // nil: counted and not shown
 }
 
 const (
@@ -100,6 +102,7 @@ type Emission struct {
 	owner        Owner // nil: its epoch can't be raised
 	reasons      reasons
 	runners      *supervisor.Supervisor[outletID, *runner]
+	formers      *supervisor.Supervisor[outletID, *former]
 	retractBatch int           // rows that one command has taken back: maxRetractBatch, less in tests
 	renew        time.Duration // renewEvery, less in tests
 	probe        time.Duration // probeEvery, other in tests
@@ -129,6 +132,9 @@ func New(c Config) *Emission {
 	}
 	e := &Emission{c: c, reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery, probe: probeEvery,
 		pageWithin: pageWithin, firstChunk: firstChunk, partialSlots: partialSlots, now: time.Now, beside: clock.Beside}
+	e.formers = supervisor.New(supervisor.Config[outletID, *former]{
+		Changed: c.Replica.Changed, Rest: othersEvery, Wanted: e.formerOutlets, Start: e.startFormer,
+	})
 	e.runners = supervisor.New(supervisor.Config[outletID, *runner]{
 		Changed: c.Replica.Changed, Rest: minCheckInterval, Wanted: e.wanted, Start: e.start, Quiesce: quiesce, Exempt: (*runner).needsNoOwner,
 		Outdated: (*runner).overtakenByReturn,
@@ -140,6 +146,7 @@ func New(c Config) *Emission {
 // sink holds up nothing else. It may be called again when it has returned.
 func (e *Emission) Run(ctx context.Context, owner Owner) {
 	e.owner = owner
+	defer clock.Beside(ctx, e.formers.Run)()
 	e.runners.Run(ctx)
 }
 

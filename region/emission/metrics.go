@@ -108,7 +108,7 @@ func (m *Metrics) begin(job, sink string) {
 	m.running[job][sink]++
 	m.bySink.rows.WithLabelValues(job, sink)
 	m.bySink.latency.WithLabelValues(job, sink)
-	if sinks.KindOf(sink).FailsOver {
+	if kind := sinks.KindOf(sink); kind.FailsOver || kind.Watched {
 		m.bySink.refills.WithLabelValues(job, sink)
 	}
 	m.bySink.held.WithLabelValues(job, sink, "sink")

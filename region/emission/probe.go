@@ -46,11 +46,15 @@ func (r *runner) watch(last *cursor) (loss error) {
 	if !ok {
 		return nil
 	}
-	extent := ""
-	if last != nil {
-		extent = last.Extent
+	return outlet.Watch(last.extent(), func() { clock.Wake(r.wake) })
+}
+
+// extent returns the Extent of a cursor that may be nil.
+func (c *cursor) extent() string {
+	if c == nil {
+		return ""
 	}
-	return outlet.Watch(extent, func() { clock.Wake(r.wake) })
+	return c.Extent
 }
 
 // withExtent returns a cursor for an outlet's open transaction.

@@ -136,7 +136,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	e.cutOff = len(r.peers().Silent(silentAfter)) > 0
 	e.loss = r.watch(last)
 	ask := diagnose(st, g, e)
-	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, r.e.now()) {
+	if ask.Causes.Has(outbox.OldState) && last != nil && r.replay.goesOn(recordsRead(g), last.Read, feedGrace(g), r.e.now()) {
 		return errReplaying
 	}
 	if ask.Causes.Has(outbox.LostCommits) {
@@ -221,14 +221,27 @@ const (
 	replayWithin = time.Minute
 )
 
+// feedWithin is how long the rows of records take to reach a later stage, unless feeders are behind.
+const feedWithin = 2 * time.Second
+
+// feedGrace returns how much longer it waits once it has read the records. A row that reached the last stage after the repair has
+// begun would be sent unread, and only a topic of appends can't tell that from a new row.
+func feedGrace(g *shard.OutletView) time.Duration {
+	if outbox.Sweeps(g.Spec) && g.Spec.Computed == nil && g.Plan.Emit.AppendTopics() != nil && sinks.KindOf(g.Outbox.Outlet).Watched {
+		return feedWithin
+	}
+	return 0
+}
+
 // replay is the progress of such a region. A repair before its end would take rows back to older values.
 type replay struct {
 	read         uint64
 	began, moved time.Time
+	reached      time.Time // the goal; zero before
 }
 
 // goesOn takes the records that the shard has read and those that the sink reflects, and reports whether to wait.
-func (p *replay) goesOn(read, goal uint64, now time.Time) bool {
+func (p *replay) goesOn(read, goal uint64, grace time.Duration, now time.Time) bool {
 	if p.began.IsZero() {
 		p.began = now
 	}
@@ -236,7 +249,11 @@ func (p *replay) goesOn(read, goal uint64, now time.Time) bool {
 		p.read = read
 		p.moved = now
 	}
-	return read < goal && now.Sub(p.moved) < replayIdle && now.Sub(p.began) < replayWithin
+	if read >= goal {
+		p.reached = cmp.Or(p.reached, now)
+		return now.Sub(p.reached) < grace
+	}
+	return now.Sub(p.moved) < replayIdle && now.Sub(p.began) < replayWithin
 }
 
 // recordsRead adds up the offsets of a generation's sources.

@@ -9,7 +9,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -130,6 +133,42 @@ func TestOnlyTheTopicThatHasLostRowsGetsThemAgain(t *testing.T) {
 		if got := counts(); got != "2 2" {
 			t.Errorf("the topics have %s rows", got)
 		}
+	}
+}
+
+func TestAFormerOwnerAsksForARepairWhenItsTopicLosesRows(t *testing.T) {
+	m := &running{machine: newMachineOf(t, withSinks(file, "{kafka: {topic: first}}", "{kafka: {topic: second}}"))}
+	m.must(&shard.Raise{Format: shard.Format})
+	s, asked := new(twoTopics), make(chan struct{}, 1)
+	e := New(Config{Replica: m.machine, Sinks: s, AskOwner: func(context.Context, crdt.GenerationID, string) error {
+		clock.Wake(asked)
+		return nil
+	}})
+	defer clock.Beside(t.Context(), func(ctx context.Context) { e.Run(ctx, nil) })()
+	m.window(10)
+	m.awaitSent(job.KafkaKind, 10)
+	m.change(election.Command{Kind: election.Promise, Epoch: m.State().Epoch().Next(2)})
+	s.locked(func() { s.notify = nil })
+	await(t, "the former owner watches", func() (watches bool) {
+		s.locked(func() { watches = s.notify != nil })
+		return watches
+	})
+	if len(asked) > 0 {
+		t.Error("it asks without a loss")
+	}
+	s.locked(func() {
+		s.rows[1], s.lost = nil, true
+		s.notify()
+	})
+	await(t, "it asks", func() bool { return len(asked) > 0 })
+}
+
+func TestARestoredRegionWaitsForItsFeedersBeforeItRepairsAppends(t *testing.T) {
+	var p replay
+	began := time.Now()
+	waits := func(read uint64, after time.Duration) bool { return p.goesOn(read, 5, feedWithin, began.Add(after)) }
+	if !waits(1, 0) || !waits(5, time.Second) || !waits(9, feedWithin) || waits(9, time.Second+feedWithin) {
+		t.Error("the wait does not begin when the records are read")
 	}
 }
 

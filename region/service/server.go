@@ -142,6 +142,8 @@ type Server struct {
 	reads     *read.Server
 	stopped   chan struct{} // closed by Stop
 	stop      sync.Once
+
+	ownerRequests ownerRequests
 }
 
 // ErrPortInUse says that another process listens on one of this node's addresses.

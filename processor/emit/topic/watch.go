@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -49,6 +50,7 @@ func (o *outlet) Watch(extent string, notify func()) (loss error) {
 		case before.ID.Contradicts(t.extent.ID):
 			loss = fmt.Errorf("topic %s: %w", s.Topic, log.ErrTopicReplaced)
 		default:
+			t.extent.ID = cmp.Or(t.extent.ID, before.ID) // an outlet without an epoch has not looked the topic up
 			for i, mark := range before.Marks {
 				t.raise(i, mark)
 			}
