@@ -36,7 +36,7 @@ func TestSeriesAreThereAsLongAsTheJob(t *testing.T) {
 	running.Go(func() { New(Config{Replica: m, Sinks: s, Metrics: NewMetrics(registry, nil)}).Run(ctx, nil) })
 	defer running.Wait()
 	defer cancel()
-	await(t, "the series", func() bool { return len(shown(t, registry, "counts")) == 11 })
+	await(t, "the series", func() bool { return len(shown(t, registry, "counts")) == 12 })
 	for name, n := range shown(t, registry, "counts") {
 		if n != 0 {
 			t.Errorf("%s begins with %v", name, n)

@@ -71,11 +71,12 @@ func (r *runner) tick(st *shard.State) uint64 {
 }
 
 // restates reports whether a pass sends all rows again, also those that its topics have. Consumers then hold versions from a topic
-// that is gone: that of a removed region, or one that a regional job wrote before its region was rebuilt.
+// that is gone: that of a removed region, or one that a regional job wrote before its region was rebuilt. Topics of appends
+// are left out, since their consumers would count the rows again.
 func restates(st *shard.State, g *shard.OutletView) bool {
 	causes := g.Outbox.PendingRepair.Causes
 	switch {
-	case !writesOwnTopics(st, g) || g.Plan.Emit.AppendTopics() != nil:
+	case !writesOwnTopics(st, g) || len(g.Plan.Emit.AppendTopics()) == len(g.Plan.Emit.SinksOf(g.Outbox.Outlet)):
 		return false
 	case g.Regional():
 		return causes.Has(outbox.LostCommits)

@@ -71,6 +71,25 @@ func TestAllRowsOutrankThoseOfARemovedRegionWhoseClockWasAhead(t *testing.T) {
 	wantOutranks(t, again[:1], again[len(again)-1:])
 }
 
+func TestARemovalRestatesRowsInEveryTopicButThatOfAppends(t *testing.T) {
+	job := simJobs["stages every region"]
+	job.sink = "}}, {kafka: {topic: log, form: append"
+	w := newSimWorld(t, job, takeovers, topics, 1)
+	s := simScript{w, w.regions[0], w.regions[1], w.versions[0], w.versions[1]}
+	s.read(s.v1)
+	rows := s.sentAlone(s.a)
+	s.a.tellStage("b", registry.Removed)
+	again := compacted(s.sentAlone(s.a))
+	if len(again) == 0 || len(again) != len(compacted(rows)) {
+		t.Fatalf("after the removal come%v\nwant these:%v", again, rows)
+	}
+	for _, version := range again {
+		if version.held.IntactIn(0) || !version.held.IntactIn(1) {
+			t.Errorf("%v is left out of the topics %b", version, version.held.Intact)
+		}
+	}
+}
+
 func TestTheOldestRegionThatStaysIsTheFirstHome(t *testing.T) {
 	s := newScript(t, "every region", topics)
 	want := func(homes ...crdt.RegionID) {

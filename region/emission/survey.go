@@ -268,6 +268,7 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) re
 		rules.Revision += s.base + snap.Index + 1
 	}
 	switch {
+	case s.appends() && !s.blind: // it is neither restated nor swept
 	case s.restates:
 		rules.KnownFrom = math.MaxUint64
 	case s.sweeps(): // a sweep voids all earlier epochs
@@ -340,8 +341,11 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Outl
 func (s *survey) mayLack(e emit.Expected) bool {
 	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.PendingRepair.Lacks()
 	removed := e.MayBeRemoved && !s.g.Outbox.PendingRepair.Lacks()
-	return (!e.Kept || removed) && !unsentReject && !s.sweeps()
+	return (!e.Kept || removed) && !unsentReject && (!s.sweeps() || s.appends())
 }
+
+// appends reports whether the sink that it compares now is one of flat appends.
+func (s *survey) appends() bool { return s.sink.Flat != nil && !s.sink.Flat.Upsert }
 
 // sweeps reports whether pages end with a sweep, for rows that nobody can name.
 func (s *survey) sweeps() bool {

@@ -63,7 +63,8 @@ func (s *twoTopics) Commit(_ context.Context, cursor string) error {
 func (s *twoTopics) Watch(extent string, notify func()) (loss error) {
 	had, _ := strconv.Atoi(extent)
 	s.locked(func() {
-		if s.notify = notify; s.lost || had > len(s.rows[1]) {
+		s.notify = notify
+		if s.lost || had > len(s.rows[1]) {
 			loss = errors.New("rows are gone")
 		}
 	})
