@@ -176,7 +176,7 @@ func (o *outlet) appendFlat(messages []log.Message, f *flatRows, rows []job.Row)
 		case skipped:
 			continue
 		case rejected:
-			messages = append(messages, o.reject(f.sink.Topic, row, whyCorrected(row)))
+			messages = append(messages, named(o.reject(f.sink.Topic, row, whyCorrected(row)), row))
 			continue
 		}
 		if row.Hidden && !f.sink.Flat.Upsert {

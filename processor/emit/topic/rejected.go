@@ -58,3 +58,9 @@ func (o *outlet) prepareAside(ctx context.Context) error {
 	o.rejected.hasTopic = true
 	return nil
 }
+
+// named adds the header by which a consumer finds the appended record that a rejected correction is about.
+func named(m log.Message, row *job.Row) log.Message {
+	m.Headers = append(m.Headers, crdt.Header{Key: nameHeader, Value: appendName(nil, row)})
+	return m
+}

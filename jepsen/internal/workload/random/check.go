@@ -48,7 +48,7 @@ func (j *job) checkIn(ctx context.Context, regions []*cluster.Region, origins []
 	})
 	if !right {
 		for region, records := range sinks.topics {
-			lines := lists.Map(records, func(r record) string { return r.String() + "\n" })
+			lines := lists.Map(append(records, sinks.corrections[region]...), func(r record) string { return r.String() + "\n" })
 			_ = j.stage.Keep(fmt.Sprintf("%s-in-%s.txt", j.sinkTopic(), region), []byte(strings.Join(lines, ""))) // a verdict stands without it
 		}
 	}
@@ -69,14 +69,13 @@ func (j *job) compareQuery(ctx context.Context, in *cluster.Region, want []row) 
 
 // readSinks returns what the topics of some regions hold now.
 func (j *job) readSinks(ctx context.Context, regions []string) (sinks, error) {
-	s := sinks{spec: j.spec, topics: map[string][]record{}, corrected: map[string]map[string]bool{}, faults: j.stage.Journal.Faults(),
+	s := sinks{spec: j.spec, topics: map[string][]record{}, corrections: map[string][]record{}, faults: j.stage.Journal.Faults(),
 		waits: !j.partial && !j.workload.partialByDefault}
 	topics := j.sinkTopics()
 	for _, region := range regions {
 		if err := topics[region].CatchUp(ctx); err != nil {
 			return s, err
 		}
-		s.corrected[region] = map[string]bool{}
 		for _, r := range topics[region].Records() {
 			parsed, err := j.parseRecord(r)
 			if err != nil {
@@ -85,23 +84,23 @@ func (j *job) readSinks(ctx context.Context, regions []string) (sinks, error) {
 			s.topics[region] = append(s.topics[region], parsed)
 		}
 	}
-	return s, j.readCorrections(ctx, s.corrected)
+	return s, j.readCorrections(ctx, s.corrections)
 }
 
-// readCorrections notes the keys of the rows whose corrections were rejected, by region.
-func (j *job) readCorrections(ctx context.Context, into map[string]map[string]bool) error {
+// readCorrections adds the corrections that were rejected, by region.
+func (j *job) readCorrections(ctx context.Context, into map[string][]record) error {
 	if err := j.workload.rejected.CatchUp(ctx); err != nil {
 		return err
 	}
 	for _, r := range j.workload.rejected.Records() {
-		if r.Headers["topic"] != j.sinkTopic() || into[r.Region] == nil {
+		if r.Headers["topic"] != j.sinkTopic() {
 			continue
 		}
-		parsed, err := j.parseRow(r.Value)
-		if err != nil || !strings.HasPrefix(r.Headers["reason"], "correction") {
-			return stream.Violates(verdict.Output, "a row is rejected that is no correction", r.String())
+		correction, err := j.parseCorrection(r)
+		if err != nil {
+			return stream.Violates(verdict.Output, err.Error(), r.String())
 		}
-		into[r.Region][parsed.key] = true
+		into[r.Region] = append(into[r.Region], correction)
 	}
 	return nil
 }

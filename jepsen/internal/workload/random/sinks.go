@@ -2,9 +2,11 @@ package random
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -18,7 +20,7 @@ import (
 type record struct {
 	stream.Record
 	version versions.Version
-	row     row // zero in a retraction
+	row     row // empty in a retraction
 }
 
 func (s *spec) parseRecord(r stream.Record) (parsed record, err error) {
@@ -44,13 +46,27 @@ func (s *spec) parseRecord(r stream.Record) (parsed record, err error) {
 	return parsed, err
 }
 
+// parseCorrection parses a record of watershed-rejected.
+func (s *spec) parseCorrection(r stream.Record) (parsed record, err error) {
+	if !strings.HasPrefix(r.Headers["reason"], "correction") {
+		return parsed, errors.New("a row is rejected that is no correction")
+	}
+	parsed.Record = r
+	parsed.version, err = versions.Parse(r.Value, "", 0)
+	parsed.version.ID = versions.ID{Key: r.Headers["row"]}
+	if err == nil && !parsed.version.Retracted {
+		parsed.row, err = s.parseRow(r.Value)
+	}
+	return parsed, err
+}
+
 // sinks is what a job's topics hold, with all else that a verdict on them needs.
 type sinks struct {
 	*spec
-	topics    map[string][]record        // by region, in the order of arrival
-	corrected map[string]map[string]bool // by region: the keys of rows whose corrections were rejected
-	faults    []journal.Fault
-	waits     bool // for a lost region
+	topics      map[string][]record // by region, in the order of arrival
+	corrections map[string][]record // that were rejected, in the same way
+	faults      []journal.Fault
+	waits       bool // for a lost region
 }
 
 func (s sinks) records() (n int) {
@@ -133,25 +149,40 @@ func (s sinks) judgeEnd(region string, want []row) error {
 	topic := s.topics[region]
 	switch s.form {
 	case appends:
-		// A row whose correction went aside stays as it was first appended.
-		uncorrected := func(rows []row) []row {
-			return lists.Filter(rows, func(r row) bool { return !s.corrected[region][r.key] })
-		}
-		return compare(uncorrected(lists.Map(topic, func(r record) row { return r.row })), uncorrected(want))
+		return compare(lastRows(slices.Concat(topic, correctionsOf(topic, s.corrections[region]))), want)
 	case upserts:
-		last := map[string]row{}
-		for _, r := range topic {
-			last[string(r.Key)] = r.row
-		}
-		var got []row
-		for _, r := range last {
-			if r != (row{}) {
-				got = append(got, r)
-			}
-		}
-		return compare(got, want)
+		return compare(lastRows(topic), want)
 	}
 	return s.compareHighest(topic, want)
+}
+
+// tailsApart is how much sooner than a row its correction may be read, since each topic has its own consumer.
+const tailsApart = time.Second
+
+// correctionsOf returns the corrections that follow a record of a topic. Others are about a topic that was deleted since.
+func correctionsOf(topic, corrections []record) []record {
+	appended := map[versions.ID]time.Duration{}
+	for _, r := range topic {
+		appended[r.version.ID] = r.Arrived
+	}
+	return lists.Filter(corrections, func(c record) bool {
+		at, ok := appended[c.version.ID]
+		return ok && at <= c.Arrived+tailsApart
+	})
+}
+
+// lastRows returns the rows of a consumer that keeps the last record of each.
+func lastRows(records []record) (rows []row) {
+	last := map[versions.ID]row{}
+	for _, r := range records {
+		last[r.version.ID] = r.row
+	}
+	for _, r := range last {
+		if r != "" {
+			rows = append(rows, r)
+		}
+	}
+	return rows
 }
 
 // compareHighest judges a consumer that keeps the highest version of each row.

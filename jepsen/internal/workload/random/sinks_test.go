@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/jepsen/internal/journal"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
+	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
 // sent is a record of the row with the key k. A negative total stands for a tombstone.
@@ -32,7 +33,7 @@ func TestEachWrongStreamOfFlatRowsIsFound(t *testing.T) {
 		form      form
 		waits     bool
 		faults    []journal.Fault
-		corrected string
+		corrected sent
 		topic     []sent
 		want      string // in the error
 	}{
@@ -40,8 +41,8 @@ func TestEachWrongStreamOfFlatRowsIsFound(t *testing.T) {
 		"appended twice":           {form: appends, topic: []sent{{"a", 5, 1, false}, {"a", 5, 2, false}}, want: "appended twice"},
 		"twice after a restore":    {form: appends, faults: restored, topic: []sent{{"a", 5, 1, false}, {"a", 5, 1, false}}, want: "appended twice"},
 		"never appended":           {form: appends, want: "missing"},
-		"a correction went aside":  {form: appends, corrected: "k=a", topic: []sent{{"a", 3, 1, false}}},
-		"a correction is silent":   {form: appends, corrected: "k=b", topic: []sent{{"a", 3, 1, false}}, want: "not expected"},
+		"a correction went aside":  {form: appends, corrected: sent{k: "a", total: 5}, topic: []sent{{"a", 3, 1, false}}},
+		"a correction is silent":   {form: appends, corrected: sent{k: "b", total: 5}, topic: []sent{{"a", 3, 1, false}}, want: "not expected"},
 		"partial though it waits":  {form: appends, waits: true, topic: []sent{{"a", 5, 1, true}}, want: "waits for all regions"},
 		"updated and completed":    {form: upserts, topic: []sent{{"a", 3, 1, true}, {"a", 5, 2, true}, {"a", 5, 2, false}}},
 		"deleted":                  {form: upserts, topic: []sent{{"a", 5, 1, false}, {"b", 1, 1, false}, {"b", -1, 2, false}}},
@@ -51,7 +52,9 @@ func TestEachWrongStreamOfFlatRowsIsFound(t *testing.T) {
 		"an older version follows": {form: upserts, topic: []sent{{"a", 3, 2, false}, {"a", 5, 1, false}}, want: "after a higher one"},
 	} {
 		job := &spec{form: c.form, columns: []column{keyColumn, totalColumn}, key: []string{"k"}, windowed: true}
-		s := sinks{spec: job, waits: c.waits, faults: c.faults, topics: map[string][]record{}, corrected: map[string]map[string]bool{"east": {c.corrected: true}}}
+		s := sinks{spec: job, waits: c.waits, faults: c.faults, topics: map[string][]record{}}
+		correction, _ := job.parseRow(c.corrected.value())
+		s.corrections = map[string][]record{"east": {{version: versions.Version{ID: versions.ID{Key: c.corrected.k}}, row: correction}}}
 		for _, r := range c.topic {
 			parsed, err := job.parseRecord(stream.Record{Region: "east", Key: []byte(r.k), Value: r.value(), Arrived: time.Second,
 				Headers: map[string]string{"epoch": "1", "revision": strconv.Itoa(r.revision), "complete": strconv.FormatBool(!r.partial), "row": r.k}})
