@@ -195,6 +195,7 @@ func (p *puller) askIfRemoved(ctx context.Context) (left bool) {
 		ctx, cancel := context.WithTimeout(ctx, p.timing.Silence)
 		stream, err := peerv1.NewPeerServiceClient(conn).State(ctx, &peerv1.StateRequest{
 			Hello: p.shard.o.Hello(p.replica.Config().Shard), Generation: make([]byte, len(crdt.GenerationID{})),
+			Have: crdt.AppendFrontier(nil, crdt.Frontier{}),
 		})
 		if err == nil {
 			_, err = stream.Recv()

@@ -89,9 +89,20 @@ func TestUnreadRecordsAndLogsAreNamedAsPossibleLosses(t *testing.T) {
 		"sealed": {&watershedv1.JobSource{Point: at("b", 5), LogEnd: -1, Sealed: true}, false, ""},
 	} {
 		jobs := []*watershedv1.Job{{Name: "j", Sources: []*watershedv1.JobSource{x.source}}}
-		if got := strings.Join(unreadOf(jobs, "b", x.leaves), "; "); got != x.want {
+		if got := strings.Join(unreadOf(jobs, "b", x.leaves, func(string) bool { return false }), "; "); got != x.want {
 			t.Errorf("%s: %q, want %q", name, got, x.want)
 		}
+	}
+}
+
+func TestATopicThatALeavingRegionWritesItselfDoesNotKeepIt(t *testing.T) {
+	unread := func(topic string) *watershedv1.JobSource {
+		return &watershedv1.JobSource{Point: &watershedv1.SourcePoint{Region: "b", Topic: topic, Offset: 5}, LogEnd: 9}
+	}
+	jobs := []*watershedv1.Job{{Name: "first", Sources: []*watershedv1.JobSource{unread("orders")}}, {Name: "second", Sources: []*watershedv1.JobSource{unread("totals")}}}
+	got := unreadOf(jobs, "b", true, func(topic string) bool { return topic == "totals" })
+	if len(got) != 1 || !strings.Contains(got[0], "job first") {
+		t.Errorf("%q, want only the records of job first", got)
 	}
 }
 

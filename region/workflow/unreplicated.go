@@ -152,12 +152,15 @@ func (w *Runner) unread(ctx context.Context, region string) []string {
 		return []string{"its logs can't be asked for what was not read yet"}
 	}
 	stage, _ := w.registry().Region(crdt.RegionID(region))
-	return unreadOf(jobs, region, stage == registry.Leaving)
+	st := w.Router.State(0)
+	return unreadOf(jobs, region, stage == registry.Leaving, func(topic string) bool { return coordinator.WrittenEverywhere(st, topic) })
 }
 
 // unreadOf describes what jobs have not read of a region's logs. A leaving region has stopped reading. It reports where its
 // logs end; an older build can't, and was asked beforehand.
-func unreadOf(jobs []*watershedv1.Job, region string, leaves bool) (out []string) {
+//
+// A leaving region still writes the topics that every region has whole, so those would never end. chainedRows names the jobs that need them.
+func unreadOf(jobs []*watershedv1.Job, region string, leaves bool, everywhere func(topic string) bool) (out []string) {
 	for _, j := range jobs {
 		if j.GetState() == "retired" || j.GetRegional().GetElsewhere() {
 			continue // it is to read no more there
@@ -166,7 +169,7 @@ func unreadOf(jobs []*watershedv1.Job, region string, leaves bool) (out []string
 		for _, src := range j.GetSources() {
 			p := src.GetPoint()
 			switch {
-			case p.GetRegion() != region || src.GetIdle() && !leaves || src.GetSealed():
+			case p.GetRegion() != region || src.GetIdle() && !leaves || src.GetSealed() || leaves && everywhere(p.GetTopic()):
 			case src.GetLogEnd() >= 0:
 				records += offsets.Between(max(src.GetRead(), p.GetOffset()), src.GetLogEnd())
 			case !leaves:
