@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -193,7 +194,12 @@ func (a *act) retire(gone, heir *cluster.Region) error {
 		if err := a.gather(ctx, c, heir); err != nil {
 			return err
 		}
-		_, err := c.RemoveRegion(ctx, gone.Name, false)
+		jobs, err := c.ListJobs(ctx)
+		if err != nil {
+			return err
+		}
+		// The region's part of a regional job is lost with it, which only --force accepts.
+		_, err = c.RemoveRegion(ctx, gone.Name, slices.ContainsFunc(jobs, func(j *watershedv1.Job) bool { return j.GetRegional() != nil }))
 		return err
 	})
 }

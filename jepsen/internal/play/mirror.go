@@ -50,7 +50,7 @@ func (p *Play) mirrorSettings(r *cluster.Region) settings {
 	s := p.stage
 	file := settings{"deployment": s.Cluster.Name, "region": r.Name, "kafka": settings{"brokers": r.Kafka}, "interval": "500ms",
 		"topics": lists.SortedKeys(s.Inputs())}
-	if s.Schedule.Has(schedule.Mirror) {
+	if s.Schedule.Has(schedule.Mirror) && len(s.Cluster.LogRegions()) > 1 {
 		others := lists.Filter(s.Cluster.LogRegions(), func(other *cluster.Region) bool { return other != r })
 		file["origins"] = lists.Map(others, func(other *cluster.Region) settings {
 			return settings{"region": other.Name, "kafka": settings{"brokers": other.Kafka}}

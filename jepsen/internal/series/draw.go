@@ -94,14 +94,19 @@ func (c Choices) allFaults(match func(nemesis.Kind) bool) bool {
 	return len(c.Faults) > 0 && lists.All(c.Faults, match)
 }
 
-// drawWorkloads chooses two or three. They are elastic if that is wished, or if the named servers or faults need it.
+// drawWorkloads chooses two or three, or one less for a small schedule. They are elastic if that is wished, or if the named servers or faults need it.
 func (c Choices) drawWorkloads(r *rand.Rand, elastic bool) []string {
 	all := workload.Fitting(c.Servers)
 	mirrors := c.AllServers && (slices.Contains(c.Servers, schedule.Mirror) || slices.Contains(c.Servers, schedule.Archive))
 	if elastic || mirrors || c.allFaults(func(k nemesis.Kind) bool { return k.Reshapes || k.Needs == nemesis.Archives }) {
 		all = lists.Filter(workload.Elastic(), func(name string) bool { return slices.Contains(all, name) })
 	}
-	chosen := r.Perm(len(all))[:min(2+r.IntN(2), len(all))]
+	count := 2 + r.IntN(2)
+	if c.Small {
+		all = lists.Filter(all, workload.IsSimulated)
+		count--
+	}
+	chosen := r.Perm(len(all))[:min(count, len(all))]
 	slices.Sort(chosen)
 	return lists.Map(chosen, func(i int) string { return all[i] })
 }

@@ -17,6 +17,8 @@ const (
 	stuckAfter = 45 * time.Second
 	// giveUpAfter bounds a wait, however busy the machine is and whatever changes.
 	giveUpAfter = 4 * time.Minute
+	// virtualBound does the same in a simulation.
+	virtualBound = time.Minute
 	// sayAfter is when a wait says what it waits for.
 	sayAfter = 10 * time.Second
 	// tryWithin bounds one try.
@@ -76,7 +78,7 @@ func (s *Stage) Eventually(ctx context.Context, p verdict.Promise, what string, 
 // short.
 func (s *Stage) judgeWait(begin, changed, now time.Duration) verdict.Status {
 	switch {
-	case s.Machine.Idled(changed, now, stuckAfter), kernel.Running() && now-begin > giveUpAfter:
+	case s.Machine.Idled(changed, now, stuckAfter), kernel.Running() && now-begin > virtualBound:
 		return verdict.Violated
 	case now-begin > giveUpAfter, now-begin > sayAfter && verdict.Worst(s.Verdicts.All()) == verdict.Violated:
 		return verdict.Undecided

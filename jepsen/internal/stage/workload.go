@@ -31,6 +31,8 @@ type Kind struct {
 	Elastic bool
 	// OffersJobs says that it calls AddJob.
 	OffersJobs bool
+	// RealOnly says that it needs a program which is not simulated.
+	RealOnly bool
 	// OnRequest says that no seed chooses it.
 	OnRequest bool
 	// Functions are what its jobs call. The command itself is the processor that offers them.

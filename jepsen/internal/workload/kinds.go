@@ -64,6 +64,11 @@ func AreElastic(names []string) bool {
 	return lists.All(names, func(name string) bool { return slices.Contains(Elastic(), name) })
 }
 
+// IsSimulated reports whether the simulator can play a workload.
+func IsSimulated(name string) bool {
+	return slices.ContainsFunc(Kinds, func(k stage.Kind) bool { return k.Name == name && !k.RealOnly })
+}
+
 // OfferJobs reports whether one of the named workloads offers jobs to the schedule's steps.
 func OfferJobs(names []string) bool {
 	return slices.ContainsFunc(Kinds, func(k stage.Kind) bool { return k.OffersJobs && slices.Contains(names, k.Name) })

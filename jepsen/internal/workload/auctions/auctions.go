@@ -25,7 +25,7 @@ import (
 )
 
 // Kind is the workload.
-var Kind = stage.Kind{Name: "nexmark", About: "NEXMark's joins, stages and pipes beside SQLite, if sqlite3 is installed",
+var Kind = stage.Kind{Name: "nexmark", About: "NEXMark's joins, stages and pipes beside SQLite, if sqlite3 is installed", RealOnly: true,
 	NeedsKafka: true, New: newWorkload}
 
 const (
