@@ -126,10 +126,16 @@ func (s sinks) breach(before, r record) string {
 		return "a version comes after a higher one"
 	case order == 0 && unchanged && !s.forgotBy(r):
 		return "a version is there twice"
-	case s.form == upserts && unchanged && !s.forgotBy(r) && !s.removedBy(r):
+	case s.form == upserts && unchanged && !s.forgotBy(r) && !s.removedBy(r) && !corrects(before, r):
 		return "a row whose columns have not changed is sent again"
 	}
 	return ""
+}
+
+// corrects reports whether a record is the first of its row since a switch. The new generation does not know what the old one has sent
+// until it has read the topic back, and sends the rows that change meanwhile.
+func corrects(before, r record) bool {
+	return before.version.Rank.Revision/versions.CorrectionStep < r.version.Rank.Revision/versions.CorrectionStep
 }
 
 // forgotBy reports whether a record's region had gone back to an earlier state when it arrived.

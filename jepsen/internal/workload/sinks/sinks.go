@@ -32,12 +32,16 @@ func newWorkload(s *stage.Stage) (stage.Workload, error) {
 	return &workload{stage: s, jobs: jobs, aside: map[string]*stream.Topic{}}, err
 }
 
+// keys returns their number. A few events a second for each make sessions that end, and that a late event can bridge. Every shard needs one.
+func (w *workload) keys() int {
+	s := w.stage.Schedule
+	return max(s.Size.Rate*len(s.Topology.Regions())/4, 5*s.Size.Shards)
+}
+
 // Setup implements stage.Workload.
 func (w *workload) Setup(ctx context.Context) (err error) {
-	s, size := w.stage, w.stage.Schedule.Size
-	// A few events a second for each key make sessions that end, and that a late event can bridge. Every shard needs a key.
-	keys := max(size.Rate*len(s.Cluster.DataRegions())/4, 5*size.Shards)
-	w.events, err = stream.New(ctx, s, "sinks-events", stream.Options{Users: keys})
+	s := w.stage
+	w.events, err = stream.New(ctx, s, "sinks-events", stream.Options{Users: w.keys()})
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,8 @@ const (
 	pollEvery = 500 * time.Millisecond
 	// rowsWithin covers `partial`, a takeover, a batch of files, and the pauses between polls.
 	rowsWithin = 8 * time.Second
+	// eventsToNextRow is how many of a key's events in one region nearly always give a row.
+	eventsToNextRow = 10
 	// waitWithin is how long a wait lasts before it is recorded as failed.
 	waitWithin = 10 * time.Second
 )
@@ -37,10 +39,12 @@ type watch struct {
 func (w *workload) watches() (watches []*watch) {
 	// The rows of a global window say nothing of time, and `having` may hide a key's cumulative rows for long.
 	jobs := lists.Filter(w.jobs, func(j *job) bool { return j.window == tumbling || j.window == session })
+	// A due row may be hidden, or its event may lie in a lost region. The key's next row then stands in for it.
+	within := rowsWithin + eventsToNextRow*time.Duration(w.keys())*time.Second/time.Duration(w.stage.Schedule.Size.Rate)
 	for _, j := range jobs {
 		for _, o := range j.outlets {
 			if !slices.ContainsFunc(watches, func(other *watch) bool { return other.kind == o.Kind }) {
-				watches = append(watches, &watch{w.stage, w.events, o.Kind, o.Promise(w.stage.Journal, "", rowsWithin), jobs})
+				watches = append(watches, &watch{w.stage, w.events, o.Kind, o.Promise(w.stage.Journal, "", within), jobs})
 			}
 		}
 	}
