@@ -132,6 +132,8 @@ type Shard struct {
 	now   *leading     // nil while this node does not lead
 	begun clock.Signal // when now is set, and when this node does not lead any more
 	wake  chan struct{}
+
+	handedOn atomic.Int64 // when the node last gave up the leadership for its clock
 }
 
 // New returns a Shard. Run drives it.
@@ -151,6 +153,8 @@ const (
 	joinTries = 20
 	// A region warns after warnAfter refusals to take it in, and again after each warnEvery more.
 	warnAfter, warnEvery = 8, 100
+	// handOnEvery is how often a node with a clock that is not trusted gives up one shard's leadership at most.
+	handOnEvery = 3 * time.Second
 	// removedRest is the pause between checks of whether the region is still removed.
 	removedRest = time.Second
 )
@@ -168,14 +172,25 @@ func (s *Shard) Run(ctx context.Context) {
 	}
 }
 
+// handOn gives the leadership to another node, whose clock may be better. If all clocks were set at once it comes straight back, and
+// without a pause the shard would have no leader for long enough to do any work.
+func (s *Shard) handOn() {
+	now := s.o.Clock.Now()
+	if last := time.Duration(s.handedOn.Load()); last != 0 && now-last < handOnEvery {
+		return
+	}
+	s.handedOn.Store(int64(now))
+	s.stats.distrusted.Add(1)
+	s.logger.Warn("the clock is not trusted: leadership is handed on, and the shard has no part in leases", "error", ErrClock)
+	s.o.Replica.StepDown()
+}
+
 // leadOnce leads, starting from the current record, until a step can't be logged.
 func (s *Shard) leadOnce(ctx context.Context, attempt uint64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !s.o.Clock.Trusted() {
-		s.stats.distrusted.Add(1)
-		s.logger.Warn("the clock is not trusted: leadership is handed on, and the shard has no part in leases", "error", ErrClock)
-		s.o.Replica.StepDown()
+		s.handOn()
 		clock.Sleep(ctx, distrustFor/10)
 		return errors.Join(ErrClock, ctx.Err())
 	}
