@@ -65,6 +65,8 @@ func (b *bucket) serveObject(w http.ResponseWriter, r *http.Request, key string,
 	switch match := r.Header.Get("If-Match"); {
 	case r.Method == http.MethodPut && ((exists && r.Header.Get("If-None-Match") != "") || (match != "" && match != old.etag)):
 		refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
+	case r.Method == http.MethodPut && r.Header.Get("X-Amz-Copy-Source") != "":
+		b.copy(w, key, r.Header.Get("X-Amz-Copy-Source"))
 	case r.Method == http.MethodPut:
 		b.put(w, key, body)
 	case r.Method == http.MethodDelete:
@@ -75,6 +77,18 @@ func (b *bucket) serveObject(w http.ResponseWriter, r *http.Request, key string,
 		w.Header().Set("ETag", old.etag)
 		http.ServeContent(w, r, "", old.modified, bytes.NewReader(old.body))
 	}
+}
+
+func (b *bucket) copy(w http.ResponseWriter, key, source string) {
+	source, _ = url.PathUnescape(source) // a malformed one names no object
+	_, from, _ := strings.Cut(strings.TrimPrefix(source, "/"), "/")
+	o, exists := b.objects[from]
+	if !exists {
+		refuse(w, http.StatusNotFound, "NoSuchKey")
+		return
+	}
+	b.put(w, key, o.body)
+	fmt.Fprint(w, "<CopyObjectResult/>")
 }
 
 func (b *bucket) serveUpload(w http.ResponseWriter, r *http.Request, key string, body []byte) {
