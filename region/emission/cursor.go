@@ -58,11 +58,25 @@ type cursor struct {
 	Sent  int64  // the window end up to which batches have gone
 	Count uint64 // the number of corrections
 	Read  uint64 // see recordsRead
+	// A topic that appends each row once may have rows that the outbox does not account for: in the windows of Unaccounted from before
+	// the cursors went back, and in those of Vanished because they are gone. Only a cursor that Tells has these.
+	Unaccounted, Vanished windowsUpTo
 	// Beginning is Config.Beginning for a regional job, and otherwise 0.
 	Beginning uint64
 	// Extent is that of an emit.Watched outlet, or "". Only a cursor that Tells has one.
 	Extent string
 }
+
+// windowsUpTo is the windows up to some end. The zero value has none.
+type windowsUpTo uint64
+
+// endingBy returns the windows that end at a time or before.
+func endingBy(end int64) windowsUpTo { return windowsUpTo(end) + 1<<63 }
+
+func (w windowsUpTo) has(end int64) bool { return endingBy(end) <= w }
+
+// appendedMark stands before a cursor's Unaccounted and Vanished, if it has either.
+const appendedMark = " ? "
 
 // extentMark stands before a cursor's Extent. Builds that do not know of it ignore what follows the fields of Tells.
 const extentMark = " ~ "
@@ -108,6 +122,9 @@ func (c cursor) String() string {
 	}
 	if c.Tells {
 		s += fmt.Sprintf("%s%d %d %d", tellsMark, c.Sent, c.Count, c.Read)
+		if c.Unaccounted != 0 || c.Vanished != 0 {
+			s += fmt.Sprintf("%s%x %x", appendedMark, c.Unaccounted, c.Vanished)
+		}
 		if c.Extent != "" {
 			s += extentMark + c.Extent
 		}
@@ -127,6 +144,12 @@ func parseCursor(s string) (c cursor, err error) {
 		}
 	}
 	plain, c.Extent, _ = strings.Cut(plain, extentMark)
+	plain, appended, _ := strings.Cut(plain, appendedMark)
+	if appended != "" {
+		if _, err := fmt.Sscanf(appended, "%x %x", &c.Unaccounted, &c.Vanished); err != nil {
+			return c, fmt.Errorf("cursor %q: %w", s, err)
+		}
+	}
 	plain, told, _ := strings.Cut(plain, tellsMark)
 	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")
@@ -240,6 +263,9 @@ func resumePoint(st *shard.State, g *shard.OutletView, found []string) (c cursor
 	next := cursor{Epoch: uint64(st.Epoch()), Member: mine, N: o.Last, Index: st.Index}
 	if o.Open != nil {
 		next.N--
+	}
+	if last != nil {
+		next.Unaccounted, next.Vanished = last.Unaccounted, last.Vanished
 	}
 	forgotten := last != nil && last.Member == mine && (last.N > o.Last || last.Index > st.Index)
 	next.Behind = forgotten || last != nil && last.Member == mine && last.Behind

@@ -26,6 +26,7 @@ const (
 	claim                     // open the outlet, and read its cursor
 	release                   // close the outlet, so that the next claim checks the sink again
 	renewCursor               // write the cursor again
+	readTopics                // that append each row once
 	openBatch                 // propose a plan
 	sendBatch                 // write and commit the open batch
 	closeBatch                // record that the sink has it
@@ -61,6 +62,7 @@ type situation struct {
 	renewEvery   time.Duration // how long the sink's cursor may go without being written
 	mustFence    bool          // see runner.mustFence
 	awaitsSharer bool          // see runner.awaitsSharer
+	mustRead     bool          // see runner.mustReadTopics
 
 	othersSentMore bool // another region has told of rows that the outbox does not know
 	mayRetract     bool // the dirty rows have room for retractHidden
@@ -104,6 +106,8 @@ func (s *situation) decide() action {
 		return action{verb: closeBatch, pause: s.doneIn()}
 	case !o.Void && s.awaitsSharer:
 		return action{verb: wait, pause: handoverPause}
+	case s.mustRead && !o.Void:
+		return action{verb: readTopics}
 	case o.Open != nil && s.g.Fed():
 		return action{verb: sendBatch}
 	case o.Open == nil && repair.verb != wait:

@@ -2,6 +2,7 @@ package emission
 
 import (
 	"hash/maphash"
+	"maps"
 	"slices"
 	"sync"
 
@@ -13,20 +14,26 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// maxNames bounds a nameSet. A name that finds no room costs a repeated row at worst.
+// maxNames bounds a nameSet. A name that finds no room costs a repeated row, or another read of a topic.
 const maxNames = 1 << 19
 
-// nameSet holds hashes of the rows that batches have sent since a survey began. It is safe for concurrent use.
+// nameSet holds hashes of rows, such as those that batches have sent since a survey began. It is safe for concurrent use.
 type nameSet struct {
 	partial int64 // the cursor at that time
-	seed    maphash.Seed
 
 	mu     sync.Mutex
 	hashes map[uint64]struct{}
 }
 
+func newNameSet(partial int64) *nameSet {
+	return &nameSet{partial: partial, hashes: map[uint64]struct{}{}}
+}
+
+// namesSeed is shared, so that sets can be merged.
+var namesSeed = maphash.MakeSeed()
+
 func (s *nameSet) hash(n *repair.Name) uint64 {
-	return maphash.Comparable(s.seed, [3]uint64{uint64(n.Start), uint64(min(n.End, outbox.GlobalEnd)), maphash.Bytes(s.seed, n.Key)})
+	return maphash.Comparable(namesSeed, [3]uint64{uint64(n.Start), uint64(min(n.End, outbox.GlobalEnd)), maphash.Bytes(namesSeed, n.Key)})
 }
 
 func (s *nameSet) add(n repair.Name) {
@@ -42,6 +49,20 @@ func (s *nameSet) has(n *repair.Name) bool {
 	defer s.mu.Unlock()
 	_, ok := s.hashes[s.hash(n)]
 	return ok
+}
+
+// merge adds the names of a set that nobody else uses.
+func (s *nameSet) merge(other *nameSet) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.Copy(s.hashes, other.hashes)
+}
+
+// isFull reports whether the set may lack names that were added.
+func (s *nameSet) isFull() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.hashes) >= maxNames
 }
 
 // addDirty adds the rows that a batch is about to send.
@@ -78,7 +99,7 @@ type watchers struct {
 func (w *watchers) add(partial int64) *nameSet {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := &nameSet{partial: partial, seed: maphash.MakeSeed(), hashes: map[uint64]struct{}{}}
+	s := newNameSet(partial)
 	w.sets = append(w.sets, s)
 	return s
 }

@@ -41,6 +41,9 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	if (sent > o.MayHaveShown() && !o.PendingRepair.Unsure) || e.forgotten(st, o) {
 		c.Causes |= outbox.OldState
 	}
+	if e.last == nil && o.Last > 0 && looksUp(g) { // a part of a split shard has no cursor, and its rows may have been sent after the savepoint
+		c.Causes |= outbox.OldState
+	}
 	if o.PendingRepair.Unsure {
 		c.Causes |= outbox.NewOwner
 		c.Shown = e.told

@@ -49,6 +49,7 @@ type runner struct {
 	memory
 	shortcuts
 	repairing
+	appending
 	guessing
 	trouble
 	ended bool              // the region does not emit the job, and nothing of it is on its way
@@ -101,6 +102,12 @@ type repairing struct {
 	lastWhy  string   // what the last pass could not read
 	chase    chase
 	replay   replay
+}
+
+// appending is what a runner knows of topics that append each row once.
+type appending struct {
+	appended         *appended // nil until they are read
+	batchNeedsTopics bool      // the last try of a batch has ended for want of that
 }
 
 // guessing takes the place of repairs before format.Repair, and for sinks that can't be read.
@@ -159,6 +166,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 		r.outlet.Close()
 		r.orders.close()
 		r.dropPass()
+		r.dropAppended()
 		r.publish(nil)
 		r.setWaitReason(nil)
 		st := e.c.Replica.State()
@@ -245,6 +253,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
+	s.mustRead = r.mustReadTopics(g)
 	s.ahead, s.behind = r.lookAhead(st, g, now)
 	if paced, ok := r.outlet.Sink().(emit.MinInterval); ok {
 		s.minInterval = paced.MinInterval()
@@ -285,6 +294,7 @@ func (r *runner) end(ctx context.Context, g *shard.OutletView) bool {
 	}
 	r.ended = true
 	r.dropPass()
+	r.dropAppended()
 	r.outlet.Close()
 	return true
 }
@@ -359,6 +369,8 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView,
 		r.outlet.Close()
 	case renewCursor:
 		return r.probe(ctx, st, g)
+	case readTopics:
+		return r.readTopics(ctx, g)
 	case openBatch:
 		return r.openBatch(ctx, g, a.plan)
 	case sendBatch:

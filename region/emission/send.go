@@ -108,9 +108,7 @@ func (r *runner) batch(ctx context.Context) error {
 		defer r.reportBatch(w, began)
 		w.exposed, w.has = r.exposed == g.Outbox.Last, r.sinkHas(snap.State, g)
 		arrived := snap.Arrived(g.StageView, r.measuredUpTo())
-		if err := w.writeRows(snap); err != nil {
-			r.retracted = nil // it has those of this batch
-			r.outlet.Close()
+		if written, err := r.writeBatch(w, snap); !written {
 			return err
 		}
 		r.scanning, r.last = w.scanning, lastBatch{}
@@ -264,6 +262,10 @@ type writer struct {
 	origin   origin // of the gathered rows
 	calendar *calendar
 	rebuilds bool // the calendar lacks rows that the batch releases
+	// New rows of the doubtful windows are looked up in appended, which may be nil. vanishing has the rows that the batch finds gone.
+	doubtful  windowsUpTo
+	appended  *appended
+	vanishing *nameSet
 	*rowBuffer
 	sent       int
 	lastWindow int // rows of the last window of the plan that has any
@@ -466,7 +468,11 @@ func (w *writer) prefetchCursor() {
 
 // write hands what was gathered to the outlet.
 func (w *writer) write() error {
-	if err := w.compare(); err != nil || len(w.rows) == 0 {
+	err := w.compare()
+	if err == nil {
+		err = w.skipAppended()
+	}
+	if err != nil || len(w.rows) == 0 {
 		w.reset()
 		return err
 	}

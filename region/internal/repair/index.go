@@ -1,0 +1,88 @@
+package repair
+
+import (
+	"slices"
+)
+
+// Index finds the versions of a target by name. They lie on disk, and memory holds one name for each block of them. It must be closed.
+type Index struct {
+	spool  Spool
+	blocks []indexBlock
+
+	// The last block that was read, since names mostly come in order.
+	cached  int
+	entries []Entry
+}
+
+type indexBlock struct {
+	first Entry
+	run   Run
+}
+
+// NewIndex drains a Sorter that has only versions, in the order ByWindow.
+func NewIndex(dir string, versions *Sorter) (*Index, error) {
+	x := &Index{spool: Spool{Dir: dir}, cached: -1}
+	var first *Entry
+	endBlock := func() {
+		x.blocks = append(x.blocks, indexBlock{*first, *x.spool.Cut()})
+		first = nil
+	}
+	err := versions.Drain(func(e *Entry) error {
+		if first == nil {
+			first = new(*e)
+			first.Key = slices.Clone(e.Key)
+		}
+		err := x.spool.Add(e)
+		if len(x.spool.blocks) > 0 {
+			endBlock()
+		}
+		return err
+	})
+	if err != nil {
+		x.Close()
+		return nil, err
+	}
+	if first != nil {
+		endBlock()
+	}
+	return x, nil
+}
+
+// Find returns the version of a name, or nil. It is valid until the next call.
+func (x *Index) Find(n Name) (*Entry, error) {
+	want := &Entry{Name: n, Kind: Version}
+	i, isFirst := slices.BinarySearchFunc(x.blocks, want, func(b indexBlock, e *Entry) int { return ByWindow(&b.first, e) })
+	switch {
+	case isFirst:
+		return &x.blocks[i].first, nil
+	case i == 0:
+		return nil, nil
+	}
+	if err := x.load(i - 1); err != nil {
+		return nil, err
+	}
+	i, found := slices.BinarySearchFunc(x.entries, want, func(a Entry, b *Entry) int { return ByWindow(&a, b) })
+	if !found {
+		return nil, nil
+	}
+	return &x.entries[i], nil
+}
+
+func (x *Index) load(block int) error {
+	if x.cached == block {
+		return nil
+	}
+	x.cached, x.entries = -1, x.entries[:0]
+	for run := x.blocks[block].run; run.More(); {
+		e, err := run.Next()
+		if err != nil {
+			return err
+		}
+		x.entries = append(x.entries, e)
+	}
+	x.cached = block
+	return nil
+}
+
+// Close frees the file.
+func (x *Index) Close() { x.spool.Close() }
