@@ -2,8 +2,11 @@ package random
 
 import (
 	"cmp"
+	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,6 +47,14 @@ func (s *spec) parseRecord(r stream.Record) (parsed record, err error) {
 		parsed.row, err = s.parseRow(r.Value)
 	}
 	return parsed, err
+}
+
+// isGlobal reports whether a flat row comes from a global stage, such as the one that settles a script's primary key. Its rows never say
+// that they are complete, although it reads only closed windows. The header `row` begins with the bounds of the row's window.
+func (r record) isGlobal() bool {
+	name, err := base64.RawURLEncoding.DecodeString(r.Headers["row"])
+	start, _ := binary.Varint(name)
+	return err == nil && start == math.MinInt64
 }
 
 // parseCorrection parses a record of watershed-rejected.
@@ -102,7 +113,7 @@ func (s sinks) judgeStream(topic []record) error {
 	for _, r := range topic {
 		before, repeated := last[r.version.ID]
 		last[r.version.ID] = r
-		if s.windowed && s.waits && !r.version.Retracted && !r.version.Rank.Complete {
+		if s.windowed && s.waits && !r.version.Retracted && !r.version.Rank.Complete && !r.isGlobal() {
 			return stream.Violates(verdict.Output, "a row is not complete, though the job waits for all regions", r.String())
 		}
 		if !repeated || r.version.Sweep {
