@@ -228,7 +228,7 @@ const (
 const feedWithin = 2 * time.Second
 
 // feedGrace returns how much longer it waits once it has read the records. A row that reached the last stage after the repair has
-// begun would be sent unread, and only a topic of appends can't tell that from a new row.
+// begun would be sent unread, and only a topic of appends can't tell that from a new row, unless batches look their rows up in it.
 func feedGrace(g *shard.OutletView) time.Duration {
 	if outbox.Sweeps(g.Spec) && g.Spec.Computed == nil && g.Plan.Emit.AppendTopics() != nil && sinks.KindOf(g.Outbox.Outlet).Watched {
 		return feedWithin

@@ -417,7 +417,7 @@ func (s *survey) found(n *repair.Name, v repair.Verdict) error {
 	if len(s.examples) < maxExamples {
 		s.examples = append(s.examples, verdictNames[v]+": "+describe(s.g.Spec, n))
 	}
-	if s.dry {
+	if s.dry || (s.sink.Once && v == repair.Extra && s.mayStillCome(n)) {
 		return nil
 	}
 	difference := repair.Entry{Name: *n}
@@ -429,6 +429,12 @@ func (s *survey) found(n *repair.Name, v repair.Verdict) error {
 		difference.Revision = onceDifferent
 	}
 	return s.keep(&difference)
+}
+
+// mayStillCome reports whether the shard may lack a row only because it is catching up. To reject such a row as removed would be the
+// last word on it: a later pass finds it equal to the appended one.
+func (s *survey) mayStillCome(n *repair.Name) bool {
+	return n.End > s.g.Watermark && !s.g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)
 }
 
 // The Revision of a difference says what a sink that appends each row once has of it. Among several such sinks, the highest counts.

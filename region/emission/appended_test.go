@@ -1,0 +1,146 @@
+package emission
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+// onceTopic makes the sink of a deliveryBench a topic that can be read back.
+type onceTopic struct {
+	*deliveryBench
+	earlier []job.Row // that the bench has taken
+	reads   int
+	down    error
+}
+
+func newOnceTopic(t *testing.T, body string) *onceTopic {
+	o := &onceTopic{deliveryBench: newDeliveryBench(t, body, onceSink)}
+	o.elect()
+	return o
+}
+
+func (o *onceTopic) elect() {
+	o.runner = New(Config{Replica: o.machine, Sinks: o, Others: o}).newRunner(outletID{o.id, job.KafkaKind}, "counts")
+	o.runner.e.beside = func(ctx context.Context, run func(context.Context)) func() {
+		run(ctx)
+		return func() {}
+	}
+}
+
+func (o *onceTopic) Read(context.Context, emit.Spec) (emit.Target, error) { return o, o.down }
+func (o *onceTopic) History() bool                                        { return true }
+func (o *onceTopic) Close()                                               {}
+
+func (o *onceTopic) Scan(_ context.Context, _ int64, see func(*emit.Held) error) error {
+	o.reads++
+	for _, row := range append(o.earlier, o.committed...) {
+		if row.Change != rows.Added || row.Hidden {
+			continue
+		}
+		if err := see(&emit.Held{Row: row, Sum: uint64(row.Values[0].Int())}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *onceTopic) Expect(_ context.Context, list []job.Row) (expected []emit.Expected, err error) {
+	for _, row := range list {
+		expected = append(expected, emit.Expected{Sum: uint64(row.Values[0].Int()), Kept: true})
+	}
+	return expected, nil
+}
+
+// work lets the runner step until it rests or fails.
+func (o *onceTopic) work() error {
+	for r := o.runner; ; {
+		fed := o.feed(o.id)
+		r.hurry()
+		st, g := o.State(), o.generation()
+		a := r.observe(st, g).decide()
+		if a.verb == wait && !fed {
+			return nil
+		}
+		a.pause = 0
+		if err := r.step(o.t.Context(), st, g, a); err != nil {
+			return err
+		}
+	}
+}
+
+func (o *onceTopic) want(when string, want ...string) {
+	o.t.Helper()
+	if err := o.work(); err != nil {
+		o.t.Fatal(err)
+	}
+	o.earlier = append(o.earlier, o.committed...)
+	o.deliveryBench.want(when, want...)
+}
+
+func TestARowThatTheTopicHasIsNotAppendedWhenItArrivesAfterTheRepair(t *testing.T) {
+	for _, newLeader := range []bool{false, true} {
+		lost := newOnceTopic(t, appendOnlyJobs["a select"])
+		lost.put("a", 100, 0, 7, 1)
+		lost.want("at first", "1")
+		lost.put("b", 100, 0, 7, 2)
+		lost.want("then", "2")
+		if lost.reads != 0 {
+			t.Errorf("without a fault the topic is read %d times", lost.reads)
+		}
+
+		old := newOnceTopic(t, appendOnlyJobs["a select"])
+		old.cursor, old.earlier = lost.cursor, lost.earlier
+		old.put("a", 100, 0, 7, 1)
+		old.put("a", 110, 2, 0, 0) // so it has as many records as the cursor tells of
+		old.want("from old disks")
+		if newLeader {
+			old.elect()
+		}
+		old.put("b", 100, 0, 7, 2)
+		old.put("b", 101, 0, 7, 3)
+		old.want("when the other region is back", "3")
+	}
+}
+
+func TestARowThatVanishesAndExistsAgainIsACorrection(t *testing.T) {
+	for _, newLeader := range []bool{false, true} {
+		b := newOnceTopic(t, summing+`, window: {tumbling: 100ms}, having: "n > 0"`)
+		b.put("a", 50, 0, 7, 5)
+		b.put("a", 500, 2, 0, 0)
+		b.setIdle("b")
+		b.want("at first", "5")
+		for _, key := range []int{7, 8} { // the second row is appended after the topic was read
+			b.put("b", 60, 0, key, -5)
+			b.want("when it vanishes", "gone corrected")
+			if newLeader {
+				b.elect()
+			}
+			b.put("b", 60, 0, key, 5)
+			b.want("when it exists again", "5 corrected")
+			b.put("b", 60, 0, key+1, 5)
+			b.want("of another row", "5")
+		}
+	}
+}
+
+func TestRowsWaitAndSaySoWhileATopicThatMayHaveThemCannotBeRead(t *testing.T) {
+	b := newOnceTopic(t, summing+`, window: {tumbling: 100ms}, having: "n > 0"`)
+	b.put("a", 50, 0, 7, 5)
+	b.put("a", 500, 2, 0, 0)
+	b.setIdle("b")
+	b.want("at first", "5")
+	b.put("b", 60, 0, 7, -5)
+	b.want("when it vanishes", "gone corrected")
+	b.down = errGone
+	b.put("b", 60, 0, 8, 1)
+	if err := b.work(); !errors.Is(err, errReadingTopic) || len(b.committed) > 0 || len(b.runner.e.Waits()) != 1 {
+		t.Fatalf("the sink has got %d rows, and the runner says %v, %v", len(b.committed), err, b.runner.e.Waits())
+	}
+	b.down = nil
+	b.want("when it can be read", "1")
+}
