@@ -96,8 +96,12 @@ func TestARowThatTheTopicHasIsNotAppendedWhenItArrivesAfterTheRepair(t *testing.
 		old := newOnceTopic(t, appendOnlyJobs["a select"])
 		old.cursor, old.earlier = lost.cursor, lost.earlier
 		old.put("a", 100, 0, 7, 1)
-		old.put("a", 110, 2, 0, 0) // so it has as many records as the cursor tells of
+		old.put("a", 5000, 2, 0, 0) // it now has as many records as the cursor tells of, and closes the slice
+		old.setIdle("b")
 		old.want("from old disks")
+		if pending := old.generation().Outbox.PendingRepair; pending.Lacks() {
+			t.Fatalf("the repair has not ended: %+v", pending)
+		}
 		if newLeader {
 			old.elect()
 		}
