@@ -21,6 +21,8 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
+const oldDisksFault = "old-disks"
+
 var diskFaults = []Kind{
 	{Name: "power-loss", About: "SIGKILL, and what was not synced is gone or torn",
 		harm: kills, Needs: Mounts, weight: 3, plan: (*planner).anyNodes, play: powerLoss},
@@ -43,7 +45,7 @@ var diskFaults = []Kind{
 	{Name: "old-disk", About: "a node comes back on a copy of its disk from before its last start",
 		harm: sickens, alone: true, final: true,
 		takes: spareNode, plan: (*planner).spareNode, play: oldDisk},
-	{Name: "old-disks", About: "a region comes back on copies of its disks that are `by` old, perhaps cut off from `to`", weight: 3, alone: true, final: true,
+	{Name: oldDisksFault, About: "a region comes back on copies of its disks that are `by` old, perhaps cut off from `to`", weight: 3, alone: true, final: true,
 		takes: oneRegion, by: span, plan: planOldDisks, before: (*act).copyDisks, play: oldDisks},
 }
 

@@ -94,6 +94,11 @@ func Reshapes(s schedule.Schedule) bool {
 	})
 }
 
+// CopiesDisks reports whether a step of a schedule brings a region back on old disks.
+func CopiesDisks(s schedule.Schedule) bool {
+	return slices.ContainsFunc(s.Steps, func(step schedule.Step) bool { return step.Fault == oldDisksFault })
+}
+
 // Check refuses a schedule with a step that can't be played.
 func Check(s schedule.Schedule) error {
 	if most := len(s.Topology.Unused()); Spares(s) > most {

@@ -102,19 +102,37 @@ func (a *act) replaceOwner() error {
 	}
 	forced := !a.takesOver()
 	a.update(func(f *journal.Fault) { f.Forced = forced })
-	left := make([]uint32, a.stage.Cluster.Shards)
-	for i := range left {
-		left[i] = uint32(i)
-	}
 	err := a.await(verdict.Service, "another region is to serve all shards", func(ctx context.Context) error {
 		if forced {
-			errs := lists.Concurrently(left, func(shard uint32) error { return a.force(ctx, others[0], shard) })
-			left = lists.Filter(left, func(shard uint32) bool { return errs[slices.Index(left, shard)] != nil })
+			if err := a.leaveOut(ctx, lost, others[0]); err != nil {
+				return err
+			}
 		}
 		return a.served(ctx, others, false)
 	})
 	a.saw(err == nil, "all shards are served without %s", lost.Name)
 	return err
+}
+
+// leaveOut forces the shards of which a lost region is still a member. For some seconds after the loss a force is refused, or changes nothing.
+func (a *act) leaveOut(ctx context.Context, lost, to *cluster.Region) error {
+	shards := make([]int, a.stage.Cluster.Shards)
+	for i := range shards {
+		shards[i] = i
+	}
+	return errors.Join(lists.Concurrently(shards, func(shard int) error {
+		isMember := func() bool {
+			view, err := a.ownership(ctx, to, shard)
+			return err != nil || slices.ContainsFunc(view.GetMembers(), func(m *watershedv1.OwnershipMember) bool { return m.GetRegion() == lost.Name })
+		}
+		if !isMember() {
+			return nil
+		}
+		if err := a.force(ctx, to, uint32(shard)); isMember() {
+			return errors.Join(fmt.Errorf("shard %d has not left %s out", shard, lost.Name), err)
+		}
+		return nil
+	})...)
 }
 
 func (a *act) force(ctx context.Context, to *cluster.Region, shard uint32) error {

@@ -162,7 +162,25 @@ func (p *Play) setUp(ctx context.Context) error {
 	if err := errors.Join(lists.Concurrently(p.workloads, func(w stage.Workload) error { return w.Setup(ctx) })...); err != nil {
 		return fmt.Errorf("set up the workloads: %w", err)
 	}
-	return p.startMirrors(ctx)
+	return errors.Join(p.checkpoint(ctx), p.startMirrors(ctx))
+}
+
+// checkpoint has each region make its first checkpoint, if it keeps any. A copy of the disks from before that could not be told from
+// a region that was wiped.
+func (p *Play) checkpoint(ctx context.Context) error {
+	if p.stage.Bucket == "" || !nemesis.CopiesDisks(p.o.Schedule) {
+		return nil
+	}
+	for _, r := range p.stage.Cluster.DataRegions() {
+		c, err := p.stage.Client(r.Nodes)
+		if err == nil {
+			err = stage.Retry(ctx, func() error { _, err := c.Checkpoint(ctx, ""); return err })
+		}
+		if err != nil {
+			return fmt.Errorf("the first checkpoint of %s: %w", r.Name, err)
+		}
+	}
+	return nil
 }
 
 // load runs the workloads through the faults, until the deployment has recovered. It reports whether it has.

@@ -1,6 +1,7 @@
 package random
 
 import (
+	"maps"
 	"cmp"
 	"encoding/base64"
 	"encoding/binary"
@@ -112,6 +113,9 @@ func (s sinks) judgeStream(topic []record) error {
 	last := map[versions.ID]record{}
 	for _, r := range topic {
 		before, repeated := last[r.version.ID]
+		if r.version.Retracted { // it takes the sessions within it too, so those that remain must come again
+			maps.DeleteFunc(last, func(id versions.ID, _ record) bool { return isWithin(id, r.version.ID) })
+		}
 		last[r.version.ID] = r
 		if s.windowed && s.waits && !r.version.Retracted && !r.version.Rank.Complete && !r.isGlobal() {
 			return stream.Violates(verdict.Output, "a row is not complete, though the job waits for all regions", r.String())
@@ -124,6 +128,10 @@ func (s sinks) judgeStream(topic []record) error {
 		}
 	}
 	return nil
+}
+
+func isWithin(inner, outer versions.ID) bool {
+	return inner.Key == outer.Key && outer.Start <= inner.Start && inner.End <= outer.End
 }
 
 // breach returns the rule that a record breaks after an earlier one of its row, or "".
