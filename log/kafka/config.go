@@ -45,7 +45,8 @@ type Config struct {
 	// TransactionTimeout is when the cluster ends a transaction whose writer is gone. Default: 5 minutes.
 	TransactionTimeout time.Duration `yaml:"transaction_timeout,omitempty"`
 
-	login sasl.Mechanism // set by Dial, so that all connections of a Client share the credentials that one of them has fetched
+	login       sasl.Mechanism // set by Dial, so that all connections of a Client share the credentials that one of them has fetched
+	connections *connections   // set by Dial too
 }
 
 // SASL says how a client logs in. Secrets are read again for each connection, and whenever a broker asks for them again.
@@ -102,8 +103,9 @@ func (c Config) String() string {
 	return s
 }
 
-// prepare validates the configuration, and sets its login.
+// prepare validates the configuration, and sets its login and its connections.
 func (c *Config) prepare() error {
+	c.connections = newConnections(*c)
 	err := c.Validate()
 	if err == nil && c.SASL != nil {
 		c.login, err = c.SASL.mechanism()
@@ -119,6 +121,7 @@ func (c Config) options() ([]kgo.Opt, error) {
 		kgo.SeedBrokers(c.Brokers...),
 		kgo.ClientID(id),
 		kgo.DialTimeout(dialTimeout),
+		kgo.Dialer(c.connections.Dial),
 		kgo.MetadataMinAge(metadataAge),
 		kgo.MetadataMaxAge(time.Minute),
 	}
@@ -126,7 +129,6 @@ func (c Config) options() ([]kgo.Opt, error) {
 		if err := c.TLS.Check(); err != nil {
 			return nil, fmt.Errorf("tls: %w", err)
 		}
-		opts = append(opts, kgo.Dialer(c.TLS.Dial))
 	}
 	if c.login != nil {
 		opts = append(opts, kgo.SASL(c.login))

@@ -29,11 +29,7 @@ type throttledConn struct {
 
 // dialThrottled opens a throttled connection.
 func (c Config) dialThrottled(ctx context.Context, network, address string) (net.Conn, error) {
-	dial := (&net.Dialer{Timeout: dialTimeout}).DialContext
-	if c.TLS != nil {
-		dial = c.TLS.Dial
-	}
-	conn, err := dial(ctx, network, address)
+	conn, err := c.connections.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,46 @@
+package kafka
+
+import (
+	"context"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestASilentConnectionTakesOnlyTheOtherSilentOnesWithIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		waited time.Duration
+		want   bool // the idle one is closed
+	}{"given up as silent": {silentAfter, true}, "cancelled early": {silentAfter / 2, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			all, brokers := newConnections(Config{}), map[string]net.Conn{}
+			dial := func(name, address string) net.Conn {
+				near, far := net.Pipe()
+				brokers[name], all.dial = far, func(context.Context, string, string) (net.Conn, error) { return near, nil }
+				go io.Copy(io.Discard, far)
+				t.Cleanup(func() { far.Close() })
+				conn, _ := all.Dial(t.Context(), "tcp", address)
+				return conn
+			}
+			isClosed := func(conn net.Conn) bool {
+				_, err := conn.Write([]byte{0})
+				return err != nil
+			}
+			asking, idle, busy, elsewhere := dial("asking", "a:1"), dial("idle", "a:1"), dial("busy", "a:1"), dial("elsewhere", "b:1")
+			time.Sleep(time.Second)
+			asking.Write([]byte{0})
+			time.Sleep(c.waited)
+			go brokers["busy"].Write([]byte{0})
+			busy.Read(make([]byte, 1))
+			later := dial("later", "a:1")
+
+			asking.Close()
+			synctest.Wait()
+			if isClosed(idle) != c.want || isClosed(busy) || isClosed(elsewhere) || isClosed(later) {
+				t.Errorf("%s: closed are idle %t, busy %t, elsewhere %t, later %t", name, isClosed(idle), isClosed(busy), isClosed(elsewhere), isClosed(later))
+			}
+		})
+	}
+}
