@@ -44,7 +44,7 @@ func newFlags() *flags {
 	f.StringSliceVar(&f.faults, "nemesis", nil, "a `list` of faults to choose from, or none (default all that this machine allows)")
 	f.StringSliceVar(&f.servers, "servers", nil, "a `list` of real servers for all schedules: kafka, postgres, s3, valkey, pulsar, iceberg, mirror, archive, or none "+
 		"(default by the seed: those that are installed, but not pulsar and iceberg)")
-	f.DurationVar(&o.Choices.Length, "length", schedule.UsualLength, "how long the faults of each schedule go on (with --simulate the default is 15s)")
+	f.DurationVar(&o.Choices.Length, "length", schedule.UsualLength, "how long the faults of each schedule go on (with --simulate the default is 10s)")
 	f.IntVar(&o.Choices.Rate, "rate", schedule.Usual.Rate, "the `number` of records or calls a second, in each workload (with --simulate the default is 4)")
 	f.IntVar(&o.Choices.Jobs, "jobs", 0, "the `number` of jobs in the workload windows (default by the seed)")
 	f.IntVar(&o.Choices.Partitions, "partitions", 0, "the `number` of partitions of each topic (default by the seed)")
@@ -159,9 +159,9 @@ func (f *flags) readSimulation() error {
 }
 
 // The defaults of --rate, --length and --topology in the simulator. Many small schedules find more than few large ones.
-const simulatedRate, simulatedLength = 4, 15 * time.Second
+const simulatedRate, simulatedLength = 4, 10 * time.Second
 
-var simulatedTopologies = []string{"2x1w", "2x1w", "2x1w", "2x1w", "3x1", "3x1", "2x1", "2x1", "1x3", "2x3w"}
+var simulatedTopologies = []string{"2x1w", "2x1w", "2x1w", "2x1w", "2x1w", "2x1w", "2x1", "2x1", "2x1", "3x1", "1x3", "2x3w"}
 
 func (f *flags) readChoices() error {
 	c := &f.o.Choices

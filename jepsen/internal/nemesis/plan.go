@@ -111,17 +111,27 @@ func WithUpgrade(s schedule.Schedule) schedule.Schedule {
 
 func (p *planner) long() time.Duration { return p.outlasts + p.between(2*time.Second, 5*time.Second) }
 
-// timeouts are the product's, each as often as seeds choose it: probes, leases, Raft and unreachable regions, idle partitions and
-// requests to Kafka, and reports of stalls.
-var timeouts = []time.Duration{
-	400 * time.Millisecond, 400 * time.Millisecond, time.Second, time.Second, 2 * time.Second, 3 * time.Second, 3 * time.Second, 3 * time.Second,
-	5 * time.Second, 5 * time.Second, 10 * time.Second, 10 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
+// timeouts are the product's, with the percentage of the faults that last about as long.
+var timeouts = []struct {
+	after   time.Duration
+	percent int
+}{
+	{400 * time.Millisecond, 15}, // probes, and `partial`
+	{time.Second, 15},            // leases
+	{2 * time.Second, 10},        // handovers
+	{3 * time.Second, 20},        // Raft, and unreachable regions and logs
+	{5 * time.Second, 17},        // idle partitions, and sources without progress
+	{10 * time.Second, 20},       // requests to Kafka
+	{30 * time.Second, 3},        // reports of stalls, and the longest pause between retries
 }
 
 // length lies just below or above a timeout.
 func (p *planner) length() time.Duration {
-	timeout := timeouts[p.random.IntN(len(timeouts))]
-	return p.between(timeout*3/4, timeout*5/4)
+	i := 0
+	for left := p.random.IntN(100); left >= timeouts[i].percent; i++ {
+		left -= timeouts[i].percent
+	}
+	return p.between(timeouts[i].after*3/4, timeouts[i].after*5/4)
 }
 
 func (p *planner) between(least, most time.Duration) time.Duration {

@@ -59,7 +59,7 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	}
 	switch {
 	case len(s.Workloads) > 0:
-	case c.Small && random(9).IntN(5) > 0, c.allFaults(func(k nemesis.Kind) bool { return k.Needs == nemesis.Jobs }):
+	case c.Small && random(9).IntN(10) > 0, c.allFaults(func(k nemesis.Kind) bool { return k.Needs == nemesis.Jobs }):
 		s.Workloads = []string{workload.Random}
 	default:
 		s.Workloads = c.drawWorkloads(random(4), random(8).IntN(5) == 0)
@@ -94,7 +94,7 @@ func (c Choices) allFaults(match func(nemesis.Kind) bool) bool {
 	return len(c.Faults) > 0 && lists.All(c.Faults, match)
 }
 
-// drawWorkloads chooses two or three, or one less for a small schedule. They are elastic if that is wished, or if the named servers or faults need it.
+// drawWorkloads chooses two or three, or one for a small schedule. They are elastic if that is wished, or if the named servers or faults need it.
 func (c Choices) drawWorkloads(r *rand.Rand, elastic bool) []string {
 	all := workload.Fitting(c.Servers)
 	mirrors := c.AllServers && (slices.Contains(c.Servers, schedule.Mirror) || slices.Contains(c.Servers, schedule.Archive))
@@ -104,7 +104,7 @@ func (c Choices) drawWorkloads(r *rand.Rand, elastic bool) []string {
 	count := 2 + r.IntN(2)
 	if c.Small {
 		all = lists.Filter(all, workload.IsSimulated)
-		count--
+		count = 1
 	}
 	chosen := r.Perm(len(all))[:min(count, len(all))]
 	slices.Sort(chosen)

@@ -107,7 +107,7 @@ func (g Guest) run(seed uint64, f func()) (history string, err error) {
 		defer pprof.StopCPUProfile()
 	}
 	vfs.Default = withoutLocks{vfs.Default}
-	settings := Settings{Seed: seed, Shuffle: 4, Slack: 200 * time.Microsecond, Headroom: 128 << 20, MaxHeap: sandbox.MaxSimulatedHeap,
+	settings := Settings{Seed: seed, Shuffle: 4, Slack: 200 * time.Microsecond, Headroom: 256 << 20, MaxHeap: sandbox.MaxSimulatedHeap,
 		LogSwitches: os.Getenv(sandbox.SwitchesEnv) != ""}
 	switches, hash := g.Runtime.Run(settings, func() {
 		kernel.Boot(g.Runtime, network.Clients, g.program)
