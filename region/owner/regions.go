@@ -40,10 +40,15 @@ func (x *Exchange) hello(id keyspace.ShardID) *peerv1.Hello {
 	return hello
 }
 
+// Admission is an owner's response to a region that asks to be taken in.
+type Admission struct {
+	As     election.MemberID
+	Stands election.Position // up to which the region's log is confirmed; 0 for nowhere
+	Epoch  election.Epoch    // the owner's; 0 if it does not tell
+}
+
 // Join implements Regions: it asks one region after the other.
-func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead election.MemberID, held []election.EntryID) (
-	as election.MemberID, stands election.Position, err error,
-) {
+func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead election.MemberID, held []election.EntryID) (_ Admission, err error) {
 	in := &peerv1.JoinRequest{Hello: x.hello(id), Instead: uint32(instead)}
 	for _, m := range held {
 		in.Held = append(in.Held, &peerv1.OwnMark{Epoch: uint64(m.Epoch), Position: uint64(m.Position)})
@@ -55,14 +60,14 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 			answer, e := node.Join(try, in)
 			cancel()
 			if e == nil && answer.GetMember() > 0 && answer.GetMember() < 1<<16 {
-				return election.MemberID(answer.GetMember()), election.Position(answer.GetStands()), nil
+				return Admission{election.MemberID(answer.GetMember()), election.Position(answer.GetStands()), election.Epoch(answer.GetEpoch())}, nil
 			}
 			if err = cmp.Or(e, fmt.Errorf("region %s names member %d", region, answer.GetMember())); status.Code(err) != codes.Unavailable {
 				break // the region has answered
 			}
 		}
 	}
-	return 0, 0, err
+	return Admission{}, err
 }
 
 // Registry implements Regions.

@@ -44,7 +44,7 @@ type Regions interface {
 	Send(to crdt.RegionID, id keyspace.ShardID, m election.Message, entries [][]byte)
 	// Join asks the other regions, one of which may own the shard, to admit this one as a new member in place of the named
 	// one. It returns the new member's number, and the first of the given entries that the owner is known to hold for good.
-	Join(ctx context.Context, id keyspace.ShardID, instead election.MemberID, held []election.EntryID) (election.MemberID, election.Position, error)
+	Join(ctx context.Context, id keyspace.ShardID, instead election.MemberID, held []election.EntryID) (Admission, error)
 	// State fetches the state of the shard's owned tables at an entry id from a region, chunk by chunk, each with the digest of
 	// the whole.
 	State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at election.EntryID, take func(digest ownedtable.Digest, rows []byte) error) error
@@ -317,17 +317,17 @@ func (s *Shard) alone(ctx context.Context, own ownedlog.State) bool {
 // rejoin joins again as a new member, after the region was restored, left out by force, or lost its state.
 func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) error {
 	c := &ownedlog.Rejoin{Revision: own.Revision, As: s.o.Incarnation, Incarnation: s.o.Incarnation, Alone: alone}
-	stands := election.Position(0)
+	var admitted Admission
 	if !alone {
 		instead := own.Record.Self
 		if own.Incarnation == 0 { // it never was one
 			instead = 0
 		}
 		held := own.Record.Ends()
-		as, upto, err := s.o.Regions.Join(ctx, s.id, instead, held)
+		answer, err := s.o.Regions.Join(ctx, s.id, instead, held)
 		for tries := 0; tries < joinTries && status.Code(err) == codes.Aborted; tries++ { // its number is being recorded
 			if clock.Sleep(ctx, retry/2) {
-				as, upto, err = s.o.Regions.Join(ctx, s.id, instead, held)
+				answer, err = s.o.Regions.Join(ctx, s.id, instead, held)
 			}
 		}
 		if err != nil {
@@ -338,15 +338,16 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 			clock.Sleep(ctx, 5*retry)
 			return errors.Join(fmt.Errorf("shard %d: to be taken in again: %w", s.id, err), ctx.Err())
 		}
-		c.As, stands, s.refusals = as, upto, 0
+		c.As, admitted, s.refusals = answer.As, answer, 0
 	}
 	res, err := s.o.Replica.Submit(ctx, c, shard.Encode(c))(ctx)
 	if err != nil {
 		return err
 	}
 	s.logger.Info("this region is a new member of the shard's owners", "member", c.As, "was", own.Record.Self, "outcome", res.Code)
-	if stands > 0 && res.Code == shard.Applied {
-		affirm := &ownedlog.Change{Revision: own.Revision + 1, Command: own.Record.Affirm(stands, 0)}
+	// With the owner's epoch the region can send its own rows, even if it is cut off before the owner's first message.
+	if admitted.Stands > 0 && res.Code == shard.Applied {
+		affirm := &ownedlog.Change{Revision: own.Revision + 1, Command: own.Record.Affirm(admitted.Stands, admitted.Epoch)}
 		if _, err := s.o.Replica.Submit(ctx, affirm, shard.Encode(affirm))(ctx); err != nil {
 			return err
 		}

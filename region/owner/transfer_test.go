@@ -119,8 +119,8 @@ func (o others) Send(to crdt.RegionID, _ keyspace.ShardID, m election.Message, e
 	o.send(o.from, to, m, entries)
 }
 
-func (others) Join(context.Context, keyspace.ShardID, election.MemberID, []election.EntryID) (election.MemberID, election.Position, error) {
-	return 0, 0, errors.New("who was left out stays out")
+func (others) Join(context.Context, keyspace.ShardID, election.MemberID, []election.EntryID) (Admission, error) {
+	return Admission{}, errors.New("who was left out stays out")
 }
 
 func (o others) State(ctx context.Context, _ keyspace.ShardID, from crdt.RegionID, at election.EntryID, take func(ownedtable.Digest, []byte) error) error {

@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/keyspace"
 )
 
 const (
@@ -250,6 +251,10 @@ func (w *Runner) Join(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.Join
 		}
 		m, stands, err := here.Add(ctx, n)
 		out.Member, out.Stands = uint32(m), uint64(stands)
+		if st := w.Router.State(keyspace.ShardID(in.GetHello().GetShard())); st != nil {
+			_, epoch := st.Owner()
+			out.Epoch = uint64(epoch)
+		}
 		return err
 	})
 	return out, err

@@ -2400,6 +2400,7 @@ type JoinResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        uint32                 `protobuf:"varint,1,opt,name=member,proto3" json:"member,omitempty"`
 	Stands        uint64                 `protobuf:"varint,2,opt,name=stands,proto3" json:"stands,omitempty"` // the first of them that the owner's log is known to hold permanently; 0 if none
+	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`   // the owner's; 0 from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2444,6 +2445,13 @@ func (x *JoinResponse) GetMember() uint32 {
 func (x *JoinResponse) GetStands() uint64 {
 	if x != nil {
 		return x.Stands
+	}
+	return 0
+}
+
+func (x *JoinResponse) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
 	}
 	return 0
 }
@@ -3999,10 +4007,11 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\vJoinRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x18\n" +
 	"\ainstead\x18\x02 \x01(\rR\ainstead\x12.\n" +
-	"\x04held\x18\x03 \x03(\v2\x1a.watershed.peer.v1.OwnMarkR\x04held\">\n" +
+	"\x04held\x18\x03 \x03(\v2\x1a.watershed.peer.v1.OwnMarkR\x04held\"T\n" +
 	"\fJoinResponse\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\rR\x06member\x12\x16\n" +
-	"\x06stands\x18\x02 \x01(\x04R\x06stands\";\n" +
+	"\x06stands\x18\x02 \x01(\x04R\x06stands\x12\x14\n" +
+	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\";\n" +
 	"\aOwnMark\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\"s\n" +
