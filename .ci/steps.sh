@@ -40,7 +40,7 @@ perform() {
     "step_$1"
   else
     local arguments
-    arguments=$(ciplan tests "$1")
+    arguments=$(ciplan tests "$1" && if [ -n "${simulates:-}" ]; then ciplan skip; fi)
     mapfile -t arguments <<<"$arguments"
     long_tests "${arguments[@]}"
   fi
@@ -114,6 +114,7 @@ main() {
   "")
     slow=$(choose 2>"$work/plan") || { cat "$work/plan" && exit 1; }
     cat "$work/plan"
+    simulates=$(grep -x simulation <<<"$slow") # then no step runs those tests again
     pipeline $slow
     ;;
   *) named "$@" ;;

@@ -2,6 +2,7 @@
 //
 //	ciplan list           all slow steps
 //	ciplan choose SEED    the steps for the changed paths on standard input, with the reasons on standard error
+//	ciplan skip           the argument of `go test` that leaves out the tests which the simulator plays
 //	ciplan tests STEP     the arguments of `go test` for a step, one on each line
 package main
 
@@ -32,6 +33,8 @@ func run(args []string) ([]string, error) {
 	switch {
 	case len(args) == 1 && args[0] == "list":
 		return names(t.Steps), nil
+	case len(args) == 1 && args[0] == "skip":
+		return skipSimulated()
 	case len(args) == 2 && args[0] == "choose":
 		changed, err := io.ReadAll(os.Stdin)
 		if err != nil {
@@ -47,5 +50,5 @@ func run(args []string) ([]string, error) {
 		}
 		return s.testArguments()
 	}
-	return nil, errors.New("usage: ciplan list | choose SEED | tests STEP")
+	return nil, errors.New("usage: ciplan list | choose SEED | skip | tests STEP")
 }

@@ -61,6 +61,16 @@ func (s step) watches(file string) bool {
 	return slices.ContainsFunc(s.Paths, below) || slices.ContainsFunc(s.Packages, inPackage) || slices.Contains(s.e2eFiles(), file)
 }
 
+// simulatedPath lists the end-to-end tests that the step `simulation` plays.
+const simulatedPath = "jepsen/e2e/simulated.txt"
+
+// skipSimulated returns the argument of `go test` that leaves those out.
+func skipSimulated() ([]string, error) {
+	text, err := os.ReadFile(simulatedPath)
+	tests := lists.Filter(strings.Split(string(text), "\n"), func(line string) bool { return strings.HasPrefix(line, "Test") })
+	return []string{"-skip=^(" + strings.Join(tests, "|") + ")$"}, err
+}
+
 // testArguments returns what `go test` needs to run the step.
 func (s step) testArguments() ([]string, error) {
 	if len(s.Packages) > 0 {
