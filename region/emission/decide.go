@@ -108,7 +108,7 @@ func (s *situation) decide() action {
 		return action{verb: wait, pause: handoverPause}
 	case s.mustRead && !o.Void:
 		return action{verb: readTopics}
-	case o.Open != nil && s.g.Fed():
+	case o.Open != nil && (o.Void || s.g.Fed()): // a cancelled batch needs no rows, and sharers wait for its end
 		return action{verb: sendBatch}
 	case o.Open == nil && repair.verb != wait:
 		return repair
