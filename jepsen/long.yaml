@@ -1,5 +1,5 @@
-# For the simulator: 26 hours. A region is cut off across the 2 hours of a session, the 3 of a checkpoint's grace, and the 24 after which
-# a sink's cursor is renewed.
+# For the simulator: 26 hours. A region is cut off across the 3 hours of a checkpoint's grace, and the 24 after which a sink's cursor
+# is renewed.
 seed: 1
 topology: 2x1w
 servers: [s3]

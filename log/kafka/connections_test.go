@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 func TestASilentConnectionTakesOnlyTheOtherSilentOnesWithIt(t *testing.T) {
@@ -29,9 +31,9 @@ func TestASilentConnectionTakesOnlyTheOtherSilentOnesWithIt(t *testing.T) {
 				return err != nil
 			}
 			asking, idle, busy, elsewhere := dial("asking", "a:1"), dial("idle", "a:1"), dial("busy", "a:1"), dial("elsewhere", "b:1")
-			time.Sleep(time.Second)
+			clock.Sleep(t.Context(), time.Second)
 			asking.Write([]byte{0})
-			time.Sleep(c.waited)
+			clock.Sleep(t.Context(), c.waited)
 			go brokers["busy"].Write([]byte{0})
 			busy.Read(make([]byte, 1))
 			later := dial("later", "a:1")

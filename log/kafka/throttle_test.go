@@ -56,7 +56,11 @@ func TestAReaderDialsPacedConnections(t *testing.T) {
 	}
 	defer broker.Close()
 	address := broker.Addr().String()
-	r, err := NewConsumer(&Client{config: Config{Brokers: []string{address}}}, ConsumerConfig{}, hclog.NewNullLogger())
+	config := Config{Brokers: []string{address}}
+	if err := config.prepare(); err != nil {
+		t.Fatal(err)
+	}
+	r, err := NewConsumer(&Client{config: config}, ConsumerConfig{}, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}

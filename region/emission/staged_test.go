@@ -307,3 +307,20 @@ func TestAJobThatBeginsPausedOpensNoSink(t *testing.T) {
 	b.record("x", 5, 15)
 	expect(0, claim) // a later pause holds back no row
 }
+
+// Generations that share the sink wait for the end of that batch.
+func TestACancelledBatchEndsAlthoughItsStageIsNotFed(t *testing.T) {
+	b := newStagedBench(t, stagedFile("{tumbling: 10ms}", "true"))
+	unfed := b.runner.in(b.State())
+	b.record("x", 5, 15)
+	b.wantSent("10 1 1")
+	unfed.Outbox = b.runner.in(b.State()).Outbox
+	unfed.Outbox.Open = &outbox.OpenPlan{To: 20}
+	unfed.Outbox.Last++
+	for void, want := range map[bool]verb{false: wait, true: sendBatch} {
+		unfed.Outbox.Void = void
+		if got := b.runner.observe(b.State(), unfed).decide().verb; got != want {
+			t.Errorf("cancelled: %v: the next step is %d, not %d", void, got, want)
+		}
+	}
+}

@@ -295,6 +295,23 @@ func TestANodeWhoseClockJumpsHandsOnLeadershipAndAnswersNothing(t *testing.T) {
 	w.serves("a")
 }
 
+// If all clocks of a region were set, the leadership comes straight back.
+func TestANodeWhoseClockJumpsKeepsALeadershipThatComesBackForAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startThree(t, slow(), time.Hour)
+		w.serves("a")
+		w.clocks["a"].setTrusted(false)
+		clock.Sleep(t.Context(), handOnEvery-time.Second/2)
+		if n := w.replica["a"].stepped.Load(); n != 1 {
+			t.Errorf("it has handed the leadership on %d times", n)
+		}
+		clock.Sleep(t.Context(), handOnEvery)
+		if n := w.replica["a"].stepped.Load(); n != 2 {
+			t.Errorf("after the pause it has handed the leadership on %d times", n)
+		}
+	})
+}
+
 // An owner that is cut off takes writes until as much waits to be confirmed as may. Another region
 // takes over, and what waited goes to the ledger. When the first one owns the shard again, it takes writes again.
 func TestWritesMovedToTheLedgerNoLongerCountAgainstTheBound(t *testing.T) {

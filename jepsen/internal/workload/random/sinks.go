@@ -1,12 +1,12 @@
 package random
 
 import (
-	"maps"
 	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
