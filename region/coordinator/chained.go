@@ -174,11 +174,10 @@ func (w writers) pipeWarnings(j *plan.Plan) (warnings []string) {
 	return slices.Compact(warnings)
 }
 
-// WrittenEverywhere reports whether a job writes all its rows to a topic in every region. st is shard 0.
+// WrittenEverywhere reports whether a job writes all its rows to a topic in every region, directly or through pipes. st is shard 0.
 func WrittenEverywhere(st *shard.State, topic string) bool {
-	return slices.ContainsFunc(st.Generations(), func(g *shard.Generation) bool {
-		return g.Plan.SendsBeside() && slices.ContainsFunc(g.Plan.Emit.Sinks, func(s sinks.Sink) bool { return sinks.TraitsOf(s).Topic == topic })
-	})
+	w := writers{jobs: lists.Map(st.Generations(), func(g *shard.Generation) *plan.Plan { return g.Plan })}
+	return len(w.sendingTo(topic)) > 0
 }
 
 // RowsLostWith names the jobs that may miss rows of other jobs once a region is removed, each with its remedy. st is shard 0.
