@@ -1,6 +1,7 @@
 package random
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"encoding/binary"
@@ -35,6 +36,9 @@ func (s *spec) parseRecord(r stream.Record) (parsed record, err error) {
 	}
 	if s.form == versioned {
 		parsed.version, err = versions.Parse(r.Value, r.Headers["generation"], epoch)
+		if s.regional && parsed.version.Shard == "" && bytes.HasPrefix(r.Key, []byte(`{"shard":`)) { // without stages, only its key tells a sweep
+			parsed.version.Sweep, parsed.version.Shard = true, string(r.Key)
+		}
 	} else {
 		v := &parsed.version
 		v.ID.Key, v.Text, v.Retracted = string(r.Key), string(r.Value), r.Value == nil
