@@ -392,6 +392,10 @@ func (s *survey) addSharers(snap *shard.Snapshot, g *shard.OutletView, entries *
 	if outbox.Sweeps(g.Spec) {
 		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.PendingRepair.Skipped()}
 	}
+	var flags repair.Flags
+	if s.sink.Once && !s.blind { // a row that is taken for a correction is never appended
+		flags = repair.Presumed
+	}
 	for _, sharer := range snap.Sharers(g) {
 		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(sharer.Spec), Hidden: s.blind}
 		if contested.Empty() || span.From >= span.To || !retractable(sharer.Spec, g.Spec) {
@@ -401,7 +405,7 @@ func (s *survey) addSharers(snap *shard.Snapshot, g *shard.OutletView, entries *
 			if row.Start >= contested.UpTo {
 				return nil
 			}
-			return entries.Add(&repair.Entry{Name: nameOf(row), Kind: repair.Version})
+			return entries.Add(&repair.Entry{Name: nameOf(row), Kind: repair.Version, Flags: flags})
 		})
 		if err != nil {
 			return err

@@ -163,6 +163,8 @@ func (c *Comparison) verdict(r *row) Verdict {
 	switch {
 	case !c.Covers(&r.Name):
 		return unjudged
+	case stands && held.is(Presumed) && r.own.Kind == Shown && !r.own.is(Optional):
+		return Missing
 	case c.Appended && stands, r.own.Kind == Shown && stands && !unknown && c.equal(r):
 		return Equal
 	case held != nil && c.notOurs(r, held):

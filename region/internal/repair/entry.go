@@ -40,6 +40,8 @@ const (
 	Optional
 	// Coming marks a row that a batch sends anyway.
 	Coming
+	// Presumed marks a version that another generation may have sent. If the target lacks it without having removed it, it counts as unsent.
+	Presumed
 )
 
 // Name identifies a row.
