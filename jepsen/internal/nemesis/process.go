@@ -87,7 +87,11 @@ func freeze(a *act) error {
 
 // standsStill reports whether a node's process is stopped. Where the system does not say, one that runs is taken to be.
 func standsStill(node *cluster.Node) bool {
-	stats, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", node.Process().Pid()))
+	process := node.Process()
+	if process == nil { // another fault has killed it
+		return false
+	}
+	stats, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", process.Pid()))
 	return node.Runs() && lists.All(stats, func(name string) bool {
 		text, err := os.ReadFile(name)
 		return err != nil || strings.Contains(string(text), ") T ")
