@@ -50,6 +50,7 @@ const (
 	Layouts     = 17 // a sink keeps the layout that its target already has
 	Delivery    = 17 // a row goes to later stages at once, and to sinks as soon as it is final
 	Completion  = 17 // a half-applied file completes or rolls back by itself
+	Succession  = 17 // a deposed owner adds no entry to the registry after one of its successor's
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

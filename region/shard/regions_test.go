@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -251,5 +252,18 @@ func TestARegionWhoseLeavingIsUndoneTakesRecordsAgain(t *testing.T) {
 		}
 		w.move(Applied, "b", 0, 5, 100)
 		closeMachine(t, w.m)
+	}
+}
+
+// The region has copied an entry of its successor, and has yet to hear that it no longer owns the registry.
+func TestADeposedOwnerAddsNoEntryAfterItsSuccessors(t *testing.T) {
+	own, later := uint64(election.EpochOf(1, 1)), uint64(election.EpochOf(2, 2))
+	for inForce, want := range map[uint32]Code{format.Succession - 1: Applied, format.Succession: Elsewhere} {
+		w := &regionWorld{t: t, m: openMachine(t, twoRegions(), vfs.NewMem())}
+		t.Cleanup(func() { _ = w.m.Close() })
+		w.do(Applied, &Raise{Format: inForce})
+		theirs := registry.Entry{Epoch: later, Position: 1, Op: registry.JobAdded, Name: "theirs", Generation: registry.GenerationOf(later, 1)}
+		w.do(Applied, &RegistryCopy{[]registry.Entry{theirs}})
+		w.do(want, &registry.ChangeRegion{Epoch: own, Region: "b", Stage: registry.Leaving})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -33,11 +34,14 @@ func (a *applier) addEntry(c registry.Command) {
 	e, followers, err := registry.Entries(c, a.st.registry, registry.Deployment{Self: a.cfg.Self, Founders: a.cfg.Regions})
 	a.res.Generation = e.Generation
 	var same registry.NoChange
+	last, _ := a.st.registry.Last()
 	switch {
 	case errors.As(err, &same):
 		a.end(Duplicate, "%s", same.Reason)
 	case err != nil:
 		a.end(Refused, "%v", err)
+	case e.Epoch < last && a.st.Format >= format.Succession: // no other region would take the entry
+		a.end(Elsewhere, "a later owner has added to the registry")
 	default:
 		r := a.editRegistry()
 		a.enter(r, e)
