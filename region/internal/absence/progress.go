@@ -44,6 +44,7 @@ type symptoms struct {
 	unread   time.Time // its log has records that the shard should have taken by now
 	growing  time.Time // and ever more of them
 	shrunk   time.Time // its log ends before its point
+	unknown  time.Time // its region does not say in time where the log ends
 }
 
 // history is what a leader remembers from one look to the next.
@@ -117,6 +118,7 @@ func (s *sight) examine(g *shard.Generation, r region, found map[sourceKey]sympt
 
 		x := s.seen.symptoms[key]
 		x.standing = since(st.Point.Offset == was.Offset, x.standing, s.earlierAt)
+		x.unknown = since(r.logs.Unanswered || r.logs.Late, x.unknown, s.now)
 		if r.logs.Unanswered { // the link is too slow even for that question
 			x.growing = since(shard.Behind(st.Point.Watermark, g.TimeIn(s.self), logwatch.Noticed.Milliseconds()), x.growing, s.now)
 		} else {
@@ -164,6 +166,9 @@ func (s *sight) sick(g *shard.Generation, st *shard.SourceState) bool {
 	}
 	if !ChoiceOf(g.Plan, s.defaults).Partial && !slices.Contains(s.away, id) {
 		return false
+	}
+	if stands && s.lasts(x.unknown, unreadFor) { // a bad link must not hide a full disk
+		return true
 	}
 	interrupted := s.seen.interrupted[originKey{g.ID, id}]
 	abandoned := s.lasts(x.standing, max(patience, movedWithin)) && x.standing.Before(interrupted.Add(settlesWithin))

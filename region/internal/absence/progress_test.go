@@ -90,6 +90,12 @@ func TestASourceThatAnswersAndMakesNoProgressIsLeftOutUntilItHasCaughtUp(t *test
 		"a link too slow to ask": {
 			healthy().with(10, 2, b0, b1), func(p *player) { p.b.logs.Unanswered = true }, 8 * time.Second, []crdt.Source{b0, b1},
 		},
+		"a full disk behind such a link": {
+			healthy().with(10, 0, b0, b1), func(p *player) { p.b.logs.Unanswered = true }, 5 * time.Second, []crdt.Source{b0, b1},
+		},
+		"it stands, and its region answers late": {
+			healthy().with(0, 0, b0, b1), func(p *player) { p.b.logs.Late = true }, 5 * time.Second, []crdt.Source{b0, b1},
+		},
 		"a truncated log":       {healthy().with(0, 0, b1), func(p *player) { p.burst(b1, -40) }, 7 * time.Second, []crdt.Source{b1}},
 		"it never becomes idle": {healthy().with(0, 0, b1), nil, 37 * time.Second, []crdt.Source{b1}},
 	} {
@@ -101,7 +107,7 @@ func TestASourceThatAnswersAndMakesNoProgressIsLeftOutUntilItHasCaughtUp(t *test
 			p.play(c.within, c.traffic)
 			p.expectOut("sick", c.out...)
 			p.play(20*time.Second, c.traffic)
-			p.b.logs.Unanswered = false
+			p.b.logs.Unanswered, p.b.logs.Late = false, false
 			p.play(20*time.Second, healthy())
 			p.expectOut("recovered")
 			if p.changed != 2 {

@@ -26,6 +26,8 @@ type Report struct {
 	Ends Ends
 	// Unanswered says that another region has not answered the last question in time. Nothing else is known then.
 	Unanswered bool
+	// Late says that it has answered so slowly that Ends may be seconds older than usual.
+	Late bool
 	// Without lists the regions of which that one leaves sources out, and Away those that an operator has declared away there.
 	Without, Away []crdt.RegionID
 }

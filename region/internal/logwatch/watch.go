@@ -122,6 +122,7 @@ func (w *Watch) hear(ctx context.Context, o Options, region crdt.RegionID) {
 	returned := time.Now().Add(returnsFor)
 	for first := true; clock.Sleep(ctx, clock.Next(hearEvery)); {
 		within, cancel := context.WithTimeout(ctx, askWithin)
+		asked := time.Now()
 		m, err := o.Ask(within, region)
 		cancel()
 		if err != nil || m == nil {
@@ -129,6 +130,7 @@ func (w *Watch) hear(ctx context.Context, o Options, region crdt.RegionID) {
 			continue
 		}
 		r := decode(time.Now(), m)
+		r.Late = time.Since(asked) > hearEvery
 		w.put(region, r)
 		if first && slices.Contains(r.Without, o.Self) {
 			w.mu.Lock()
