@@ -47,6 +47,19 @@ func (i injury) explanations() [][]string {
 	return nil
 }
 
+// isGray reports whether hosts are sick and not dead. A node that is cut only from a broker or a sink still answers the other nodes.
+func (i *injury) isGray(c *cluster.Cluster) bool {
+	hasNode := func(side []string) bool {
+		return slices.ContainsFunc(c.Regions, func(r *cluster.Region) bool {
+			return slices.ContainsFunc(r.Nodes.IDs(), func(id string) bool { return slices.Contains(side, id) })
+		})
+	}
+	if i.harm == severs {
+		return !hasNode(i.on) || !hasNode(i.to)
+	}
+	return i.harm != kills
+}
+
 // injure records a harm, until some time after heal.
 func (n *Nemesis) injure(i injury) (heal func()) {
 	n.mu.Lock()
@@ -77,7 +90,7 @@ func (n *Nemesis) publishHealth(struck bool) {
 func healthOf(c *cluster.Cluster, injuries []*injury) (h journal.Health) {
 	explanations := [][]string{nil}
 	for _, i := range injuries {
-		h.Gray = h.Gray || (i.harm != kills && i.harm != severs)
+		h.Gray = h.Gray || i.isGray(c)
 		var combined [][]string
 		for _, earlier := range explanations {
 			for _, lost := range i.explanations() {

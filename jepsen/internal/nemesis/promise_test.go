@@ -24,8 +24,8 @@ func TestServiceIsPromisedWhereverSomeExplanationOfTheFaultsLeavesEnough(t *test
 		"two nodes of a region": {[]*injury{{kills, east[:1], nil}, {kills, east[1:2], nil}}, false, true, true, false, []string{"west"}},
 		"a cut":                 {[]*injury{{severs, east, append(west, "arbiter1")}}, false, true, true, false, both},
 		"a slow broker":         {[]*injury{{degrades, east, []string{"east/kafka"}}}, false, true, true, true, []string{"west"}},
-		"no way to the webhook": {[]*injury{{severs, east, []string{webhook}}}, false, true, true, false, both},
-		"none has a way to it":  {[]*injury{{severs, east, []string{webhook}}, {severs, west, []string{webhook}}}, false, true, false, false, both},
+		"no way to the webhook": {[]*injury{{severs, east, []string{webhook}}}, false, true, true, true, both},
+		"none has a way to it":  {[]*injury{{severs, east, []string{webhook}}, {severs, west, []string{webhook}}}, false, true, false, true, both},
 		"no majority":           {[]*injury{{kills, append(east, "arbiter1"), nil}}, false, false, false, false, []string{"west"}},
 		"a procedure":           {[]*injury{{harm: halts}}, false, false, false, true, nil},
 	} {
