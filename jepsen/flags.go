@@ -35,7 +35,7 @@ func newFlags() *flags {
 	f := &flags{FlagSet: pflag.NewFlagSet("jepsen", pflag.ContinueOnError)}
 	f.SortFlags, f.Usage = false, func() {}
 	o := &f.o
-	f.BoolVar(&o.Simulate, "simulate", false, "play in virtual time, with all nodes in one process; a seed then gives the same history each time")
+	f.BoolVar(&o.Simulate, "simulate", false, "play in virtual time, with all nodes in one process; a seed then nearly always repeats its history")
 	f.DurationVar(&o.For, "for", 2*time.Minute, "how long to play, such as 8h; the last schedule is played to its end")
 	f.IntVar(&o.Count, "schedules", 0, "play this `number` of schedules, however long it takes")
 	f.Uint64Var(&o.Seed, "seed", 0, "the `number` of the first schedule; the next ones count up (default random)")

@@ -3,7 +3,7 @@
 #
 #   jepsen/simulations.sh seeds [FIRST [COUNT]]   seeds 1 to 1,000 if none are named
 #   jepsen/simulations.sh found [FILE...]         the schedules in jepsen/found, each of which has shown a defect
-#   jepsen/simulations.sh twice [FIRST [COUNT]]   plays 100 seeds twice, and compares their histories
+#   jepsen/simulations.sh twice [FIRST [COUNT]]   plays 100 seeds twice, and lists those whose histories differ; a few still do
 #   jepsen/simulations.sh long                    26 hours
 #   jepsen/simulations.sh e2e [TEST...]           the end-to-end tests that jepsen/e2e/simulated.txt lists
 #

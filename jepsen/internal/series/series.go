@@ -190,7 +190,7 @@ func (s *series) next() (schedule.Schedule, bool) {
 	s.begun++
 	if s.o.Schedule != nil {
 		next := *s.o.Schedule
-		if s.o.Simulate { // the same seed would give the same history
+		if s.o.Simulate { // the same seed would very likely give the same history
 			next.Seed += uint64(s.begun - 1)
 		}
 		return next, true
