@@ -38,13 +38,13 @@ type sourceKey struct {
 	source     crdt.Source
 }
 
-// symptoms says since when each has held for a source without a break. The time is zero for one that does not hold.
+// symptoms records when the leader first saw each sign that a source is sick. A time is zero while that sign is absent.
 type symptoms struct {
-	standing time.Time // the shard takes no record of it
-	unread   time.Time // its log has records that the shard should have taken by now
-	growing  time.Time // and ever more of them
-	shrunk   time.Time // its log ends before its point
-	unknown  time.Time // its region does not say in time where the log ends
+	standing time.Time // the shard has applied no record of the source
+	unread   time.Time // the source's log has records, a few seconds old, that the shard has not applied
+	growing  time.Time // the number of those records keeps rising
+	shrunk   time.Time // the source's log ends before the shard's offset in it
+	unknown  time.Time // the source's region reports the end of the log late, or not at all
 }
 
 // history is what a leader remembers from one look to the next.
