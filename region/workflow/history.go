@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
@@ -91,14 +92,20 @@ func (w *Runner) CheckSent(ctx context.Context, l registry.Lineage, g registry.G
 	return refuse("not every region says whether the rows of %s are sent: delete it later, or with --force", g.Label())
 }
 
-// unreplayable lists the jobs that keep records of a region.
+// unreplayable lists the jobs that keep records of a region. A shard without any of those records hears of them later than
+// the others, or never if the region stops first, so all shards of this node are asked.
 func (w *Runner) unreplayable(region string) (jobs []string) {
-	st := w.Router.State(0)
-	for _, g := range st.Generations() {
-		for at := range g.Sources(crdt.RegionID(region)) {
-			if g.Keeps(at) {
-				jobs = append(jobs, g.Plan.Name)
-				break
+	for _, id := range keyspace.Shards(w.Shards) {
+		st := w.Router.State(id)
+		if st == nil {
+			continue
+		}
+		for _, g := range st.Generations() {
+			for at := range g.Sources(crdt.RegionID(region)) {
+				if g.Keeps(at) {
+					jobs = append(jobs, g.Plan.Name)
+					break
+				}
 			}
 		}
 	}

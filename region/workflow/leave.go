@@ -98,7 +98,7 @@ func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionR
 			return nil, staysLeaving(r, nil, err)
 		}
 	}
-	out := &watershedv1.RemoveRegionResponse{Lost: left.all(), Unreplayable: w.unreplayable(r.Name)}
+	out := &watershedv1.RemoveRegionResponse{Lost: left.all()}
 	if heard && len(left.coming) == 0 && !r.Witness {
 		out.Lost = append(out.Lost, w.unread(ctx, r.Name)...) // what came in while it was left out
 	}
@@ -114,6 +114,7 @@ func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionR
 	if err != nil {
 		return nil, staysLeaving(r, ended, err)
 	}
+	out.Unreplayable = w.unreplayable(r.Name) // only now, since endLogs takes records from copies
 	return out, nil
 }
 
