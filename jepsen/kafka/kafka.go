@@ -155,10 +155,9 @@ func (b *Broker) choosePorts() error {
 }
 
 // run starts the process and waits until the broker answers. The arguments are Kafka's own.
-func (b *Broker) run(ctx context.Context, arguments ...string) error {
+func (b *Broker) run(ctx context.Context) error {
 	cmd := exec.Command("bash", filepath.Join(b.scripts, "kafka.sh"), "run", strconv.Itoa(b.port), b.options.DataDir,
 		strconv.Itoa(b.control))
-	cmd.Args = append(cmd.Args, arguments...)
 	var properties strings.Builder
 	for _, set := range []map[string]string{b.logins(), b.advertised, b.options.Properties} {
 		for k, v := range set {
@@ -243,12 +242,9 @@ func (b *Broker) Kill() { b.process.Kill() }
 // Stop ends the broker cleanly, or after half a minute by Kill.
 func (b *Broker) Stop() { b.process.Stop(stopTimeout) }
 
-// Restart starts the broker again on its data and ports, and waits until it accepts requests and has ended or resumed the
-// earlier transactions. A running broker is killed first.
+// Restart starts the broker again on its data and ports, and waits until it accepts requests. A running broker is killed first.
+// It may then skip the markers of transactions that it had decided, and their writers have to end those.
 func (b *Broker) Restart(ctx context.Context) error {
 	b.Kill()
-	if err := b.finish(ctx); err != nil {
-		return fmt.Errorf("end kafka's hanging transactions: %w", err)
-	}
 	return b.run(ctx)
 }

@@ -49,11 +49,26 @@ func TestAKilledBrokerRestartsWithItsAddressAndRecords(t *testing.T) {
 			t.Fatalf("%v\n%s", err, b.Output())
 		}
 	}
+	read := func(from, until int) {
+		t.Helper()
+		for n := from; n < until; {
+			for _, rec := range cl.PollFetches(ctx).Records() {
+				if string(rec.Value) != fmt.Sprint(n) {
+					t.Fatalf("%q stands at %d", rec.Value, n)
+				}
+				n++
+			}
+			if ctx.Err() != nil {
+				t.Fatalf("only %d records are there", n)
+			}
+		}
+	}
 	write(0, kgo.TryCommit)
+	read(0, 1)                             // its marker is written now
 	if err := b.Restart(ctx); err != nil { // kills it first
 		t.Fatal(err)
 	}
-	write(-1, kgo.TryAbort) // it would take the first record along, if that lacked its marker
+	write(-1, kgo.TryAbort)
 	write(1, kgo.TryCommit)
 	b.Stop()
 	if err := b.Restart(ctx); err != nil {
@@ -63,15 +78,5 @@ func TestAKilledBrokerRestartsWithItsAddressAndRecords(t *testing.T) {
 	if b.Addr() != addr {
 		t.Errorf("listens on %s, was %s", b.Addr(), addr)
 	}
-	for n := 0; n < 3; {
-		for _, rec := range cl.PollFetches(ctx).Records() {
-			if string(rec.Value) != fmt.Sprint(n) {
-				t.Fatalf("%q stands at %d", rec.Value, n)
-			}
-			n++
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("only %d records are there", n)
-		}
-	}
+	read(1, 3)
 }

@@ -2,7 +2,9 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,14 +21,18 @@ type connections struct {
 	dial  func(ctx context.Context, network, address string) (net.Conn, error)
 	clock func() time.Duration // monotonic, and above 0
 
-	mu   sync.Mutex
-	open map[*watchedConn]struct{}
+	mu       sync.Mutex
+	open     map[*watchedConn]struct{}
+	brokers  map[string]presence // by address
+	outage   context.Context     // ends when a broker returns
+	returned context.CancelFunc
 }
 
 func newConnections(c Config) *connections {
 	began := time.Now().Add(-1)
 	all := &connections{dial: (&net.Dialer{Timeout: dialTimeout}).DialContext, open: map[*watchedConn]struct{}{},
-		clock: func() time.Duration { return time.Since(began) }}
+		brokers: map[string]presence{}, clock: func() time.Duration { return time.Since(began) }}
+	all.outage, all.returned = context.WithCancel(context.Background())
 	if c.TLS != nil {
 		all.dial = c.TLS.Dial
 	}
@@ -37,14 +43,57 @@ func newConnections(c Config) *connections {
 func (all *connections) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := all.dial(ctx, network, address)
 	if err != nil {
+		if !errors.Is(ctx.Err(), context.Canceled) {
+			all.noteFailure(address, unanswered)
+		}
 		return nil, err
 	}
 	c := &watchedConn{Conn: conn, all: all, address: address}
 	c.heard.Store(int64(all.clock()))
+	c.returns.Store(unanswered)
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.open[c] = struct{}{}
 	return c, nil
+}
+
+// untilReturn returns a context that ends when a broker responds on a new connection after another one has failed, as after its restart.
+func (all *connections) untilReturn() context.Context {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.outage
+}
+
+// presence is what connections have shown of a broker.
+type presence struct {
+	away    bool // a connection has failed, and no new one has had a response since
+	returns int
+}
+
+// noteResponse notes the first response on a connection, and returns how often its broker has returned.
+func (all *connections) noteResponse(address string) (returns int) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	p := all.brokers[address]
+	if p.away {
+		p = presence{returns: p.returns + 1}
+		all.brokers[address] = p
+		all.returned()
+		all.outage, all.returned = context.WithCancel(context.Background())
+	}
+	return p.returns
+}
+
+// unanswered stands for the returns of a connection that never had a response.
+const unanswered = -1
+
+// noteFailure notes a connection that has failed. Those from before a return fail one by one when they are next used, which tells nothing new.
+func (all *connections) noteFailure(address string, returns int) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if p := all.brokers[address]; returns == unanswered || returns == p.returns {
+		all.brokers[address] = presence{away: true, returns: p.returns}
+	}
 }
 
 // remove forgets a connection, and returns the others that are probably as dead as it is.
@@ -74,21 +123,35 @@ type watchedConn struct {
 	address string
 	heard   atomic.Int64 // when it was opened, or last brought a byte
 	asked   atomic.Int64 // when the first request after that was sent
+	returns atomic.Int64 // how often its broker had returned at its first response
 }
 
 func (c *watchedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.heard.Store(int64(c.all.clock()))
+		if c.returns.Load() == unanswered {
+			c.returns.Store(int64(c.all.noteResponse(c.address)))
+		}
 	}
+	c.noteError(err)
 	return n, err
+}
+
+// noteError notes if the other side has ended the connection. The library itself ends a wait by closing, or by a deadline.
+func (c *watchedConn) noteError(err error) {
+	if err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, os.ErrDeadlineExceeded) {
+		c.all.noteFailure(c.address, int(c.returns.Load()))
+	}
 }
 
 func (c *watchedConn) Write(p []byte) (int, error) {
 	if heard := c.heard.Load(); c.asked.Load() <= heard {
 		c.asked.Store(max(int64(c.all.clock()), heard+1))
 	}
-	return c.Conn.Write(p)
+	n, err := c.Conn.Write(p)
+	c.noteError(err)
+	return n, err
 }
 
 func (c *watchedConn) Close() error {

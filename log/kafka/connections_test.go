@@ -46,3 +46,38 @@ func TestASilentConnectionTakesOnlyTheOtherSilentOnesWithIt(t *testing.T) {
 		})
 	}
 }
+
+func TestABrokerReturnsWithItsFirstResponseAfterAFailedConnection(t *testing.T) {
+	all := newConnections(Config{})
+	connect := func(address string, broker func(net.Conn)) {
+		near, far := net.Pipe()
+		all.dial = func(context.Context, string, string) (net.Conn, error) { return near, nil }
+		go broker(far)
+		conn, _ := all.Dial(t.Context(), "tcp", address)
+		_, _ = io.ReadFull(conn, make([]byte, 2))
+		conn.Close()
+	}
+	responds := func(c net.Conn) { _, _ = c.Write([]byte{0, 0}) }
+	for name, fail := range map[string]func(){
+		"behind a proxy": func() { connect("a:1", func(c net.Conn) { c.Close() }) },
+		"after a response": func() {
+			connect("a:1", func(c net.Conn) { _, _ = c.Write([]byte{0}); c.Close() })
+		},
+		"refused": func() {
+			all.dial = func(context.Context, string, string) (net.Conn, error) { return nil, io.ErrClosedPipe }
+			_, _ = all.Dial(t.Context(), "tcp", "a:1")
+		},
+	} {
+		outage := all.untilReturn()
+		connect("a:1", responds)
+		fail()
+		connect("b:1", responds)
+		if outage.Err() != nil {
+			t.Errorf("%s: the broker has returned before it has responded", name)
+		}
+		connect("a:1", responds)
+		if outage.Err() == nil || all.untilReturn().Err() != nil {
+			t.Errorf("%s: the return is not reported once", name)
+		}
+	}
+}

@@ -41,6 +41,8 @@ func (c *Client) UseCursorTopic(ctx context.Context) error {
 
 // Cursors implements log.Transactor. They are sorted by topic.
 func (t *Transactor) Cursors(ctx context.Context) (list []log.Cursor, err error) {
+	t.resume(ctx)
+	defer t.rest()
 	if err := t.readCursors(ctx); err != nil {
 		return nil, err
 	}
@@ -63,6 +65,9 @@ func (t *Transactor) readCursors(ctx context.Context) error {
 		}
 		if errors.Is(err, kerr.UnstableOffsetCommit) {
 			unstable = err
+			if err := t.commitHangingCursor(ctx); err != nil {
+				return fmt.Errorf("end a hanging transaction of %s: %w", t.id, asTransactorError(ctx, err))
+			}
 		}
 		switch {
 		case errors.Is(err, kerr.GroupIDNotFound):

@@ -20,3 +20,9 @@ func (c *Client) AddsImplicitly(ctx context.Context) bool { return c.shared(ctx)
 func (c *Client) ShareOnly(clients int) {
 	c.explicit, c.implicit = newShared(c, false, clients), newShared(c, true, clients)
 }
+
+// NoteReturn acts as if a broker responded again that could not be reached.
+func (c *Client) NoteReturn() {
+	c.config.connections.noteFailure("a broker", unanswered)
+	c.config.connections.noteResponse("a broker")
+}

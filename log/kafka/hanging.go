@@ -49,6 +49,7 @@ func (t *Transactor) EndHanging(ctx context.Context, topics ...string) error {
 	if len(topics) == 0 || t.first {
 		return nil
 	}
+	defer t.rest()
 	return t.step(ctx, func(ctx context.Context) error {
 		ctx, cancel := stepContext(ctx)
 		defer cancel()
@@ -68,10 +69,52 @@ func (t *Transactor) EndHanging(ctx context.Context, topics ...string) error {
 	})
 }
 
+// lastCommit returns who has the transactional id, if the coordinator says that its last transaction was committed. Only that tells the
+// outcome of a hanging cursor, and a new epoch erases it.
+func (t *Transactor) lastCommit(ctx context.Context) (identity, error) {
+	req := kmsg.NewPtrDescribeTransactionsRequest()
+	req.TransactionalIDs = []string{t.id}
+	resp, err := req.RequestWith(ctx, t.cl)
+	if err != nil && !isResponse(err) {
+		if t.client.lacks(ctx, kmsg.DescribeTransactions) {
+			return identity{}, nil
+		}
+		return identity{}, err
+	}
+	if err == nil {
+		for _, last := range resp.TransactionStates {
+			if last.ErrorCode == 0 && (last.State == "PrepareCommit" || last.State == "CompleteCommit") {
+				return identity{id: t.id, producer: last.ProducerID, epoch: last.ProducerEpoch}, nil
+			}
+		}
+	}
+	return identity{}, nil
+}
+
+// lacks reports whether the cluster says that it does not have a request.
+func (c *Client) lacks(ctx context.Context, key kmsg.Key) bool {
+	resp, err := c.apiVersions(ctx)
+	return err == nil && !slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() })
+}
+
+// commitHangingCursor writes the marker that a predecessor's cursor lacks, if that was committed. A new epoch comes only after all
+// markers, so a cursor that is unstable then will never get one.
+func (t *Transactor) commitHangingCursor(ctx context.Context) error {
+	if !t.lastCommitted || t.inherited != nil || t.open {
+		return nil
+	}
+	t.lastCommitted = false
+	t.logger.Warn("a broker has skipped the marker of a transaction, which is written now", "id", t.id, "group", t.id, "committed", true)
+	if err := t.addGroup(ctx); err != nil {
+		return err
+	}
+	return t.end(ctx, true)
+}
+
 // endHanging writes markers for what hangs in some topics, and reports whether it has.
 func (t *Transactor) endHanging(ctx context.Context, topics []string) (ended bool, err error) {
 	byOutcome := map[bool]*kadm.TopicsSet{true: {}, false: {}}
-	for p, epoch := range t.openPartitions(ctx, topics) {
+	for p, epoch := range t.openPartitions(ctx, topics, describeWithin) {
 		if t.cursors == nil {
 			if err := t.readCursors(ctx); err != nil {
 				return false, err
@@ -99,8 +142,8 @@ func (t *Transactor) endHanging(ctx context.Context, topics []string) (ended boo
 
 // openPartitions returns where the producer id has an open transaction, with its epoch there. It leaves out the partitions that don't
 // tell: brokers before Kafka 2.8 lack the request, and it takes the right to read the topic.
-func (t *Transactor) openPartitions(ctx context.Context, topics []string) map[log.Partition]int16 {
-	ctx, cancel := context.WithTimeout(ctx, describeWithin)
+func (t *Transactor) openPartitions(ctx context.Context, topics []string, within time.Duration) map[log.Partition]int16 {
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	open := map[log.Partition]int16{}
 	found, _ := t.client.lookUp(ctx, topics...) // the first write reports it

@@ -2,9 +2,21 @@ package kafka
 
 import (
 	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/watershed-db/watershed/log"
 )
+
+// errCursorUnanswered says that a prefetched cursor got no response, so that the transaction can't be committed.
+var errCursorUnanswered = errors.New("the coordinator has not responded")
+
+func isResponse(err error) bool {
+	_, ok := errors.AsType[*kerr.Error](err)
+	return ok
+}
 
 // prefetchedCursor is a cursor that is sent ahead of its records. Its error is set when done is closed.
 type prefetchedCursor struct {
@@ -18,6 +30,7 @@ type prefetchedCursor struct {
 // PrefetchCursor implements log.Transactor. It saves Commit a round trip, or two with version 1 of the transaction protocol.
 // Commit reports its error.
 func (t *Transactor) PrefetchCursor(ctx context.Context, c log.Cursor) {
+	t.resume(ctx)
 	if t.open || t.err != nil {
 		return
 	}
@@ -33,6 +46,8 @@ func (t *Transactor) PrefetchCursor(ctx context.Context, c log.Cursor) {
 		}
 		if e.err != nil && ctx.Err() != nil {
 			e.err = context.Cause(ctx)
+		} else if e.err != nil && !isResponse(e.err) {
+			e.err = fmt.Errorf("%w: %w", errCursorUnanswered, e.err)
 		}
 	}()
 }
@@ -45,6 +60,21 @@ func (e *prefetchedCursor) await(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// unanswered returns the error of a prefetched cursor, if there is one that got no response.
+func (e *prefetchedCursor) unanswered() error {
+	if e == nil {
+		return nil
+	}
+	select {
+	case <-e.done:
+		if errors.Is(e.err, errCursorUnanswered) {
+			return fmt.Errorf("send the cursor: %w", e.err)
+		}
+	default:
+	}
+	return nil
 }
 
 // takePrefetched returns the prefetched cursor, or nil, and forgets it. If it has no answer when ctx ends, it fails.

@@ -40,9 +40,7 @@ func newShared(client *Client, implicit bool, clients int) *shared {
 // shared returns the connections for the newest transaction protocol that the cluster has. Version 2 (KIP-890) saves a writer two requests in
 // each transaction, and gives each transaction its own epoch. Version 1 works everywhere, so an error counts as that.
 func (c *Client) shared(ctx context.Context) *shared {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "watershed", "1"
-	resp, err := req.RequestWith(ctx, c.cl)
+	resp, err := c.apiVersions(ctx)
 	second := func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 		return f.Name == "transaction.version" && f.MaxVersionLevel >= 2
 	}
@@ -50,6 +48,12 @@ func (c *Client) shared(ctx context.Context) *shared {
 		return c.implicit
 	}
 	return c.explicit
+}
+
+func (c *Client) apiVersions(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "watershed", "1"
+	return req.RequestWith(ctx, c.cl)
 }
 
 // next returns a client for the requests of one Transactor to its coordinators. These don't wait for any topic, so it is not leased.

@@ -67,6 +67,11 @@ type Transactor struct {
 	first      bool              // there were none with this producer id
 	examined   []string          // the topics in which none of their transactions hangs
 	failed     int               // how often old cursors could not be removed
+
+	began         identity        // the first one that it had
+	lastCommitted bool            // the coordinator has said that the last transaction before it was committed
+	untilReturn   context.Context // ends when a broker returns that may have skipped its markers
+	recheck       *recheck        // not nil while that may use the Transactor
 }
 
 // identity is what the cluster knows a writer by.
@@ -83,8 +88,14 @@ func NewTransactor(ctx context.Context, client *Client, id string, logger hclog.
 }
 
 // NewRecordTransactor is NewTransactor for records without cursors. Batches have at most maxBatch bytes before compression.
+// Its EndHanging always aborts, so the caller must continue after the committed records that it finds then.
 func NewRecordTransactor(ctx context.Context, client *Client, id string, maxBatch int32, logger hclog.Logger) (*Transactor, error) {
-	return newTransactor(ctx, client, id, int(maxBatch), int(maxBatch), logger)
+	t, err := newTransactor(ctx, client, id, int(maxBatch), int(maxBatch), logger)
+	if err != nil {
+		return nil, err
+	}
+	t.cursors, t.inherited = map[string]string{}, new(noCursor)
+	return t, nil
 }
 
 func newTransactor(ctx context.Context, client *Client, id string, fill, largest int, logger hclog.Logger) (*Transactor, error) {
@@ -95,12 +106,17 @@ func newTransactor(ctx context.Context, client *Client, id string, fill, largest
 	if err := t.initProducer(ctx); err != nil {
 		return nil, fmt.Errorf("begin to write as %s: %w", id, asTransactorError(ctx, err))
 	}
+	t.began, t.untilReturn = t.identity, client.config.connections.untilReturn()
 	return t, nil
 }
 
 // initProducer gets a new epoch, and so fences every other producer of the id.
 func (t *Transactor) initProducer(ctx context.Context) (err error) {
 	t.cl, err = t.shared.next()
+	if err != nil {
+		return err
+	}
+	committed, err := t.lastCommit(ctx)
 	if err != nil {
 		return err
 	}
@@ -117,6 +133,7 @@ func (t *Transactor) initProducer(ctx context.Context) (err error) {
 		}
 		t.producer, t.epoch = resp.ProducerID, resp.ProducerEpoch
 		t.first = t.epoch == 0
+		t.lastCommitted = committed == identity{id: t.id, producer: t.producer, epoch: t.epoch - 1} // else somebody came in between
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 }
@@ -145,6 +162,7 @@ func asTransactorError(ctx context.Context, err error) error {
 
 // step does something with the transaction's records, unless anything has failed before. So no commit follows a record that may be missing.
 func (t *Transactor) step(ctx context.Context, do func(context.Context) error) error {
+	t.resume(ctx)
 	if t.err == nil {
 		t.err = context.Cause(ctx)
 	}
@@ -156,6 +174,7 @@ func (t *Transactor) step(ctx context.Context, do func(context.Context) error) e
 
 // Commit implements log.Transactor. It stores the cursor beside partition 0 of its topic, or of CursorTopic.
 func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
+	defer t.rest()
 	if err := t.step(ctx, t.flush); err != nil {
 		return err
 	}
@@ -178,6 +197,7 @@ func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
 
 // CommitRecords ends the open transaction, if there is one, without a cursor. When it returns nil, the records are committed.
 func (t *Transactor) CommitRecords(ctx context.Context) error {
+	defer t.rest()
 	if err := t.step(ctx, t.flush); err != nil || !t.open {
 		return err
 	}
@@ -258,7 +278,12 @@ var errClosed = errors.New("the writer is closed")
 func (t *Transactor) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
-	abort := t.open && !errors.Is(t.err, log.ErrFenced)
+	if t.recheck != nil {
+		t.recheck.cancel()
+		t.resume(ctx)
+	}
+	// Without a cursor that arrived there are no records. An abort would only make the coordinator forget the last commit; see lastCommit.
+	abort := t.open && !errors.Is(t.err, log.ErrFenced) && !errors.Is(t.err, errCursorUnanswered)
 	if f := t.flight; f != nil {
 		f.stop()
 		defer context.AfterFunc(ctx, f.drop)()

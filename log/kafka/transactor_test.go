@@ -52,8 +52,8 @@ func (c *cluster) committed(t *testing.T, topic string) (values []string) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	for left > 0 {
-		fetches := cl.PollFetches(t.Context())
+	for ctx := withinAMinute(t); left > 0; {
+		fetches := cl.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}

@@ -46,8 +46,16 @@ func (s kafkaStore) grow(ctx context.Context, name string, partitions int32, lar
 	return s.GrowTopic(ctx, name, partitions, largest)
 }
 
-func (s kafkaStore) own(ctx context.Context, id, _ string, batch int32, logger hclog.Logger) (writer, error) {
-	return kafka.NewRecordTransactor(ctx, s.Client, id, batch, logger)
+func (s kafkaStore) own(ctx context.Context, id, name string, batch int32, logger hclog.Logger) (writer, error) {
+	w, err := kafka.NewRecordTransactor(ctx, s.Client, id, batch, logger)
+	if err != nil {
+		return nil, err
+	}
+	if err := w.EndHanging(ctx, name); err != nil {
+		w.Close()
+		return nil, err
+	}
+	return w, nil
 }
 
 func (kafkaStore) markEvery() int { return 0 }
