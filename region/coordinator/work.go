@@ -348,7 +348,14 @@ func (c *Coordinator) reassignLocked(reg *registry.Registry) {
 	unfinished, regions := Unfinished(state), state.Members(&shard.Config{Regions: c.o.Members})
 	lost := takeoverCandidates(state, unfinished, c.o.Unreadable)
 	unfinished = append(unfinished, addBorrowedTasks(state, lost)...)
-	tasks := append(tasksOf(state), c.mu.takeover.tasks(time.Now(), regions, state.Unreachable, lost, unfinished...)...)
+	before := maps.Clone(c.mu.takeover.taken)
+	continued := c.mu.takeover.tasks(time.Now(), regions, state.Unreachable, lost, unfinished...)
+	for _, t := range continued {
+		if !before[t] {
+			c.o.Logger.Info("another region's source is continued from its copy here", "source", t.Source, "generation", t.Generation)
+		}
+	}
+	tasks := append(tasksOf(state), continued...)
 	tasks = unpaused(reg, tasks)
 	if stage, _ := reg.Region(c.o.Region); stage > registry.Member || state.Removed() {
 		tasks = nil // this region takes no new records

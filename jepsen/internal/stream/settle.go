@@ -139,19 +139,35 @@ func (t *Topic) SettleCopies(ctx context.Context, want map[string][]byte) bool {
 		if err := t.CatchUp(ctx); err != nil {
 			return 0, err
 		}
-		if t.stage.Schedule.Has(schedule.Mirror) {
-			return CheckCopies(fromOneRegion(t.Records()), want)
-		}
-		return CheckCopies(t.Records(), want)
+		return CheckCopies(withoutContinued(t.Records(), t.continued), want)
 	})
 }
 
-// fromOneRegion keeps the copies of each record from the first region that has one. A region that continues another one's source
-// may copy a record too (docs/reference/sinks.md).
-func fromOneRegion(copies []Record) []Record {
+// announcingFormat is the first shard format of the builds that log which sources they continue.
+const announcingFormat = 17
+
+// continued reports whether a region has continued another region's source.
+func (t *Topic) continued(region, source string) bool {
+	if t.stage.Formats[0] < announcingFormat {
+		return t.stage.Schedule.Has(schedule.Mirror)
+	}
+	return t.stage.Cluster.Region(region).Nodes.Logged("is continued from its copy here: source=" + source + " ")
+}
+
+// withoutContinued leaves out the copy of a record in a second region, if one of the two has continued the record's source. It
+// can't know what the other had written by then (docs/reference/sinks.md).
+func withoutContinued(copies []Record, continued func(region, source string) bool) []Record {
 	first := map[string]string{}
+	excused := map[[3]string]bool{}
 	return lists.Filter(copies, func(r Record) bool {
-		first[r.Origin()] = cmp.Or(first[r.Origin()], r.Region)
-		return first[r.Origin()] == r.Region
+		other, source := cmp.Or(first[r.Origin()], r.Region), r.Headers["source"]
+		if first[r.Origin()] = other; other == r.Region {
+			return true
+		}
+		key := [3]string{other, r.Region, source}
+		if !excused[key] {
+			excused[key] = continued(other, source) || continued(r.Region, source)
+		}
+		return !excused[key]
 	})
 }

@@ -71,3 +71,24 @@ func TestASideOutputHasEachRecordOnceAndUnchanged(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAContinuedSourceMayHaveARecordInTwoRegions(t *testing.T) {
+	in := func(region, source string) Record {
+		return Record{Region: region, Headers: map[string]string{"source": source, "offset": "7"}}
+	}
+	continued := func(region, source string) bool { return region == "west" && source == "east/in/0" }
+	for name, c := range map[string]struct {
+		copies []Record
+		want   int
+	}{
+		"continued":           {[]Record{in("east", "east/in/0"), in("west", "east/in/0")}, 1},
+		"continued first":     {[]Record{in("west", "east/in/0"), in("east", "east/in/0")}, 1},
+		"another source":      {[]Record{in("east", "east/in/1"), in("west", "east/in/1")}, 2},
+		"another region":      {[]Record{in("east", "east/in/0"), in("south", "east/in/0")}, 2},
+		"twice in one region": {[]Record{in("west", "east/in/0"), in("west", "east/in/0")}, 2},
+	} {
+		if got := withoutContinued(c.copies, continued); len(got) != c.want {
+			t.Errorf("%s: %d copies are judged, want %d", name, len(got), c.want)
+		}
+	}
+}
