@@ -55,7 +55,8 @@ func (t *Transactor) startFlight(batches []*batch) *flight {
 			b.seal(f.identity, f.shared.client.compression.usual)
 		}
 		prefetched.await(waits) // two requests that add to a transaction at once collide in the coordinator, and the later one waits 20 ms
-		if f.err = prefetched.unanswered(); f.err != nil {
+		f.err = prefetched.unanswered()
+		if f.err != nil {
 			return // these records would be aborted, and with them earlier ones whose markers the broker skips when it returns
 		}
 		left, tried := slices.Clone(batches), false
