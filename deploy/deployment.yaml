@@ -13,6 +13,14 @@ deployment: rides
 # Only a restore can change it: docs/operations/sizing.md. Default: 16
 shards: 16
 
+# The replicas of each shard in a region: 1, 3 or 5. It can be raised later: docs/operations/grow.md. Default: 3, or 1 for a region that
+# began with fewer than three nodes
+#replication: 3
+
+# The memory limit of each node; 0B for none. Default: half of its machine's, unless you set worker.memory, store.cache or store.table;
+# 1800MiB for a pod
+#memory: 4GiB
+
 # What the ACLs allow. A name that ends with * stands for all that begin so. Default: none
 topics:
   read: [requests, "orders-*", customers] # by jobs and pipes; mirrors copy them

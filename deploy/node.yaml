@@ -58,7 +58,7 @@ nodes:
 #     zone: rack-3, weight: 1}
 
 # How many nodes vote on each shard of a new region: 1, 3 or 5, and not more than there are nodes. Default: 3, or 1 with less
-# than three nodes.
+# than three nodes. `watershed region replicate` raises it in a running region.
 #replication: 3
 
 # How a node without data enters its region. Default: false.

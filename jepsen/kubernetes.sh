@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the Helm chart in Kubernetes' own control plane, under load: a rollout, a drain, scaling up and down, and two regions with a
+# Runs the Helm chart in Kubernetes' own control plane, under load: a rollout, a drain, scaling up and down, more replicas, and two regions with a
 # witness and mirrors. It takes some minutes. The suite has only the rollout, with shorter pauses.
 #
 # It needs etcd, Kubernetes' servers, kubectl and helm: see .ci/tools. docs/operations/helm.md says what it shows.

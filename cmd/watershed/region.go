@@ -20,7 +20,8 @@ func newRegion() *cobra.Command {
 		Short: "Found, list, add, remove and resync regions",
 		Example: "  watershed region list --endpoint 127.0.0.1:7401\n" +
 			"  watershed region remove eu-west --endpoint 127.0.0.1:7401",
-	}, newRegionFound(), newRegionList(), newRegionReady(), newRegionAdd(), newRegionCheck(), newRegionAway(), newRegionRemove(), newRegionResync())
+	}, newRegionFound(), newRegionList(), newRegionReady(), newRegionAdd(), newRegionCheck(), newRegionAway(), newRegionRemove(), newRegionResync(),
+		newRegionReplicate())
 }
 
 // membershipJSON is a region in the output of `region list`.

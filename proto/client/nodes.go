@@ -20,3 +20,9 @@ func (c *Client) DrainNode(ctx context.Context, id string) (*watershedv1.NodeRes
 func (c *Client) RemoveNode(ctx context.Context, id string) (*watershedv1.NodeResponse, error) {
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.RemoveNode, &watershedv1.RemoveNodeRequest{Id: id})
 }
+
+// Replicate raises the number of replicas of each shard in a region, which must be the answering node's.
+func (c *Client) Replicate(ctx context.Context, region string, replication uint32) (*watershedv1.ReplicateResponse, error) {
+	in := &watershedv1.ReplicateRequest{Region: region, Replication: replication}
+	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Replicate, in)
+}

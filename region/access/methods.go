@@ -97,6 +97,8 @@ var Methods = map[string]Row{
 	overview + "Events":    {Least: secure.Reader, On: Shared},
 	overview + "Figures":   {Least: secure.Reader, On: Shared},
 	overview + "Caller":    {Least: secure.Reader, On: Shared},
+	overview + "Costs":     {Least: secure.Reader, On: Shared},
+	overview + "Queries":   {Least: secure.Reader, On: Shared},
 	overview + "Readiness": {Least: secure.Reader, On: Shared},
 
 	cluster + "Topology":    {Least: secure.Reader, On: Shared},
@@ -110,6 +112,7 @@ var Methods = map[string]Row{
 	cluster + "FoundRegion":     {Least: secure.Operator, On: Deployment},
 	cluster + "DrainNode":       {Least: secure.Operator, On: Deployment},
 	cluster + "RemoveNode":      {Least: secure.Operator, On: Deployment},
+	cluster + "Replicate":       {Least: secure.Operator, On: Deployment},
 	cluster + "Raise":           {Least: secure.Operator, On: Deployment},
 	cluster + "Checkpoint":      {Least: secure.Operator, On: Deployment},
 	cluster + "DeleteSavepoint": {Least: secure.Operator, On: Deployment},

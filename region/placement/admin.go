@@ -24,6 +24,10 @@ var (
 	ErrNode = errors.New("not a node")
 	// ErrMajority says that a group would be without a majority.
 	ErrMajority = errors.New("no majority without it")
+	// ErrReplication says that a region can't have that number of replicas.
+	ErrReplication = errors.New("not a number of replicas")
+	// ErrFewer says that a region has more replicas than were asked for.
+	ErrFewer = errors.New("the number of replicas can't be lowered")
 )
 
 // Add returns the table with a node admitted: it takes part as soon as it runs and has caught up. For an id that the table
@@ -99,6 +103,27 @@ func (t *Table) Remove(id string, o Observed) (*Table, error) {
 	i, _ := c.find(id)
 	c.Nodes[i].State, c.Nodes[i].Leave = Draining, true
 	c.Reason = fmt.Sprintf("node %s is removed", id)
+	return c, nil
+}
+
+// Replicate returns the table with more replicas of each shard. It fails with ErrTooFew unless as many nodes are active.
+func (t *Table) Replicate(replication int) (*Table, error) {
+	switch {
+	case !validReplication(replication):
+		return nil, fmt.Errorf("%w: %d; expected 1, 3 or 5", ErrReplication, replication)
+	case replication == t.Replication:
+		return t, nil
+	case replication < t.Replication:
+		return nil, fmt.Errorf("%w: each shard has %d", ErrFewer, t.Replication)
+	}
+	if active := lists.Count(t.Nodes, func(n Node) bool { return n.State == Active }); active < replication {
+		return nil, fmt.Errorf("%w: %d replicas need as many active nodes, and there are %d; add nodes first", ErrTooFew, replication, active)
+	}
+	c := t.Clone()
+	c.Replication = replication
+	if err := c.plan("each shard gets %d replicas", replication); err != nil {
+		return nil, err
+	}
 	return c, nil
 }
 

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -58,7 +59,7 @@ func (w *world) change(next int) {
 	var err error
 	nodes := w.table.Present()
 	id := nodes[rapid.IntRange(0, len(nodes)-1).Draw(w.t, "which")].ID
-	switch rapid.IntRange(0, 3).Draw(w.t, "change") {
+	switch rapid.IntRange(0, 4).Draw(w.t, "change") {
 	case 0:
 		n := drawNode(w.t, next, 4)
 		if table, err = w.table.Add(n, Observed{}); err == nil {
@@ -71,6 +72,8 @@ func (w *world) change(next int) {
 	case 3:
 		again, _ := w.table.Node(id)
 		table, err = w.table.Add(again, Observed{})
+	case 4:
+		table, err = w.table.Replicate(rapid.SampledFrom([]int{3, 5}).Draw(w.t, "replicas"))
 	}
 	if err == nil {
 		w.set(table)
@@ -126,6 +129,7 @@ func (w *world) apply(s Step) {
 		return
 	}
 	g.Index++
+	before := g.voters()
 	switch s.Op {
 	case AddNonvoter:
 		if at >= 0 {
@@ -151,7 +155,7 @@ func (w *world) apply(s Step) {
 			}
 		}
 	}
-	if up <= voters/2 || voters > w.table.Replication+1 || voters < w.table.Replication {
+	if up <= voters/2 || voters > w.table.Replication+1 || voters < min(before, w.table.Replication) {
 		w.t.Fatalf("%v: %d of %d voters are up", s, up, voters)
 	}
 	if _, ok := g.member(g.Leader); !ok {
@@ -268,6 +272,45 @@ func TestADeadNodeIsReplaced(t *testing.T) {
 		w.run()
 		if n, _ := w.table.Node(dead); n.State != Removed || w.table.Done != w.table.Plan {
 			t.Fatalf("%+v", w.table)
+		}
+	})
+}
+
+func TestANewcomerThatDiesWhileItCopiesStopsNoShard(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		table, err := Found([]Node{node("a", "", 1)}, 1, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := &world{t: t, table: table, Observed: Observed{Up: map[string]bool{"a": true, "b": true, "c": true}}}
+		w.Groups = []GroupState{{Index: 1, Leader: "a", Members: []Member{{"a", true, true}}}}
+		if _, err := w.table.Replicate(3); !errors.Is(err, ErrTooFew) {
+			t.Fatalf("three replicas on one node: %v", err)
+		}
+		for _, id := range []string{"b", "c"} {
+			w.table, err = w.table.Add(node(id, "", 1), Observed{})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		w.run()
+		w.table, err = w.table.Replicate(3)
+		if err != nil {
+			t.Fatal(err)
+		}
+		dead := rapid.SampledFrom([]string{"b", "c"}).Draw(t, "dead")
+		w.Up[dead] = false
+		w.run()
+		if n := w.Groups[0].voters(); n != 1 {
+			t.Fatalf("%d voters, of which none may fail", n)
+		}
+		w.Up[dead] = true
+		w.run()
+		if n := w.Groups[0].voters(); n != 3 || w.table.Done != w.table.Plan {
+			t.Fatalf("%d voters, plan %d of %d", n, w.table.Done, w.table.Plan)
+		}
+		if _, err := w.table.Replicate(1); !errors.Is(err, ErrFewer) {
+			t.Fatalf("back to one replica: %v", err)
 		}
 	})
 }

@@ -122,7 +122,7 @@ func (t *Table) next(shard int, o Observed) (Step, bool) {
 		switch {
 		case !ok && o.Up[id]:
 			return step(AddNonvoter, id)
-		case ok && !m.Voter && m.Caught && o.Up[id] && g.voters() <= t.Replication:
+		case ok && !m.Voter && m.Caught && o.Up[id] && t.mayPromote(shard, g, o):
 			return step(Promote, id)
 		}
 		waits = waits || !ok || !m.Voter
@@ -147,6 +147,18 @@ func (t *Table) next(shard int, o Observed) (Step, bool) {
 		}
 	}
 	return Step{}, false
+}
+
+// mayPromote reports whether a group may get one more voter. Two voters both have to be up, so a group that grows from one voter waits
+// until it can go on to three at once.
+func (t *Table) mayPromote(shard int, g *GroupState, o Observed) bool {
+	if g.voters() > 1 || t.Replication == 1 {
+		return g.voters() <= t.Replication
+	}
+	ready := func(m Member) bool {
+		return !m.Voter && m.Caught && o.Up[m.ID] && slices.Contains(t.Shards[shard], m.ID)
+	}
+	return lists.Count(g.Members, ready) >= 2
 }
 
 // shed removes a vote from a group that has too many. It picks a node that should not vote, and the leader last, after
@@ -241,6 +253,14 @@ func (t *Table) settled(shard int, o Observed) bool {
 		}
 	}
 	return t.successor(shard, g, o) == ""
+}
+
+// Placed reports whether a shard's voters are those that the table names.
+func (t *Table) Placed(shard int, voters []string) bool {
+	if shard >= len(t.Shards) {
+		return false
+	}
+	return len(voters) == len(t.Shards[shard]) && lists.All(voters, func(id string) bool { return slices.Contains(t.Shards[shard], id) })
 }
 
 // Moving counts the shards whose groups are not as the table says.

@@ -107,7 +107,7 @@ func (t *Table) check() error {
 	switch {
 	case t.Version != Version:
 		return bad("version %d", t.Version)
-	case t.Replication != 1 && t.Replication != 3 && t.Replication != 5:
+	case !validReplication(t.Replication):
 		return bad("a replication of %d", t.Replication)
 	case len(t.Nodes) == 0 || len(t.Nodes) > MaxNodes || len(t.Shards) == 0 || len(t.Shards) > MaxShards:
 		return bad("%d nodes and %d shards", len(t.Nodes), len(t.Shards))
@@ -134,6 +134,8 @@ func (t *Table) check() error {
 	}
 	return nil
 }
+
+func validReplication(n int) bool { return n == 1 || n == 3 || n == 5 }
 
 func (n Node) check() error {
 	if !slices.Contains([]State{Joining, Active, Draining, Removed}, n.State) {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -135,6 +136,9 @@ func (s *Server) OwnRegion(ctx context.Context) *watershedv1.Region {
 				out.Shards[j] = sh
 			}
 		}
+	}
+	if table, _, _ := s.o.Carrier.Table(); table != nil && out.Placement != nil {
+		out.Placement.Moving = uint32(lists.Count(out.Shards, func(sh *watershedv1.Shard) bool { return !table.Placed(int(sh.GetShard()), sh.GetVoters()) }))
 	}
 	return out
 }

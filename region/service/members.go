@@ -110,6 +110,28 @@ func (s clusterService) RemoveNode(ctx context.Context, in *watershedv1.RemoveNo
 		})
 }
 
+// Replicate implements the service.
+func (s clusterService) Replicate(ctx context.Context, in *watershedv1.ReplicateRequest) (out *watershedv1.ReplicateResponse, err error) {
+	if region := in.GetRegion(); region != "" && region != s.o.Region { // a client may have the endpoints of several
+		return nil, status.Errorf(codes.FailedPrecondition, "this node is of region %s: ask a node of %.64q", s.o.Region, region)
+	}
+	err = s.o.Router.AtLeader(ctx, 0, func(ctx context.Context, here *replica.Replica, conn *grpc.ClientConn) error {
+		if here == nil {
+			out, err = watershedv1.NewClusterServiceClient(conn).Replicate(ctx, in)
+			return err
+		}
+		table, err := s.o.Carrier.Change(ctx, func(t *placement.Table, _ placement.Observed) (*placement.Table, error) {
+			return t.Replicate(int(in.GetReplication()))
+		})
+		if err != nil {
+			return s.nodeError(err)
+		}
+		out = &watershedv1.ReplicateResponse{Placement: toPlacement(table)}
+		return nil
+	})
+	return out, err
+}
+
 // changeNodes changes the placement table on the leader of shard 0.
 func changeNodes[In interface{ GetId() string }](ctx context.Context, s clusterService, in In,
 	there func(watershedv1.ClusterServiceClient, context.Context, In, ...grpc.CallOption) (*watershedv1.NodeResponse, error),
@@ -140,6 +162,7 @@ func (s clusterService) nodeError(err error) error {
 		{placement.ErrNode, codes.InvalidArgument}, {placement.ErrUnknown, codes.NotFound}, {placement.ErrTaken, codes.AlreadyExists},
 		{placement.ErrGone, codes.FailedPrecondition}, {placement.ErrLeaving, codes.FailedPrecondition},
 		{placement.ErrTooFew, codes.FailedPrecondition}, {placement.ErrMajority, codes.FailedPrecondition},
+		{placement.ErrReplication, codes.InvalidArgument}, {placement.ErrFewer, codes.FailedPrecondition},
 	} {
 		if errors.Is(err, x.is) {
 			return status.Errorf(x.code, "region %s: %v", s.o.Region, err)

@@ -425,6 +425,102 @@ func (x *RemoveNodeRequest) GetId() string {
 	return ""
 }
 
+type ReplicateRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Replication   uint32                 `protobuf:"varint,1,opt,name=replication,proto3" json:"replication,omitempty"` // 1, 3 or 5
+	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`            // if set, a node of another region refuses the call
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplicateRequest) Reset() {
+	*x = ReplicateRequest{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplicateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplicateRequest) ProtoMessage() {}
+
+func (x *ReplicateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplicateRequest.ProtoReflect.Descriptor instead.
+func (*ReplicateRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ReplicateRequest) GetReplication() uint32 {
+	if x != nil {
+		return x.Replication
+	}
+	return 0
+}
+
+func (x *ReplicateRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+type ReplicateResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Placement     *Placement             `protobuf:"bytes,1,opt,name=placement,proto3" json:"placement,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplicateResponse) Reset() {
+	*x = ReplicateResponse{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplicateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplicateResponse) ProtoMessage() {}
+
+func (x *ReplicateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplicateResponse.ProtoReflect.Descriptor instead.
+func (*ReplicateResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ReplicateResponse) GetPlacement() *Placement {
+	if x != nil {
+		return x.Placement
+	}
+	return nil
+}
+
 // NodeResponse holds the decision. Topology shows its progress.
 type NodeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -436,7 +532,7 @@ type NodeResponse struct {
 
 func (x *NodeResponse) Reset() {
 	*x = NodeResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -448,7 +544,7 @@ func (x *NodeResponse) String() string {
 func (*NodeResponse) ProtoMessage() {}
 
 func (x *NodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -461,7 +557,7 @@ func (x *NodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeResponse.ProtoReflect.Descriptor instead.
 func (*NodeResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *NodeResponse) GetNode() *Node {
@@ -492,7 +588,7 @@ type Placement struct {
 
 func (x *Placement) Reset() {
 	*x = Placement{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -504,7 +600,7 @@ func (x *Placement) String() string {
 func (*Placement) ProtoMessage() {}
 
 func (x *Placement) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -517,7 +613,7 @@ func (x *Placement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Placement.ProtoReflect.Descriptor instead.
 func (*Placement) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Placement) GetPlan() uint64 {
@@ -578,7 +674,7 @@ type Region struct {
 
 func (x *Region) Reset() {
 	*x = Region{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +686,7 @@ func (x *Region) String() string {
 func (*Region) ProtoMessage() {}
 
 func (x *Region) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -603,7 +699,7 @@ func (x *Region) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Region.ProtoReflect.Descriptor instead.
 func (*Region) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Region) GetName() string {
@@ -715,7 +811,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -727,7 +823,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -740,7 +836,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Node) GetId() string {
@@ -826,7 +922,7 @@ type Damage struct {
 
 func (x *Damage) Reset() {
 	*x = Damage{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +934,7 @@ func (x *Damage) String() string {
 func (*Damage) ProtoMessage() {}
 
 func (x *Damage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +947,7 @@ func (x *Damage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Damage.ProtoReflect.Descriptor instead.
 func (*Damage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Damage) GetShard() uint32 {
@@ -900,7 +996,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -912,7 +1008,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -925,7 +1021,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Shard) GetShard() uint32 {
@@ -1013,7 +1109,7 @@ type PeerLag struct {
 
 func (x *PeerLag) Reset() {
 	*x = PeerLag{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1121,7 @@ func (x *PeerLag) String() string {
 func (*PeerLag) ProtoMessage() {}
 
 func (x *PeerLag) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1134,7 @@ func (x *PeerLag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerLag.ProtoReflect.Descriptor instead.
 func (*PeerLag) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PeerLag) GetRegion() string {
@@ -1099,7 +1195,7 @@ type ResyncRegionRequest struct {
 
 func (x *ResyncRegionRequest) Reset() {
 	*x = ResyncRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1207,7 @@ func (x *ResyncRegionRequest) String() string {
 func (*ResyncRegionRequest) ProtoMessage() {}
 
 func (x *ResyncRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1220,7 @@ func (x *ResyncRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncRegionRequest.ProtoReflect.Descriptor instead.
 func (*ResyncRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ResyncRegionRequest) GetRegion() string {
@@ -1143,7 +1239,7 @@ type ResyncRegionResponse struct {
 
 func (x *ResyncRegionResponse) Reset() {
 	*x = ResyncRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1155,7 +1251,7 @@ func (x *ResyncRegionResponse) String() string {
 func (*ResyncRegionResponse) ProtoMessage() {}
 
 func (x *ResyncRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1168,7 +1264,7 @@ func (x *ResyncRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncRegionResponse.ProtoReflect.Descriptor instead.
 func (*ResyncRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ResyncRegionResponse) GetShards() []uint32 {
@@ -1189,7 +1285,7 @@ type RebuildRequest struct {
 
 func (x *RebuildRequest) Reset() {
 	*x = RebuildRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1297,7 @@ func (x *RebuildRequest) String() string {
 func (*RebuildRequest) ProtoMessage() {}
 
 func (x *RebuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1310,7 @@ func (x *RebuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RebuildRequest.ProtoReflect.Descriptor instead.
 func (*RebuildRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RebuildRequest) GetNode() string {
@@ -1247,7 +1343,7 @@ type RebuildResponse struct {
 
 func (x *RebuildResponse) Reset() {
 	*x = RebuildResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1355,7 @@ func (x *RebuildResponse) String() string {
 func (*RebuildResponse) ProtoMessage() {}
 
 func (x *RebuildResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1368,7 @@ func (x *RebuildResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RebuildResponse.ProtoReflect.Descriptor instead.
 func (*RebuildResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RebuildResponse) GetShards() []uint32 {
@@ -1292,7 +1388,7 @@ type RaiseRequest struct {
 
 func (x *RaiseRequest) Reset() {
 	*x = RaiseRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1400,7 @@ func (x *RaiseRequest) String() string {
 func (*RaiseRequest) ProtoMessage() {}
 
 func (x *RaiseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1413,7 @@ func (x *RaiseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseRequest.ProtoReflect.Descriptor instead.
 func (*RaiseRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RaiseRequest) GetFormat() uint32 {
@@ -1342,7 +1438,7 @@ type RaiseResponse struct {
 
 func (x *RaiseResponse) Reset() {
 	*x = RaiseResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1450,7 @@ func (x *RaiseResponse) String() string {
 func (*RaiseResponse) ProtoMessage() {}
 
 func (x *RaiseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1463,7 @@ func (x *RaiseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseResponse.ProtoReflect.Descriptor instead.
 func (*RaiseResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 type CheckpointRequest struct {
@@ -1379,7 +1475,7 @@ type CheckpointRequest struct {
 
 func (x *CheckpointRequest) Reset() {
 	*x = CheckpointRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1391,7 +1487,7 @@ func (x *CheckpointRequest) String() string {
 func (*CheckpointRequest) ProtoMessage() {}
 
 func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1404,7 +1500,7 @@ func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CheckpointRequest) GetSavepoint() string {
@@ -1423,7 +1519,7 @@ type CheckpointResponse struct {
 
 func (x *CheckpointResponse) Reset() {
 	*x = CheckpointResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1435,7 +1531,7 @@ func (x *CheckpointResponse) String() string {
 func (*CheckpointResponse) ProtoMessage() {}
 
 func (x *CheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1448,7 +1544,7 @@ func (x *CheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointResponse.ProtoReflect.Descriptor instead.
 func (*CheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -1466,7 +1562,7 @@ type CheckpointsRequest struct {
 
 func (x *CheckpointsRequest) Reset() {
 	*x = CheckpointsRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1574,7 @@ func (x *CheckpointsRequest) String() string {
 func (*CheckpointsRequest) ProtoMessage() {}
 
 func (x *CheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1587,7 @@ func (x *CheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 type CheckpointsResponse struct {
@@ -1505,7 +1601,7 @@ type CheckpointsResponse struct {
 
 func (x *CheckpointsResponse) Reset() {
 	*x = CheckpointsResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1517,7 +1613,7 @@ func (x *CheckpointsResponse) String() string {
 func (*CheckpointsResponse) ProtoMessage() {}
 
 func (x *CheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1530,7 +1626,7 @@ func (x *CheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*CheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -1563,7 +1659,7 @@ type DeleteSavepointRequest struct {
 
 func (x *DeleteSavepointRequest) Reset() {
 	*x = DeleteSavepointRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1575,7 +1671,7 @@ func (x *DeleteSavepointRequest) String() string {
 func (*DeleteSavepointRequest) ProtoMessage() {}
 
 func (x *DeleteSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1588,7 +1684,7 @@ func (x *DeleteSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteSavepointRequest) GetSavepoint() string {
@@ -1606,7 +1702,7 @@ type DeleteSavepointResponse struct {
 
 func (x *DeleteSavepointResponse) Reset() {
 	*x = DeleteSavepointResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1618,7 +1714,7 @@ func (x *DeleteSavepointResponse) String() string {
 func (*DeleteSavepointResponse) ProtoMessage() {}
 
 func (x *DeleteSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1631,7 +1727,7 @@ func (x *DeleteSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 // Checkpoint is a consistent cut over all shards of a region.
@@ -1650,7 +1746,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1662,7 +1758,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1675,7 +1771,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -1741,7 +1837,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1753,7 +1849,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1766,7 +1862,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ErrorDetail) GetLeader() string {
@@ -1813,7 +1909,7 @@ type CheckRegionRequest struct {
 
 func (x *CheckRegionRequest) Reset() {
 	*x = CheckRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1825,7 +1921,7 @@ func (x *CheckRegionRequest) String() string {
 func (*CheckRegionRequest) ProtoMessage() {}
 
 func (x *CheckRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1838,7 +1934,7 @@ func (x *CheckRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRegionRequest.ProtoReflect.Descriptor instead.
 func (*CheckRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CheckRegionRequest) GetRegion() string {
@@ -1858,7 +1954,7 @@ type CheckRegionResponse struct {
 
 func (x *CheckRegionResponse) Reset() {
 	*x = CheckRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +1966,7 @@ func (x *CheckRegionResponse) String() string {
 func (*CheckRegionResponse) ProtoMessage() {}
 
 func (x *CheckRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +1979,7 @@ func (x *CheckRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRegionResponse.ProtoReflect.Descriptor instead.
 func (*CheckRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CheckRegionResponse) GetLost() []string {
@@ -1909,7 +2005,7 @@ type RegionAwayRequest struct {
 
 func (x *RegionAwayRequest) Reset() {
 	*x = RegionAwayRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1921,7 +2017,7 @@ func (x *RegionAwayRequest) String() string {
 func (*RegionAwayRequest) ProtoMessage() {}
 
 func (x *RegionAwayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1934,7 +2030,7 @@ func (x *RegionAwayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionAwayRequest.ProtoReflect.Descriptor instead.
 func (*RegionAwayRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RegionAwayRequest) GetRegion() string {
@@ -1956,7 +2052,7 @@ type RegionAwayResponse struct {
 
 func (x *RegionAwayResponse) Reset() {
 	*x = RegionAwayResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1968,7 +2064,7 @@ func (x *RegionAwayResponse) String() string {
 func (*RegionAwayResponse) ProtoMessage() {}
 
 func (x *RegionAwayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1981,7 +2077,7 @@ func (x *RegionAwayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionAwayResponse.ProtoReflect.Descriptor instead.
 func (*RegionAwayResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RegionAwayResponse) GetFrom() string {
@@ -2023,7 +2119,7 @@ type RemoveRegionRequest struct {
 
 func (x *RemoveRegionRequest) Reset() {
 	*x = RemoveRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2131,7 @@ func (x *RemoveRegionRequest) String() string {
 func (*RemoveRegionRequest) ProtoMessage() {}
 
 func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2144,7 @@ func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RemoveRegionRequest) GetRegion() string {
@@ -2084,7 +2180,7 @@ type RemoveRegionResponse struct {
 
 func (x *RemoveRegionResponse) Reset() {
 	*x = RemoveRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2192,7 @@ func (x *RemoveRegionResponse) String() string {
 func (*RemoveRegionResponse) ProtoMessage() {}
 
 func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2205,7 @@ func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionResponse.ProtoReflect.Descriptor instead.
 func (*RemoveRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RemoveRegionResponse) GetLost() []string {
@@ -2142,7 +2238,7 @@ type AddRegionRequest struct {
 
 func (x *AddRegionRequest) Reset() {
 	*x = AddRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2154,7 +2250,7 @@ func (x *AddRegionRequest) String() string {
 func (*AddRegionRequest) ProtoMessage() {}
 
 func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2167,7 +2263,7 @@ func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionRequest.ProtoReflect.Descriptor instead.
 func (*AddRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddRegionRequest) GetRegion() string {
@@ -2186,7 +2282,7 @@ type AddRegionResponse struct {
 
 func (x *AddRegionResponse) Reset() {
 	*x = AddRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2294,7 @@ func (x *AddRegionResponse) String() string {
 func (*AddRegionResponse) ProtoMessage() {}
 
 func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2211,7 +2307,7 @@ func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionResponse.ProtoReflect.Descriptor instead.
 func (*AddRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AddRegionResponse) GetMissing() []string {
@@ -2230,7 +2326,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2242,7 +2338,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2255,7 +2351,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OwnershipRequest) GetShard() uint32 {
@@ -2274,7 +2370,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2286,7 +2382,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2299,7 +2395,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OwnershipResponse) GetRegions() []*ShardOwnership {
@@ -2333,7 +2429,7 @@ type ShardOwnership struct {
 
 func (x *ShardOwnership) Reset() {
 	*x = ShardOwnership{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2345,7 +2441,7 @@ func (x *ShardOwnership) String() string {
 func (*ShardOwnership) ProtoMessage() {}
 
 func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2358,7 +2454,7 @@ func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwnership.ProtoReflect.Descriptor instead.
 func (*ShardOwnership) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ShardOwnership) GetRegion() string {
@@ -2465,7 +2561,7 @@ type OwnershipTurn struct {
 
 func (x *OwnershipTurn) Reset() {
 	*x = OwnershipTurn{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2573,7 @@ func (x *OwnershipTurn) String() string {
 func (*OwnershipTurn) ProtoMessage() {}
 
 func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2586,7 @@ func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipTurn.ProtoReflect.Descriptor instead.
 func (*OwnershipTurn) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *OwnershipTurn) GetEpoch() uint64 {
@@ -2526,7 +2622,7 @@ type HeldState struct {
 
 func (x *HeldState) Reset() {
 	*x = HeldState{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2538,7 +2634,7 @@ func (x *HeldState) String() string {
 func (*HeldState) ProtoMessage() {}
 
 func (x *HeldState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2551,7 +2647,7 @@ func (x *HeldState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldState.ProtoReflect.Descriptor instead.
 func (*HeldState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HeldState) GetRows() uint64 {
@@ -2588,7 +2684,7 @@ type OwnershipMember struct {
 
 func (x *OwnershipMember) Reset() {
 	*x = OwnershipMember{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2696,7 @@ func (x *OwnershipMember) String() string {
 func (*OwnershipMember) ProtoMessage() {}
 
 func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2709,7 @@ func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipMember.ProtoReflect.Descriptor instead.
 func (*OwnershipMember) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *OwnershipMember) GetMember() uint32 {
@@ -2661,7 +2757,7 @@ type FlipRequest struct {
 
 func (x *FlipRequest) Reset() {
 	*x = FlipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2673,7 +2769,7 @@ func (x *FlipRequest) String() string {
 func (*FlipRequest) ProtoMessage() {}
 
 func (x *FlipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2686,7 +2782,7 @@ func (x *FlipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipRequest.ProtoReflect.Descriptor instead.
 func (*FlipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FlipRequest) GetShard() uint32 {
@@ -2718,7 +2814,7 @@ type FlipResponse struct {
 
 func (x *FlipResponse) Reset() {
 	*x = FlipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2730,7 +2826,7 @@ func (x *FlipResponse) String() string {
 func (*FlipResponse) ProtoMessage() {}
 
 func (x *FlipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2743,7 +2839,7 @@ func (x *FlipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipResponse.ProtoReflect.Descriptor instead.
 func (*FlipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FlipResponse) GetFrom() string {
@@ -2808,7 +2904,7 @@ type FlipCertificate struct {
 
 func (x *FlipCertificate) Reset() {
 	*x = FlipCertificate{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2820,7 +2916,7 @@ func (x *FlipCertificate) String() string {
 func (*FlipCertificate) ProtoMessage() {}
 
 func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2833,7 +2929,7 @@ func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipCertificate.ProtoReflect.Descriptor instead.
 func (*FlipCertificate) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FlipCertificate) GetGiven() *HeldState {
@@ -2875,7 +2971,7 @@ type ForceRequest struct {
 
 func (x *ForceRequest) Reset() {
 	*x = ForceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2887,7 +2983,7 @@ func (x *ForceRequest) String() string {
 func (*ForceRequest) ProtoMessage() {}
 
 func (x *ForceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2900,7 +2996,7 @@ func (x *ForceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceRequest.ProtoReflect.Descriptor instead.
 func (*ForceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ForceRequest) GetShard() uint32 {
@@ -2938,7 +3034,7 @@ type ForceResponse struct {
 
 func (x *ForceResponse) Reset() {
 	*x = ForceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3046,7 @@ func (x *ForceResponse) String() string {
 func (*ForceResponse) ProtoMessage() {}
 
 func (x *ForceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3059,7 @@ func (x *ForceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceResponse.ProtoReflect.Descriptor instead.
 func (*ForceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ForceResponse) GetWithout() []string {
@@ -3020,7 +3116,7 @@ type ConflictsRequest struct {
 
 func (x *ConflictsRequest) Reset() {
 	*x = ConflictsRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3032,7 +3128,7 @@ func (x *ConflictsRequest) String() string {
 func (*ConflictsRequest) ProtoMessage() {}
 
 func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3045,7 +3141,7 @@ func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsRequest.ProtoReflect.Descriptor instead.
 func (*ConflictsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ConflictsRequest) GetId() string {
@@ -3087,7 +3183,7 @@ type ConflictsResponse struct {
 
 func (x *ConflictsResponse) Reset() {
 	*x = ConflictsResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3195,7 @@ func (x *ConflictsResponse) String() string {
 func (*ConflictsResponse) ProtoMessage() {}
 
 func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3208,7 @@ func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsResponse.ProtoReflect.Descriptor instead.
 func (*ConflictsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ConflictsResponse) GetConflicts() []*Conflict {
@@ -3164,7 +3260,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3176,7 +3272,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3189,7 +3285,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Conflict) GetId() string {
@@ -3336,7 +3432,7 @@ type DiscardConflictRequest struct {
 
 func (x *DiscardConflictRequest) Reset() {
 	*x = DiscardConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3348,7 +3444,7 @@ func (x *DiscardConflictRequest) String() string {
 func (*DiscardConflictRequest) ProtoMessage() {}
 
 func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3361,7 +3457,7 @@ func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictRequest.ProtoReflect.Descriptor instead.
 func (*DiscardConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DiscardConflictRequest) GetId() string {
@@ -3395,7 +3491,7 @@ type DiscardConflictResponse struct {
 
 func (x *DiscardConflictResponse) Reset() {
 	*x = DiscardConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3407,7 +3503,7 @@ func (x *DiscardConflictResponse) String() string {
 func (*DiscardConflictResponse) ProtoMessage() {}
 
 func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3420,7 +3516,7 @@ func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictResponse.ProtoReflect.Descriptor instead.
 func (*DiscardConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DiscardConflictResponse) GetRegions() []string {
@@ -3448,7 +3544,7 @@ type ReplayConflictRequest struct {
 
 func (x *ReplayConflictRequest) Reset() {
 	*x = ReplayConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3556,7 @@ func (x *ReplayConflictRequest) String() string {
 func (*ReplayConflictRequest) ProtoMessage() {}
 
 func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3569,7 @@ func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictRequest.ProtoReflect.Descriptor instead.
 func (*ReplayConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReplayConflictRequest) GetId() string {
@@ -3509,7 +3605,7 @@ type ReplayConflictResponse struct {
 
 func (x *ReplayConflictResponse) Reset() {
 	*x = ReplayConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3521,7 +3617,7 @@ func (x *ReplayConflictResponse) String() string {
 func (*ReplayConflictResponse) ProtoMessage() {}
 
 func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3534,7 +3630,7 @@ func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictResponse.ProtoReflect.Descriptor instead.
 func (*ReplayConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ReplayConflictResponse) GetApplied() bool {
@@ -3576,7 +3672,7 @@ type SourcesRequest struct {
 
 func (x *SourcesRequest) Reset() {
 	*x = SourcesRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3588,7 +3684,7 @@ func (x *SourcesRequest) String() string {
 func (*SourcesRequest) ProtoMessage() {}
 
 func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3601,7 +3697,7 @@ func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
 func (*SourcesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SourcesRequest) GetRegion() string {
@@ -3634,7 +3730,7 @@ type SourcesResponse struct {
 
 func (x *SourcesResponse) Reset() {
 	*x = SourcesResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3646,7 +3742,7 @@ func (x *SourcesResponse) String() string {
 func (*SourcesResponse) ProtoMessage() {}
 
 func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3659,7 +3755,7 @@ func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesResponse.ProtoReflect.Descriptor instead.
 func (*SourcesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SourcesResponse) GetRegions() []*RegionSources {
@@ -3683,7 +3779,7 @@ type RegionSources struct {
 
 func (x *RegionSources) Reset() {
 	*x = RegionSources{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3695,7 +3791,7 @@ func (x *RegionSources) String() string {
 func (*RegionSources) ProtoMessage() {}
 
 func (x *RegionSources) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3708,7 +3804,7 @@ func (x *RegionSources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSources.ProtoReflect.Descriptor instead.
 func (*RegionSources) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RegionSources) GetRegion() string {
@@ -3756,7 +3852,7 @@ type LogEnds struct {
 
 func (x *LogEnds) Reset() {
 	*x = LogEnds{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +3864,7 @@ func (x *LogEnds) String() string {
 func (*LogEnds) ProtoMessage() {}
 
 func (x *LogEnds) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +3877,7 @@ func (x *LogEnds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEnds.ProtoReflect.Descriptor instead.
 func (*LogEnds) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *LogEnds) GetLogs() []*SourcePoint {
@@ -3803,7 +3899,7 @@ type SealSourceRequest struct {
 
 func (x *SealSourceRequest) Reset() {
 	*x = SealSourceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +3911,7 @@ func (x *SealSourceRequest) String() string {
 func (*SealSourceRequest) ProtoMessage() {}
 
 func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +3924,7 @@ func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceRequest.ProtoReflect.Descriptor instead.
 func (*SealSourceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SealSourceRequest) GetSource() string {
@@ -3869,7 +3965,7 @@ type SealSourceResponse struct {
 
 func (x *SealSourceResponse) Reset() {
 	*x = SealSourceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3881,7 +3977,7 @@ func (x *SealSourceResponse) String() string {
 func (*SealSourceResponse) ProtoMessage() {}
 
 func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[59]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3894,7 +3990,7 @@ func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceResponse.ProtoReflect.Descriptor instead.
 func (*SealSourceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SealSourceResponse) GetSources() []*SealedSource {
@@ -3927,7 +4023,7 @@ type SealedSource struct {
 
 func (x *SealedSource) Reset() {
 	*x = SealedSource{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[60]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3939,7 +4035,7 @@ func (x *SealedSource) String() string {
 func (*SealedSource) ProtoMessage() {}
 
 func (x *SealedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[60]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3952,7 +4048,7 @@ func (x *SealedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSource.ProtoReflect.Descriptor instead.
 func (*SealedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{60}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SealedSource) GetSource() string {
@@ -4022,7 +4118,7 @@ type SealedPipe struct {
 
 func (x *SealedPipe) Reset() {
 	*x = SealedPipe{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[61]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4034,7 +4130,7 @@ func (x *SealedPipe) String() string {
 func (*SealedPipe) ProtoMessage() {}
 
 func (x *SealedPipe) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[61]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4047,7 +4143,7 @@ func (x *SealedPipe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedPipe.ProtoReflect.Descriptor instead.
 func (*SealedPipe) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{61}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SealedPipe) GetPipe() string {
@@ -4096,7 +4192,12 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x10DrainNodeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"#\n" +
 	"\x11RemoveNodeRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"m\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"L\n" +
+	"\x10ReplicateRequest\x12 \n" +
+	"\vreplication\x18\x01 \x01(\rR\vreplication\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\"J\n" +
+	"\x11ReplicateResponse\x125\n" +
+	"\tplacement\x18\x01 \x01(\v2\x17.watershed.v1.PlacementR\tplacement\"m\n" +
 	"\fNodeResponse\x12&\n" +
 	"\x04node\x18\x01 \x01(\v2\x12.watershed.v1.NodeR\x04node\x125\n" +
 	"\tplacement\x18\x02 \x01(\v2\x17.watershed.v1.PlacementR\tplacement\"\x85\x01\n" +
@@ -4374,14 +4475,15 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"SealedPipe\x12\x12\n" +
 	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x03R\x06offset2\xab\x0e\n" +
+	"\x06offset\x18\x02 \x01(\x03R\x06offset2\xf9\x0e\n" +
 	"\x0eClusterService\x12I\n" +
 	"\bTopology\x12\x1d.watershed.v1.TopologyRequest\x1a\x1e.watershed.v1.TopologyResponse\x12C\n" +
 	"\aAddNode\x12\x1c.watershed.v1.AddNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12R\n" +
 	"\vFoundRegion\x12 .watershed.v1.FoundRegionRequest\x1a!.watershed.v1.FoundRegionResponse\x12G\n" +
 	"\tDrainNode\x12\x1e.watershed.v1.DrainNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12I\n" +
 	"\n" +
-	"RemoveNode\x12\x1f.watershed.v1.RemoveNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12@\n" +
+	"RemoveNode\x12\x1f.watershed.v1.RemoveNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12L\n" +
+	"\tReplicate\x12\x1e.watershed.v1.ReplicateRequest\x1a\x1f.watershed.v1.ReplicateResponse\x12@\n" +
 	"\x05Raise\x12\x1a.watershed.v1.RaiseRequest\x1a\x1b.watershed.v1.RaiseResponse\x12O\n" +
 	"\n" +
 	"Checkpoint\x12\x1f.watershed.v1.CheckpointRequest\x1a .watershed.v1.CheckpointResponse\x12R\n" +
@@ -4416,7 +4518,7 @@ func file_watershed_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_cluster_proto_rawDescData
 }
 
-var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*TopologyRequest)(nil),         // 0: watershed.v1.TopologyRequest
 	(*TopologyResponse)(nil),        // 1: watershed.v1.TopologyResponse
@@ -4425,143 +4527,148 @@ var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*FoundRegionResponse)(nil),     // 4: watershed.v1.FoundRegionResponse
 	(*DrainNodeRequest)(nil),        // 5: watershed.v1.DrainNodeRequest
 	(*RemoveNodeRequest)(nil),       // 6: watershed.v1.RemoveNodeRequest
-	(*NodeResponse)(nil),            // 7: watershed.v1.NodeResponse
-	(*Placement)(nil),               // 8: watershed.v1.Placement
-	(*Region)(nil),                  // 9: watershed.v1.Region
-	(*Node)(nil),                    // 10: watershed.v1.Node
-	(*Damage)(nil),                  // 11: watershed.v1.Damage
-	(*Shard)(nil),                   // 12: watershed.v1.Shard
-	(*PeerLag)(nil),                 // 13: watershed.v1.PeerLag
-	(*ResyncRegionRequest)(nil),     // 14: watershed.v1.ResyncRegionRequest
-	(*ResyncRegionResponse)(nil),    // 15: watershed.v1.ResyncRegionResponse
-	(*RebuildRequest)(nil),          // 16: watershed.v1.RebuildRequest
-	(*RebuildResponse)(nil),         // 17: watershed.v1.RebuildResponse
-	(*RaiseRequest)(nil),            // 18: watershed.v1.RaiseRequest
-	(*RaiseResponse)(nil),           // 19: watershed.v1.RaiseResponse
-	(*CheckpointRequest)(nil),       // 20: watershed.v1.CheckpointRequest
-	(*CheckpointResponse)(nil),      // 21: watershed.v1.CheckpointResponse
-	(*CheckpointsRequest)(nil),      // 22: watershed.v1.CheckpointsRequest
-	(*CheckpointsResponse)(nil),     // 23: watershed.v1.CheckpointsResponse
-	(*DeleteSavepointRequest)(nil),  // 24: watershed.v1.DeleteSavepointRequest
-	(*DeleteSavepointResponse)(nil), // 25: watershed.v1.DeleteSavepointResponse
-	(*Checkpoint)(nil),              // 26: watershed.v1.Checkpoint
-	(*ErrorDetail)(nil),             // 27: watershed.v1.ErrorDetail
-	(*CheckRegionRequest)(nil),      // 28: watershed.v1.CheckRegionRequest
-	(*CheckRegionResponse)(nil),     // 29: watershed.v1.CheckRegionResponse
-	(*RegionAwayRequest)(nil),       // 30: watershed.v1.RegionAwayRequest
-	(*RegionAwayResponse)(nil),      // 31: watershed.v1.RegionAwayResponse
-	(*RemoveRegionRequest)(nil),     // 32: watershed.v1.RemoveRegionRequest
-	(*RemoveRegionResponse)(nil),    // 33: watershed.v1.RemoveRegionResponse
-	(*AddRegionRequest)(nil),        // 34: watershed.v1.AddRegionRequest
-	(*AddRegionResponse)(nil),       // 35: watershed.v1.AddRegionResponse
-	(*OwnershipRequest)(nil),        // 36: watershed.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),       // 37: watershed.v1.OwnershipResponse
-	(*ShardOwnership)(nil),          // 38: watershed.v1.ShardOwnership
-	(*OwnershipTurn)(nil),           // 39: watershed.v1.OwnershipTurn
-	(*HeldState)(nil),               // 40: watershed.v1.HeldState
-	(*OwnershipMember)(nil),         // 41: watershed.v1.OwnershipMember
-	(*FlipRequest)(nil),             // 42: watershed.v1.FlipRequest
-	(*FlipResponse)(nil),            // 43: watershed.v1.FlipResponse
-	(*FlipCertificate)(nil),         // 44: watershed.v1.FlipCertificate
-	(*ForceRequest)(nil),            // 45: watershed.v1.ForceRequest
-	(*ForceResponse)(nil),           // 46: watershed.v1.ForceResponse
-	(*ConflictsRequest)(nil),        // 47: watershed.v1.ConflictsRequest
-	(*ConflictsResponse)(nil),       // 48: watershed.v1.ConflictsResponse
-	(*Conflict)(nil),                // 49: watershed.v1.Conflict
-	(*DiscardConflictRequest)(nil),  // 50: watershed.v1.DiscardConflictRequest
-	(*DiscardConflictResponse)(nil), // 51: watershed.v1.DiscardConflictResponse
-	(*ReplayConflictRequest)(nil),   // 52: watershed.v1.ReplayConflictRequest
-	(*ReplayConflictResponse)(nil),  // 53: watershed.v1.ReplayConflictResponse
-	(*SourcesRequest)(nil),          // 54: watershed.v1.SourcesRequest
-	(*SourcesResponse)(nil),         // 55: watershed.v1.SourcesResponse
-	(*RegionSources)(nil),           // 56: watershed.v1.RegionSources
-	(*LogEnds)(nil),                 // 57: watershed.v1.LogEnds
-	(*SealSourceRequest)(nil),       // 58: watershed.v1.SealSourceRequest
-	(*SealSourceResponse)(nil),      // 59: watershed.v1.SealSourceResponse
-	(*SealedSource)(nil),            // 60: watershed.v1.SealedSource
-	(*SealedPipe)(nil),              // 61: watershed.v1.SealedPipe
-	(*SourcePoint)(nil),             // 62: watershed.v1.SourcePoint
-	(*Value)(nil),                   // 63: watershed.v1.Value
-	(*Job)(nil),                     // 64: watershed.v1.Job
+	(*ReplicateRequest)(nil),        // 7: watershed.v1.ReplicateRequest
+	(*ReplicateResponse)(nil),       // 8: watershed.v1.ReplicateResponse
+	(*NodeResponse)(nil),            // 9: watershed.v1.NodeResponse
+	(*Placement)(nil),               // 10: watershed.v1.Placement
+	(*Region)(nil),                  // 11: watershed.v1.Region
+	(*Node)(nil),                    // 12: watershed.v1.Node
+	(*Damage)(nil),                  // 13: watershed.v1.Damage
+	(*Shard)(nil),                   // 14: watershed.v1.Shard
+	(*PeerLag)(nil),                 // 15: watershed.v1.PeerLag
+	(*ResyncRegionRequest)(nil),     // 16: watershed.v1.ResyncRegionRequest
+	(*ResyncRegionResponse)(nil),    // 17: watershed.v1.ResyncRegionResponse
+	(*RebuildRequest)(nil),          // 18: watershed.v1.RebuildRequest
+	(*RebuildResponse)(nil),         // 19: watershed.v1.RebuildResponse
+	(*RaiseRequest)(nil),            // 20: watershed.v1.RaiseRequest
+	(*RaiseResponse)(nil),           // 21: watershed.v1.RaiseResponse
+	(*CheckpointRequest)(nil),       // 22: watershed.v1.CheckpointRequest
+	(*CheckpointResponse)(nil),      // 23: watershed.v1.CheckpointResponse
+	(*CheckpointsRequest)(nil),      // 24: watershed.v1.CheckpointsRequest
+	(*CheckpointsResponse)(nil),     // 25: watershed.v1.CheckpointsResponse
+	(*DeleteSavepointRequest)(nil),  // 26: watershed.v1.DeleteSavepointRequest
+	(*DeleteSavepointResponse)(nil), // 27: watershed.v1.DeleteSavepointResponse
+	(*Checkpoint)(nil),              // 28: watershed.v1.Checkpoint
+	(*ErrorDetail)(nil),             // 29: watershed.v1.ErrorDetail
+	(*CheckRegionRequest)(nil),      // 30: watershed.v1.CheckRegionRequest
+	(*CheckRegionResponse)(nil),     // 31: watershed.v1.CheckRegionResponse
+	(*RegionAwayRequest)(nil),       // 32: watershed.v1.RegionAwayRequest
+	(*RegionAwayResponse)(nil),      // 33: watershed.v1.RegionAwayResponse
+	(*RemoveRegionRequest)(nil),     // 34: watershed.v1.RemoveRegionRequest
+	(*RemoveRegionResponse)(nil),    // 35: watershed.v1.RemoveRegionResponse
+	(*AddRegionRequest)(nil),        // 36: watershed.v1.AddRegionRequest
+	(*AddRegionResponse)(nil),       // 37: watershed.v1.AddRegionResponse
+	(*OwnershipRequest)(nil),        // 38: watershed.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),       // 39: watershed.v1.OwnershipResponse
+	(*ShardOwnership)(nil),          // 40: watershed.v1.ShardOwnership
+	(*OwnershipTurn)(nil),           // 41: watershed.v1.OwnershipTurn
+	(*HeldState)(nil),               // 42: watershed.v1.HeldState
+	(*OwnershipMember)(nil),         // 43: watershed.v1.OwnershipMember
+	(*FlipRequest)(nil),             // 44: watershed.v1.FlipRequest
+	(*FlipResponse)(nil),            // 45: watershed.v1.FlipResponse
+	(*FlipCertificate)(nil),         // 46: watershed.v1.FlipCertificate
+	(*ForceRequest)(nil),            // 47: watershed.v1.ForceRequest
+	(*ForceResponse)(nil),           // 48: watershed.v1.ForceResponse
+	(*ConflictsRequest)(nil),        // 49: watershed.v1.ConflictsRequest
+	(*ConflictsResponse)(nil),       // 50: watershed.v1.ConflictsResponse
+	(*Conflict)(nil),                // 51: watershed.v1.Conflict
+	(*DiscardConflictRequest)(nil),  // 52: watershed.v1.DiscardConflictRequest
+	(*DiscardConflictResponse)(nil), // 53: watershed.v1.DiscardConflictResponse
+	(*ReplayConflictRequest)(nil),   // 54: watershed.v1.ReplayConflictRequest
+	(*ReplayConflictResponse)(nil),  // 55: watershed.v1.ReplayConflictResponse
+	(*SourcesRequest)(nil),          // 56: watershed.v1.SourcesRequest
+	(*SourcesResponse)(nil),         // 57: watershed.v1.SourcesResponse
+	(*RegionSources)(nil),           // 58: watershed.v1.RegionSources
+	(*LogEnds)(nil),                 // 59: watershed.v1.LogEnds
+	(*SealSourceRequest)(nil),       // 60: watershed.v1.SealSourceRequest
+	(*SealSourceResponse)(nil),      // 61: watershed.v1.SealSourceResponse
+	(*SealedSource)(nil),            // 62: watershed.v1.SealedSource
+	(*SealedPipe)(nil),              // 63: watershed.v1.SealedPipe
+	(*SourcePoint)(nil),             // 64: watershed.v1.SourcePoint
+	(*Value)(nil),                   // 65: watershed.v1.Value
+	(*Job)(nil),                     // 66: watershed.v1.Job
 }
 var file_watershed_v1_cluster_proto_depIdxs = []int32{
-	9,  // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
-	10, // 1: watershed.v1.NodeResponse.node:type_name -> watershed.v1.Node
-	8,  // 2: watershed.v1.NodeResponse.placement:type_name -> watershed.v1.Placement
-	10, // 3: watershed.v1.Region.nodes:type_name -> watershed.v1.Node
-	12, // 4: watershed.v1.Region.shards:type_name -> watershed.v1.Shard
-	8,  // 5: watershed.v1.Region.placement:type_name -> watershed.v1.Placement
-	11, // 6: watershed.v1.Node.damaged:type_name -> watershed.v1.Damage
-	13, // 7: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
-	26, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
-	26, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
-	62, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
-	38, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
-	41, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
-	39, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
-	40, // 14: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
-	44, // 15: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
-	40, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
-	40, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
-	49, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
-	63, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
-	56, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
-	64, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
-	57, // 22: watershed.v1.RegionSources.ends:type_name -> watershed.v1.LogEnds
-	62, // 23: watershed.v1.LogEnds.logs:type_name -> watershed.v1.SourcePoint
-	60, // 24: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
-	61, // 25: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
-	0,  // 26: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
-	2,  // 27: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
-	3,  // 28: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
-	5,  // 29: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
-	6,  // 30: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
-	18, // 31: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
-	20, // 32: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
-	22, // 33: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
-	24, // 34: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
-	16, // 35: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
-	36, // 36: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
-	42, // 37: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
-	45, // 38: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
-	47, // 39: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
-	50, // 40: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
-	52, // 41: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
-	54, // 42: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
-	28, // 43: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
-	32, // 44: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
-	34, // 45: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
-	30, // 46: watershed.v1.ClusterService.RegionAway:input_type -> watershed.v1.RegionAwayRequest
-	14, // 47: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
-	58, // 48: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
-	1,  // 49: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
-	7,  // 50: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
-	4,  // 51: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
-	7,  // 52: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
-	7,  // 53: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
-	19, // 54: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
-	21, // 55: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
-	23, // 56: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
-	25, // 57: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
-	17, // 58: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
-	37, // 59: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
-	43, // 60: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
-	46, // 61: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
-	48, // 62: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
-	51, // 63: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
-	53, // 64: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
-	55, // 65: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
-	29, // 66: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
-	33, // 67: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
-	35, // 68: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
-	31, // 69: watershed.v1.ClusterService.RegionAway:output_type -> watershed.v1.RegionAwayResponse
-	15, // 70: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
-	59, // 71: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
-	49, // [49:72] is the sub-list for method output_type
-	26, // [26:49] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	11, // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
+	10, // 1: watershed.v1.ReplicateResponse.placement:type_name -> watershed.v1.Placement
+	12, // 2: watershed.v1.NodeResponse.node:type_name -> watershed.v1.Node
+	10, // 3: watershed.v1.NodeResponse.placement:type_name -> watershed.v1.Placement
+	12, // 4: watershed.v1.Region.nodes:type_name -> watershed.v1.Node
+	14, // 5: watershed.v1.Region.shards:type_name -> watershed.v1.Shard
+	10, // 6: watershed.v1.Region.placement:type_name -> watershed.v1.Placement
+	13, // 7: watershed.v1.Node.damaged:type_name -> watershed.v1.Damage
+	15, // 8: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
+	28, // 9: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
+	28, // 10: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
+	64, // 11: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
+	40, // 12: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
+	43, // 13: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
+	41, // 14: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
+	42, // 15: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
+	46, // 16: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
+	42, // 17: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
+	42, // 18: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
+	51, // 19: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
+	65, // 20: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
+	58, // 21: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
+	66, // 22: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
+	59, // 23: watershed.v1.RegionSources.ends:type_name -> watershed.v1.LogEnds
+	64, // 24: watershed.v1.LogEnds.logs:type_name -> watershed.v1.SourcePoint
+	62, // 25: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
+	63, // 26: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
+	0,  // 27: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
+	2,  // 28: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
+	3,  // 29: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
+	5,  // 30: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
+	6,  // 31: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
+	7,  // 32: watershed.v1.ClusterService.Replicate:input_type -> watershed.v1.ReplicateRequest
+	20, // 33: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
+	22, // 34: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
+	24, // 35: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
+	26, // 36: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
+	18, // 37: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
+	38, // 38: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
+	44, // 39: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
+	47, // 40: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
+	49, // 41: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
+	52, // 42: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
+	54, // 43: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
+	56, // 44: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
+	30, // 45: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
+	34, // 46: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
+	36, // 47: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
+	32, // 48: watershed.v1.ClusterService.RegionAway:input_type -> watershed.v1.RegionAwayRequest
+	16, // 49: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
+	60, // 50: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
+	1,  // 51: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
+	9,  // 52: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
+	4,  // 53: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
+	9,  // 54: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
+	9,  // 55: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
+	8,  // 56: watershed.v1.ClusterService.Replicate:output_type -> watershed.v1.ReplicateResponse
+	21, // 57: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
+	23, // 58: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
+	25, // 59: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
+	27, // 60: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
+	19, // 61: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
+	39, // 62: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
+	45, // 63: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
+	48, // 64: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
+	50, // 65: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
+	53, // 66: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
+	55, // 67: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
+	57, // 68: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
+	31, // 69: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
+	35, // 70: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
+	37, // 71: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
+	33, // 72: watershed.v1.ClusterService.RegionAway:output_type -> watershed.v1.RegionAwayResponse
+	17, // 73: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
+	61, // 74: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
+	51, // [51:75] is the sub-list for method output_type
+	27, // [27:51] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_cluster_proto_init() }
@@ -4571,17 +4678,17 @@ func file_watershed_v1_cluster_proto_init() {
 	}
 	file_watershed_v1_job_proto_init()
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_cluster_proto_msgTypes[32].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[47].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[54].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[58].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[34].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[49].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[56].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[60].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_cluster_proto_rawDesc), len(file_watershed_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   62,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

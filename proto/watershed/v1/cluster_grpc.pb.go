@@ -24,6 +24,7 @@ const (
 	ClusterService_FoundRegion_FullMethodName     = "/watershed.v1.ClusterService/FoundRegion"
 	ClusterService_DrainNode_FullMethodName       = "/watershed.v1.ClusterService/DrainNode"
 	ClusterService_RemoveNode_FullMethodName      = "/watershed.v1.ClusterService/RemoveNode"
+	ClusterService_Replicate_FullMethodName       = "/watershed.v1.ClusterService/Replicate"
 	ClusterService_Raise_FullMethodName           = "/watershed.v1.ClusterService/Raise"
 	ClusterService_Checkpoint_FullMethodName      = "/watershed.v1.ClusterService/Checkpoint"
 	ClusterService_Checkpoints_FullMethodName     = "/watershed.v1.ClusterService/Checkpoints"
@@ -65,6 +66,10 @@ type ClusterServiceClient interface {
 	// RemoveNode drains a node, which need not be up, and then removes it. It fails with FAILED_PRECONDITION, naming the
 	// shards, if a group has no majority without the node or its replicas have nowhere to go.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*NodeResponse, error)
+	// Replicate raises the number of replicas of each shard in the answering node's region. It returns once that is decided, and
+	// Topology shows the progress. It fails with FAILED_PRECONDITION if the region has too few active nodes, or more replicas
+	// already. It is safe to retry.
+	Replicate(ctx context.Context, in *ReplicateRequest, opts ...grpc.CallOption) (*ReplicateResponse, error)
 	// Raise permanently raises the format of the answering node's region. From then on, logs and stores may hold data that
 	// only builds which know the format can read. It fails with FAILED_PRECONDITION unless every node of every region is up
 	// and knows the format, because what this region writes reaches the others too. It is safe to retry.
@@ -169,6 +174,16 @@ func (c *clusterServiceClient) RemoveNode(ctx context.Context, in *RemoveNodeReq
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(NodeResponse)
 	err := c.cc.Invoke(ctx, ClusterService_RemoveNode_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) Replicate(ctx context.Context, in *ReplicateRequest, opts ...grpc.CallOption) (*ReplicateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReplicateResponse)
+	err := c.cc.Invoke(ctx, ClusterService_Replicate_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -376,6 +391,10 @@ type ClusterServiceServer interface {
 	// RemoveNode drains a node, which need not be up, and then removes it. It fails with FAILED_PRECONDITION, naming the
 	// shards, if a group has no majority without the node or its replicas have nowhere to go.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*NodeResponse, error)
+	// Replicate raises the number of replicas of each shard in the answering node's region. It returns once that is decided, and
+	// Topology shows the progress. It fails with FAILED_PRECONDITION if the region has too few active nodes, or more replicas
+	// already. It is safe to retry.
+	Replicate(context.Context, *ReplicateRequest) (*ReplicateResponse, error)
 	// Raise permanently raises the format of the answering node's region. From then on, logs and stores may hold data that
 	// only builds which know the format can read. It fails with FAILED_PRECONDITION unless every node of every region is up
 	// and knows the format, because what this region writes reaches the others too. It is safe to retry.
@@ -450,6 +469,9 @@ func (UnimplementedClusterServiceServer) DrainNode(context.Context, *DrainNodeRe
 }
 func (UnimplementedClusterServiceServer) RemoveNode(context.Context, *RemoveNodeRequest) (*NodeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveNode not implemented")
+}
+func (UnimplementedClusterServiceServer) Replicate(context.Context, *ReplicateRequest) (*ReplicateResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Replicate not implemented")
 }
 func (UnimplementedClusterServiceServer) Raise(context.Context, *RaiseRequest) (*RaiseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Raise not implemented")
@@ -612,6 +634,24 @@ func _ClusterService_RemoveNode_Handler(srv interface{}, ctx context.Context, de
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServiceServer).RemoveNode(ctx, req.(*RemoveNodeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_Replicate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReplicateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).Replicate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_Replicate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).Replicate(ctx, req.(*ReplicateRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -966,6 +1006,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveNode",
 			Handler:    _ClusterService_RemoveNode_Handler,
+		},
+		{
+			MethodName: "Replicate",
+			Handler:    _ClusterService_Replicate_Handler,
 		},
 		{
 			MethodName: "Raise",

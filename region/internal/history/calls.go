@@ -102,6 +102,8 @@ func (c Call) ofCluster(about *watershedv1.Subject) string {
 		return named(&about.Node, "remove node %s", in.GetId())
 	case *watershedv1.RebuildRequest:
 		return named(&about.Node, "rebuild replicas"+either(in.GetNode() == "", "%s", " of node %s"), in.GetNode())
+	case *watershedv1.ReplicateRequest:
+		return fmt.Sprintf("give each shard %d replicas", in.GetReplication())
 	case *watershedv1.FoundRegionRequest:
 		return "found the region"
 	case *watershedv1.AddRegionRequest:

@@ -132,7 +132,10 @@ func (s *Summary) resilience() string {
 	} else if len(holders) == 2 {
 		serves = "Regions " + names + " serve"
 	}
-	thin := lists.Filter(holders, func(r *region) bool { return cmp.Or(int(r.view.GetReplication()), len(r.nodes)) < 3 })
+	thin := lists.Filter(holders, func(r *region) bool {
+		growing := r.view.GetMoving() > 0 && len(r.where(func(sh shardReport) bool { return sh.GetLeads() && len(sh.GetVoters()) < 3 })) > 0
+		return growing || cmp.Or(int(r.view.GetReplication()), len(r.nodes)) < 3
+	})
 	switch {
 	case len(thin) > 0:
 		names = and(lists.Map(thin, func(r *region) string { return r.name }))

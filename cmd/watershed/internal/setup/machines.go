@@ -22,7 +22,11 @@ const mirrors = 2
 func (b *builder) addMachines() error {
 	type row struct{ Region, Kind, ID, Host, Address, Data string }
 	var rows []row
+	replicas := map[string]int{}
 	for _, r := range b.onMachines() {
+		if r.replication() > 1 {
+			replicas[r.Name] = r.replication()
+		}
 		for _, n := range r.nodes {
 			if err := b.addMachine(r, n); err != nil {
 				return err
@@ -32,7 +36,9 @@ func (b *builder) addMachines() error {
 	}
 	if len(rows) > 0 {
 		gone := lists.Filter(b.roster.Regions, func(e *regionEntry) bool { return e.Removed })
-		b.put("install.sh", fill("install.sh", map[string]any{"Nodes": rows, "Removed": gone, "Endpoints": b.endpoints(), "Owner": b.withData()[0].Name}))
+		b.put("install.sh", fill("install.sh", map[string]any{
+			"Nodes": rows, "Replicas": replicas, "Removed": gone, "Endpoints": b.endpoints(), "Owner": b.withData()[0].Name,
+		}))
 		b.put("machine.sh", fill("machine.sh", nil))
 		b.Next = append(b.Next, b.command("install.sh"))
 	}
@@ -65,9 +71,10 @@ func (b *builder) addMachine(r *region, n *node) error {
 	if _, err := b.certify(dir+"/tls", secure.Name{Region: r.Name, Role: secure.Node, Name: n.ID}, hosts...); err != nil {
 		return err
 	}
-	b.put(dir+"/node.yaml", render(b.withSecrets(n.file, home, found)))
+	memory := defaultMemory(n.file)
+	b.put(dir+"/node.yaml", append(render(b.withSecrets(n.file, home, found)), memory...))
 	unit := extend(fill("watershed.service", nil), append(lists.SortedKeys(n.config.Targets.Folders()), n.config.Data))
-	b.addService(n.ID, dir+"/watershed", unit, environment, fixed(n.file), []byte(strconv.Itoa(r.entry.Retargeted)))
+	b.addService(n.ID, dir+"/watershed", unit, environment, append(fixed(n.file), memory...), []byte(strconv.Itoa(r.entry.Retargeted)))
 
 	if mirror := b.mirrorFile(r, n, r.entry.GRPC); mirror != nil && slices.Index(r.nodes, n) < mirrors {
 		if _, err := b.certify(path.Join(dir, mirrorTLS), mirrorName(r), n.Host); err != nil {
@@ -78,6 +85,16 @@ func (b *builder) addMachine(r *region, n *node) error {
 	}
 	b.hideAll(path.Join(dir, secretsFolder), found)
 	return nil
+}
+
+// defaultMemory returns the line that limits a node's memory, unless the operator has sized that or its parts. Only the machine knows
+// what it has, so machine.sh replaces the line.
+func defaultMemory(file *yaml.Node) string {
+	store := only(member(file, "store"), "cache", "table")
+	if member(file, "memory") != nil || member(member(file, "worker"), "memory") != nil || len(store.Content) > 0 {
+		return ""
+	}
+	return "memory: 2GiB # install.sh makes it half of the machine's\n"
 }
 
 // addService writes a unit, and a hash of all that its process reads only when it starts. A machine restarts it when that changes.

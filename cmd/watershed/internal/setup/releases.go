@@ -27,6 +27,7 @@ func (b *builder) addReleases() error {
 		b.hide(dir+"/secrets.yaml", render(mapping("secrets", hidden)))
 		b.Next = append(b.Next, fmt.Sprintf("helm upgrade --install watershed deploy/helm/watershed --kube-context %s --namespace watershed --create-namespace "+
 			"-f %s -f %s --set-file secrets.tokens=%s", r.Name, b.command(dir+"/values.yaml"), b.command(dir+"/secrets.yaml"), b.command(tokensFile)))
+		b.suggestReplication(r, dir+"/values.yaml")
 	}
 	return b.mistakes()
 }

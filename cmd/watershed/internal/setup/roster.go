@@ -171,6 +171,8 @@ func (b *builder) identifyHosts(r *region, removed []string) {
 	slices.SortFunc(r.nodes, func(x, y *node) int {
 		return slices.Index(r.entry.Nodes, x.entry) - slices.Index(r.entry.Nodes, y.entry)
 	})
+	b.checkReplication(r)
+	r.addFounders()
 	r.entry.GRPC = nil
 	for _, n := range r.nodes {
 		n.ID = n.entry.ID
@@ -179,11 +181,8 @@ func (b *builder) identifyHosts(r *region, removed []string) {
 }
 
 func (r *region) identifyPods() {
-	founders := min(r.Kubernetes.Nodes, 3)
-	if replication := member(r.tree, "replication"); replication != nil && replication.Value == "5" {
-		founders = min(r.Kubernetes.Nodes, 5)
-	}
-	r.entry.Pods = cmp.Or(r.entry.Pods, founders)
+	// As with hosts, there are as many founders as replicas: see addFounders.
+	r.entry.Pods = max(cmp.Or(r.entry.Pods, min(r.Kubernetes.Nodes, 3)), min(r.Kubernetes.Nodes, r.replication()))
 	for i := range r.entry.Pods {
 		id := fmt.Sprint("watershed-", i)
 		r.nodes = append(r.nodes, &node{hostFields: hostFields{ID: id, Host: id + podDomain}, entry: &nodeEntry{Founder: true}})

@@ -320,3 +320,38 @@ func FuzzAnyFileIsRefusedOrStaysInItsFolder(f *testing.F) {
 		}
 	})
 }
+
+func TestAPilotGetsMoreReplicas(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.text = `{deployment: rides, kafka: {brokers: ["k:9092"]}, regions: [{name: us, hosts: [a]}, {name: eu, kubernetes: {address: eu, nodes: 1}}]}`
+	thin := func(p *Plan) int {
+		return lists.Count(p.Notes, func(n string) bool { return strings.Contains(n, "one replica") })
+	}
+	if p := d.run(); thin(p) != 2 || d.node("us-1").Memory == 0 {
+		t.Errorf("memory %s, notes %q", d.node("us-1").Memory, p.Notes)
+	}
+	d.refuses("replication is 3; expected at most 2", "[a]", "[a, b], replication: 3")
+	d.refuses("replication is 3; expected at most 1", "nodes: 1}", "nodes: 1}, replication: 3")
+	for _, step := range []struct {
+		replicas string
+		edits    []string
+	}{
+		{"3", []string{"[a]", "[a, b, c]", "nodes: 1", "nodes: 3", "kafka:", "replication: 3, kafka:"}},
+		{"5", []string{"c]", "c, d, e]", "nodes: 3", "nodes: 5", "replication: 3", "replication: 5"}},
+	} {
+		p := d.run(step.edits...)
+		if thin(p) > 0 || !strings.Contains(strings.Join(p.Next, "\n"), "--context eu --namespace watershed exec watershed-0 -- watershed region replicate "+step.replicas) {
+			t.Errorf("notes %q, next %q", p.Notes, p.Next)
+		}
+		if !strings.Contains(contents(t, d.Out+"/install.sh"), "us) replicas="+step.replicas+" ;;") {
+			t.Errorf("install.sh does not ask for %s replicas", step.replicas)
+		}
+		if c := d.node("us-1"); len(c.Nodes) != c.Replication {
+			t.Errorf("without its disk, the first node would ask %v for %d replicas", c.Nodes, c.Replication)
+		}
+		if next := strings.Join(d.run().Next, "\n"); strings.Contains(next, "replicate") {
+			t.Errorf("a second run suggests %s", next)
+		}
+	}
+}

@@ -24,11 +24,11 @@ fail() {
   exit 1
 }
 
-# each FUNCTION calls it for each chosen node, with the variables of that node.
+# each COMMAND... runs it for each chosen node, with the variables of that node.
 each() {
   for node in "${nodes[@]}"; do
     read -r region kind id host address data <<<"$node"
-    if [[ $chosen == "  " || $chosen == *" $region "* || $chosen == *" $id "* ]]; then "$1"; fi
+    if [[ $chosen == "  " || $chosen == *" $region "* || $chosen == *" $id "* ]]; then "$@"; fi
   done
 }
 
@@ -111,6 +111,24 @@ found() {
   touch "founded/$region"
 }
 
+# Gives a running region the replicas that the file asks for, once. That comes before the restarts, which a single replica would not bear.
+replicate() {
+  local replicas
+  case $region in
+{{- range $region, $n := .Replicas}}
+    {{$region}}) replicas={{$n}} ;;
+{{- end}}
+    *) return 0 ;;
+  esac
+  [[ $chosen == "  " || $chosen == *" $region "* ]] || return 0
+  [[ -e founded/$region && ! -e founded/.$region.$replicas ]] || return 0
+  # A restored region, which has the replicas from the start, is not ready before its nodes have restarted.
+  [[ $1 == last ]] || ready "$id" "$address" >/dev/null || return 0
+  watershed region replicate "$replicas" --wait --timeout "${patience}s" --endpoint "${address}7401" --output table ||
+    fail "$region does not have $replicas replicas yet: see docs/operations/grow.md, and run this again"
+  touch "founded/.$region.$replicas"
+}
+
 finish() {
   await ready "$id" "$address"
   machine clean
@@ -136,9 +154,11 @@ fi
 each check
 [[ -z $failed ]] || fail "nothing has come into force, because of$failed. Mend that, or name the regions or nodes to install"
 each start
+each replicate first
 each restart
 each found
 each finish
+each replicate last
 if [[ -e founded/.defaults && $# == 0 ]]; then
   await watershed region ready --output table
   await watershed job defaults --unreachable partial=3s

@@ -15,7 +15,15 @@ prepare() {
     install -d -m 700 "$1"
     chown watershed:watershed "$1"
   fi
+  fit_memory
   protect
+}
+
+# The other half is for the page cache, the mirror and processors. Whole steps of 256MiB keep a reboot from changing the file.
+fit_memory() {
+  local steps
+  steps=$(awk '$1 == "MemTotal:" { printf "%d", $2 / 2 / 262144 + 0.5 }' /proc/meminfo)
+  sed -i -E "s/^memory: .* # install.sh makes it (.*)/memory: $((steps > 1 ? steps * 256 : 256))MiB # \1/" node.yaml
 }
 
 # The node may read its files, and nobody but root may change them.
@@ -60,7 +68,11 @@ put() {
 }
 
 # wanted SERVICE prints what that must have been started with.
-wanted() { cat "$1.sum" && cksum <$binary; }
+wanted() {
+  cat "$1.sum"
+  cksum <$binary
+  [[ $1 != watershed ]] || sed -n '/^memory: .* # half/p' node.yaml
+}
 
 outdated() { [[ $(wanted "$1") != "$(cat "$home/$1.started" 2>/dev/null)" ]]; }
 
