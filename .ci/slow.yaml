@@ -80,7 +80,7 @@ steps:
     paths: [log/archive, log/mirror, region/backup, region/checkpoint, docs/operations, docs/runbook.md]
   - name: e2e-nodes
     seconds: 90
-    e2e: [badconditions, cut, devnodes, diskcorruption, diskfull, diskhang, elastic, node, nodereplacement, placement]
+    e2e: [badconditions, cut, devnodes, diskcorruption, diskfull, diskhang, elastic, grow, node, nodereplacement, placement]
     paths: [region/group, region/placement, region/carrier, region/replica, region/router, region/internal/admission, region/internal/datadir]
   - name: e2e-manual
     seconds: 170
@@ -88,7 +88,7 @@ steps:
     paths: [README.md, docs/tutorial.md, docs/guides, docs/reference, examples]
   - name: e2e-console
     seconds: 160
-    e2e: [console, consolejob, demo, monitoring, traces]
+    e2e: [console, consolejob, cost, demo, monitoring, traces]
     paths: [region/internal/console, region/internal/summary, region/metrics, region/trace, cmd/watershed/internal/demo]
   - name: e2e-kubernetes
     seconds: 100

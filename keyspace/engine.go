@@ -48,6 +48,7 @@ type engine struct {
 	dir         string
 	db          database
 	splits      splits
+	unflushed   unflushed
 	large       *largeSlots
 	ingestBytes int64
 	fileOptions any // the sstable.WriterOptions of files that are ingested
@@ -106,6 +107,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
 	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes}
+	opts.EventListener.FlushEnd = func(pebble.FlushInfo) { e.unflushed.reset() }
 	opts.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{}, e.splits.fileEnd(start), nil
 	}
@@ -219,6 +221,7 @@ func (e *engine) write(tables []*memtable) error {
 	if err := errors.Join(appendMeta(b, sumOfAllMeta(tables)), b.Set(keyApplied, last.position(), nil)); err != nil {
 		return errors.Join(fmt.Errorf("gather batch up to index %d: %w", last.last, err), b.Close())
 	}
+	e.unflushed.add(tables)
 	if err := b.Commit(pebble.NoSync); err != nil {
 		return fmt.Errorf("write batch up to index %d: %w", last.last, err)
 	}

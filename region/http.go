@@ -20,7 +20,7 @@ func (n *Node) openPages() (err error) {
 	var api http.Handler
 	if c.HTTP.API {
 		self, _ := c.Self()
-		node := console.Node{Deployment: c.Deployment, Region: c.Region, ID: c.Node, GRPC: self.GRPC}
+		node := console.Node{Deployment: c.Deployment, Region: c.Region, ID: c.Node, GRPC: self.GRPC, Running: &n.server.Reporter.Running}
 		if n.env.Guard.SignsIn() {
 			node.Provider = n.env.Guard
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
@@ -73,6 +74,7 @@ type Env struct {
 	Registerer prometheus.Registerer
 	Bounds     *limit.Set    // exports the node's limits
 	Tracer     *trace.Tracer // nil without traces
+	Meter      *meter.Meter
 	Logger     hclog.Logger
 }
 
@@ -184,7 +186,7 @@ type Node struct {
 func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{})}
-	n.env = &Env{Config: o.Config, Conns: router.NewConns(), Registerer: n.metrics.Now, Logger: o.Logger}
+	n.env = &Env{Config: o.Config, Conns: router.NewConns(), Registerer: n.metrics.Now, Meter: meter.New(), Logger: o.Logger}
 	n.handovers = newHandoverCounter(n.metrics.Now)
 	defer func() {
 		if err != nil {

@@ -43,7 +43,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 		},
 		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
 		Host: n.host, Cache: n.cache, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
-		ReadMemory: n.readMemory, TotalsMemory: n.totalsMemory, ViewMemory: n.viewMemory,
+		ReadMemory: n.readMemory, TotalsMemory: n.totalsMemory, ViewMemory: n.viewMemory, Meter: n.env.Meter,
 		Room:    func() error { return n.checkDiskSpace(uint32(id)) },
 		Numbers: func() (table.Actor, error) { return n.peers.Actor(keyspace.ShardID(id)) },
 		Timely:  func(c shard.Command) error { return n.peers.CheckTimely(keyspace.ShardID(id), c) },
@@ -76,7 +76,7 @@ func (n *Node) attach(r *replica.Replica) {
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
-	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Logger: n.o.Logger, Metrics: n.feedingMetrics})
+	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)

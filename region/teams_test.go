@@ -158,7 +158,7 @@ const overviewMethod = watershedv1.OverviewService_Overview_FullMethodName
 var sharedMethods = map[string]bool{
 	"JobService/List": true, "PipeService/List": true, "TableService/List": true, "ClusterService/Sources": true, "LifecycleService/Defaults": true,
 	"OverviewService/Overview": true, "OverviewService/Events": true, "OverviewService/Caller": true, "TableService/Validate": true,
-	"OverviewService/Figures": false, "OverviewService/Readiness": false,
+	"OverviewService/Costs": true, "OverviewService/Queries": false, "OverviewService/Figures": false, "OverviewService/Readiness": false,
 	"ClusterService/Topology": false, "ClusterService/Ownership": false, "ClusterService/Conflicts": false,
 }
 
@@ -233,7 +233,7 @@ func (d *tenants) checkNamed(web curl, method, own, other string) {
 }
 
 func (d *tenants) checkPages(web curl, own, other string) {
-	for _, page := range []string{"", "jobs", "jobs/" + own, "sql", "shards", "shards/0", "nodes", "decisions", "events"} {
+	for _, page := range []string{"", "jobs", "jobs/" + own, "sql", "shards", "shards/0", "nodes", "decisions", "events", "queries"} {
 		if got := web.expect("200 ", "GET /console/"+page, "", "Accept: text/html"); strings.Contains(got, other) || strings.Contains(got, "nogrant") {
 			d.t.Errorf("%s opens %q: %s", own, page, got)
 		}

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/jobview"
@@ -18,9 +21,11 @@ import (
 
 func newJobList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List the jobs",
-		Long:    "List the jobs by name, with their progress in the answering region. The state tells of a pause, a rate and a replay.",
+		Use:   "list",
+		Short: "List the jobs",
+		Long: "List the jobs by name, with their progress in the answering region. The state tells of a pause, a rate and a replay.\n" +
+			"BUSY is how many cores a job has kept busy there in the last minute, SIZE is that of its state, and BACKPRESSURE\n" +
+			"is the share of that minute in which it has waited for its shards or sinks.",
 		Example: "  watershed job list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
@@ -28,7 +33,8 @@ func newJobList() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("list jobs: %w", err)
 		}
-		list := lists.Map(jobs, jobview.NewJob)
+		costs := askCosts(ctx, cmd, c, "")
+		list := lists.Map(jobs, func(j *watershedv1.Job) listedJob { return listedJob{jobview.NewJob(j), costs[j.GetName()]} })
 		if f == output.Table {
 			return jobTable(cmd, list)
 		}
@@ -36,12 +42,39 @@ func newJobList() *cobra.Command {
 	})
 }
 
-func jobTable(cmd *cobra.Command, list []jobview.Job) error {
-	t := output.NewTable(cmd.OutOrStdout(), "JOB", "STATE", "SOURCES", "STOPPED", "BEHIND", "GENERATION")
+type listedJob struct {
+	jobview.Job
+	Cost *jobview.JobCost `json:"cost,omitempty"`
+}
+
+// askCosts returns what a job costs, or all for "". A command does without the costs that it can't get, and says so.
+func askCosts(ctx context.Context, cmd *cobra.Command, c *client.Client, job string) map[string]*jobview.JobCost {
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	answer, err := c.Costs(ctx, job)
+	if err != nil && status.Code(err) != codes.Unimplemented { // older builds measure none
+		warn(cmd, "costs", []string{"they are not known: " + err.Error()})
+	}
+	if unknown := answer.GetUnknown(); len(unknown) > 0 {
+		warn(cmd, "costs", []string{"some nodes are left out. " + strings.Join(unknown, " ")})
+	}
+	return jobview.NewCosts(answer)
+}
+
+func jobTable(cmd *cobra.Command, list []listedJob) error {
+	header := []string{"JOB", "STATE", "SOURCES", "STOPPED", "BEHIND", "GENERATION"}
+	if slices.ContainsFunc(list, func(j listedJob) bool { return j.Cost != nil }) {
+		header = append(header, jobview.CostHeader...)
+	}
+	t := output.NewTable(cmd.OutOrStdout(), header...)
 	for _, j := range list {
 		stopped := lists.Count(j.Sources, func(s jobview.Source) bool { return s.Stopped != "" })
-
-		t.Add(j.Name, j.StateText(), len(j.Sources), stopped, j.Behind(), j.Generation)
+		cells := make([]any, len(header))
+		n := copy(cells, []any{j.Name, j.StateText(), len(j.Sources), stopped, j.Behind(), j.Generation})
+		if j.Cost != nil {
+			copy(cells[n:], j.Cost.Cells())
+		}
+		t.Add(cells...)
 		warn(cmd, j.Name, j.AllWarnings())
 	}
 	return t.Flush()
@@ -56,8 +89,8 @@ func newJobShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show NAME",
 		Short: "Show a job: its sources, counts, shards and file",
-		Long: "Show a job as the answering region sees it: its position in each source, what became of the records, and the\n" +
-			"state of each shard and stage, and its SQL. With --output json or jsonl, also its job file. If it was replayed, also its generations,\n" +
+		Long: "Show a job as the answering region sees it: its position in each source, what became of the records, what each stage\n" +
+			"costs, the state of each shard and stage, and its SQL. With --output json or jsonl, also its job file. If it was replayed, also its generations,\n" +
 			"how far each is behind, and which serves which windows. NAME-v2 shows the sources and shards of that generation.\n\n" +
 			"The table fits 100 columns: it wraps long lines, and names the columns that it leaves out. Scripts should read JSON.",
 		Example:           "  watershed job show surge --endpoint 127.0.0.1:7401\n  watershed job show surge --wide | less -S",
@@ -81,6 +114,7 @@ func newJobShow() *cobra.Command {
 		}
 		j := jobview.NewShown(answer)
 		addProgress(ctx, c, &j.Job, answer.GetJob())
+		j.Cost = askCosts(ctx, cmd, c, j.Name)[j.Name]
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, j)
 		}
@@ -128,6 +162,7 @@ func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states 
 	p.Gap()
 	p.Text(open.Lines()...)
 	p.Gap()
+	jobview.AddCost(p, j.Cost)
 	if j.FoldState != nil {
 		addFoldShards(p, states)
 		return

@@ -32,7 +32,8 @@ func newEdges(states []*watershedv1.StageState, before []Stage, sources []*water
 		e := Edge{Topic: in.GetTopic(), As: in.GetAlias(), from: int(in.GetFrom())}
 		switch {
 		case e.Topic != "":
-			e.addSources(lists.Filter(sources, func(s *watershedv1.JobSource) bool { return s.GetPoint().GetInput() == in.GetFrom() }))
+			e = TopicEdge(e.Topic, in.GetFrom(), sources)
+			e.As = in.GetAlias()
 		case e.from < len(before):
 			e.Stage = before[e.from].Stage
 			e.addShards(states, i)
@@ -42,6 +43,13 @@ func newEdges(states []*watershedv1.StageState, before []Stage, sources []*water
 		edges = append(edges, e)
 	}
 	return edges
+}
+
+// TopicEdge returns what a job's input of a number has got from its topic.
+func TopicEdge(topic string, input uint32, sources []*watershedv1.JobSource) Edge {
+	e := Edge{Topic: topic}
+	e.addSources(lists.Filter(sources, func(s *watershedv1.JobSource) bool { return s.GetPoint().GetInput() == input }))
+	return e
 }
 
 // addSources gives the edge the time of its slowest source that is awaited, or else that of its furthest one.

@@ -34,8 +34,9 @@ type Shown struct {
 	File    string `json:"file"`
 	SQL     string `json:"sql,omitempty"` // that File was translated from
 	output.Reflects
-	FoldState *Fold   `json:"fold,omitempty"`
-	Stages    []Stage `json:"stages,omitempty"`
+	FoldState *Fold    `json:"fold,omitempty"`
+	Stages    []Stage  `json:"stages,omitempty"`
+	Cost      *JobCost `json:"cost,omitempty"` // the caller asks for it
 }
 
 // ID returns the id of a generation or a table as text.
@@ -61,7 +62,7 @@ func NewJob(j *watershedv1.Job) Job {
 func NewShown(answer *watershedv1.ShowJobResponse) Shown {
 	shards := answer.GetShards()
 	j := Shown{NewJob(answer.GetJob()), 0, string(answer.GetJob().GetFile()), answer.GetJob().GetSql(), output.NewReflects(shards), newFold(shards),
-		newStages(shards, answer.GetJob().GetSources()...)}
+		newStages(shards, answer.GetJob().GetSources()...), nil}
 	for _, s := range shards {
 		j.Expired += s.GetExpired()
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -39,6 +40,7 @@ type caller struct {
 	passed    map[log.Partition][]int64 // offsets of records that it is not asked about
 	logger    hclog.Logger
 	metrics   *Metrics
+	work      *meter.Task
 	until     time.Time                           // it is not called before this time
 	limit     int                                 // of records in the next poll
 	answered  func(p log.Partition, offset int64) // nil, or hears how far the function has come within a poll

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/meter"
 )
 
 const (
@@ -54,7 +55,9 @@ func (to *target) recentFlushTime() time.Duration {
 // send flushes one shard. Records for side outputs are written before the points move over them.
 func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now time.Time) {
 	size := t.feed.BatchSize(to.shard)
+	before := t.meters[0].Set(meter.Read)
 	a := t.feed.Flush(to.shard)
+	t.meters[0].Set(before)
 	if a == nil {
 		clock.BurstOf(ctx).Arrive(nil)
 		return

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/loan"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/meter"
 )
 
 // pollLimit bounds the records of one poll: so many are still in the processor's cache when they are judged.
@@ -50,7 +51,9 @@ func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, ra
 		}
 		f := fetched{input: input, batches: batches, ack: make(chan struct{})}
 		if calls != nil {
+			calls.work.Set(preparation(calls.process))
 			f.looked, err = calls.prepare(ctx, batches)
+			calls.work.Set(meter.Idle)
 			if ctx.Err() != nil {
 				return nil
 			} else if err != nil {

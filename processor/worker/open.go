@@ -37,6 +37,10 @@ func (t *task) openAll(ctx context.Context, group *errgroup.Group) error {
 			}
 			t.callers[input] = calls
 			group.Go(func() error {
+				if calls != nil {
+					calls.work = t.f.w.config.Meter.Task(t.f.meterKey(input))
+					defer calls.work.Close()
+				}
 				t.fail(t.noteSuspect(input, readInput(ctx, r, input, calls, &t.f.limiter, t.fetched)))
 				return nil
 			})

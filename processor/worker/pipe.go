@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/loan"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/pipe"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -212,7 +213,10 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 	if p.f.job.Sources()[0].Process != nil { // the function may hang
 		ctx = loan.Long(ctx)
 	}
+	work := p.f.w.config.Meter.Task(p.f.meterKey(0))
+	defer work.Close()
 	for {
+		work.Set(meter.Idle)
 		polling, cancel := context.WithTimeout(ctx, cursorEvery)
 		batches, err := r.Poll(polling, p.f.limiter.pollSize(p.limit, pipePace/4))
 		cancel()
@@ -232,12 +236,15 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 		if len(records) > 0 && !p.f.limiter.wait(ctx, len(records)) {
 			return ctx.Err()
 		}
+		work.Set(preparation(p.f.job.Sources()[0].Process))
 		poll := maker.Look(records)
 		answer, err := p.ask(ctx, poll)
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUnanswered, err)
 		}
+		work.Set(meter.Read)
 		if at, err = maker.Make(at, poll, answer, func(part []log.Message) error {
+			defer work.Set(work.Set(meter.Blocked))
 			messages += len(part)
 			return w.Write(ctx, part)
 		}); err != nil {
@@ -248,6 +255,7 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 			continue
 		}
 		if messages > 0 || at != w.Point() && (age >= cursorEvery || broken != nil) || age >= renewEvery {
+			work.Set(meter.Blocked)
 			if err := p.commit(ctx, w, messages, at); err != nil {
 				return err
 			}

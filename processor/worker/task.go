@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/meter"
 )
 
 var (
@@ -35,6 +36,7 @@ type task struct {
 	crew   *crew // of a main task
 	number int   // in its crew
 	logger hclog.Logger
+	meters inputMeters
 
 	feed        *processor.Batcher
 	sources     []*source
@@ -124,7 +126,7 @@ func newTask(f *feeder, only int) *task {
 	t := &task{f: f, batch: f.batchBytes(), only: only, logger: f.logger, inputs: make(map[key]*source), readers: make(map[int]log.Consumer), callers: make(map[int]*caller),
 		acts: f.actsOnRecords(), demands: make(chan demand, maxDemands+f.w.config.Shards), fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
 		ends: make(chan ends), opened: make(chan opened),
-		flagResults: make(chan flagResult), failed: make(chan error, 1)}
+		meters: make(inputMeters, len(f.job.Sources())), flagResults: make(chan flagResult), failed: make(chan error, 1)}
 	return t
 }
 
@@ -195,11 +197,14 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed, ended <
 	} else {
 		defer t.f.w.takeDemands(t)()
 	}
+	t.meters = t.f.newInputMeters()
+	defer t.meters.close()
 	for {
 		in := t.fetched
 		if t.full() || t.remainder != nil {
 			in = nil
 		}
+		t.meters.setBlocked(in == nil)
 		var written <-chan struct{}
 		if size := t.side.bytes.Load(); t.side.gathered >= sideBatch || size > 0 && t.full() {
 			written = t.side.flush(ctx, group)
@@ -292,6 +297,7 @@ func (t *task) take() error {
 	}
 	f, now, n := t.remainder, time.Now(), 0
 	defer func() { t.took(n, now) }()
+	defer t.meters[f.input].Set(t.meters[f.input].Set(meter.Read))
 	for ; len(f.batches) > 0; f.batches = f.batches[1:] {
 		b := &f.batches[0]
 		s := t.inputs[key{f.input, b.Partition}]

@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -175,7 +176,8 @@ type Config struct {
 	// Catalogs are the schema registries. Without that of its origin, a source waits at the first record that names a schema.
 	Catalogs processor.Catalogs
 
-	Tracer  Tracer // nil: no record is traced
+	Meter   *meter.Meter // nil: no time is measured
+	Tracer  Tracer       // nil: no record is traced
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: counted, but not exported
 

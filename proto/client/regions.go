@@ -39,6 +39,11 @@ func (c *Client) Readiness(ctx context.Context) (*watershedv1.ReadinessResponse,
 	return ask(ctx, c, whole, watershedv1.NewOverviewServiceClient, watershedv1.OverviewServiceClient.Readiness, &watershedv1.ReadinessRequest{})
 }
 
+// Costs says what a job and its stages cost in the answering node's region, or all jobs for "".
+func (c *Client) Costs(ctx context.Context, job string) (*watershedv1.CostsResponse, error) {
+	return ask(ctx, c, whole, watershedv1.NewOverviewServiceClient, watershedv1.OverviewServiceClient.Costs, &watershedv1.CostsRequest{Job: job})
+}
+
 // FlipObstacles returns a sentence for each reason why rows that are sent now would wait after a flip to a region.
 func FlipObstacles(answer *watershedv1.ReadinessResponse, to string) (why []string) {
 	for _, r := range answer.GetRegions() {

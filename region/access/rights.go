@@ -104,6 +104,16 @@ func (c caller) granted(role secure.Role, on Scope, fits func(pattern string) bo
 	return false
 }
 
+// EditorsOf names the teams that may edit a job by a grant.
+func (g *Guard) EditorsOf(job string) (names []string) {
+	for _, t := range g.inForce().teams {
+		if (caller{teams: []*config.Team{t}}).granted(secure.Editor, Jobs, func(pattern string) bool { return matches(pattern, job) }) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
 func (c caller) teamNames() []string {
 	return lists.Map(c.teams, func(t *config.Team) string { return t.Name })
 }

@@ -1,8 +1,10 @@
 package emission
 
 import (
+	"context"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -23,4 +25,12 @@ func (r *runner) reportBatch(w *writer, began time.Time) {
 	if r.e.c.Sent != nil && r.outlet.IsOpen() && r.cursor.N == o.Last && r.cursor.Index == w.index {
 		r.e.c.Sent(Batch{Generation: w.g, Index: w.index, End: max(o.Open.To, o.Full), Rows: w.sent, Sinks: r.spec.Sinks, Began: began})
 	}
+}
+
+// withBurst makes a command wait a millisecond for those of the node's other shards, which close the same window. They then share
+// an fsync and their messages.
+func withBurst(ctx context.Context) context.Context {
+	burst := clock.NewBurst(2) // how many there are is not known, so it never completes
+	burst.Urgent = true
+	return clock.WithBurst(ctx, burst)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/supervisor"
@@ -61,7 +62,8 @@ type Config struct {
 	AskOwner func(ctx context.Context, id crdt.GenerationID, outlet string) error
 	Sent     func(Batch) // nil, or called for each delivered batch
 	Logger   hclog.Logger
-	Metrics  *Metrics // nil: counted and not shown
+	Metrics  *Metrics     // nil: counted and not shown
+	Meter    *meter.Meter // nil: no time is measured
 }
 
 const (

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/backlog"
 	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -32,6 +33,7 @@ type runner struct {
 	volatile bool   // see probe.go
 	logger   hclog.Logger
 	wake     chan struct{} // ends a wait
+	work     *meter.Task
 
 	// Other goroutines use these too.
 	steps        stall.Steps            // within the open batch
@@ -161,8 +163,10 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 	}
 	r := e.newRunner(n, g.Plan.Name)
 	e.c.Metrics.begin(r.job, r.sink)
+	r.work = e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Stages() - 1, Sink: r.sink})
 	return r, func() {
 		r.run(ctx)
+		r.work.Close()
 		r.outlet.Close()
 		r.orders.close()
 		r.dropPass()
@@ -177,6 +181,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 func (r *runner) run(ctx context.Context) {
 	backoff := clock.Backoff{First: firstPause, Last: maxPause}
 	for ctx.Err() == nil {
+		r.work.SetBlocked(r.waitReason != "")
 		changed := r.e.c.Replica.Changed()
 		st := r.e.c.Replica.State()
 		g := r.in(st)
@@ -447,6 +452,7 @@ func (r *runner) write(ctx context.Context, c cursor) error {
 
 // commit commits what was written to the sinks, together with the cursor.
 func (r *runner) commit(ctx context.Context, c cursor) error {
+	defer r.work.Set(r.work.Set(meter.Blocked))
 	c = withExtent(c, r.outlet.Sink())
 	if err := r.outlet.Commit(ctx, c.String()); err != nil {
 		r.retracted = nil // the sink may have the batch or not

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -45,14 +45,6 @@ func (r *runner) plan(ctx context.Context, g *shard.OutletView, plan *outbox.Pla
 		return fmt.Errorf("plan %d: %w", plan.N, err)
 	}
 	return nil
-}
-
-// withBurst makes a command wait a millisecond for those of the node's other shards, which close the same window. They then share
-// an fsync and their messages.
-func withBurst(ctx context.Context) context.Context {
-	burst := clock.NewBurst(2) // how many there are is not known, so it never completes
-	burst.Urgent = true
-	return clock.WithBurst(ctx, burst)
 }
 
 // cursorFor returns the cursor that a plan moves.
@@ -94,7 +86,8 @@ func (r *runner) batch(ctx context.Context) error {
 		if clocked(snap.State, g) {
 			w.cursor.Base = r.tick(snap.State) - g.Outbox.Open.Index
 		}
-		w.watchers, w.calendar = &r.watchers, &r.calendar
+		w.watchers, w.calendar, w.work = &r.watchers, &r.calendar, r.work
+		defer r.work.Set(r.work.Set(meter.Emit))
 		if r.notePass(snap.State, g); r.pass.phase() == writing {
 			w.pass = r.pass
 			w.pass.page.batch = cursor{}
@@ -247,6 +240,7 @@ type writer struct {
 	ctx    context.Context // of one batch
 	outlet *transaction.Writer[job.Row, string]
 	steps  emit.Steps
+	work   *meter.Task
 	g      *shard.OutletView
 	cursor cursor // of the batch; before send, of the last one
 	index  uint64 // for that cursor: of the view that the batch reads
@@ -485,6 +479,7 @@ func (w *writer) write() error {
 	if w.watchers != nil {
 		w.watchers.note(w.g, w.rows)
 	}
+	defer w.work.Set(w.work.Set(meter.Blocked))
 	began := time.Now()
 	if err := w.outlet.Write(w.ctx, w.rows); err != nil {
 		return err

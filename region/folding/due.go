@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
@@ -86,10 +87,13 @@ func (r *runner) explain(due []stall.Sight) {
 type countingFunctions struct {
 	fold.Caller
 	steps *stall.Steps
+	work  *meter.Task
 }
 
 // CallFold implements fold.Caller.
 func (c countingFunctions) CallFold(ctx context.Context, j *plan.Plan, parts []fold.Part) ([]fold.Reply, error) {
+	c.work.Set(meter.Function)
+	defer c.work.Set(meter.Idle)
 	replies, err := c.Caller.CallFold(ctx, j, parts)
 	if err == nil {
 		c.steps.Step()

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
@@ -58,6 +59,7 @@ type Config struct {
 	// Warn is called with each warning about a generation's fold, and with "" when this node stops folding it.
 	Warn    func(id crdt.GenerationID, what string)
 	Metrics *Metrics
+	Meter   *meter.Meter // nil: no time is measured
 	Logger  hclog.Logger
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -36,6 +37,7 @@ const RefusalsTag = "-refusals"
 // sender sends a fold's confirmed rows through one outlet.
 type sender struct {
 	*runner
+	work  *meter.Task
 	name  string
 	spec  emit.Spec
 	wake  chan struct{} // holds one when a step is confirmed
@@ -68,8 +70,11 @@ func (s *sender) run(ctx context.Context) {
 	defer close(s.ended)
 	defer s.outlet.Close()
 	s.uncertain = errCursorUnread
+	s.work = s.c.Meter.Task(meter.Key{Generation: s.id, Sink: s.name})
+	defer s.work.Close()
 	for failing := time.Duration(0); ; {
 		pause, err := s.sendNext(ctx)
+		s.work.SetBlocked(err != nil)
 		if ctx.Err() != nil {
 			return
 		}
@@ -193,6 +198,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 }
 
 func (s *sender) commit(ctx context.Context, rows []job.Row, cursor string) error {
+	s.work.Set(meter.Blocked)
 	s.steps[s.name].Begin(s.at.Chunks)
 	for some := range slices.Chunk(rows, writeRows) {
 		if err := s.outlet.Write(ctx, some); err != nil {

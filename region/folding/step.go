@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -43,6 +44,7 @@ const (
 // stepper folds one generation.
 type stepper struct {
 	*runner
+	work     *meter.Task
 	span     int64
 	caughtUp bool          // the last step has reached the watermark,
 	end      int64         // which was this
@@ -54,6 +56,8 @@ type stepper struct {
 }
 
 func (s *stepper) run(ctx context.Context) {
+	s.work = s.c.Meter.Task(meter.Key{Generation: s.id})
+	defer s.work.Close()
 	every, failing := time.Duration(s.job.Fold.Every)*time.Millisecond, time.Duration(0)
 	for pause := time.Duration(0); clock.Sleep(ctx, pause); {
 		began := time.Now()
@@ -295,7 +299,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		return nil, err
 	}
 	s.steps[stepping].Begin(uint64(expect.Version.Position))
-	folder := &fold.Folder{Job: s.job, Functions: countingFunctions{s.c.Functions, s.steps[stepping]}, Court: s.c.Court, MaxBytes: s.maxRows, Warn: s.warn,
+	folder := &fold.Folder{Job: s.job, Functions: countingFunctions{s.c.Functions, s.steps[stepping], s.work}, Court: s.c.Court, MaxBytes: s.maxRows, Warn: s.warn,
 		Unanswered: func(err error) { s.setWaitReason(stepping, err) }}
 	for pause := time.Duration(0); ; {
 		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {

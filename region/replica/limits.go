@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/limit"
@@ -83,4 +84,18 @@ func (r *Replica) AddDiskBytes(sums map[string]uint64) {
 			sums[st.NameOf(g)] += bytes
 		}
 	}
+}
+
+// StageBytes estimates the size of each stage of a generation; nil if the replica is out or closed.
+func (r *Replica) StageBytes(g *shard.Generation) []uint64 {
+	if r.damage.Load() != nil {
+		return nil
+	}
+	sizes, _ := r.instance.Load().machine.StageBytes(g) // a store that fails says so itself
+	return sizes
+}
+
+// LeftOutRows counts the rows that this replica has left out, by generation.
+func (r *Replica) LeftOutRows() map[crdt.GenerationID]uint64 {
+	return r.instance.Load().machine.LeftOutRows()
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -41,6 +42,8 @@ type Options struct {
 	TotalsMemory budget.Memory
 	// ViewMemory, if set, bounds what the views of their outlets keep alive.
 	ViewMemory budget.Memory
+	// Meter, if set, gets the time that commands take to apply.
+	Meter *meter.Meter
 	// Room, if set, is called before a command that grows the state is proposed. The proposer gets its error.
 	Room func() error
 	// Numbers, if set, returns the actor that numbers this region's writes to tables that all regions write. The proposer

@@ -47,6 +47,7 @@ func (s reportService) Region(ctx context.Context, in *reportv1.ReportRequest) (
 	if err := s.checkReportRequest(in); err != nil {
 		return nil, err
 	}
+	in.Costs, in.Queries = nil, false // these stay in the region: a query may quote keys of a regional job
 	return s.collectOwnRegion(ctx, in), nil
 }
 

@@ -102,11 +102,8 @@ func (r *Reporter) lookAtShard(here *replica.Replica, table *placement.Table, to
 		return history.Shard{Owner: string(owner)}
 	}
 	out := summary.AddLeader(to, r.describeShard(here))
-	if table != nil && int(id) < len(table.Shards) {
-		planned := table.Shards[id]
-		if len(planned) != len(out.Voters) || !lists.All(planned, func(node string) bool { return slices.Contains(out.Voters, node) }) {
-			to.Moving++
-		}
+	if table != nil && !table.Placed(int(id), out.Voters) {
+		to.Moving++
 	}
 	if owned := r.o.Owners.Shard(id); owned != nil {
 		v := owned.View()
@@ -115,7 +112,7 @@ func (r *Reporter) lookAtShard(here *replica.Replica, table *placement.Table, to
 			out.Conflicts = uint64(sizes.Conflicts)
 		}
 	}
-	jobs.addShard(st, uint32(id), r.o.Gauges.Waits(id))
+	jobs.addShard(st, uint32(id), r.o.Gauges.Waits(id), here.LeftOutRows())
 	return history.Shard{Leads: true, Term: out.Term, Owner: string(owner)}
 }
 

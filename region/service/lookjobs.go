@@ -98,12 +98,14 @@ func (r *Reporter) whyHeld(first *shard.State, id crdt.GenerationID, source crdt
 }
 
 // addShard adds a shard that the node leads.
-func (l *jobLook) addShard(st *shard.State, number uint32, waits []emission.Wait) {
+func (l *jobLook) addShard(st *shard.State, number uint32, waits []emission.Wait, leftOut map[crdt.GenerationID]uint64) {
 	for id, j := range l.byGeneration {
 		g := st.Generation(id)
 		if g == nil || g.Dormant() {
 			continue
 		}
+		j.LeftOutRows += leftOut[id]
+		j.AllInvalid = j.AllInvalid || number == 0 && allInvalid(g.Points())
 		j.Job.ChangedRows += uint64(g.Pending())
 		switch at := g.Result().Watermark; {
 		case !g.Plan.Needs().Time || at == crdt.MaxTime:
@@ -124,6 +126,22 @@ func (l *jobLook) addShard(st *shard.State, number uint32, waits []emission.Wait
 		}
 		j.Waits = append(j.Waits, wait)
 	}
+}
+
+// allInvalid reports whether there is an input that has had records, all of which were invalid.
+func allInvalid(points crdt.Frontier) bool {
+	invalid, valid := map[uint16]bool{}, map[uint16]bool{}
+	for source, p := range points {
+		invalid[source.Input] = invalid[source.Input] || p.Counts[crdt.Invalid] > 0
+		p.Counts[crdt.Invalid] = 0
+		valid[source.Input] = valid[source.Input] || p.Counts != crdt.Counts{}
+	}
+	for input, some := range invalid {
+		if some && !valid[input] {
+			return true
+		}
+	}
+	return false
 }
 
 // list adds the stalls, and returns the jobs. Those of tables get an entry without a name.

@@ -39,6 +39,8 @@ func nameJobs(request any) {
 		rename(&in.Name)
 	case *watershedv1.EventsRequest:
 		rename(&in.Job)
+	case *watershedv1.CostsRequest:
+		rename(&in.Job)
 	case *watershedv1.OverviewRequest:
 		in.Jobs = lists.Map(in.Jobs, strict.JobName)
 	}

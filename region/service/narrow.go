@@ -25,6 +25,7 @@ func (g *grants) narrow(ctx context.Context, in any, next grpc.UnaryHandler) (an
 	}
 	switch out := answer.(type) {
 	case *watershedv1.OverviewResponse, *watershedv1.EventsResponse, *watershedv1.ReadinessResponse: // made of narrowed reports
+	case *watershedv1.CostsResponse, *watershedv1.QueriesResponse: // their methods narrow what callers share
 	case *watershedv1.CallerResponse, *watershedv1.FiguresResponse, *watershedv1.OwnershipResponse: // about no job or table
 	case *watershedv1.TopologyResponse:
 		return withoutReasons(out), nil

@@ -35,12 +35,16 @@ type overviewService struct {
 	summaries shared[*summary.Summary]
 	events    shared[[]*reportv1.RegionReport]
 	figures   shared[*watershedv1.FiguresResponse]
+	costs     shared[*watershedv1.CostsResponse]
+	queries   shared[*watershedv1.QueriesResponse]
 }
 
 func newOverviewService(s *Server) *overviewService {
 	o := &overviewService{Server: s}
 	o.summaries.keep, o.events.keep, o.figures.keep = shareAnswers, shareAnswers, shareAnswers
 	o.summaries.logger, o.events.logger, o.figures.logger = s.o.Logger, s.o.Logger, s.o.Logger
+	o.costs.keep, o.costs.logger = shareAnswers, s.o.Logger
+	o.queries.keep, o.queries.logger = shareAnswers, s.o.Logger
 	return o
 }
 
@@ -109,13 +113,18 @@ func (s *overviewService) Figures(ctx context.Context, in *watershedv1.FiguresRe
 		return nil, err
 	}
 	return s.figures.get(ctx, fmt.Sprint(names, in.GetByNode()), func() *watershedv1.FiguresResponse {
-		end := time.Now().Add(-sampledWithin).UnixMilli() / history.Step * history.Step
+		end := lastStep()
 		regions := s.collect(&reportv1.ReportRequest{Figures: &watershedv1.FiguresRequest{Names: names}, FiguresEndMs: end})
 		unknown := summary.Unknown(regions)
 		return &watershedv1.FiguresResponse{
 			EndMs: end, StepMs: history.Step, Figures: summary.Figures(regions, in.GetByNode()), Unknown: unknown[:min(len(unknown), summary.Worst)],
 		}
 	})
+}
+
+// lastStep returns the time of the last figures that all nodes have.
+func lastStep() int64 {
+	return time.Now().Add(-sampledWithin).UnixMilli() / history.Step * history.Step
 }
 
 // chosen returns those of all names that a field of a request lists, or all if it lists none.

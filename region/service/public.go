@@ -43,14 +43,21 @@ func (s *Server) streamPublic(srv any, stream grpc.ServerStream, method string, 
 		return err
 	}
 	defer leave()
-	return next(srv, &publicStream{ServerStream: stream, server: s, method: method})
+	public := &publicStream{ServerStream: stream, server: s, method: method}
+	defer func() {
+		if public.endQuery != nil {
+			public.endQuery()
+		}
+	}()
+	return next(srv, public)
 }
 
 type publicStream struct {
 	grpc.ServerStream
-	server *Server
-	method string
-	use    *jobUse
+	server   *Server
+	method   string
+	use      *jobUse
+	endQuery func() // nil unless it is listed as a running query
 }
 
 func (p *publicStream) RecvMsg(in any) error {
@@ -61,6 +68,9 @@ func (p *publicStream) RecvMsg(in any) error {
 		return err
 	}
 	p.use = p.server.usage.ofRead(in)
+	if p.endQuery == nil {
+		p.endQuery = p.server.beginQuery(p.Context(), in)
+	}
 	return nil
 }
 

@@ -18,8 +18,12 @@ import (
 	"github.com/watershed-db/watershed/internal/cputime"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/meter"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/emission"
+	"github.com/watershed-db/watershed/region/internal/activity"
+	"github.com/watershed-db/watershed/region/internal/cost"
 	"github.com/watershed-db/watershed/region/internal/history"
 	"github.com/watershed-db/watershed/region/internal/standby"
 	"github.com/watershed-db/watershed/region/internal/summary"
@@ -42,11 +46,15 @@ type Gauges struct {
 	Latencies func(job string, now time.Time) []emission.Latency
 	// Counts reads the counters of the node's parts.
 	Counts func() map[history.Counter]float64
+	Meter  *meter.Meter
 }
 
 // Reporter keeps a node's events and figures, and makes its reports.
 type Reporter struct {
 	*Server
+	Running activity.Board
+
+	book    cost.Book
 	started time.Time
 	events  history.Events
 	figures history.Figures
@@ -70,6 +78,8 @@ func newReporter(s *Server) *Reporter {
 	r.looks.keep, r.looks.logger = shareLooks, s.o.Logger
 	r.trials = standby.New(s.takeoverChecks, s.o.Registerer)
 	r.freshTrials.logger = s.o.Logger
+	r.Running.Node = s.o.Node
+	s.o.Registerer.MustRegister(cost.Collector{Book: &r.book, Jobs: func() []cost.Job { return r.withSizes(r.costedJobs()) }})
 	return r
 }
 
@@ -84,12 +94,15 @@ func (r *Reporter) Run(ctx context.Context) {
 		}
 	})()
 	r.rates.Store(r.rates.Load().Next(time.Now().UnixMilli(), r.counts()))
-	for clock.Sleep(ctx, clock.Next(history.Step*time.Millisecond)) {
+	for last := r.started; clock.Sleep(ctx, clock.Next(history.Step*time.Millisecond)); {
+		step := max(time.Since(last), time.Millisecond)
+		last = last.Add(step)
 		now := time.Now().UnixMilli()
 		rates := r.rates.Load().Next(now, r.counts())
 		r.rates.Store(rates)
+		jobs := r.sampleCosts(step, rates)
 		if report, err := r.current(ctx); err == nil {
-			r.figures.Add(now, summary.Measure(report, now, rates.Total))
+			r.figures.Add(now, summary.Measure(report, now, rates.Total), jobs)
 		}
 	}
 }
@@ -120,6 +133,13 @@ func (r *Reporter) report(ctx context.Context, in *reportv1.ReportRequest) (*rep
 	}
 	if in.GetEvents() != nil {
 		out.Events, out.MoreEvents, out.LastCall = r.events.List(in.GetEvents())
+	}
+	if in.GetCosts() != nil {
+		out.Costs = r.reportCosts(in.GetCosts().GetJob(), in.GetFiguresEndMs())
+	}
+	if in.GetQueries() {
+		out.Queries = &watershedv1.QueriesResponse{}
+		out.Queries.Queries, out.Queries.More = activity.Oldest(r.Running.List())
 	}
 	known := lists.Filter(summary.FigureNames(), func(name string) bool { return slices.Contains(in.GetFigures().GetNames(), name) })
 	out.Figures = r.figures.List(known, in.GetFiguresEndMs())

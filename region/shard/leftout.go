@@ -89,15 +89,7 @@ func (m *Machine) LeftOut(id crdt.GenerationID) (list []LeftOut) {
 	l, st := &m.leftOut, m.state.Load()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	counts := map[leftOutKind]uint64{}
-	maps.DeleteFunc(l.rows, func(row leftOutRow, _ struct{}) bool {
-		g := st.Generation(row.generation).Stage(row.stage)
-		if g == nil || row.end <= g.Horizon {
-			return true
-		}
-		counts[row.leftOutKind]++
-		return false
-	})
+	counts := l.count(st)
 	for kind, latest := range l.kinds {
 		if counts[kind] == 0 {
 			delete(l.kinds, kind)
@@ -107,4 +99,29 @@ func (m *Machine) LeftOut(id crdt.GenerationID) (list []LeftOut) {
 	}
 	slices.SortFunc(list, func(a, b LeftOut) int { return cmp.Or(a.Stage-b.Stage, strings.Compare(a.Latest, b.Latest)) })
 	return list
+}
+
+// LeftOutRows counts by generation what LeftOut lists.
+func (m *Machine) LeftOutRows() map[crdt.GenerationID]uint64 {
+	m.leftOut.mu.Lock()
+	defer m.leftOut.mu.Unlock()
+	sums := map[crdt.GenerationID]uint64{}
+	for kind, n := range m.leftOut.count(m.state.Load()) {
+		sums[kind.generation] += n
+	}
+	return sums
+}
+
+// count forgets the rows that have expired, and counts the others. The caller holds mu.
+func (l *leftOut) count(st *State) map[leftOutKind]uint64 {
+	counts := map[leftOutKind]uint64{}
+	maps.DeleteFunc(l.rows, func(row leftOutRow, _ struct{}) bool {
+		g := st.Generation(row.generation).Stage(row.stage)
+		if g == nil || row.end <= g.Horizon {
+			return true
+		}
+		counts[row.leftOutKind]++
+		return false
+	})
+	return counts
 }

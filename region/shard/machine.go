@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/totals"
 )
@@ -40,6 +41,8 @@ type Options struct {
 	ViewMemory budget.Memory
 	// Now, if set, times the arrival of records from other regions. No state depends on it.
 	Now func() time.Time
+	// Meter, if set, gets the time that commands take. It needs Now.
+	Meter *meter.Meter
 }
 
 // Machine is a shard's replica: it applies commands one by one and gives consistent reads meanwhile. Only one goroutine may
@@ -138,10 +141,12 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	if index <= st.Index {
 		return Result{}, Change{}, fmt.Errorf("%w: the state is at %d", keyspace.ErrStale, st.Index)
 	}
+	began := m.beginWork()
 	c, err := Decode(raw)
 	if err != nil {
 		return Result{}, Change{}, err
 	}
+	defer m.countWork(st, c, began)
 	if check, ok := c.(*Check); ok {
 		if own, ok := m.chains.at(check.Index); ok && own != check.Chain {
 			return Result{}, Change{}, fmt.Errorf("%w: chain %x at index %d, %x elsewhere", ErrDiverged, own, check.Index, check.Chain)

@@ -463,6 +463,7 @@ type Job struct {
 	FromSql       bool                   `protobuf:"varint,45,opt,name=from_sql,json=fromSql,proto3" json:"from_sql,omitempty"` // file was translated from SQL
 	Dates         []string               `protobuf:"bytes,46,rep,name=dates,proto3" json:"dates,omitempty"`                     // the columns of KIND_TIME that are dates in that SQL, and so midnights of UTC; only List fills it
 	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`               // unset for a global job
+	Teams         []string               `protobuf:"bytes,47,rep,name=teams,proto3" json:"teams,omitempty"`                     // that may edit it by a grant in the answering node's file; only List fills it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -626,6 +627,13 @@ func (x *Job) GetDates() []string {
 func (x *Job) GetRegional() *Regional {
 	if x != nil {
 		return x.Regional
+	}
+	return nil
+}
+
+func (x *Job) GetTeams() []string {
+	if x != nil {
+		return x.Teams
 	}
 	return nil
 }
@@ -1966,7 +1974,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
-	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xac\x05\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xc2\x05\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -1989,7 +1997,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x12\x19\n" +
 	"\bfrom_sql\x18- \x01(\bR\afromSql\x12\x14\n" +
 	"\x05dates\x18. \x03(\tR\x05dates\x122\n" +
-	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\"B\n" +
+	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\x12\x14\n" +
+	"\x05teams\x18/ \x03(\tR\x05teams\"B\n" +
 	"\bRegional\x12\x18\n" +
 	"\aregions\x18\x01 \x03(\tR\aregions\x12\x1c\n" +
 	"\telsewhere\x18\x02 \x01(\bR\telsewhere\"f\n" +

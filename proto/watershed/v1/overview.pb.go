@@ -2346,6 +2346,588 @@ func (x *Obstacle) GetBlocksFlip() bool {
 	return false
 }
 
+type CostsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"` // only this job, pipe or generation, with its history; "": all, without
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CostsRequest) Reset() {
+	*x = CostsRequest{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CostsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CostsRequest) ProtoMessage() {}
+
+func (x *CostsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CostsRequest.ProtoReflect.Descriptor instead.
+func (*CostsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *CostsRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+type CostsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Jobs          []*JobCost             `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`                 // the busiest first
+	Unknown       []string               `protobuf:"bytes,3,rep,name=unknown,proto3" json:"unknown,omitempty"`           // a sentence for each node that is left out; at most 20
+	EndMs         int64                  `protobuf:"varint,4,opt,name=end_ms,json=endMs,proto3" json:"end_ms,omitempty"` // of histories, as in FiguresResponse
+	StepMs        int64                  `protobuf:"varint,5,opt,name=step_ms,json=stepMs,proto3" json:"step_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CostsResponse) Reset() {
+	*x = CostsResponse{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CostsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CostsResponse) ProtoMessage() {}
+
+func (x *CostsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CostsResponse.ProtoReflect.Descriptor instead.
+func (*CostsResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *CostsResponse) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *CostsResponse) GetJobs() []*JobCost {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *CostsResponse) GetUnknown() []string {
+	if x != nil {
+		return x.Unknown
+	}
+	return nil
+}
+
+func (x *CostsResponse) GetEndMs() int64 {
+	if x != nil {
+		return x.EndMs
+	}
+	return 0
+}
+
+func (x *CostsResponse) GetStepMs() int64 {
+	if x != nil {
+		return x.StepMs
+	}
+	return 0
+}
+
+// Cost is what a job or one of its stages costs in a region. Times are averages over about the last minute.
+type Cost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BusyCores     float64                `protobuf:"fixed64,1,opt,name=busy_cores,json=busyCores,proto3" json:"busy_cores,omitempty"`   // seconds of work in each second, summed over all nodes
+	StateBytes    uint64                 `protobuf:"varint,2,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"` // an estimate for one replica of each shard
+	Backpressure  float64                `protobuf:"fixed64,3,opt,name=backpressure,proto3" json:"backpressure,omitempty"`              // 0 to 1: the share of the time that its most affected task has waited for its output to be taken
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Cost) Reset() {
+	*x = Cost{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Cost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Cost) ProtoMessage() {}
+
+func (x *Cost) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Cost.ProtoReflect.Descriptor instead.
+func (*Cost) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *Cost) GetBusyCores() float64 {
+	if x != nil {
+		return x.BusyCores
+	}
+	return 0
+}
+
+func (x *Cost) GetStateBytes() uint64 {
+	if x != nil {
+		return x.StateBytes
+	}
+	return 0
+}
+
+func (x *Cost) GetBackpressure() float64 {
+	if x != nil {
+		return x.Backpressure
+	}
+	return 0
+}
+
+type JobCost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Cost          *Cost                  `protobuf:"bytes,2,opt,name=cost,proto3" json:"cost,omitempty"`
+	Stages        []*StageCost           `protobuf:"bytes,3,rep,name=stages,proto3" json:"stages,omitempty"`   // each after those that it reads
+	Sinks         []*SinkCost            `protobuf:"bytes,4,rep,name=sinks,proto3" json:"sinks,omitempty"`     // those that the region has waited for
+	History       []*Figure              `protobuf:"bytes,5,rep,name=history,proto3" json:"history,omitempty"` // records_per_second, rows_per_second, busy_cores and backpressure
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobCost) Reset() {
+	*x = JobCost{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobCost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobCost) ProtoMessage() {}
+
+func (x *JobCost) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobCost.ProtoReflect.Descriptor instead.
+func (*JobCost) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *JobCost) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobCost) GetCost() *Cost {
+	if x != nil {
+		return x.Cost
+	}
+	return nil
+}
+
+func (x *JobCost) GetStages() []*StageCost {
+	if x != nil {
+		return x.Stages
+	}
+	return nil
+}
+
+func (x *JobCost) GetSinks() []*SinkCost {
+	if x != nil {
+		return x.Sinks
+	}
+	return nil
+}
+
+func (x *JobCost) GetHistory() []*Figure {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+type StageCost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stage         string                 `protobuf:"bytes,1,opt,name=stage,proto3" json:"stage,omitempty"`
+	Cost          *Cost                  `protobuf:"bytes,2,opt,name=cost,proto3" json:"cost,omitempty"`
+	BusyCores     map[string]float64     `protobuf:"bytes,3,rep,name=busy_cores,json=busyCores,proto3" json:"busy_cores,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"` // by kind of work: read | function | apply | feed | emit
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StageCost) Reset() {
+	*x = StageCost{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StageCost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StageCost) ProtoMessage() {}
+
+func (x *StageCost) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StageCost.ProtoReflect.Descriptor instead.
+func (*StageCost) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *StageCost) GetStage() string {
+	if x != nil {
+		return x.Stage
+	}
+	return ""
+}
+
+func (x *StageCost) GetCost() *Cost {
+	if x != nil {
+		return x.Cost
+	}
+	return nil
+}
+
+func (x *StageCost) GetBusyCores() map[string]float64 {
+	if x != nil {
+		return x.BusyCores
+	}
+	return nil
+}
+
+type SinkCost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sink          string                 `protobuf:"bytes,1,opt,name=sink,proto3" json:"sink,omitempty"`
+	Backpressure  float64                `protobuf:"fixed64,2,opt,name=backpressure,proto3" json:"backpressure,omitempty"` // its part in that of the last stage
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkCost) Reset() {
+	*x = SinkCost{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkCost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkCost) ProtoMessage() {}
+
+func (x *SinkCost) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkCost.ProtoReflect.Descriptor instead.
+func (*SinkCost) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *SinkCost) GetSink() string {
+	if x != nil {
+		return x.Sink
+	}
+	return ""
+}
+
+func (x *SinkCost) GetBackpressure() float64 {
+	if x != nil {
+		return x.Backpressure
+	}
+	return 0
+}
+
+type QueriesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueriesRequest) Reset() {
+	*x = QueriesRequest{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueriesRequest) ProtoMessage() {}
+
+func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueriesRequest.ProtoReflect.Descriptor instead.
+func (*QueriesRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{32}
+}
+
+type QueriesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Queries       []*RunningQuery        `protobuf:"bytes,2,rep,name=queries,proto3" json:"queries,omitempty"` // at most 200: the oldest first, and watches last
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	Unknown       []string               `protobuf:"bytes,4,rep,name=unknown,proto3" json:"unknown,omitempty"` // as in CostsResponse
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueriesResponse) Reset() {
+	*x = QueriesResponse{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueriesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueriesResponse) ProtoMessage() {}
+
+func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueriesResponse.ProtoReflect.Descriptor instead.
+func (*QueriesResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *QueriesResponse) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *QueriesResponse) GetQueries() []*RunningQuery {
+	if x != nil {
+		return x.Queries
+	}
+	return nil
+}
+
+func (x *QueriesResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *QueriesResponse) GetUnknown() []string {
+	if x != nil {
+		return x.Unknown
+	}
+	return nil
+}
+
+// RunningQuery is a read that has begun and not ended. A statement in SQL also has an entry for each of its scans.
+type RunningQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Id            uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`    // unique on its node until that restarts
+	Kind          string                 `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"` // sql | scan | watch | audit
+	StartedMs     int64                  `protobuf:"varint,4,opt,name=started_ms,json=startedMs,proto3" json:"started_ms,omitempty"`
+	Who           string                 `protobuf:"bytes,5,opt,name=who,proto3" json:"who,omitempty"` // as in Event
+	From          string                 `protobuf:"bytes,6,opt,name=from,proto3" json:"from,omitempty"`
+	Job           string                 `protobuf:"bytes,7,opt,name=job,proto3" json:"job,omitempty"` // that it reads; "" for SQL
+	Table         string                 `protobuf:"bytes,8,opt,name=table,proto3" json:"table,omitempty"`
+	Sql           string                 `protobuf:"bytes,9,opt,name=sql,proto3" json:"sql,omitempty"` // the first 1,000 bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunningQuery) Reset() {
+	*x = RunningQuery{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunningQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunningQuery) ProtoMessage() {}
+
+func (x *RunningQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunningQuery.ProtoReflect.Descriptor instead.
+func (*RunningQuery) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *RunningQuery) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *RunningQuery) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *RunningQuery) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *RunningQuery) GetStartedMs() int64 {
+	if x != nil {
+		return x.StartedMs
+	}
+	return 0
+}
+
+func (x *RunningQuery) GetWho() string {
+	if x != nil {
+		return x.Who
+	}
+	return ""
+}
+
+func (x *RunningQuery) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *RunningQuery) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *RunningQuery) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *RunningQuery) GetSql() string {
+	if x != nil {
+		return x.Sql
+	}
+	return ""
+}
+
 var File_watershed_v1_overview_proto protoreflect.FileDescriptor
 
 const file_watershed_v1_overview_proto_rawDesc = "" +
@@ -2565,13 +3147,63 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x04text\x18\x05 \x01(\tR\x04text\x12\x14\n" +
 	"\x05nodes\x18\x06 \x03(\tR\x05nodes\x12\x1f\n" +
 	"\vblocks_flip\x18\a \x01(\bR\n" +
-	"blocksFlip2\xfc\x02\n" +
+	"blocksFlip\" \n" +
+	"\fCostsRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\"\x9c\x01\n" +
+	"\rCostsResponse\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12)\n" +
+	"\x04jobs\x18\x02 \x03(\v2\x15.watershed.v1.JobCostR\x04jobs\x12\x18\n" +
+	"\aunknown\x18\x03 \x03(\tR\aunknown\x12\x15\n" +
+	"\x06end_ms\x18\x04 \x01(\x03R\x05endMs\x12\x17\n" +
+	"\astep_ms\x18\x05 \x01(\x03R\x06stepMs\"j\n" +
+	"\x04Cost\x12\x1d\n" +
+	"\n" +
+	"busy_cores\x18\x01 \x01(\x01R\tbusyCores\x12\x1f\n" +
+	"\vstate_bytes\x18\x02 \x01(\x04R\n" +
+	"stateBytes\x12\"\n" +
+	"\fbackpressure\x18\x03 \x01(\x01R\fbackpressure\"\xd4\x01\n" +
+	"\aJobCost\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12&\n" +
+	"\x04cost\x18\x02 \x01(\v2\x12.watershed.v1.CostR\x04cost\x12/\n" +
+	"\x06stages\x18\x03 \x03(\v2\x17.watershed.v1.StageCostR\x06stages\x12,\n" +
+	"\x05sinks\x18\x04 \x03(\v2\x16.watershed.v1.SinkCostR\x05sinks\x12.\n" +
+	"\ahistory\x18\x05 \x03(\v2\x14.watershed.v1.FigureR\ahistory\"\xce\x01\n" +
+	"\tStageCost\x12\x14\n" +
+	"\x05stage\x18\x01 \x01(\tR\x05stage\x12&\n" +
+	"\x04cost\x18\x02 \x01(\v2\x12.watershed.v1.CostR\x04cost\x12E\n" +
+	"\n" +
+	"busy_cores\x18\x03 \x03(\v2&.watershed.v1.StageCost.BusyCoresEntryR\tbusyCores\x1a<\n" +
+	"\x0eBusyCoresEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"B\n" +
+	"\bSinkCost\x12\x12\n" +
+	"\x04sink\x18\x01 \x01(\tR\x04sink\x12\"\n" +
+	"\fbackpressure\x18\x02 \x01(\x01R\fbackpressure\"\x10\n" +
+	"\x0eQueriesRequest\"\x8d\x01\n" +
+	"\x0fQueriesResponse\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x124\n" +
+	"\aqueries\x18\x02 \x03(\v2\x1a.watershed.v1.RunningQueryR\aqueries\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12\x18\n" +
+	"\aunknown\x18\x04 \x03(\tR\aunknown\"\xc5\x01\n" +
+	"\fRunningQuery\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x1d\n" +
+	"\n" +
+	"started_ms\x18\x04 \x01(\x03R\tstartedMs\x12\x10\n" +
+	"\x03who\x18\x05 \x01(\tR\x03who\x12\x12\n" +
+	"\x04from\x18\x06 \x01(\tR\x04from\x12\x10\n" +
+	"\x03job\x18\a \x01(\tR\x03job\x12\x14\n" +
+	"\x05table\x18\b \x01(\tR\x05table\x12\x10\n" +
+	"\x03sql\x18\t \x01(\tR\x03sql2\x86\x04\n" +
 	"\x0fOverviewService\x12I\n" +
 	"\bOverview\x12\x1d.watershed.v1.OverviewRequest\x1a\x1e.watershed.v1.OverviewResponse\x12C\n" +
 	"\x06Events\x12\x1b.watershed.v1.EventsRequest\x1a\x1c.watershed.v1.EventsResponse\x12F\n" +
 	"\aFigures\x12\x1c.watershed.v1.FiguresRequest\x1a\x1d.watershed.v1.FiguresResponse\x12C\n" +
 	"\x06Caller\x12\x1b.watershed.v1.CallerRequest\x1a\x1c.watershed.v1.CallerResponse\x12L\n" +
-	"\tReadiness\x12\x1e.watershed.v1.ReadinessRequest\x1a\x1f.watershed.v1.ReadinessResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
+	"\tReadiness\x12\x1e.watershed.v1.ReadinessRequest\x1a\x1f.watershed.v1.ReadinessResponse\x12@\n" +
+	"\x05Costs\x12\x1a.watershed.v1.CostsRequest\x1a\x1b.watershed.v1.CostsResponse\x12F\n" +
+	"\aQueries\x12\x1c.watershed.v1.QueriesRequest\x1a\x1d.watershed.v1.QueriesResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
 
 var (
 	file_watershed_v1_overview_proto_rawDescOnce sync.Once
@@ -2585,7 +3217,7 @@ func file_watershed_v1_overview_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_overview_proto_rawDescData
 }
 
-var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_watershed_v1_overview_proto_goTypes = []any{
 	(*OverviewRequest)(nil),   // 0: watershed.v1.OverviewRequest
 	(*OverviewResponse)(nil),  // 1: watershed.v1.OverviewResponse
@@ -2613,8 +3245,18 @@ var file_watershed_v1_overview_proto_goTypes = []any{
 	(*ReadinessResponse)(nil), // 23: watershed.v1.ReadinessResponse
 	(*RegionReadiness)(nil),   // 24: watershed.v1.RegionReadiness
 	(*Obstacle)(nil),          // 25: watershed.v1.Obstacle
-	nil,                       // 26: watershed.v1.Answer.CountsEntry
-	(*Regional)(nil),          // 27: watershed.v1.Regional
+	(*CostsRequest)(nil),      // 26: watershed.v1.CostsRequest
+	(*CostsResponse)(nil),     // 27: watershed.v1.CostsResponse
+	(*Cost)(nil),              // 28: watershed.v1.Cost
+	(*JobCost)(nil),           // 29: watershed.v1.JobCost
+	(*StageCost)(nil),         // 30: watershed.v1.StageCost
+	(*SinkCost)(nil),          // 31: watershed.v1.SinkCost
+	(*QueriesRequest)(nil),    // 32: watershed.v1.QueriesRequest
+	(*QueriesResponse)(nil),   // 33: watershed.v1.QueriesResponse
+	(*RunningQuery)(nil),      // 34: watershed.v1.RunningQuery
+	nil,                       // 35: watershed.v1.Answer.CountsEntry
+	nil,                       // 36: watershed.v1.StageCost.BusyCoresEntry
+	(*Regional)(nil),          // 37: watershed.v1.Regional
 }
 var file_watershed_v1_overview_proto_depIdxs = []int32{
 	2,  // 0: watershed.v1.OverviewResponse.answers:type_name -> watershed.v1.Answer
@@ -2625,34 +3267,46 @@ var file_watershed_v1_overview_proto_depIdxs = []int32{
 	16, // 5: watershed.v1.OverviewResponse.events:type_name -> watershed.v1.Event
 	4,  // 6: watershed.v1.Answer.about:type_name -> watershed.v1.Subject
 	3,  // 7: watershed.v1.Answer.findings:type_name -> watershed.v1.Finding
-	26, // 8: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
+	35, // 8: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
 	4,  // 9: watershed.v1.Finding.about:type_name -> watershed.v1.Subject
 	6,  // 10: watershed.v1.RegionOverview.nodes:type_name -> watershed.v1.NodeOverview
 	7,  // 11: watershed.v1.NodeOverview.limits:type_name -> watershed.v1.LimitUse
 	11, // 12: watershed.v1.JobOverview.holder:type_name -> watershed.v1.WatermarkHolder
 	12, // 13: watershed.v1.JobOverview.waiting:type_name -> watershed.v1.WaitingRows
 	10, // 14: watershed.v1.JobOverview.latencies:type_name -> watershed.v1.SinkLatency
-	27, // 15: watershed.v1.JobOverview.regional:type_name -> watershed.v1.Regional
+	37, // 15: watershed.v1.JobOverview.regional:type_name -> watershed.v1.Regional
 	16, // 16: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
 	4,  // 17: watershed.v1.Event.about:type_name -> watershed.v1.Subject
 	19, // 18: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
 	24, // 19: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
 	25, // 20: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
-	0,  // 21: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
-	14, // 22: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
-	17, // 23: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
-	20, // 24: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
-	22, // 25: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
-	1,  // 26: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
-	15, // 27: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
-	18, // 28: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
-	21, // 29: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
-	23, // 30: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
-	26, // [26:31] is the sub-list for method output_type
-	21, // [21:26] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	29, // 21: watershed.v1.CostsResponse.jobs:type_name -> watershed.v1.JobCost
+	28, // 22: watershed.v1.JobCost.cost:type_name -> watershed.v1.Cost
+	30, // 23: watershed.v1.JobCost.stages:type_name -> watershed.v1.StageCost
+	31, // 24: watershed.v1.JobCost.sinks:type_name -> watershed.v1.SinkCost
+	19, // 25: watershed.v1.JobCost.history:type_name -> watershed.v1.Figure
+	28, // 26: watershed.v1.StageCost.cost:type_name -> watershed.v1.Cost
+	36, // 27: watershed.v1.StageCost.busy_cores:type_name -> watershed.v1.StageCost.BusyCoresEntry
+	34, // 28: watershed.v1.QueriesResponse.queries:type_name -> watershed.v1.RunningQuery
+	0,  // 29: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
+	14, // 30: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
+	17, // 31: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
+	20, // 32: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
+	22, // 33: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
+	26, // 34: watershed.v1.OverviewService.Costs:input_type -> watershed.v1.CostsRequest
+	32, // 35: watershed.v1.OverviewService.Queries:input_type -> watershed.v1.QueriesRequest
+	1,  // 36: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
+	15, // 37: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
+	18, // 38: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
+	21, // 39: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
+	23, // 40: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
+	27, // 41: watershed.v1.OverviewService.Costs:output_type -> watershed.v1.CostsResponse
+	33, // 42: watershed.v1.OverviewService.Queries:output_type -> watershed.v1.QueriesResponse
+	36, // [36:43] is the sub-list for method output_type
+	29, // [29:36] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_overview_proto_init() }
@@ -2669,7 +3323,7 @@ func file_watershed_v1_overview_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_overview_proto_rawDesc), len(file_watershed_v1_overview_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,8 @@ const (
 	OverviewService_Figures_FullMethodName   = "/watershed.v1.OverviewService/Figures"
 	OverviewService_Caller_FullMethodName    = "/watershed.v1.OverviewService/Caller"
 	OverviewService_Readiness_FullMethodName = "/watershed.v1.OverviewService/Readiness"
+	OverviewService_Costs_FullMethodName     = "/watershed.v1.OverviewService/Costs"
+	OverviewService_Queries_FullMethodName   = "/watershed.v1.OverviewService/Queries"
 )
 
 // OverviewServiceClient is the client API for OverviewService service.
@@ -44,6 +46,10 @@ type OverviewServiceClient interface {
 	// Readiness says whether each region could take over now. Every node tries its targets, functions and logs first, so the call
 	// may take 8 seconds.
 	Readiness(ctx context.Context, in *ReadinessRequest, opts ...grpc.CallOption) (*ReadinessResponse, error)
+	// Costs says what each job and stage costs in the answering node's region.
+	Costs(ctx context.Context, in *CostsRequest, opts ...grpc.CallOption) (*CostsResponse, error)
+	// Queries lists the reads that are running in the answering node's region.
+	Queries(ctx context.Context, in *QueriesRequest, opts ...grpc.CallOption) (*QueriesResponse, error)
 }
 
 type overviewServiceClient struct {
@@ -104,6 +110,26 @@ func (c *overviewServiceClient) Readiness(ctx context.Context, in *ReadinessRequ
 	return out, nil
 }
 
+func (c *overviewServiceClient) Costs(ctx context.Context, in *CostsRequest, opts ...grpc.CallOption) (*CostsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CostsResponse)
+	err := c.cc.Invoke(ctx, OverviewService_Costs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *overviewServiceClient) Queries(ctx context.Context, in *QueriesRequest, opts ...grpc.CallOption) (*QueriesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(QueriesResponse)
+	err := c.cc.Invoke(ctx, OverviewService_Queries_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OverviewServiceServer is the server API for OverviewService service.
 // All implementations must embed UnimplementedOverviewServiceServer
 // for forward compatibility.
@@ -122,6 +148,10 @@ type OverviewServiceServer interface {
 	// Readiness says whether each region could take over now. Every node tries its targets, functions and logs first, so the call
 	// may take 8 seconds.
 	Readiness(context.Context, *ReadinessRequest) (*ReadinessResponse, error)
+	// Costs says what each job and stage costs in the answering node's region.
+	Costs(context.Context, *CostsRequest) (*CostsResponse, error)
+	// Queries lists the reads that are running in the answering node's region.
+	Queries(context.Context, *QueriesRequest) (*QueriesResponse, error)
 	mustEmbedUnimplementedOverviewServiceServer()
 }
 
@@ -146,6 +176,12 @@ func (UnimplementedOverviewServiceServer) Caller(context.Context, *CallerRequest
 }
 func (UnimplementedOverviewServiceServer) Readiness(context.Context, *ReadinessRequest) (*ReadinessResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Readiness not implemented")
+}
+func (UnimplementedOverviewServiceServer) Costs(context.Context, *CostsRequest) (*CostsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Costs not implemented")
+}
+func (UnimplementedOverviewServiceServer) Queries(context.Context, *QueriesRequest) (*QueriesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Queries not implemented")
 }
 func (UnimplementedOverviewServiceServer) mustEmbedUnimplementedOverviewServiceServer() {}
 func (UnimplementedOverviewServiceServer) testEmbeddedByValue()                         {}
@@ -258,6 +294,42 @@ func _OverviewService_Readiness_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _OverviewService_Costs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CostsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OverviewServiceServer).Costs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: OverviewService_Costs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OverviewServiceServer).Costs(ctx, req.(*CostsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _OverviewService_Queries_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(QueriesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OverviewServiceServer).Queries(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: OverviewService_Queries_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OverviewServiceServer).Queries(ctx, req.(*QueriesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // OverviewService_ServiceDesc is the grpc.ServiceDesc for OverviewService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -284,6 +356,14 @@ var OverviewService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Readiness",
 			Handler:    _OverviewService_Readiness_Handler,
+		},
+		{
+			MethodName: "Costs",
+			Handler:    _OverviewService_Costs_Handler,
+		},
+		{
+			MethodName: "Queries",
+			Handler:    _OverviewService_Queries_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/region/internal/activity"
 	"github.com/watershed-db/watershed/region/internal/httpapi"
 )
 
@@ -33,8 +34,10 @@ var sections = []section{
 	{"Overview", "/"},
 	{"Jobs", jobsPath},
 	{"SQL", sqlPath},
+	{"Queries", queriesPath},
 	{"Shards", shardsPath},
 	{"Nodes", nodesPath},
+	{"Checkpoints", checkpointsPath},
 	{"Decisions", decisionsPath},
 	{"Events", eventsPath},
 }
@@ -46,6 +49,8 @@ var pages = []page{
 	{pattern: "GET " + shardsPath + "/{shard}", section: "Shards", template: "shard.html", load: loadShard},
 	{pattern: "GET " + Prefix + "shard", section: "Shards", template: "shard.html", load: loadShard},
 	{pattern: "GET " + nodesPath, section: "Nodes", template: "nodes.html", load: loadNodes},
+	{pattern: "GET " + checkpointsPath, section: "Checkpoints", template: "checkpoints.html", load: loadCheckpoints},
+	{pattern: "GET " + queriesPath, section: "Queries", template: "queries.html", load: loadQueries},
 	{pattern: "GET " + decisionsPath, section: "Decisions", template: "decisions.html", load: loadDecisions},
 	{pattern: "GET " + eventsPath, section: "Events", template: "events.html", load: loadEvents},
 	{pattern: "GET " + jobsPath, section: "Jobs", template: "jobs.html", load: loadJobs},
@@ -74,8 +79,9 @@ var actions = map[string]action{
 // Node names the node that serves the console.
 type Node struct {
 	Deployment, Region, ID string
-	GRPC                   string   // its address, for the commands that pages show
-	Provider               Provider // at which people sign in; nil without one
+	GRPC                   string          // its address, for the commands that pages show
+	Provider               Provider        // at which people sign in; nil without one
+	Running                *activity.Board // lists the queries of the SQL page; may be nil
 }
 
 type console struct {

@@ -11,7 +11,7 @@ import (
 )
 
 // deploymentPages are the addresses of the pages about the deployment.
-var deploymentPages = []string{"/", shardsPath, shardsPath + "/1", nodesPath, decisionsPath, eventsPath}
+var deploymentPages = []string{"/", shardsPath, shardsPath + "/1", nodesPath, decisionsPath, eventsPath, queriesPath, checkpointsPath}
 
 func before(d time.Duration) int64 { return time.Now().Add(-d).UnixMilli() }
 
@@ -120,6 +120,12 @@ func (f *fake) show(o *watershedv1.OverviewResponse) {
 	f.answer("OverviewService/Overview", o)
 	f.answer("OverviewService/Events", &watershedv1.EventsResponse{Events: o.Events, More: true, Unknown: o.Unknown})
 	f.answer("OverviewService/Figures", figures)
+	f.answer("OverviewService/Queries", &watershedv1.QueriesResponse{Queries: []*watershedv1.RunningQuery{
+		{Node: "us-east-1", Id: 7, Kind: "sql", StartedMs: before(40 * time.Second), Who: "ana", From: "10.0.4.7:50112", Sql: "SELECT city, sum(n) FROM surge GROUP BY 1"},
+		{Node: "us-east-0", Id: 3, Kind: "watch", StartedMs: before(time.Hour), From: "10.0.4.9:40210", Job: "surge"},
+	}})
+	f.answer("ClusterService/Checkpoints", &watershedv1.CheckpointsResponse{Place: "s3://rides", Problems: []string{"cut 6 can't be read"},
+		Checkpoints: []*watershedv1.Checkpoint{{Id: 7, TimeMs: before(time.Hour)}, {Id: 8, TimeMs: before(time.Minute), Bytes: 5 << 20}, {Id: 2, Savepoint: "before-upgrade"}}})
 	f.answer("ClusterService/Topology", topology)
 	f.answer("ClusterService/Ownership", ownership)
 	f.answer("ClusterService/Conflicts", &watershedv1.ConflictsResponse{Conflicts: []*watershedv1.Conflict{{Id: "3-2@1-17", Regions: []string{"us-east"},

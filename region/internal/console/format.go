@@ -11,6 +11,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/watershed-db/watershed/processor/jobview"
 )
 
 // functions are those of all templates. Those for numbers take any numeric type.
@@ -19,6 +21,7 @@ var functions = template.FuncMap{
 	"badge": func(level, text string) badge { return badge{level, text} },
 	"count": count, "plural": plural, "rate": rate, "size": size, "span": span, "ago": ago, "utc": utc,
 	"shortened": shortened, "epoch": epoch, "subjectPath": subjectPath,
+	"cores": jobview.Cores, "percent": jobview.Percent, "isHigh": func(share float64) bool { return share >= highBackpressure },
 }
 
 // The levels, as the API names them, are also the names of icons and classes. The console adds busy, for a change under way.

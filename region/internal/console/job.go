@@ -41,6 +41,9 @@ type jobPage struct {
 	Page     sourcePage
 	Of       string // the job that this is a generation of, or its own name
 	Replayed replayProgress
+	History  jobHistory
+
+	sources []*watershedv1.JobSource
 }
 
 type listedSource struct {
@@ -85,16 +88,23 @@ func loadJob(v *visit) (view, error) {
 	}
 	j := answer.GetJob()
 	p := &jobPage{Shown: jobview.NewShown(answer), outline: v.remembered.outline(j), Pipe: j.GetPipe(), Of: cmp.Or(j.GetLineage().GetJob(), name)}
+	p.sources = j.GetSources()
 	calls.Go(func() { p.Replayed = v.replayProgress(p.Lineage, j) })
+	var costs *watershedv1.CostsResponse
+	var noCosts, noEvents []string
+	calls.Go(func() { costs, noCosts = v.costs(name) })
+	calls.Go(func() { p.History.Events, noEvents = v.eventsOf(p.Of) })
 	if j.GetColumns() != nil {
 		p.Rows = v.liveRows(answer, p.step)
 	}
 	calls.Wait()
+	p.Cost, p.History.Trends = jobview.NewCosts(costs)[name], newTrends(costs)
+	p.History.Unknown = slices.Compact(slices.Sorted(slices.Values(slices.Concat(noCosts, noEvents))))
 	p.Summary, _ = lists.Find(o.GetJobs(), func(s *watershedv1.JobOverview) bool { return s.GetName() == name })
 	var open jobview.OpenWindows
 	if !p.Pipe {
 		open = jobview.NewOpenWindows(answer)
-		p.Open = lists.Map(open.Lines(), sentence)
+		p.Open = lists.Map(lists.Map(open.Lines(), p.nameLastStage), sentence)
 	}
 	p.addNotices()
 	p.listSources(v, v.remembered.rates(j, time.Now()), open)
@@ -132,6 +142,9 @@ func (p *jobPage) addNotices() {
 		wrong = append(wrong[:shownWarnings], badge{warning, fmt.Sprintf("And %s more: watershed %s show lists all.", count(more), p.Kind())})
 	}
 	p.Notices = append(p.Notices, wrong...)
+	for i := range p.Notices {
+		p.Notices[i].Text = p.nameLastStage(p.Notices[i].Text)
+	}
 }
 
 // listSources lists one page of sources. If there are several, those that need attention come first.

@@ -33,7 +33,7 @@ func TestJobsAreListedInPagesWithPipesAndTables(t *testing.T) {
 	a.answer("OverviewService/Overview", &watershedv1.OverviewResponse{Jobs: []*watershedv1.JobOverview{
 		{Name: "j000", State: "running", Level: warning, Text: "It is late.", RecordsPerSecond: 1500}, {Name: "j001", State: "paused", Pipe: true},
 	}})
-	m := a.page(jobsPath).says("j000 It is late. In trouble – 1.5k 0", "j049 Unknown", "Pipes Name State Records/s j001 Paused", "visits counter never").lacks("j050")
+	m := a.page(jobsPath).says("j000 It is late. In trouble Global – – 1.5k 0", "j049 Unknown", "Backpressure j001 Paused", "visits counter never").lacks("j050")
 	if !strings.Contains(m.html, "?after=j049") {
 		t.Error("no link leads to the next jobs")
 	}
@@ -138,6 +138,9 @@ func TestUsersTextStaysTextOnThePagesOfJobs(t *testing.T) {
 	a.job.Stalls = []*watershedv1.Stall{{Cause: evil}}
 	a.job.Lineage = &watershedv1.Lineage{Job: evil, Generations: []*watershedv1.Generation{{Name: evil}}, Timeline: []*watershedv1.Segment{{}}}
 	a.rows, a.row = 2, func(i int) *watershedv1.Row { return fareRow(99+i, evil, crdt.Int(1), crdt.Text(evil)) }
+	a.job.Teams = []string{evil}
+	a.answer("OverviewService/Costs", &watershedv1.CostsResponse{Unknown: []string{evil},
+		Jobs: []*watershedv1.JobCost{{Name: evil, Stages: []*watershedv1.StageCost{{Stage: evil, BusyCores: map[string]float64{evil: 1}}}}}})
 	for i, m := range []markup{
 		a.page(jobsPath), a.page(link(jobPath(evil), "key."+evil, evil)), a.page(jobPath(evil)), a.page(link(actionPath("switch"), "name", evil, "to", evil)),
 		a.page(link(sqlPath, "job", evil)), a.page(link(sqlPath, "from", evil)), a.page(sqlPath, "text", "SELECT "+evil), a.page(sqlPath, "text", `SELECT * FROM "<script>"`),

@@ -100,10 +100,11 @@ func (m *jobMemory) rates(j *watershedv1.Job, now time.Time) []float64 {
 
 // outline is the way of a job's records, as its file says it. It is empty if only a newer build can parse the file.
 type outline struct {
-	Topics  []string
-	Planned []jobview.PlannedStage
-	Sinks   []outlinedSink
-	step    int64 // the distance of window ends in ms, or the gap of sessions; 0 for a global window
+	Topics   []string
+	Planned  []jobview.PlannedStage
+	Sinks    []outlinedSink
+	lastKind string // of the last stage
+	step     int64  // the distance of window ends in ms, or the gap of sessions; 0 for a global window
 }
 
 type outlinedSink struct {
@@ -126,7 +127,12 @@ func outlineOf(j *plan.Plan) (o outline) {
 	for _, s := range j.Stages {
 		o.Planned = append(o.Planned, jobview.NewPlannedStage(s, s == j.Last(), j.Retention))
 	}
+	o.lastKind = j.Last().Kind()
+	if j.Needs().Owner {
+		o.lastKind = "fold"
+	}
 	if topic := j.Forwards(); topic != "" {
+		o.lastKind = "pipe"
 		o.Sinks = []outlinedSink{{Kind: "topic", Target: topic}}
 		return o
 	}

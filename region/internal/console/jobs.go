@@ -5,12 +5,14 @@ import (
 	"context"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/jobview"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -18,6 +20,8 @@ const (
 	jobsPath = Prefix + "jobs"
 	// jobsAPage is few enough for one answer of Overview.
 	jobsAPage = 50
+	// busiestJobs is how many jobs are named above a list of several pages.
+	busiestJobs = 5
 	// partWait bounds a call that its page can do without.
 	partWait = 3 * time.Second
 )
@@ -31,13 +35,31 @@ func jobPath(name string) string { return jobsPath + "/" + url.PathEscape(name) 
 type jobList struct {
 	Jobs, Pipes []listedJob
 	Tables      []listedTable
-	After, Next string   // the names after which this page and the next begin
-	Unknown     []string // what the node can't say
+	After, Next string              // the names after which this page and the next begin
+	Unknown     []string            // what the node can't say
+	Busiest     []listedJob         // of all pages, if there are several
+	teams       map[string][]string // by job
 }
 
 type listedJob struct {
 	*watershedv1.JobOverview
-	Path string
+	Path  string
+	Teams []string
+	Cost  *jobview.JobCost // nil if it is not known
+}
+
+// Scope says where the job's records count.
+func (j listedJob) Scope() string {
+	switch where := j.GetRegional(); {
+	case j.GetState() == unknown:
+		return "–"
+	case where == nil:
+		return "Global"
+	case len(where.GetRegions()) == 0:
+		return "Each region"
+	default:
+		return "Only " + strings.Join(where.GetRegions(), ", ")
+	}
 }
 
 // Badge shows the job's state, at the level of its worst finding.
@@ -69,13 +91,25 @@ func (v *visit) jobOverviews(names ...string) (*watershedv1.OverviewResponse, er
 }
 
 func loadJobs(v *visit) (view, error) {
-	l := jobList{After: v.Form.Get("after")}
+	l := jobList{After: v.Form.Get("after"), teams: map[string][]string{}}
+	var spent *watershedv1.CostsResponse
+	var noCosts []string
+	var calls sync.WaitGroup
+	calls.Go(func() { spent, noCosts = v.costs("") })
 	names, tables := l.readRegistry(v)
 	o, err := v.jobOverviews(names...)
+	calls.Wait()
 	if err != nil {
 		return view{}, err
 	}
 	l.Unknown = append(l.Unknown, o.GetUnknown()...)
+	l.Unknown = append(l.Unknown, lists.Filter(noCosts, func(text string) bool { return !slices.Contains(l.Unknown, text) })...)
+	costs := jobview.NewCosts(spent)
+	if l.After != "" || l.Next != "" {
+		for _, j := range spent.GetJobs()[:min(len(spent.GetJobs()), busiestJobs)] {
+			l.Busiest = append(l.Busiest, listedJob{JobOverview: &watershedv1.JobOverview{Name: j.GetName()}, Path: jobPath(j.GetName()), Cost: costs[j.GetName()]})
+		}
+	}
 	if len(names) == 0 && l.After == "" { // a region without a majority knows the worst jobs all the same
 		names = lists.Map(o.GetJobs(), (*watershedv1.JobOverview).GetName)
 	}
@@ -84,10 +118,10 @@ func loadJobs(v *visit) (view, error) {
 		if !ok {
 			j = &watershedv1.JobOverview{Name: name, State: unknown}
 		}
-		if j.GetPipe() {
-			l.Pipes = append(l.Pipes, listedJob{j, jobPath(name)})
+		if row := (listedJob{j, jobPath(name), l.teams[name], costs[name]}); j.GetPipe() {
+			l.Pipes = append(l.Pipes, row)
 		} else {
-			l.Jobs = append(l.Jobs, listedJob{j, jobPath(name)})
+			l.Jobs = append(l.Jobs, row)
 		}
 	}
 	writes := map[string]string{}
@@ -101,7 +135,7 @@ func loadJobs(v *visit) (view, error) {
 		}
 		return listedTable{t, relation, cmp.Or(writes[t.GetName()], "–")}
 	})
-	return view{Title: "Jobs", Lead: "Jobs, pipes and tables. Rates are those of all regions together.", Data: l}, nil
+	return view{Title: "Jobs", Lead: "Jobs, pipes and tables. Rates are those of all regions together, and costs those of " + v.node.Region + ".", Data: l}, nil
 }
 
 // readRegistry returns the names of the page's jobs and pipes, and all tables. It notes what the node can't say.
@@ -123,7 +157,9 @@ func (l *jobList) readRegistry(v *visit) (names []string, _ []*watershedv1.Table
 	if noTables != nil {
 		l.Unknown = append(l.Unknown, "The tables can't be listed: "+status.Convert(noTables).Message())
 	}
-	names = lists.Map(jobs.GetJobs(), (*watershedv1.Job).GetName)
+	for _, j := range jobs.GetJobs() {
+		names, l.teams[j.GetName()] = append(names, j.GetName()), j.GetTeams()
+	}
 	if len(names) > jobsAPage || jobs.GetMore() && len(names) > 0 {
 		names = names[:min(len(names), jobsAPage)]
 		l.Next = names[len(names)-1]

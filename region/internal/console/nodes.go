@@ -2,6 +2,8 @@ package console
 
 import (
 	"fmt"
+	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,6 +46,26 @@ func loadNodes(v *visit) (view, error) {
 func answerTo(o *watershedv1.OverviewResponse, question string) *watershedv1.Answer {
 	a, _ := lists.Find(o.Answers, func(a *watershedv1.Answer) bool { return a.Question == question })
 	return a
+}
+
+// Address returns the parts of the node's address between which a line may break: after a dot of a host name, and never before or
+// within the port.
+func (n nodeRow) Address() []string {
+	if _, err := netip.ParseAddrPort(n.Grpc); err == nil {
+		return []string{n.Grpc}
+	}
+	return strings.SplitAfter(n.Grpc, ".")
+}
+
+// pseudoVersion matches the version that Go gives a build between releases, and captures its commit and what follows.
+var pseudoVersion = regexp.MustCompile(`[-.][0-9]{14}-([0-9a-f]{12}.*)$`)
+
+// Build returns a release's name, or else the commit, which tells such builds apart.
+func (n nodeRow) Build() string {
+	if m := pseudoVersion.FindStringSubmatch(n.Version); m != nil {
+		return shortened(m[1], 40)
+	}
+	return shortened(n.Version, 40)
 }
 
 func newNodeRow(n *watershedv1.NodeOverview) nodeRow {

@@ -195,6 +195,7 @@ func (p *sqlPage) checkCharacters() bool {
 }
 
 func (p *sqlPage) query(v *visit, statement *sql.Select) error {
+	defer v.node.Running.BeginSQL(v.who.GetName(), v.RemoteAddr, p.Text)()
 	began := time.Now()
 	q, err := query.Prepare(v.ctx, remote.New(v.api), statement, nil)
 	if err != nil {

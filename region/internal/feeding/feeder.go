@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -44,6 +45,7 @@ type feeder struct {
 	edge   int // its number
 	logger hclog.Logger
 	series series
+	work   *meter.Task // charged to the stage whose rows it makes
 
 	schedule schedule
 	targets  []target // by shard
@@ -70,13 +72,15 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 	shards, edge := e.c.Replica.Config().Shards, g.Outbox.Feeds
 	name := stageName(g.Stage(g.Edge(edge).To))
 	return &feeder{Feeding: e, feederID: id, edge: edge, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
-		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, e.c.Budget), targets: make([]target, shards)}
+		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, e.c.Budget), targets: make([]target, shards),
+		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Edge(edge).From})}
 }
 
 // run feeds until ctx ends or the generation is gone.
 func (f *feeder) run(ctx context.Context) {
 	defer func() {
 		f.totals.Clear()
+		f.work.Close()
 		f.c.Metrics.end(f.series, f.in(f.c.Replica.State()) == nil)
 	}()
 	backoff, worked := clock.Backoff{First: firstPause, Last: maxPause}, time.Now()
@@ -86,6 +90,7 @@ func (f *feeder) run(ctx context.Context) {
 			return
 		}
 		wait, err := f.step(ctx, g, time.Now)
+		f.work.SetBlocked(err != nil)
 		if err == nil {
 			f.cause.Store(nil)
 			backoff.Reset()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/supervisor"
 	"github.com/watershed-db/watershed/region/shard"
@@ -40,7 +41,8 @@ type Config struct {
 	Shards  Shards
 	Budget  *beat.Budget // of the node; nil for no bound
 	Logger  hclog.Logger
-	Metrics *Metrics // nil: counted and not shown
+	Metrics *Metrics     // nil: counted and not shown
+	Meter   *meter.Meter // nil: no time is measured
 }
 
 // lookEvery bounds how often Run looks for generations that have come or gone.

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -67,6 +68,7 @@ func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.Ou
 
 // run makes the round. Shards nearly always hold the same cursor. After a failure, each cursor has the rows read for it.
 func (r *round) run() error {
+	defer r.work.Set(r.work.Set(meter.Feed))
 	r.steps.Begin(r.g.Outbox.Last)
 	defer func() { r.series.rows.Add(float64(r.rows)) }()
 	held, err := r.findHeld()
@@ -239,7 +241,9 @@ func (r *round) send(changes []change) error {
 // finish begins to send the last changes.
 func (r *round) finish(changes []change, skipsEmpty bool) error {
 	if r.catchesUp {
+		r.work.Set(meter.Idle)
 		clock.Sleep(r.ctx, finishEvery-time.Duration(r.now().UnixNano())%finishEvery)
+		r.work.Set(meter.Feed)
 	}
 	return r.start(changes, true, func(id keyspace.ShardID) bool {
 		t := &r.targets[id]
@@ -265,6 +269,7 @@ func (r *round) start(changes []change, last bool, needs func(keyspace.ShardID) 
 }
 
 func (r *round) await() error {
+	defer r.work.Set(r.work.Set(meter.Blocked))
 	r.sending.Wait()
 	return cmp.Or(r.errs...)
 }

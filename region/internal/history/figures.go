@@ -23,18 +23,31 @@ type Figures struct {
 type sample struct {
 	number int64 // of the step since 1970
 	values map[string]float64
+	jobs   map[Counter]float32 // without zeros, so an idle job takes no memory
 }
 
 // Add records the values of all figures, for the step that is nearest to now.
-func (h *Figures) Add(now int64, values map[string]float64) {
+func (h *Figures) Add(now int64, values map[string]float64, jobs map[Counter]float32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	number := (now + Step/2) / Step
-	h.samples[uint64(number)%steps] = sample{number, values}
+	h.samples[uint64(number)%steps] = sample{number, values, jobs}
 }
 
 // List returns the series of figures that end at a time.
-func (h *Figures) List(names []string, end int64) (list []*watershedv1.Figure) {
+func (h *Figures) List(names []string, end int64) []*watershedv1.Figure {
+	return h.list(names, end, func(s sample, name string) (float32, bool) {
+		v, known := s.values[name]
+		return float32(v), known
+	})
+}
+
+// ListOf is List for the figures of a job.
+func (h *Figures) ListOf(job string, names []string, end int64) []*watershedv1.Figure {
+	return h.list(names, end, func(s sample, name string) (float32, bool) { return s.jobs[Counter{name, job}], true })
+}
+
+func (h *Figures) list(names []string, end int64, value func(s sample, name string) (float32, bool)) (list []*watershedv1.Figure) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, name := range names {
@@ -42,8 +55,8 @@ func (h *Figures) List(names []string, end int64) (list []*watershedv1.Figure) {
 		for i := range values {
 			number := end/Step - steps + 1 + int64(i)
 			s := h.samples[uint64(number)%steps]
-			if v, known := s.values[name]; known && s.number == number {
-				values[i] = float32(v)
+			if v, known := value(s, name); known && s.number == number {
+				values[i] = v
 			}
 		}
 		list = append(list, &watershedv1.Figure{Name: name, Values: values})

@@ -169,7 +169,7 @@ func TestFiguresReachBack15MinutesAndHaveGapsWhereNothingWasSampled(t *testing.T
 	var h Figures
 	for step := range int64(400) {
 		if step != 398 {
-			h.Add(step*Step+3-step%2*6, map[string]float64{"f": float64(step)}) // a little late or early
+			h.Add(step*Step+3-step%2*6, map[string]float64{"f": float64(step)}, nil) // a little late or early
 		}
 	}
 	values := h.List([]string{"f"}, 399*Step)[0].Values

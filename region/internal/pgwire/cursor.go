@@ -34,7 +34,7 @@ func (c *session) planDeclare(ctx context.Context, d *sql.Declare, params []scal
 		if d.Binary {
 			f = formats{pgproto3.BinaryFormat}
 		}
-		cursor := c.open(ctx, d.Name, &statement{plan: rows}, by.args, f)
+		cursor := c.open(ctx, d.Name, &statement{text: by.of.text, plan: rows}, by.args, f)
 		cursor.of = by.of
 		cursor.size = size
 		cursor.held = d.Hold

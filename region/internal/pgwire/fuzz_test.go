@@ -20,6 +20,7 @@ type script struct {
 }
 
 func (s *script) Read(b []byte) (int, error)       { return s.in.Read(b) }
+func (s *script) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 func (s *script) SetReadDeadline(time.Time) error  { return nil }
 func (s *script) SetWriteDeadline(time.Time) error { return nil }
 

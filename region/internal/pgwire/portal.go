@@ -111,6 +111,7 @@ func (c *session) fetch(p *portal, most int) (err error) {
 
 func (c *session) sendRows(p *portal, most int) (n int, err error) {
 	defer c.interruptible(p.cancel)()
+	defer c.server.o.Running.BeginSQL(c.server.o.Gate.User(p.ctx), c.out.conn.RemoteAddr().String(), p.of.text)()
 	zone := c.settings.zone()
 	for ; most == 0 || n < most; n++ {
 		row, err := p.pull()

@@ -20,6 +20,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/region/internal/activity"
 	"github.com/watershed-db/watershed/region/limit"
 )
 
@@ -53,7 +54,8 @@ type Options struct {
 	Version     string       // of the build
 	Connections *limit.Limit // of clients that have logged in
 	Registerer  prometheus.Registerer
-	Logger      hclog.Logger // default: none
+	Logger      hclog.Logger    // default: none
+	Running     *activity.Board // may be nil
 	// InitialFormat returns the format that the deployment began with, or 0 while the node does not know it.
 	InitialFormat func() uint32
 	// OldTypes gives results the types that they have in release 139ff7e5.

@@ -27,6 +27,8 @@ const (
 type job struct {
 	view       *watershedv1.JobOverview
 	incomplete bool
+	leftOut    uint64 // rows, in all regions
+	allInvalid bool
 	disorder   int64
 	stalls     []*watershedv1.Stall
 	waits      []*wait
@@ -60,6 +62,7 @@ func (s *Summary) judgeJobs() {
 		s.judgeStopped(j)
 		s.judgeHomes(j)
 		s.judgeWatermark(j)
+		j.judgeRows()
 		if name != "" { // tables stall under no job's name
 			s.jobs = append(s.jobs, j.view)
 		}
@@ -110,6 +113,8 @@ func (j *job) add(r *region, told *reportv1.JobStatus, ofSources bool) {
 		v.Regional = &watershedv1.Regional{Regions: where.GetRegions()}
 	}
 	j.incomplete = j.incomplete || told.GetIncomplete()
+	j.leftOut += told.GetLeftOutRows()
+	j.allInvalid = j.allInvalid || told.GetAllInvalid()
 	j.stalls = append(j.stalls, lists.Map(told.GetStalls(), proto.CloneOf)...)
 	for _, w := range told.GetWaits() {
 		j.addWait(r.name, w)
@@ -256,6 +261,16 @@ func (s *Summary) judgeWatermark(j *job) {
 	f.SinceMs, f.Command = h.GetSinceMs(), j.show()
 }
 
+// judgeRows warns of a job whose results lack rows. That is the job's own fault, so it is no finding about the deployment.
+func (j *job) judgeRows() {
+	switch {
+	case j.allInvalid:
+		j.view.Level, j.view.Text = warning, "All records of one of its topics are invalid."
+	case j.leftOut > 0:
+		j.view.Level, j.view.Text = warning, "Rows are left out or lack a value: an expression fails, or a key has too many pairs."
+	}
+}
+
 func (s *Summary) isDown(region, peer string) bool {
 	return slices.ContainsFunc(s.links, func(l *watershedv1.RegionLink) bool {
 		return l.GetRegion() == region && l.GetPeer() == peer && l.GetState() == "down"
@@ -306,8 +321,8 @@ func (s *Summary) rateJobs() {
 	// Every job has rows in the shards that have not reported, and its watermark is only that of the others.
 	gap, _ := lists.Find(s.findings[late], func(f *watershedv1.Finding) bool { return f.GetKind() == "unknown" })
 	for _, j := range s.jobs {
-		j.Level = fine
-		if f := cmp.Or(worst[j.GetName()], gap); f != nil {
+		j.Level = cmp.Or(j.Level, fine)
+		if f := cmp.Or(worst[j.GetName()], gap); f != nil && compareLevels(f.GetLevel(), j.Level) <= 0 {
 			j.Level, j.Text = f.GetLevel(), f.GetText()
 		}
 	}

@@ -290,6 +290,29 @@ func TestAJobIsNotCalledFineWhileSomeShardsHaveNotReported(t *testing.T) {
 	}
 }
 
+func TestAJobThatLeavesOutRowsIsNotCalledFine(t *testing.T) {
+	for text, spoil := range map[string]func(*reportv1.JobStatus){
+		"Rows are left out": func(j *reportv1.JobStatus) { j.LeftOutRows = 3 },
+		"are invalid":       func(j *reportv1.JobStatus) { j.AllInvalid = true },
+	} {
+		w := newWorld(6)
+		spoil(w.job("a1"))
+		w.lose("a2", "") // what is not known hides no warning
+		if j := w.overview().Jobs[0]; j.Level != warning || !strings.Contains(j.Text, text) {
+			t.Errorf("%s: %s", j.Level, j.Text)
+		}
+	}
+}
+
+func TestARegionBearsNoLossBeforeItsReplicasAreCopied(t *testing.T) {
+	w := newWorld(6)
+	status := w.node("a0").Status
+	status.Moving, status.Shards[0].Voters = 1, []string{"a0"}
+	if text := w.overview().Answers[0].Text; !strings.Contains(text, "a would not bear the loss of a node") {
+		t.Error(text)
+	}
+}
+
 func TestFiveVotersBearALossAfterOne(t *testing.T) {
 	w := newWorld(5)
 	w.Regions = nil

@@ -86,7 +86,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		tracer = env.Tracer
 	}
 	w, err := worker.New(worker.Config{
-		Deployment: n.config.Deployment, Tracer: tracer, Resident: n.config.Residency.Keeps,
+		Deployment: n.config.Deployment, Tracer: tracer, Meter: env.Meter, Resident: n.config.Residency.Keeps,
 		Region: worker.RegionConfig{ID: n.config.RegionID(), Link: &link.Link{
 			Deployment: n.config.Deployment, Node: n.config.Node, Router: env.Router, Conns: env.Conns,
 			Logger: env.Logger.Named("link"), Functions: n.processors.Functions,

@@ -264,6 +264,7 @@ class Job(_message.Message):
     FROM_SQL_FIELD_NUMBER: _builtins.int
     DATES_FIELD_NUMBER: _builtins.int
     REGIONAL_FIELD_NUMBER: _builtins.int
+    TEAMS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
     """(epoch, position), 16 bytes"""
@@ -321,6 +322,10 @@ class Job(_message.Message):
     def regional(self) -> Global___Regional:
         """unset for a global job"""
 
+    @_builtins.property
+    def teams(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """that may edit it by a grant in the answering node's file; only List fills it"""
+
     def __init__(
         self,
         *,
@@ -343,10 +348,11 @@ class Job(_message.Message):
         from_sql: _builtins.bool = ...,
         dates: _abc.Iterable[_builtins.str] | None = ...,
         regional: Global___Regional | None = ...,
+        teams: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "dates", b"dates", "doubts", b"doubts", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "dates", b"dates", "doubts", b"doubts", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

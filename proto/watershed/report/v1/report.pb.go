@@ -31,6 +31,8 @@ type ReportRequest struct {
 	Figures       *v1.FiguresRequest     `protobuf:"bytes,4,opt,name=figures,proto3" json:"figures,omitempty"`
 	FiguresEndMs  int64                  `protobuf:"varint,5,opt,name=figures_end_ms,json=figuresEndMs,proto3" json:"figures_end_ms,omitempty"`     // the time of the last value
 	FreshTrial    bool                   `protobuf:"varint,6,opt,name=fresh_trial,json=freshTrial,proto3" json:"fresh_trial,omitempty"`             // with status: make a Trial first
+	Costs         *v1.CostsRequest       `protobuf:"bytes,7,opt,name=costs,proto3" json:"costs,omitempty"`                                          // only within a region; histories end at figures_end_ms
+	Queries       bool                   `protobuf:"varint,8,opt,name=queries,proto3" json:"queries,omitempty"`                                     // only within a region
 	TokensDigest  *string                `protobuf:"bytes,50,opt,name=tokens_digest,json=tokensDigest,proto3,oneof" json:"tokens_digest,omitempty"` // asks for Tokens; it is that of the asking node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -108,6 +110,20 @@ func (x *ReportRequest) GetFreshTrial() bool {
 	return false
 }
 
+func (x *ReportRequest) GetCosts() *v1.CostsRequest {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
+func (x *ReportRequest) GetQueries() bool {
+	if x != nil {
+		return x.Queries
+	}
+	return false
+}
+
 func (x *ReportRequest) GetTokensDigest() string {
 	if x != nil && x.TokensDigest != nil {
 		return *x.TokensDigest
@@ -175,8 +191,10 @@ type NodeReport struct {
 	MoreEvents    bool                   `protobuf:"varint,4,opt,name=more_events,json=moreEvents,proto3" json:"more_events,omitempty"`
 	LastCall      *v1.Event              `protobuf:"bytes,5,opt,name=last_call,json=lastCall,proto3" json:"last_call,omitempty"` // with events
 	Figures       []*v1.Figure           `protobuf:"bytes,6,rep,name=figures,proto3" json:"figures,omitempty"`
-	Trial         *Trial                 `protobuf:"bytes,7,opt,name=trial,proto3" json:"trial,omitempty"`    // with status; unset before the first, and from older builds
-	Tokens        *Tokens                `protobuf:"bytes,50,opt,name=tokens,proto3" json:"tokens,omitempty"` // unset from older builds
+	Trial         *Trial                 `protobuf:"bytes,7,opt,name=trial,proto3" json:"trial,omitempty"`     // with status; unset before the first, and from older builds
+	Costs         *v1.CostsResponse      `protobuf:"bytes,8,opt,name=costs,proto3" json:"costs,omitempty"`     // only jobs; unset from older builds
+	Queries       *v1.QueriesResponse    `protobuf:"bytes,9,opt,name=queries,proto3" json:"queries,omitempty"` // only queries; unset from older builds
+	Tokens        *Tokens                `protobuf:"bytes,50,opt,name=tokens,proto3" json:"tokens,omitempty"`  // unset from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -256,6 +274,20 @@ func (x *NodeReport) GetFigures() []*v1.Figure {
 func (x *NodeReport) GetTrial() *Trial {
 	if x != nil {
 		return x.Trial
+	}
+	return nil
+}
+
+func (x *NodeReport) GetCosts() *v1.CostsResponse {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
+func (x *NodeReport) GetQueries() *v1.QueriesResponse {
+	if x != nil {
+		return x.Queries
 	}
 	return nil
 }
@@ -572,7 +604,9 @@ type JobStatus struct {
 	Stalls        []*v1.Stall      `protobuf:"bytes,4,rep,name=stalls,proto3" json:"stalls,omitempty"`
 	Waits         []*Wait          `protobuf:"bytes,5,rep,name=waits,proto3" json:"waits,omitempty"`
 	Stopped       []*StoppedSource `protobuf:"bytes,6,rep,name=stopped,proto3" json:"stopped,omitempty"`
-	Awaited       []string         `protobuf:"bytes,20,rep,name=awaited,proto3" json:"awaited,omitempty"` // regions whose sources are left out, and for which its sinks wait
+	LeftOutRows   uint64           `protobuf:"varint,7,opt,name=left_out_rows,json=leftOutRows,proto3" json:"left_out_rows,omitempty"` // that its stages could not make or pass on, and that have not expired
+	AllInvalid    bool             `protobuf:"varint,8,opt,name=all_invalid,json=allInvalid,proto3" json:"all_invalid,omitempty"`      // it has read records of a topic, and all were invalid
+	Awaited       []string         `protobuf:"bytes,20,rep,name=awaited,proto3" json:"awaited,omitempty"`                              // regions whose sources are left out, and for which its sinks wait
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -647,6 +681,20 @@ func (x *JobStatus) GetStopped() []*StoppedSource {
 		return x.Stopped
 	}
 	return nil
+}
+
+func (x *JobStatus) GetLeftOutRows() uint64 {
+	if x != nil {
+		return x.LeftOutRows
+	}
+	return 0
+}
+
+func (x *JobStatus) GetAllInvalid() bool {
+	if x != nil {
+		return x.AllInvalid
+	}
+	return false
 }
 
 func (x *JobStatus) GetAwaited() []string {
@@ -835,7 +883,7 @@ var File_watershed_report_v1_report_proto protoreflect.FileDescriptor
 
 const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\n" +
-	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\xb7\x02\n" +
+	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\x83\x03\n" +
 	"\rReportRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -845,12 +893,14 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\afigures\x18\x04 \x01(\v2\x1c.watershed.v1.FiguresRequestR\afigures\x12$\n" +
 	"\x0efigures_end_ms\x18\x05 \x01(\x03R\ffiguresEndMs\x12\x1f\n" +
 	"\vfresh_trial\x18\x06 \x01(\bR\n" +
-	"freshTrial\x12(\n" +
+	"freshTrial\x120\n" +
+	"\x05costs\x18\a \x01(\v2\x1a.watershed.v1.CostsRequestR\x05costs\x12\x18\n" +
+	"\aqueries\x18\b \x01(\bR\aqueries\x12(\n" +
 	"\rtokens_digest\x182 \x01(\tH\x00R\ftokensDigest\x88\x01\x01B\x10\n" +
 	"\x0e_tokens_digest\"{\n" +
 	"\fRegionReport\x124\n" +
 	"\x06region\x18\x01 \x01(\v2\x1c.watershed.v1.RegionOverviewR\x06region\x125\n" +
-	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\x88\x03\n" +
+	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\xf4\x03\n" +
 	"\n" +
 	"NodeReport\x12.\n" +
 	"\x04node\x18\x01 \x01(\v2\x1a.watershed.v1.NodeOverviewR\x04node\x123\n" +
@@ -860,7 +910,9 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"moreEvents\x120\n" +
 	"\tlast_call\x18\x05 \x01(\v2\x13.watershed.v1.EventR\blastCall\x12.\n" +
 	"\afigures\x18\x06 \x03(\v2\x14.watershed.v1.FigureR\afigures\x120\n" +
-	"\x05trial\x18\a \x01(\v2\x1a.watershed.report.v1.TrialR\x05trial\x123\n" +
+	"\x05trial\x18\a \x01(\v2\x1a.watershed.report.v1.TrialR\x05trial\x121\n" +
+	"\x05costs\x18\b \x01(\v2\x1b.watershed.v1.CostsResponseR\x05costs\x127\n" +
+	"\aqueries\x18\t \x01(\v2\x1d.watershed.v1.QueriesResponseR\aqueries\x123\n" +
 	"\x06tokens\x182 \x01(\v2\x1b.watershed.report.v1.TokensR\x06tokens\"V\n" +
 	"\x06Tokens\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x18\n" +
@@ -888,7 +940,7 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\x06behind\x18\t \x01(\bR\x06behind\x12\x1a\n" +
 	"\bunproved\x18\n" +
 	" \x03(\tR\bunproved\x12\x1c\n" +
-	"\tconflicts\x18\v \x01(\x04R\tconflicts\"\xaf\x02\n" +
+	"\tconflicts\x18\v \x01(\x04R\tconflicts\"\xf4\x02\n" +
 	"\tJobStatus\x12+\n" +
 	"\x03job\x18\x01 \x01(\v2\x19.watershed.v1.JobOverviewR\x03job\x12\x1e\n" +
 	"\n" +
@@ -898,7 +950,10 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"disorderMs\x12+\n" +
 	"\x06stalls\x18\x04 \x03(\v2\x13.watershed.v1.StallR\x06stalls\x12/\n" +
 	"\x05waits\x18\x05 \x03(\v2\x19.watershed.report.v1.WaitR\x05waits\x12<\n" +
-	"\astopped\x18\x06 \x03(\v2\".watershed.report.v1.StoppedSourceR\astopped\x12\x18\n" +
+	"\astopped\x18\x06 \x03(\v2\".watershed.report.v1.StoppedSourceR\astopped\x12\"\n" +
+	"\rleft_out_rows\x18\a \x01(\x04R\vleftOutRows\x12\x1f\n" +
+	"\vall_invalid\x18\b \x01(\bR\n" +
+	"allInvalid\x12\x18\n" +
 	"\aawaited\x18\x14 \x03(\tR\aawaited\"y\n" +
 	"\x04Wait\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x12\n" +
@@ -929,60 +984,66 @@ func file_watershed_report_v1_report_proto_rawDescGZIP() []byte {
 
 var file_watershed_report_v1_report_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_watershed_report_v1_report_proto_goTypes = []any{
-	(*ReportRequest)(nil),     // 0: watershed.report.v1.ReportRequest
-	(*RegionReport)(nil),      // 1: watershed.report.v1.RegionReport
-	(*NodeReport)(nil),        // 2: watershed.report.v1.NodeReport
-	(*Tokens)(nil),            // 3: watershed.report.v1.Tokens
-	(*Status)(nil),            // 4: watershed.report.v1.Status
-	(*ShardStatus)(nil),       // 5: watershed.report.v1.ShardStatus
-	(*JobStatus)(nil),         // 6: watershed.report.v1.JobStatus
-	(*Wait)(nil),              // 7: watershed.report.v1.Wait
-	(*StoppedSource)(nil),     // 8: watershed.report.v1.StoppedSource
-	(*Trial)(nil),             // 9: watershed.report.v1.Trial
-	(*v1.EventsRequest)(nil),  // 10: watershed.v1.EventsRequest
-	(*v1.FiguresRequest)(nil), // 11: watershed.v1.FiguresRequest
-	(*v1.RegionOverview)(nil), // 12: watershed.v1.RegionOverview
-	(*v1.NodeOverview)(nil),   // 13: watershed.v1.NodeOverview
-	(*v1.Event)(nil),          // 14: watershed.v1.Event
-	(*v1.Figure)(nil),         // 15: watershed.v1.Figure
-	(*v1.RegionLink)(nil),     // 16: watershed.v1.RegionLink
-	(*v1.Damage)(nil),         // 17: watershed.v1.Damage
-	(*v1.TableOverview)(nil),  // 18: watershed.v1.TableOverview
-	(*v1.JobOverview)(nil),    // 19: watershed.v1.JobOverview
-	(*v1.Stall)(nil),          // 20: watershed.v1.Stall
-	(*v1.Obstacle)(nil),       // 21: watershed.v1.Obstacle
+	(*ReportRequest)(nil),      // 0: watershed.report.v1.ReportRequest
+	(*RegionReport)(nil),       // 1: watershed.report.v1.RegionReport
+	(*NodeReport)(nil),         // 2: watershed.report.v1.NodeReport
+	(*Tokens)(nil),             // 3: watershed.report.v1.Tokens
+	(*Status)(nil),             // 4: watershed.report.v1.Status
+	(*ShardStatus)(nil),        // 5: watershed.report.v1.ShardStatus
+	(*JobStatus)(nil),          // 6: watershed.report.v1.JobStatus
+	(*Wait)(nil),               // 7: watershed.report.v1.Wait
+	(*StoppedSource)(nil),      // 8: watershed.report.v1.StoppedSource
+	(*Trial)(nil),              // 9: watershed.report.v1.Trial
+	(*v1.EventsRequest)(nil),   // 10: watershed.v1.EventsRequest
+	(*v1.FiguresRequest)(nil),  // 11: watershed.v1.FiguresRequest
+	(*v1.CostsRequest)(nil),    // 12: watershed.v1.CostsRequest
+	(*v1.RegionOverview)(nil),  // 13: watershed.v1.RegionOverview
+	(*v1.NodeOverview)(nil),    // 14: watershed.v1.NodeOverview
+	(*v1.Event)(nil),           // 15: watershed.v1.Event
+	(*v1.Figure)(nil),          // 16: watershed.v1.Figure
+	(*v1.CostsResponse)(nil),   // 17: watershed.v1.CostsResponse
+	(*v1.QueriesResponse)(nil), // 18: watershed.v1.QueriesResponse
+	(*v1.RegionLink)(nil),      // 19: watershed.v1.RegionLink
+	(*v1.Damage)(nil),          // 20: watershed.v1.Damage
+	(*v1.TableOverview)(nil),   // 21: watershed.v1.TableOverview
+	(*v1.JobOverview)(nil),     // 22: watershed.v1.JobOverview
+	(*v1.Stall)(nil),           // 23: watershed.v1.Stall
+	(*v1.Obstacle)(nil),        // 24: watershed.v1.Obstacle
 }
 var file_watershed_report_v1_report_proto_depIdxs = []int32{
 	10, // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
 	11, // 1: watershed.report.v1.ReportRequest.figures:type_name -> watershed.v1.FiguresRequest
-	12, // 2: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
-	2,  // 3: watershed.report.v1.RegionReport.nodes:type_name -> watershed.report.v1.NodeReport
-	13, // 4: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
-	4,  // 5: watershed.report.v1.NodeReport.status:type_name -> watershed.report.v1.Status
-	14, // 6: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
-	14, // 7: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
-	15, // 8: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
-	9,  // 9: watershed.report.v1.NodeReport.trial:type_name -> watershed.report.v1.Trial
-	3,  // 10: watershed.report.v1.NodeReport.tokens:type_name -> watershed.report.v1.Tokens
-	5,  // 11: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
-	16, // 12: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
-	17, // 13: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
-	6,  // 14: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
-	18, // 15: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
-	19, // 16: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
-	20, // 17: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
-	7,  // 18: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
-	8,  // 19: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
-	21, // 20: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
-	0,  // 21: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
-	0,  // 22: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
-	2,  // 23: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
-	1,  // 24: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
-	23, // [23:25] is the sub-list for method output_type
-	21, // [21:23] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	12, // 2: watershed.report.v1.ReportRequest.costs:type_name -> watershed.v1.CostsRequest
+	13, // 3: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
+	2,  // 4: watershed.report.v1.RegionReport.nodes:type_name -> watershed.report.v1.NodeReport
+	14, // 5: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
+	4,  // 6: watershed.report.v1.NodeReport.status:type_name -> watershed.report.v1.Status
+	15, // 7: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
+	15, // 8: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
+	16, // 9: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
+	9,  // 10: watershed.report.v1.NodeReport.trial:type_name -> watershed.report.v1.Trial
+	17, // 11: watershed.report.v1.NodeReport.costs:type_name -> watershed.v1.CostsResponse
+	18, // 12: watershed.report.v1.NodeReport.queries:type_name -> watershed.v1.QueriesResponse
+	3,  // 13: watershed.report.v1.NodeReport.tokens:type_name -> watershed.report.v1.Tokens
+	5,  // 14: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
+	19, // 15: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
+	20, // 16: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
+	6,  // 17: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
+	21, // 18: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
+	22, // 19: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
+	23, // 20: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
+	7,  // 21: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
+	8,  // 22: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
+	24, // 23: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
+	0,  // 24: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
+	0,  // 25: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
+	2,  // 26: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
+	1,  // 27: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
+	26, // [26:28] is the sub-list for method output_type
+	24, // [24:26] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_watershed_report_v1_report_proto_init() }
