@@ -1210,19 +1210,22 @@ func (x *FoldState) GetWarning() string {
 }
 
 type Selection struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`                              // NAME follows the job's timeline; NAME-v2 reads one generation
-	Key           []*KeyFilter           `protobuf:"bytes,2,rep,name=key,proto3" json:"key,omitempty"`                              // all must match
-	FromMs        *int64                 `protobuf:"zigzag64,3,opt,name=from_ms,json=fromMs,proto3,oneof" json:"from_ms,omitempty"` // window start, inclusive
-	ToMs          *int64                 `protobuf:"zigzag64,4,opt,name=to_ms,json=toMs,proto3,oneof" json:"to_ms,omitempty"`       // window start, exclusive
-	Closed        bool                   `protobuf:"varint,5,opt,name=closed,proto3" json:"closed,omitempty"`                       // only windows that end at or before the shard's watermark
-	Consistency   Consistency            `protobuf:"varint,6,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
-	Seen          []*SourcePoint         `protobuf:"bytes,7,rep,name=seen,proto3" json:"seen,omitempty"`                                             // the answer must reflect at least these points
-	OmitPoints    bool                   `protobuf:"varint,8,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"`              // the answer's shard states need no points; older builds send them anyway
-	EndsAfterMs   *int64                 `protobuf:"zigzag64,9,opt,name=ends_after_ms,json=endsAfterMs,proto3,oneof" json:"ends_after_ms,omitempty"` // window end, exclusive; older builds send earlier windows too
-	Timeline      []byte                 `protobuf:"bytes,10,opt,name=timeline,proto3" json:"timeline,omitempty"`                                    // that of an earlier answer: if the job has another one now, fail with ABORTED
-	Complete      *Completeness          `protobuf:"bytes,11,opt,name=complete,proto3" json:"complete,omitempty"`                                    // for Get and Scan; the read is then linearizable
-	Stage         string                 `protobuf:"bytes,12,opt,name=stage,proto3" json:"stage,omitempty"`                                          // an entry of the job's `stages`, in the generation that serves now; "": the job's rows
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Job         string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`                              // NAME follows the job's timeline; NAME-v2 reads one generation
+	Key         []*KeyFilter           `protobuf:"bytes,2,rep,name=key,proto3" json:"key,omitempty"`                              // all must match
+	FromMs      *int64                 `protobuf:"zigzag64,3,opt,name=from_ms,json=fromMs,proto3,oneof" json:"from_ms,omitempty"` // window start, inclusive
+	ToMs        *int64                 `protobuf:"zigzag64,4,opt,name=to_ms,json=toMs,proto3,oneof" json:"to_ms,omitempty"`       // window start, exclusive
+	Closed      bool                   `protobuf:"varint,5,opt,name=closed,proto3" json:"closed,omitempty"`                       // only windows that end at or before the shard's watermark
+	Consistency Consistency            `protobuf:"varint,6,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
+	Seen        []*SourcePoint         `protobuf:"bytes,7,rep,name=seen,proto3" json:"seen,omitempty"`                                             // the answer must reflect at least these points
+	OmitPoints  bool                   `protobuf:"varint,8,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"`              // the answer's shard states need no points; older builds send them anyway
+	EndsAfterMs *int64                 `protobuf:"zigzag64,9,opt,name=ends_after_ms,json=endsAfterMs,proto3,oneof" json:"ends_after_ms,omitempty"` // window end, exclusive; older builds send earlier windows too
+	Timeline    []byte                 `protobuf:"bytes,10,opt,name=timeline,proto3" json:"timeline,omitempty"`                                    // that of an earlier answer: if the job has another one now, fail with ABORTED
+	Complete    *Completeness          `protobuf:"bytes,11,opt,name=complete,proto3" json:"complete,omitempty"`                                    // for Get and Scan; the read is then linearizable
+	Stage       string                 `protobuf:"bytes,12,opt,name=stage,proto3" json:"stage,omitempty"`                                          // an entry of the job's `stages`, in the generation that serves now; "": the job's rows
+	// For Get, and Scan without `top`: the caller needs only the earliest and the latest window that has selected rows. The answer has a
+	// row of each, and may have any others: it has all for sessions, and from older builds.
+	EdgesOnly     bool `protobuf:"varint,13,opt,name=edges_only,json=edgesOnly,proto3" json:"edges_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1339,6 +1342,13 @@ func (x *Selection) GetStage() string {
 		return x.Stage
 	}
 	return ""
+}
+
+func (x *Selection) GetEdgesOnly() bool {
+	if x != nil {
+		return x.EdgesOnly
+	}
+	return false
 }
 
 // Completeness makes a read wait until its answer holds every record before an event time that the logs had when the call began, and
@@ -3275,7 +3285,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
 	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
 	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\x12\x18\n" +
-	"\awarning\x18\t \x01(\tR\awarning\"\xe0\x03\n" +
+	"\awarning\x18\t \x01(\tR\awarning\"\xff\x03\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +
@@ -3290,7 +3300,9 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\btimeline\x18\n" +
 	" \x01(\fR\btimeline\x126\n" +
 	"\bcomplete\x18\v \x01(\v2\x1a.watershed.v1.CompletenessR\bcomplete\x12\x14\n" +
-	"\x05stage\x18\f \x01(\tR\x05stageB\n" +
+	"\x05stage\x18\f \x01(\tR\x05stage\x12\x1d\n" +
+	"\n" +
+	"edges_only\x18\r \x01(\bR\tedgesOnlyB\n" +
 	"\n" +
 	"\b_from_msB\b\n" +
 	"\x06_to_msB\x10\n" +

@@ -603,6 +603,7 @@ class Selection(_message.Message):
     TIMELINE_FIELD_NUMBER: _builtins.int
     COMPLETE_FIELD_NUMBER: _builtins.int
     STAGE_FIELD_NUMBER: _builtins.int
+    EDGES_ONLY_FIELD_NUMBER: _builtins.int
     job: _builtins.str
     """NAME follows the job's timeline; NAME-v2 reads one generation"""
     from_ms: _builtins.int
@@ -620,6 +621,10 @@ class Selection(_message.Message):
     """that of an earlier answer: if the job has another one now, fail with ABORTED"""
     stage: _builtins.str
     """an entry of the job's `stages`, in the generation that serves now; "": the job's rows"""
+    edges_only: _builtins.bool
+    """For Get, and Scan without `top`: the caller needs only the earliest and the latest window that has selected rows. The answer has a
+    row of each, and may have any others: it has all for sessions, and from older builds.
+    """
     @_builtins.property
     def key(self) -> _containers.RepeatedCompositeFieldContainer[Global___KeyFilter]:
         """all must match"""
@@ -647,10 +652,11 @@ class Selection(_message.Message):
         timeline: _builtins.bytes = ...,
         complete: Global___Completeness | None = ...,
         stage: _builtins.str = ...,
+        edges_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "complete", b"complete", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "to_ms", b"to_ms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "closed", b"closed", "complete", b"complete", "consistency", b"consistency", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "job", b"job", "key", b"key", "omit_points", b"omit_points", "seen", b"seen", "stage", b"stage", "timeline", b"timeline", "to_ms", b"to_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms", "_from_ms", b"_from_ms", "_to_ms", b"_to_ms", "closed", b"closed", "complete", b"complete", "consistency", b"consistency", "edges_only", b"edges_only", "ends_after_ms", b"ends_after_ms", "from_ms", b"from_ms", "job", b"job", "key", b"key", "omit_points", b"omit_points", "seen", b"seen", "stage", b"stage", "timeline", b"timeline", "to_ms", b"to_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ends_after_ms: _TypeAlias = _typing.Literal["ends_after_ms"]  # noqa: Y015
     _WhichOneofArgType__ends_after_ms: _TypeAlias = _typing.Literal["_ends_after_ms", b"_ends_after_ms"]  # noqa: Y015
