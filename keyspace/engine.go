@@ -34,6 +34,10 @@ const compactSublevels, compactFiles = 12, 64
 // So it also takes the files of ascending keys, which seldom overlap, from as many writes as compactSublevels.
 const baseFileBytes = 8 << 20
 
+// manifestBytes is the size at which the database replaces the log of its files' changes with a list of the files. Each checkpoint copies
+// that log and each start reads it, and by default it grows to 128 MiB.
+const manifestBytes = 64 << 10
+
 // ErrFormat marks a store written by a newer version of Watershed than this one.
 var ErrFormat = errors.New("store of a newer format")
 
@@ -51,7 +55,8 @@ type engine struct {
 	unflushed   unflushed
 	large       *largeSlots
 	ingestBytes int64
-	fileOptions any // the sstable.WriterOptions of files that are ingested
+	fileOptions any           // the sstable.WriterOptions of files that are ingested
+	seen        atomic.Uint64 // the highest sequence number at the merger's last pass
 	refs        atomic.Int64
 	dispose     atomic.Bool // remove the directory when it is closed
 }
@@ -79,6 +84,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		Merger:                    cellMerger(large),
 		MemTableSize:              o.pebbleMemtable,
 		FormatMajorVersion:        pebbleFormat,
+		MaxManifestFileSize:       manifestBytes,
 		L0CompactionThreshold:     2 * compactSublevels, // the database halves it
 		L0CompactionFileThreshold: compactFiles,
 		L0StopWritesThreshold:     maxSublevels,

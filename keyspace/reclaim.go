@@ -49,12 +49,7 @@ func (s *Store) notePurgedLocked(w *Writes) {
 }
 
 // reclaim is the goroutine that compacts after purges and drops.
-func (s *Store) reclaim() {
-	ctx, cancel := context.WithCancel(context.Background())
-	s.tasks.Go(func() {
-		<-s.quit
-		cancel()
-	})
+func (s *Store) reclaim(ctx context.Context) {
 	for {
 		select {
 		case <-s.quit:
@@ -97,14 +92,10 @@ func (s *Store) compact(ctx context.Context, e *engine, prefix string, purged ui
 }
 
 // DiskBytesOf estimates what a generation's slots take in the store's files. The newest are only in memory and in logs.
-func (s *Store) DiskBytesOf(g crdt.GenerationID) (uint64, error) {
-	s.mu.Lock()
-	if err := s.usableLocked(); err != nil {
-		s.mu.Unlock()
-		return 0, err
-	}
-	e := s.mu.engine.acquire()
-	s.mu.Unlock()
-	used, err := dbOf(e).EstimateDiskUsage(PrefixRange(appendGeneration(nil, g)))
-	return used, errors.Join(err, e.release())
+func (s *Store) DiskBytesOf(g crdt.GenerationID) (used uint64, err error) {
+	err = s.withEngine(func(e *engine) (err error) {
+		used, err = dbOf(e).EstimateDiskUsage(PrefixRange(appendGeneration(nil, g)))
+		return err
+	})
+	return used, err
 }

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -36,6 +37,7 @@ type Options struct {
 	FS     vfs.FS       // default: the operating system's
 	Cache  *Cache       // of read blocks, shared by the stores of a process; default: a small one for this store
 	Logger hclog.Logger // default: none
+	Merges *MergeBudget // shared by the stores of a process; default: cold files are not merged
 	// TableBytes is about how large the active memtable grows before it is frozen; up to two more wait to be written. Default
 	// 16 MiB.
 	TableBytes int64
@@ -80,6 +82,7 @@ type Store struct {
 	failed atomic.Pointer[error]
 	wake   chan struct{} // to the writer; holds one
 	purges chan struct{} // wakes reclaim
+	wrote  chan struct{} // wakes the merger
 	broken chan struct{} // closed by fail
 	quit   chan struct{}
 	tasks  sync.WaitGroup
@@ -129,8 +132,17 @@ func Open(o Options) (*Store, error) {
 	}
 	s.installLocked(e, at)
 	s.purges = make(chan struct{}, 1)
+	s.wrote = make(chan struct{}, 1)
 	s.mu.purged = map[string]uint64{}
-	s.tasks.Go(s.reclaim)
+	ctx, cancel := context.WithCancel(context.Background())
+	s.tasks.Go(func() {
+		<-s.quit
+		cancel()
+	})
+	if o.Merges != nil {
+		s.tasks.Go(func() { s.mergeColdFiles(ctx) })
+	}
+	s.tasks.Go(func() { s.reclaim(ctx) })
 	s.tasks.Go(s.run)
 	s.tasks.Go(s.tellFailure)
 	return s, nil
@@ -322,6 +334,7 @@ type Metrics struct {
 	Batches    uint64
 	Folds      uint64
 	DiskBytes  uint64
+	Files      int64 // of the database, with slots and small values
 }
 
 // Metrics returns the store's current metrics. Stalls counts the calls of Apply that had to wait, Batches the background
@@ -338,6 +351,7 @@ func (s *Store) Metrics() (Metrics, error) {
 	}
 	e := s.mu.engine.acquire()
 	s.mu.Unlock()
-	m.DiskBytes = dbOf(e).Metrics().DiskSpaceUsage()
+	db := dbOf(e).Metrics()
+	m.DiskBytes, m.Files = db.DiskSpaceUsage(), db.Total().TablesCount
 	return m, e.release()
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // run is the writer: the one goroutine that writes memtables to the database.
@@ -64,6 +66,7 @@ func (s *Store) writeFrozen() bool {
 		s.mu.batches++
 	}
 	s.mu.changed.Broadcast()
+	clock.Wake(s.wrote)
 	return true
 }
 

@@ -45,7 +45,22 @@ func (n *Node) openBounds() (err error) {
 		return err
 	}
 	n.bounds.Mention("disk_free_bytes", n.disk.Floor, n.disk.Free, n.disk.Refused)
+	n.openMerges()
 	return nil
+}
+
+// coresPerMerger is the number of cores from which a node may merge cold files all the time. A smaller node does so for its part of the time.
+const coresPerMerger = 8
+
+// openMerges sets up what the stores may spend on merging their cold files.
+func (n *Node) openMerges() {
+	n.merges = keyspace.NewMergeBudget(min(1, float64(runtime.GOMAXPROCS(0))/coresPerMerger), func() int64 { return n.disk.Free() - n.disk.Floor() })
+	count := func(name, help string, value func() uint64) {
+		n.metrics.Now.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+	}
+	count("watershed_store_merges_total", "Merges of the stores' cold files.", n.merges.Merges)
+	count("watershed_store_merged_bytes_total", "Bytes of the files that those merges have rewritten.", n.merges.Bytes)
+	count("watershed_store_merges_postponed_total", "Merges that were put off for lack of disk space.", n.merges.Postponed)
 }
 
 // openReaders sets up the share of cores and memory that reads queue for.

@@ -140,6 +140,7 @@ type Node struct {
 	scrubber        *integrity.Scrubber
 	lock            *os.File
 	cache           *keyspace.Cache
+	merges          *keyspace.MergeBudget
 	bounds          *limit.Set
 	disk            *limit.Disk
 	readers         *limit.Readers

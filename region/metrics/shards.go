@@ -18,6 +18,7 @@ var (
 	shardMissing   = gauge("watershed_shard_leaderless", "1 where this node knows of no leader.", "shard")
 	shardCommands  = counter("watershed_shard_commands_total", "Commands proposed on this node, by kind and outcome.", "shard", "kind", "outcome")
 	shardDisk      = gauge("watershed_shard_disk_bytes", "Bytes that the shard's store takes on this node's disk.", "shard")
+	shardFiles     = gauge("watershed_shard_files", "Table files of the shard's store on this node's disk.", "shard")
 	replicaDamaged = gauge("watershed_replica_damaged", "1 where this node's replica is damaged and out: it is to be rebuilt.", "shard")
 	replicaDamages = counter("watershed_replica_damages_total", "Times that this node's replica was found damaged.", "shard")
 	tableOpen      = gauge("watershed_table_sessions_open", "Sessions of writers that the shard takes operations of.", "shard")
@@ -45,7 +46,8 @@ func Shards(r *router.Router) prometheus.Collector {
 			here.CodeCounts(func(k shard.Kind, o shard.Code, n uint64) {
 				shardCommands.tell(out, float64(n), id, k.String(), o.String())
 			})
-			if bytes, ok := here.DiskBytes(); ok {
+			if bytes, files, ok := here.DiskUse(); ok {
+				shardFiles.tell(out, float64(files), id)
 				shardDisk.tell(out, float64(bytes), id)
 			}
 			tellTables(out, id, state.Tables())

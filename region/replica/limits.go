@@ -64,16 +64,16 @@ func (r *Replica) MemtableUse() (bytes int64, stalls uint64) {
 	return r.instance.Load().machine.MemtableUse()
 }
 
-// DiskBytes returns the disk usage of the shard's store; not ok if the replica is out or closed.
-func (r *Replica) DiskBytes() (bytes uint64, ok bool) {
+// DiskUse returns the bytes and files of the shard's store; not ok if the replica is out or closed.
+func (r *Replica) DiskUse() (bytes uint64, files int64, ok bool) {
 	if r.damage.Load() != nil {
-		return 0, false
+		return 0, 0, false
 	}
-	bytes, err := r.instance.Load().machine.DiskBytes()
-	return bytes, err == nil
+	bytes, files, err := r.instance.Load().machine.DiskUse()
+	return bytes, files, err == nil
 }
 
-// AddDiskBytes adds each generation's part of DiskBytes to a sum under its name.
+// AddDiskBytes adds each generation's part of DiskUse to a sum under its name.
 func (r *Replica) AddDiskBytes(sums map[string]uint64) {
 	if r.damage.Load() != nil {
 		return

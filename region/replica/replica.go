@@ -32,8 +32,9 @@ type Options struct {
 	// and its leader adds this node.
 	Found []group.Seat
 	// Await keeps an empty replica out of its group until it is admitted or its group is founded; see group.Host.Await.
-	Await bool
-	Cache *keyspace.Cache // shared by the stores of the node; nil for one of its own
+	Await  bool
+	Cache  *keyspace.Cache       // shared by the stores of the node; nil for one of its own
+	Merges *keyspace.MergeBudget // shared likewise; nil if cold files are not merged
 	// TableBytes is the size of the store's in-memory table; 0 for the default.
 	TableBytes int64
 	// ReadMemory, if set, bounds what the reads of all the node's replicas hold.

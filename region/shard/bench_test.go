@@ -175,7 +175,7 @@ func BenchmarkPair(b *testing.B) {
 			if _, err := m.Checkpoint("copy"); err != nil {
 				b.Fatal(err)
 			}
-			disk, err := m.DiskBytes()
+			disk, _, err := m.DiskUse()
 			if err != nil {
 				b.Fatal(err)
 			}

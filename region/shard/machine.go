@@ -311,16 +311,13 @@ func (m *Machine) Copy(dir string) (index uint64, chain crdt.Hash, err error) {
 // MemtableUse returns the bytes of the store's tables in memory, and how often a command had to wait for one to be written.
 func (m *Machine) MemtableUse() (bytes int64, stalls uint64) { return m.o.Store.Held() }
 
-// DiskBytesOf estimates a generation's part of DiskBytes.
+// DiskBytesOf estimates a generation's part of DiskUse.
 func (m *Machine) DiskBytesOf(g crdt.GenerationID) (uint64, error) { return m.o.Store.DiskBytesOf(g) }
 
-// DiskBytes returns what the store takes on its disk.
-func (m *Machine) DiskBytes() (uint64, error) {
+// DiskUse returns what the store takes on its disk, and in how many files.
+func (m *Machine) DiskUse() (bytes uint64, files int64, err error) {
 	x, err := m.o.Store.Metrics()
-	if err != nil {
-		return 0, err
-	}
-	return x.DiskBytes, nil
+	return x.DiskBytes, x.Files, err
 }
 
 // Restore atomically replaces everything with the checkpoint in dir.

@@ -54,6 +54,7 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 		L0CompactionThreshold:       4,
 		L0StopWritesThreshold:       64,
 		BytesPerSync:                1 << 20,
+		MaxManifestFileSize:         1 << 20, // a start reads all of it, and by default it grows to 128 MiB
 	}
 	// Entries are cut off soon, and their size is bounded as it is: compressing them costs more than it saves.
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
