@@ -69,7 +69,7 @@ func (l *level) arrange(n *node, where []*condition, again bool) producer {
 	case again && n.needs == 0:
 		return l.join(n.at, side{rows: once, Rule: onlyPairs}, n, onlyPairs, where, again)
 	}
-	return l.filtered(l.scanner(n, where, again), where)
+	return l.filtered(l.scanner(n, where, request{again: again}), where)
 }
 
 // arrangeInner begins with the first part. It takes next one that an equality ties to those before it, or else the next in the text.
@@ -99,8 +99,8 @@ func (c *condition) keys(left, right origins) []*term {
 	return nil
 }
 
-// scanner returns the producer of a relation's rows.
-func (l *level) scanner(n *node, where []*condition, again bool) producer {
+// scanner returns the producer of a relation's rows. It adds the bounds and the sink to a request.
+func (l *level) scanner(n *node, where []*condition, asked request) producer {
 	used := l.usedSlots(n.has)
 	bounds := map[int]Bound{}
 	for i, b := range joined(l.bounds, l.boundsOfAll(where), true) {
@@ -109,7 +109,7 @@ func (l *level) scanner(n *node, where []*condition, again bool) producer {
 		}
 	}
 	return func(next func() error) error {
-		return n.table.run(request{bounds: bounds, again: again, row: func(row []crdt.Value) error {
+		return n.table.run(request{bounds: bounds, again: asked.again, edgesOnly: asked.edgesOnly, row: func(row []crdt.Value) error {
 			for _, i := range used {
 				l.row[i] = row[i-n.first]
 			}

@@ -17,15 +17,17 @@ type table struct {
 	columns []Column
 	// untyped has, by their columns, the constants that take their types from the other side of a UNION.
 	untyped map[int]sql.Expr
+	edges   int // as a Relation's
 	// run may be called many times, but not from within itself.
 	run func(request) error
 }
 
 // request asks a table for its rows.
 type request struct {
-	bounds map[int]Bound // by column. The table may leave out the rows beyond them
-	again  bool          // more requests follow, so the table should hold what does not change
-	row    sink
+	bounds    map[int]Bound // by column. The table may leave out the rows beyond them
+	again     bool          // more requests follow, so the table should hold what does not change
+	edgesOnly bool          // as a Scan's
+	row       sink
 }
 
 // sink takes a row, which it neither changes nor keeps.

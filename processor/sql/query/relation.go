@@ -34,7 +34,7 @@ func (p *planner) named(from *sql.From) (*table, error) {
 	if !known { // a job goes before a system table of its name
 		return p.system(from)
 	}
-	return &table{columns: r.Columns, run: func(asked request) error { return p.scan(r, from.Name, asked) }}, nil
+	return &table{columns: r.Columns, edges: r.Edges, run: func(asked request) error { return p.scan(r, from.Name, asked) }}, nil
 }
 
 // find returns the relation of a name. An underscore may stand for a dash, which would need quotes.
@@ -74,7 +74,7 @@ func candidates(ctx context.Context, source Source, name string) ([]Relation, er
 func undashed(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
 func (p *planner) scan(r Relation, at sql.Node, asked request) error {
-	s := Scan{Bounds: make([]Bound, len(r.Columns)), Notice: p.notice}
+	s := Scan{Bounds: make([]Bound, len(r.Columns)), Notice: p.notice, EdgesOnly: asked.edgesOnly}
 	for i, b := range asked.bounds {
 		s.Bounds[i] = b.tidied()
 	}

@@ -41,6 +41,9 @@ func (p *selection) read(r request, first step) error {
 		var others []*condition
 		p.gate, others = divide(p.where, outside)
 		p.producer = p.arrange(p.from, others, r.again)
+		if !r.again && p.needsOnlyEdges() {
+			p.producer = p.edgesOr(p.producer, others)
+		}
 	}
 	if ok, err := p.holds(p.gate); !ok {
 		return err

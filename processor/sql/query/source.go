@@ -41,6 +41,8 @@ type Relation struct {
 	Columns []Column
 	// NoRows says why it can't be read, as a pipe can't. It has no Columns and no Scan then, and belongs in no catalog.
 	NoRows string
+	// Edges is the number of its first columns whose least and greatest values it can find without reading all rows.
+	Edges int
 	// Scan calls s.Row once with each row that is within s.Bounds, and perhaps with others. It ends at the first error, and returns it.
 	Scan func(ctx context.Context, s Scan) error
 }
@@ -50,6 +52,8 @@ type Scan struct {
 	Bounds []Bound                  // one for each column
 	Row    func([]crdt.Value) error // neither changes nor keeps the row
 	Notice func(text string)        // takes what the reader should know about the rows
+	// EdgesOnly lets the relation leave out any rows, as long as the others have the least and greatest values of its Edges columns.
+	EdgesOnly bool
 }
 
 // Bound says which values of a column can be in the result. The zero Bound allows all; no other allows null.

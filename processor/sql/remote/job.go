@@ -69,7 +69,7 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 			j.columns[i].Type = scalar.Date
 		}
 	}
-	return query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Scan: j.scan}, nil
+	return query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Edges: firstKey, Scan: j.scan}, nil
 }
 
 // askColumns returns the columns of a job that is listed without them: it has a fold, or the node is of an older build.
@@ -162,10 +162,10 @@ type reading struct {
 func (r *reading) run(ctx context.Context) error {
 	keys, whole := r.wholeKeys(r.Bounds)
 	if !whole {
-		return r.stream(ctx, r.selection(r.Bounds, r.filters(r.Bounds)))
+		return r.stream(ctx, r.selection(r.Scan, r.filters(r.Bounds)))
 	}
 	for _, key := range keys {
-		sel := r.selection(r.Bounds, key)
+		sel := r.selection(r.Scan, key)
 		sel.Timeline = r.timeline
 		if err := r.get(ctx, sel); err != nil {
 			return err

@@ -9,9 +9,10 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// selection returns the selection of a key's rows in the windows that are within bounds.
-func (j *job) selection(bounds []query.Bound, key []*watershedv1.KeyFilter) *watershedv1.Selection {
-	sel := &watershedv1.Selection{Job: j.name, Key: key, OmitPoints: true}
+// selection returns the selection of a key's rows in the windows that a scan asks for.
+func (j *job) selection(s query.Scan, key []*watershedv1.KeyFilter) *watershedv1.Selection {
+	bounds := s.Bounds
+	sel := &watershedv1.Selection{Job: j.name, Key: key, OmitPoints: true, EdgesOnly: s.EdgesOnly}
 	if ms, ok := query.Millis(bounds[windowStart].Low); ok {
 		sel.FromMs = &ms
 	}

@@ -186,7 +186,11 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	for _, x := range q.segments {
 		g := x.in(snap.State)
 		name := generationName(snap.State, g)
-		err := x.rows(snap, g, func(row *job.Row) error {
+		read := x.rows
+		if q.wantsEdges() {
+			read = x.edges
+		}
+		err := read(snap, g, func(row *job.Row) error {
 			e, err := encoder.encode(row, name)
 			if err != nil {
 				return err

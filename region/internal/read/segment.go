@@ -58,7 +58,12 @@ func (x *segment) span(g *shard.StageView) job.Span {
 
 // rows calls each with a shard's selected rows in order, in the answer's columns. each must not keep the row.
 func (x *segment) rows(snap *shard.Snapshot, g *shard.StageView, each func(*job.Row) error) error {
-	return x.read(snap, g, x.span(g), func(r *job.Row) error {
+	return x.rowsIn(snap, g, x.span(g), each)
+}
+
+// rowsIn is rows for a part of the segment's span.
+func (x *segment) rowsIn(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
+	return x.read(snap, g, span, func(r *job.Row) error {
 		if r = x.shape.of(r); !x.wants(r) {
 			return nil
 		}
