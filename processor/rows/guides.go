@@ -13,15 +13,25 @@ const fewKeys = 32
 
 // guide has the slots of one input alone. A key that it lacks has no row.
 type guide struct {
+	input  int
 	store  Store
 	seeker *seeker
+
+	windows map[int64]*guidedWindow // by their ends; only Changes, which goes key by key, returns to a window
+}
+
+// guidedWindow is what is known of a guide's keys in the lanes of one window.
+type guidedWindow struct {
+	visits int
+	keys   []string // all of them, if few
+	few    bool
 }
 
 // Guide tells the reader of a Store with all slots of one fed input, and no others. Where those have few keys, as the maxima of windows
-// do, Rows of an inner or semi join jumps over the other keys.
-func (r *JoinReader) Guide(store Store) {
+// do, Rows and Changes of an inner or semi join jump over the other keys.
+func (r *JoinReader) Guide(input int, store Store) {
 	if j := r.body.Join; r.over == nil && j.Kind != plan.Lookup && (j.Type == plan.Inner || j.Type == plan.Semi) {
-		r.guides = append(r.guides, guide{store: fedStore(store, r.stage.Keys())})
+		r.guides = append(r.guides, guide{input: input, store: fedStore(store, r.stage.Keys()), windows: map[int64]*guidedWindow{}})
 	}
 }
 
@@ -43,6 +53,28 @@ func (r *JoinReader) joinGuided() bool {
 			r.joinKey()
 		}
 		return true
+	}
+	return false
+}
+
+// guideLacksKey reports whether an input that has not changed is known to have no record of the present key in the present window's lanes.
+func (r *JoinReader) guideLacksKey() bool {
+	for i := range r.guides {
+		g := &r.guides[i]
+		if r.marked[g.input].some() {
+			continue
+		}
+		w := g.windows[r.end]
+		if w == nil {
+			w = new(guidedWindow)
+			g.windows[r.end] = w
+		}
+		if w.visits++; w.visits == fewKeys {
+			w.keys, w.few = r.keysOf(g)
+		}
+		if w.few && !slices.Contains(w.keys, string(r.key)) {
+			return true
+		}
 	}
 	return false
 }

@@ -20,7 +20,7 @@ func guidedMoves(t *testing.T, join string, guiding, others []arrival) (moves [2
 	}
 	plain := rows.NewJoinReader(stage, storeOf(origins, &moves[0]))
 	guided := rows.NewJoinReader(stage, storeOf(origins, &moves[1]))
-	guided.Guide(storeOf(deltasOf(stage, guiding), &moves[1]))
+	guided.Guide(guiding[0].input, storeOf(deltasOf(stage, guiding), &moves[1]))
 	if got, want := joinRows(t, read(guided)), joinRows(t, read(plain)); len(want) == 0 || !maps.Equal(got, want) {
 		t.Errorf("%s: a guide gives %d rows, which differ from the %d without it", join, len(got), len(want))
 	}
@@ -51,6 +51,47 @@ func TestAGuideChangesNoRow(t *testing.T) {
 func TestKeysThatAGuideLacksAreNotRead(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	moves := guidedMoves(t, "join: {between: [0s, 2s], every: 1s}", scattered(rng, 1, 8, 3000), scattered(rng, 0, 5000, 3000))
+	if 4*moves[1] > moves[0] {
+		t.Errorf("cursors move %v times", moves)
+	}
+}
+
+// guidedChanges fails unless the changes that a guided reader tells lead from the rows of some arrivals to those of all. The first of
+// the guiding ones goes in between, and the last comes. It returns how often cursors move without the guide, and with it.
+func guidedChanges(t *testing.T, join string, guiding, others []arrival) (moves [2]int) {
+	t.Helper()
+	input, half := guiding[0].input, len(others)/2
+	stage := joinOf(t, join, 1-input)
+	was, is := deltasOf(stage, slices.Concat(others[:half], guiding[:len(guiding)-1])), deltasOf(stage, slices.Concat(others, guiding[1:]))
+	for i := range moves {
+		r, held := rows.NewJoinReader(stage, storeOf(is, &moves[i])), allRows(t, stage, was)
+		if i == 1 {
+			r.Guide(input, storeOf(deltasOf(stage, guiding[1:]), &moves[i]))
+		}
+		err := r.Changes(rows.Past{Prefix: prefixOf(half), Store: storeOf(was, &moves[i])}, marksOf(stage, was, is), rows.Everything(), following(held))
+		if want := allRows(t, stage, is); err != nil || len(want) == 0 || !maps.Equal(held, want) {
+			t.Fatalf("%s, reader %d: the changes give %d rows (%v), which are not the %d of the state", join, i, len(held), err, len(want))
+		}
+	}
+	return moves
+}
+
+func TestAGuideLosesNoChange(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for _, typ := range []string{"inner", "semi", "left"} {
+		for _, rest := range []string{"}, window: {global: true}", "}, window: {tumbling: 2s}", ", between: [-1s, 2s], every: 1s}"} {
+			for input := range 2 {
+				for _, n := range []int{10, 70} {
+					guidedChanges(t, "join: {type: "+typ+rest, scattered(rng, input, n, 200), scattered(rng, 1-input, 800, 200))
+				}
+			}
+		}
+	}
+}
+
+func TestChangesOfKeysThatAGuideLacksAreNotRead(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	moves := guidedChanges(t, "join: {between: [0s, 2s], every: 1s}", scattered(rng, 1, 8, 3000), scattered(rng, 0, 5000, 3000))
 	if 4*moves[1] > moves[0] {
 		t.Errorf("cursors move %v times", moves)
 	}

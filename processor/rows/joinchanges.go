@@ -68,7 +68,7 @@ func (r *JoinReader) changeKey(m *ChangeMark) {
 	for end := max(m.End-1, r.span.From, r.span.Horizon); end < m.Last && w.NextEnd(end) <= r.span.To && r.err == nil; end = r.end {
 		r.enter(w.NextEnd(end))
 		r.visit++
-		if r.changesMeetNothing() {
+		if r.guideLacksKey() || r.changesMeetNothing() {
 			continue
 		}
 		if !read {

@@ -24,7 +24,7 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 		r.UpTo(g.upTo)
 		r.Share(s.filters.get(g), s.Index)
 		for _, e := range g.Spec.Edges {
-			r.Guide(s.storeOfCopies(g, []keyspace.Copy{g.FedBy(e.Number)}, keys, &open))
+			r.Guide(e.Input, s.storeOfCopies(g, []keyspace.Copy{g.FedBy(e.Number)}, keys, &open))
 		}
 		return read(r, span)
 	})
