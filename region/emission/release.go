@@ -31,7 +31,7 @@ func (r *runner) lookAhead(st *shard.State, g *shard.OutletView, now time.Time) 
 	if !g.Delivery.Ahead() || g.Spec.Window.Kind == keyspace.Global || st.Held(g.Generation) {
 		return crdt.MinTime, 0
 	}
-	behind = r.detector.Left(backlog.Position{At: now, Watermark: g.Stage(0).Watermark, Newest: g.Newest(), Records: g.Records()})
+	behind = r.detector.Left(backlog.Position{At: now, Watermark: g.Stage(0).Watermark, Newest: g.Newest(), Slowest: g.Slowest(), Records: g.Records()})
 	if behind > 0 {
 		return crdt.MinTime, behind
 	}

@@ -26,6 +26,15 @@ func (g *Generation) Newest() int64 {
 	return newest
 }
 
+// Slowest returns about the time of the newest event of the source that holds the partial watermark back, and rather a later one.
+func (g *Generation) Slowest() int64 {
+	slowest, bound := g.Stage(0).Partial, int64(0)
+	for _, in := range g.Plan.Sources() {
+		bound = max(bound, in.Bound)
+	}
+	return min(slowest, crdt.MaxTime-bound) + bound
+}
+
 // Records returns how many records the shard has been told of.
 func (g *Generation) Records() (records uint64) {
 	for _, origin := range g.origins {

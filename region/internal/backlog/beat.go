@@ -14,6 +14,7 @@ type Position struct {
 	At        time.Time
 	Watermark int64
 	Newest    int64 // the time of the newest event; only a Detector needs it
+	Slowest   int64 // the same in the source that is furthest behind, of those that have more to read
 	Records   uint64
 }
 

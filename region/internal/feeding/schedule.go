@@ -208,7 +208,7 @@ func (s *schedule) held(g *shard.OutletView, now time.Time) time.Duration {
 }
 
 func positionOf(g *shard.OutletView, now time.Time) backlog.Position {
-	return backlog.Position{At: now, Watermark: g.Stage(0).Watermark, Newest: g.Newest(), Records: g.Records()}
+	return backlog.Position{At: now, Watermark: g.Stage(0).Watermark, Newest: g.Newest(), Slowest: g.Slowest(), Records: g.Records()}
 }
 
 // pollAt returns when the next poll is due. That is rounded, so that the polls of all feeders share commands.
