@@ -37,31 +37,38 @@ func measureCheckpoint(ctx context.Context, args []string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	server, err := s3.Start(ctx, filepath.Join(dir, "s3"))
+	c := &checkpoints{loadedRegion: newLoadedRegion(*keys, *pad)}
+	stop, err := c.startStore(ctx, dir)
 	if err != nil {
 		return err
 	}
-	defer server.Kill()
-	for _, e := range s3.Environment() {
-		name, value, _ := strings.Cut(e, "=")
-		if err := os.Setenv(name, value); err != nil {
-			return err
-		}
-	}
-	c := &checkpoints{
-		url:          fmt.Sprintf("s3://%s/bench?endpoint=http://%s", s3.Bucket, server.Addr()),
-		loadedRegion: newLoadedRegion(*keys, *pad),
-	}
+	defer stop()
 	before := load()
 	fmt.Println("| | seconds | MB in the checkpoint | MB sent |\n|---|---|---|---|")
 	if err := c.live(ctx, *watershed, *jobs, *events, *change); err != nil {
 		return err
 	}
-	if err := c.restore(ctx, *watershed, dir); err != nil {
+	if err := c.restore(ctx, *watershed, dir, func(string) error { return nil }); err != nil {
 		return err
 	}
 	fmt.Printf("\n%d shards, %d events, %d keys, load %s before and %s after\n", c.shards, *events, *keys, before, load())
 	return nil
+}
+
+// startStore starts the object store in a folder.
+func (c *checkpoints) startStore(ctx context.Context, dir string) (stop func(), err error) {
+	for _, e := range s3.Environment() {
+		name, value, _ := strings.Cut(e, "=")
+		if err := os.Setenv(name, value); err != nil {
+			return nil, err
+		}
+	}
+	server, err := s3.Start(ctx, filepath.Join(dir, "s3"))
+	if err != nil {
+		return nil, err
+	}
+	c.url = fmt.Sprintf("s3://%s/bench?endpoint=http://%s", s3.Bucket, server.Addr())
+	return server.Kill, nil
 }
 
 // live measures a region that runs.
@@ -140,8 +147,8 @@ func (c *checkpoints) sent(ctx context.Context) (float64, error) {
 	return c.counter(ctx, `watershed_checkpoint_bytes_total{how="sent"`)
 }
 
-// restore measures a node of another name, alone, that begins with the last checkpoint.
-func (c *checkpoints) restore(ctx context.Context, watershed, dir string) error {
+// restore measures a node of another name, alone, that begins with the last checkpoint. check gets its gRPC address once it is ready.
+func (c *checkpoints) restore(ctx context.Context, watershed, dir string, check func(endpoint string) error) error {
 	var ports [3]string
 	for i := range ports {
 		p, err := port.Reserve()
@@ -179,5 +186,5 @@ func (c *checkpoints) restore(ctx context.Context, watershed, dir string) error 
 		return err
 	}
 	fmt.Printf("| until that node is ready | %.2f | | |\n", time.Since(began).Seconds())
-	return nil
+	return check(ports[1])
 }

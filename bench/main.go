@@ -30,6 +30,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"failover":   measureFailover,
 	"checkpoint": measureCheckpoint,
 	"soak":       measureSoak,
+	"week":       measureWeek,
 	"watchers":   measureWatchers,
 	"reads":      measureReads,
 	"restart":    measureRestart,
