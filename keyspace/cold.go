@@ -35,6 +35,7 @@ func (r keyRange) union(o keyRange) keyRange {
 type tableFile struct {
 	keyRange
 	size         int64
+	content      int64 // the size of its keys and values before compression; 0 while that is not known
 	uncompressed bool
 	cold         bool // it has no recent write
 }
@@ -98,18 +99,19 @@ func pickColdMerge(levels [][]tableFile, after []byte) (coldMerge, bool) {
 }
 
 // bestNeighbours returns how many of the first files gain most together, and their keys. It returns 0 if they gain too little.
-// Large files may lie between small ones, as where late records have come for merged windows.
+// Large files may lie between small ones, as where late records have come for merged windows. But the result of an earlier merge is
+// extended only by as much as it holds, so that no slot is rewritten more than a few times.
 func bestNeighbours(files []tableFile, prefix []byte) (best keyRange, n int) {
 	keys, most := files[0].keyRange, int64(minGain-1)
-	var gain, size int64
+	var gain, size, content int64
 	for i, f := range files {
 		gain += f.gain(prefix)
 		if !f.mergesIn(prefix) || gain <= 0 || size >= maxMergeBytes {
 			break
 		}
-		size += f.size
+		size, content = size+f.size, content+f.content
 		keys = keys.union(f.keyRange)
-		if gain > most {
+		if gain > most && content >= 2*files[0].content {
 			best, n, most = keys, i+1, gain
 		}
 	}

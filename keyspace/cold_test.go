@@ -9,7 +9,7 @@ import (
 func coldFiles(c Copy, first, n, size int64) (files []tableFile) {
 	for time := first; time < first+n; time++ {
 		key := appendTime(appendCopy(nil, c), time)
-		files = append(files, tableFile{keyRange: keyRange{append(slices.Clip(key), 'a'), append(slices.Clip(key), 'z')}, size: size, cold: true})
+		files = append(files, tableFile{keyRange: keyRange{append(slices.Clip(key), 'a'), append(slices.Clip(key), 'z')}, size: size, content: size, cold: true})
 	}
 	return files
 }
@@ -39,6 +39,8 @@ func TestAMergeIsPickedOnlyWhereItGainsMoreThanItCosts(t *testing.T) {
 		"those of two copies":         {nil, slices.Concat(coldFiles(a, 0, 8, kB), coldFiles(b, 0, 8, kB)), 0},
 		"merged files":                {nil, coldFiles(a, 0, 100, 9*mB), 0},
 		"tiny files after merged":     {nil, slices.Concat(coldFiles(a, 0, 9, 9*mB), coldFiles(a, 9, 12, kB)), 12 * kB},
+		"tiny files after a larger":   {nil, slices.Concat(coldFiles(a, 0, 1, mB), coldFiles(a, 1, 12, kB)), 12 * kB},
+		"as much again after it":      {nil, slices.Concat(coldFiles(a, 0, 1, mB), coldFiles(a, 1, 16, 64*kB)), 2 * mB},
 		"large uncompressed files":    {nil, raw(coldFiles(a, 0, 100, 16*mB)), maxMergeBytes},
 		"late records over a merged":  {slices.Repeat(coldFiles(a, 1, 1, kB), 14), coldFiles(a, 0, 3, 16*mB), 16*mB + 14*kB},
 		"below a file across a store": {across, slices.Concat(coldFiles(a, 0, 20, 16*mB), coldFiles(a, 20, 12, kB)), 0},

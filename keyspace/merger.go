@@ -77,38 +77,40 @@ func (s *Store) mergePass(ctx context.Context) error {
 		return err
 	})
 	for after := []byte(nil); due && err == nil; {
-		waited := s.opts.Merges.spend(ctx, func() {
+		var made coldMerge
+		waited := s.opts.Merges.spend(ctx, func() int64 {
 			err = s.withEngine(func(e *engine) (err error) {
-				if due = e == passed; due { // else a restore has replaced the files
-					after, due, err = s.mergeNext(ctx, e, cold, after)
+				if e == passed { // else a restore has replaced the files
+					made, err = s.mergeNext(ctx, e, cold, after)
 				}
 				return err
 			})
+			return made.bytes
 		})
-		err = errors.Join(err, waited)
+		after, due, err = made.last, made.bytes > 0, errors.Join(err, waited)
 	}
 	return err
 }
 
-// mergeNext makes the first merge after a key, and returns its last key. found is false if there is none.
-func (s *Store) mergeNext(ctx context.Context, e *engine, cold uint64, after []byte) (last []byte, found bool, err error) {
+// mergeNext makes the first merge after a key, and returns it, or a zero one if there is none.
+func (s *Store) mergeNext(ctx context.Context, e *engine, cold uint64, after []byte) (coldMerge, error) {
 	levels, _, err := listFiles(e, cold)
 	m, found := pickColdMerge(levels, after)
 	if err != nil || !found {
-		return nil, false, err
+		return coldMerge{}, err
 	}
 	budget := s.opts.Merges
 	// The old files go only after the new ones are whole, and a compaction that runs out of space is fatal.
 	if spare := budget.spare(); m.bytes > spare {
 		budget.postponed.Add(1)
-		return nil, false, fmt.Errorf("a merge needs up to %d bytes of disk, and %d are to spare", m.bytes, max(spare, 0))
+		return coldMerge{}, fmt.Errorf("a merge needs up to %d bytes of disk, and %d are to spare", m.bytes, max(spare, 0))
 	}
 	if err := mergeFiles(ctx, e, m.keyRange); err != nil {
-		return nil, false, err
+		return coldMerge{}, err
 	}
 	budget.merges.Add(1)
 	budget.bytes.Add(uint64(m.bytes))
-	return m.last, true, nil
+	return m, nil
 }
 
 // listFiles returns the database's files by level, and their highest sequence number. Files with none above cold are cold.
@@ -124,6 +126,7 @@ func listFiles(e *engine, cold uint64) (levels [][]tableFile, newest uint64, err
 			levels[i] = append(levels[i], tableFile{
 				keyRange:     keyRange{t.Smallest.UserKey, t.Largest.UserKey},
 				size:         int64(t.Size),
+				content:      int64(t.TableStats.RawKeySize + t.TableStats.RawValueSize),
 				uncompressed: t.TableStats.CompressionType == sstable.NoCompression,
 				cold:         uint64(t.LargestSeqNum) <= cold,
 			})

@@ -37,7 +37,7 @@ func writeWindow(t *testing.T, s *Store, time int64) {
 func aged(t *testing.T, o Options, spare func() int64) *Store {
 	t.Helper()
 	s := must[*Store](t)(Open(o))
-	s.opts.Merges = NewMergeBudget(1, spare)
+	s.opts.Merges = NewMergeBudget(math.Inf(1), spare)
 	for time := range int64(agedWindows) {
 		writeWindow(t, s, time)
 	}
@@ -93,7 +93,7 @@ func TestColdFilesAreMergedAndCompressedOnce(t *testing.T) {
 func TestFilesAndTheirLogDoNotGrowWithAge(t *testing.T) {
 	const windows = 600
 	o := ingesting(t, vfs.NewMem())
-	o.Merges = NewMergeBudget(1, plenty)
+	o.Merges = NewMergeBudget(math.Inf(1), plenty)
 	s := must[*Store](t)(Open(o))
 	defer func() { check(t, s.Close()) }()
 	written := uint64(0)
@@ -141,7 +141,7 @@ func TestAPowerLossDuringAMergeLosesNothing(t *testing.T) {
 		if names := strings.Join(must[[]string](t)(fs.List(s.mu.engine.dir)), " "); strings.Contains(names, "temporary") {
 			t.Errorf("left over: %s", names)
 		}
-		s.opts.Merges = NewMergeBudget(1, plenty)
+		s.opts.Merges = NewMergeBudget(math.Inf(1), plenty)
 		check(t, errors.Join(s.mergePass(t.Context()), s.mergePass(t.Context())))
 		if n := len(slotFiles(t, s)); n != 1 {
 			t.Errorf("%d files after the merge was made again", n)
@@ -231,15 +231,25 @@ func TestALateRecordCountsOnceDuringAndAfterTheMergeOfItsWindow(t *testing.T) {
 	checkWindows(t, s, 2*agedWindows+1)
 }
 
-func TestABudgetHasOneMergeAtATimeAndPausesAfterIt(t *testing.T) {
+func TestABudgetHasOneMergeAtATimeAndKeepsItsRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, began := NewMergeBudget(0.25, plenty), time.Now()
-		var stores sync.WaitGroup
-		for range 3 {
-			stores.Go(func() { _ = b.spend(context.Background(), func() { <-time.After(time.Second) }) })
-		}
-		if stores.Wait(); time.Since(began) != 12*time.Second {
-			t.Errorf("three merges of a second have taken %s", time.Since(began))
+		b, began := NewMergeBudget(100, plenty), time.Now()
+		for _, c := range []struct {
+			bytes int64
+			until time.Duration
+		}{{0, 3 * time.Second}, {1000, 33*time.Second - mergeCredit}} {
+			var stores sync.WaitGroup
+			for range 3 {
+				stores.Go(func() {
+					_ = b.spend(context.Background(), func() int64 {
+						<-time.After(time.Second)
+						return c.bytes
+					})
+				})
+			}
+			if stores.Wait(); time.Since(began) != c.until {
+				t.Errorf("three merges of %d bytes and a second each end after %s, want %s", c.bytes, time.Since(began), c.until)
+			}
 		}
 	})
 }

@@ -49,12 +49,12 @@ func (n *Node) openBounds() (err error) {
 	return nil
 }
 
-// coresPerMerger is the number of cores from which a node may merge cold files all the time. A smaller node does so for its part of the time.
-const coresPerMerger = 8
+// mergeRate is how many bytes of cold files a node may rewrite in a second, for each of its cores.
+const mergeRate = 16 << 20
 
 // openMerges sets up what the stores may spend on merging their cold files.
 func (n *Node) openMerges() {
-	n.merges = keyspace.NewMergeBudget(min(1, float64(runtime.GOMAXPROCS(0))/coresPerMerger), func() int64 { return n.disk.Free() - n.disk.Floor() })
+	n.merges = keyspace.NewMergeBudget(mergeRate*float64(runtime.GOMAXPROCS(0)), func() int64 { return n.disk.Free() - n.disk.Floor() })
 	count := func(name, help string, value func() uint64) {
 		n.metrics.Now.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}

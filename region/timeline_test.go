@@ -298,3 +298,19 @@ func TestAWatchFollowsTheTimelineAndEndsWithIt(t *testing.T) {
 	w.next[0].send(0, 2500, "b")
 	next(after, "3000 b 3 6 toy-v2")
 }
+
+func TestTheEdgesOfAJobAreThoseOfItsSelectedRowsInAllGenerations(t *testing.T) {
+	t.Parallel()
+	w := newTwins(scattered(t, 2, 3), strings.Replace(toyJob, "s: sum(v)", "total: sum(v)", 1))
+	edges := keyedScan("toy", "k", "a")
+	edges.Selection.EdgesOnly = true
+	for node := range w.nodes {
+		w.expectRows(node, edges, "1000 a 1 2 toy-v1;3000 a 1 2 toy-v1;")
+	}
+	w.old[0].send(0, 3500, "b")
+	w.expectSQL(w.prepareSQL("SELECT extract(epoch FROM max(window_end))::int FROM toy"), "[4]")
+	w.expectSQL(w.prepareSQL("SELECT extract(epoch FROM max(window_end))::int FROM toy WHERE k = 'a'"), "[3]")
+	w.expectSQL(w.prepareSQL("SELECT extract(epoch FROM max(window_end))::int FROM toy WHERE k > 'b'"), "[3]")
+	w.give(0, 1000, w.next[0])
+	w.expectRows(0, edges, "1000 a 1 null toy-v1;2000 a 2 4 toy-v2;3000 a 2 4 toy-v2;")
+}
