@@ -8,8 +8,8 @@ import (
 const (
 	// fileWorth is how many bytes a merge may rewrite to remove one file. So files of this size are left alone, once they are compressed.
 	fileWorth = 8 << 20
-	// minGain is what a merge must gain: it takes twelve tiny files, or four uncompressed ones of 16 MiB.
-	minGain = 11*fileWorth + fileWorth/2
+	// minGain is what a merge must gain: it takes eight tiny files, or three uncompressed ones of 16 MiB.
+	minGain = 7*fileWorth + fileWorth/2
 	// maxMergeBytes bounds the files that a merge chooses. Other compactions of the store wait for it.
 	maxMergeBytes = 128 << 20
 )

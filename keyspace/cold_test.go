@@ -32,11 +32,11 @@ func TestAMergeIsPickedOnlyWhereItGainsMoreThanItCosts(t *testing.T) {
 		above, lowest []tableFile
 		bytes         int64 // 0 for no merge
 	}{
-		"twelve tiny files":           {nil, coldFiles(a, 0, 12, kB), 12 * kB},
-		"eleven":                      {nil, coldFiles(a, 0, 11, kB), 0},
+		"eight tiny files":            {nil, coldFiles(a, 0, 8, kB), 8 * kB},
+		"seven":                       {nil, coldFiles(a, 0, 7, kB), 0},
 		"recent ones":                 {nil, hot(coldFiles(a, 0, 20, kB)), 0},
 		"cold ones before recent":     {nil, slices.Concat(coldFiles(a, 0, 12, kB), hot(coldFiles(a, 12, 5, kB))), 12 * kB},
-		"those of two copies":         {nil, slices.Concat(coldFiles(a, 0, 8, kB), coldFiles(b, 0, 8, kB)), 0},
+		"those of two copies":         {nil, slices.Concat(coldFiles(a, 0, 7, kB), coldFiles(b, 0, 7, kB)), 0},
 		"merged files":                {nil, coldFiles(a, 0, 100, 9*mB), 0},
 		"tiny files after merged":     {nil, slices.Concat(coldFiles(a, 0, 9, 9*mB), coldFiles(a, 9, 12, kB)), 12 * kB},
 		"tiny files after a larger":   {nil, slices.Concat(coldFiles(a, 0, 1, mB), coldFiles(a, 1, 12, kB)), 12 * kB},

@@ -12,10 +12,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// The merger makes a pass over the files every passEvery, or once the store has gained passFiles. What the pass before has seen is cold.
+// The merger makes a pass over the files every passEvery. What the pass before has seen is cold. A store with manyFiles more than its
+// bytes need also gets one whenever it has gained passFiles.
 const (
 	passEvery = 5 * time.Minute
-	passFiles = 24
+	manyFiles = 40
+	passFiles = 8
 )
 
 // bridgeFile is named as the files that the database removes when it opens, and apart from those of an ingestion.
@@ -25,18 +27,18 @@ const bridgeFile = "temporary.999999999.dbtmp"
 func (s *Store) mergeColdFiles(ctx context.Context) {
 	timer := time.NewTimer(passEvery)
 	defer timer.Stop()
-	for fewest := s.files(); ; {
+	for fewest := s.spareFiles(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
 		case <-s.wrote:
-			files := s.files()
-			if fewest = min(fewest, files); files < fewest+passFiles {
+			files := s.spareFiles()
+			if fewest = min(fewest, files); files < max(fewest+passFiles, manyFiles) {
 				continue
 			}
 		}
-		fewest = s.files()
+		fewest = s.spareFiles()
 		if err := s.mergePass(ctx); err != nil && ctx.Err() == nil {
 			s.opts.Logger.Warn("cold files can't be merged yet", "error", err)
 		}
@@ -44,10 +46,10 @@ func (s *Store) mergeColdFiles(ctx context.Context) {
 	}
 }
 
-// files returns the number of the database's files.
-func (s *Store) files() int64 {
+// spareFiles returns how many more files the database has than if all were merged.
+func (s *Store) spareFiles() int64 {
 	m, _ := s.Metrics() // a store that has failed has said so
-	return m.Files
+	return m.Files - int64(m.DiskBytes/fileWorth)
 }
 
 // withEngine calls do with the store's database, which stays open meanwhile.

@@ -100,7 +100,7 @@ func TestFilesAndTheirLogDoNotGrowWithAge(t *testing.T) {
 	await(t, func() bool { // the merger may lag, and it is the writes that wake it
 		writeWindow(t, s, int64(written))
 		written++
-		return written >= windows && s.files() < 4*passFiles
+		return written >= windows && s.spareFiles() < 2*manyFiles
 	})
 	checkWindows(t, s, written)
 	_, _, err := s.Checkpoint("/checkpoint")
