@@ -69,7 +69,8 @@ func (r *JoinReader) guideLacksKey() bool {
 			w = new(guidedWindow)
 			g.windows[r.end] = w
 		}
-		if w.visits++; w.visits == fewKeys {
+		w.visits++
+		if w.visits == fewKeys {
 			w.keys, w.few = r.keysOf(g)
 		}
 		if w.few && !slices.Contains(w.keys, string(r.key)) {
