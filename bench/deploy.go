@@ -34,6 +34,7 @@ import (
 
 const (
 	region      = "bench"
+	peerRegion  = "peer" // the second one, where there are two
 	nodes       = 3
 	usualShards = 8
 	partitions  = 4
@@ -106,6 +107,16 @@ func (d *deployment) start(ctx context.Context) (err error) {
 	}
 	d.client, err = client.New(d.grpc, client.WithAccess(d.access()), client.WithPatience(time.Minute)) // a machine may be busy
 	return err
+}
+
+// peer returns the second region of a deployment. The caller closes its client.
+func (d *deployment) peer() (*deployment, error) {
+	peer := &deployment{dir: d.dir, region: peerRegion}
+	_, err := peer.endpoints()
+	if err == nil {
+		peer.client, err = client.New(peer.grpc, client.WithPatience(time.Minute))
+	}
+	return peer, err
 }
 
 // notYet drops the error of a file that is not there yet.

@@ -38,6 +38,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"share":      measureShare,
 	"replay":     measureReplay,
 	"sizing":     measureSizing,
+	"steady":     measureSteady,
 	"many":       measureMany,
 	"way":        measureWay,
 	"processor":  measureProcessors,

@@ -2,7 +2,7 @@
 # Measures Watershed on this machine and prints Markdown tables: `watershed run` beside a hand-written scan of the same
 # files, then one region of three nodes fed from an embedded Kafka, and what the
 # loss of a node costs it. bench/RESULTS.md says what they mean.
-# Usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|many|sizing|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
+# Usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|many|sizing|steady|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
 # CHECKPOINT_EVENTS, CHECKPOINT_KEYS, CHECKPOINT_PAD and RESTART from the environment.
 # Exit status 75 says that a measurement was left out for want of its data.
 set -euo pipefail
@@ -108,6 +108,11 @@ sizing() { # SIZING="--scale 0.25" for smaller runs
   "$dir/bench" sizing --watershed "$dir/watershed" ${SIZING:-}
 }
 
+steady() { # two regions at rest and under a steady load; STEADY="--baseline BINARY" for another build beside this one
+  # shellcheck disable=SC2086 # flags
+  "$dir/bench" steady --watershed "$dir/watershed" ${STEADY:-}
+}
+
 many() { # MANY="--baseline BINARY" for another build beside this one
   # shellcheck disable=SC2086 # flags
   "$dir/bench" many --watershed "$dir/watershed" ${MANY:-}
@@ -115,6 +120,7 @@ many() { # MANY="--baseline BINARY" for another build beside this one
 
 case $what in
 many) many ;;
+steady) steady ;;
 sizing) sizing ;;
 peers) peers ;;
 latency) latency ;;
@@ -135,6 +141,6 @@ run) run ;;
 region) region ;;
 checkpoint) checkpoint ;;
 all) run && region && loss && shards && reads && checkpoint && flip ;;
-*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|many|sizing|all]" >&2 && exit 2 ;;
+*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|many|sizing|steady|all]" >&2 && exit 2 ;;
 esac
 [ -z "$left_out" ] || { echo "LEFT OUT: $left_out" >&2 && exit 75; }

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/proto/client"
 )
 
 // shape is a deployment with its load: jobs that count and sum the same rides by key, in one window.
@@ -203,7 +202,7 @@ func (s shape) printCheck(want, got bill) {
 func (s shape) run(ctx context.Context, watershed, jobs, memory string) (c bill, err error) {
 	more := []string{"--memory", memory}
 	if s.peer {
-		more = append(more, "--regions", "peer")
+		more = append(more, "--regions", peerRegion)
 	}
 	d, err := deployOn(ctx, watershed, s.nodes, s.shards, more...)
 	if err != nil {
@@ -212,10 +211,7 @@ func (s shape) run(ctx context.Context, watershed, jobs, memory string) (c bill,
 	defer d.stop()
 	regions := []*deployment{d}
 	if s.peer {
-		peer := &deployment{dir: d.dir, region: "peer"}
-		if _, err = peer.endpoints(); err == nil {
-			peer.client, err = client.New(peer.grpc, client.WithPatience(time.Minute))
-		}
+		peer, err := d.peer()
 		if err != nil {
 			return c, err
 		}
