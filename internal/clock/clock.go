@@ -26,6 +26,11 @@ func Next(every time.Duration) time.Duration {
 	return every - time.Duration(time.Now().UnixNano())%every
 }
 
+// SameInterval reports whether no multiple of every lies between two times; see Next.
+func SameInterval(a, b time.Time, every time.Duration) bool {
+	return b.Sub(a) < every && a.UnixNano()/int64(every) == b.UnixNano()/int64(every)
+}
+
 // At returns a channel that is signalled at the next multiple of every; see Next.
 func At(every time.Duration) <-chan time.Time { return time.After(Next(every)) }
 

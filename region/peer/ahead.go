@@ -16,7 +16,7 @@ func (s *Shard) Ahead(id crdt.GenerationID, settled bool) (list []crdt.Source) {
 			list = append(list, src)
 		}
 	}
-	for _, p := range s.Peers() {
+	for _, p := range s.Reports() {
 		switch {
 		case p.Connected:
 			if told := p.Told[id]; told != nil {

@@ -199,7 +199,7 @@ func (s *session) comparePoints(ctx context.Context) error {
 		s.mu.Unlock()
 		return nil
 	}
-	s.looked = now
+	s.looked, s.settled = now, false
 	b := &peerSummaries{told: maps.Clone(s.reported.told), changed: maps.Clone(s.reported.changed), tips: s.reported.tips, tipsAt: s.reported.tipsAt, tables: s.reported.tables}
 	s.mu.Unlock()
 	level, err := s.compareTables(ctx, st, b)
@@ -235,6 +235,7 @@ func (s *session) comparePoints(ctx context.Context) error {
 	if level {
 		s.mu.Lock()
 		s.in.level = heard // also where more comes all the time
+		s.settled = s.news == now.news
 		s.mu.Unlock()
 	}
 	return nil

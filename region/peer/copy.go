@@ -17,19 +17,24 @@ import (
 // Each region copies its own origin by a state join with itself, and the others then take that state as they take any other. It also
 // copies the origins of regions that are lost or removed.
 
-// copyEvery is how often a leader looks for generations that wait for their copy.
+// copyEvery is how often, at most, a leader looks for generations that wait for their copy.
 const copyEvery = 200 * time.Millisecond
 
 // copyOriginals fills the generations that wait for a copy, until ctx ends.
 func (s *Shard) copyOriginals(ctx context.Context) {
 	for pause := clock.Next(copyEvery); clock.Sleep(ctx, pause); {
 		pause = clock.Next(copyEvery)
-		st := s.o.Replica.State()
+		changed, st := s.o.Replica.Changed(), s.o.Replica.State()
+		waiting := false
 		for id, origin := range st.AwaitingCopy(s.o.Self) {
+			waiting = true
 			if err := s.copyOriginal(ctx, id, origin); err != nil && ctx.Err() == nil {
 				s.logger.Warn("a generation's cells were not copied; trying again", "job", st.Generation(id).Name, "error", err)
 				pause = s.o.Timing.Again
 			}
+		}
+		if !waiting && clock.Await(ctx, changed) == nil {
+			pause = clock.Next(copyEvery)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package peer
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -32,6 +33,9 @@ type link struct {
 	target   router.Target
 	heard    atomic.Int64 // Unix milliseconds
 	received atomic.Int64 // bytes
+
+	number    uint64 // see peerv1.PullRequest.Link; never 0
+	listeners listeners
 }
 
 func (l *link) markHeard() { l.heard.Store(time.Now().UnixMilli()) }
@@ -62,7 +66,7 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 	if l.closed {
 		return nil, errors.New("links are closed")
 	}
-	at := &link{target: target}
+	at := &link{target: target, number: rand.Uint64() | 1}
 	options := slices.Concat(l.options, []grpc.DialOption{grpc.WithContextDialer(at.dial)})
 	if l.securing != nil {
 		options = slices.Concat(options, l.securing(target.Region))

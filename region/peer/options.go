@@ -50,6 +50,8 @@ type Replica interface {
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
 	Changed() <-chan struct{}
+	// Busy reports whether Changed, and whatever else needs the state machine, would have to wait. It does not wait itself.
+	Busy() bool
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 	Submit(ctx context.Context, c shard.Command, raw []byte) (wait func(context.Context) (shard.Result, error))
 	ReadOut(index uint64) (command []byte, ok bool, err error)
@@ -85,7 +87,7 @@ type Prover func(ctx context.Context, id crdt.GenerationID, source crdt.Source, 
 
 // Timing holds the intervals of the protocol. Zero fields take the defaults named; only tests change them.
 type Timing struct {
-	Heartbeat time.Duration // longest interval between messages to a peer: 100 ms
+	Heartbeat time.Duration // the interval between heartbeats: 100 ms
 	Summaries time.Duration // the interval at which changes to the summaries are sent: 100 ms
 	// Whole is how long a source stands before a summary tells its hashes too: 5 s. That is longer than a busy source waits for a flush.
 	Whole   time.Duration

@@ -260,6 +260,7 @@ func (p *puller) try(ctx context.Context, address string, forwarded bool) (worke
 	p.mu.Lock()
 	p.in.connected, p.in.ended = false, fmt.Sprint("the last stream ended: ", err)
 	p.mu.Unlock()
+	p.shard.stir()
 	if s.silent.Load() {
 		p.shard.o.Links.drop(conn, p.timing.Silence)
 	}
@@ -295,7 +296,7 @@ func (p *puller) isStopped(id crdt.GenerationID, src crdt.Source) bool {
 	return p.in.stopped[id][src]
 }
 
-// view returns what is known of the peer, compared with the local state st.
+// view returns what is known of the peer, compared with the local state st. It leaves out View.Behind.
 func (p *puller) view(st *shard.State) View {
 	p.mu.Lock()
 	v := View{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected, Level: p.in.level,
@@ -313,9 +314,6 @@ func (p *puller) view(st *shard.State) View {
 	v.Entries, v.Bytes, v.Joined, v.Gaps = p.entries.Load(), p.bytes.Load(), p.joined.Load(), p.gaps.Load()
 	v.Refusals, v.Early = p.refusals.Load(), p.early.Load()
 	v.Behind = -1
-	if !v.Level.IsZero() || len(v.Told) > 0 { // level with it, there may be no job to tell of
-		v.Behind = recordsBehind(st, v.Told)
-	}
 	return v
 }
 

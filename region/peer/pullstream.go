@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 )
@@ -33,18 +34,24 @@ type pullStream struct {
 	inParts  bool         // the puller takes standings in parts
 	registry registryMark // of the last registry entry sent, or that the puller has
 
+	heartbeat *heartbeat
+	member    *member
+	sent      uint64    // responses; see peerv1.Heartbeat
+	speaks    bool      // the next step sends a response, if only an empty one
+	bulkAt    time.Time // when it last sent so much that a heartbeat might wait behind it
+
 	teller  teller
 	tips    table.Tips // as sent; nil for not yet
 	tables  tableHead  // as sent
 	lastAt  time.Time  // when summaries were last looked at
-	sentAt  time.Time  // when anything was last sent
+	edition uint64     // of those summaries
 	heardAt time.Time
 }
 
 func (f *pullStream) run(ctx context.Context) error {
-	replica, timing := f.shard.o.Replica, f.shard.o.Timing
+	replica := f.shard.o.Replica
 	defer f.out.close()
-	f.heardAt = time.Now()
+	f.heardAt, f.speaks = time.Now(), true
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -55,30 +62,65 @@ func (f *pullStream) run(ctx context.Context) error {
 		if err := f.listen(); err != nil {
 			return err
 		}
-		more, err := f.step(time.Now())
+		now := time.Now()
+		more, err := f.step(now)
 		if err != nil {
 			return err
 		}
 		if more {
 			continue
 		}
-		wait := timing.Heartbeat - time.Since(f.sentAt)
-		if due := f.out.due(); !due.IsZero() {
-			wait = min(wait, time.Until(due))
+		timer.Reset(max(time.Until(f.due(now)), time.Millisecond))
+		if err := f.wait(ctx, changed, timer.C); err != nil {
+			return err
 		}
-		timer.Reset(max(wait, time.Millisecond))
-		if f.credit <= 0 {
-			changed = nil // nothing can be sent before the puller speaks
+	}
+}
+
+// due returns when the next step is due if nothing changes. now is the time of the last one.
+func (f *pullStream) due(now time.Time) time.Time {
+	at := f.heardAt.Add(pullerSilence)
+	summaries := f.teller.due()
+	if f.lastAt.IsZero() || !f.shard.summarizer.current(f.edition) {
+		summaries = now
+	}
+	if every := f.shard.o.Timing.Summaries; !summaries.IsZero() && !summaries.After(now) {
+		summaries = time.Now().Add(clock.Next(every))
+	}
+	for _, due := range [...]time.Time{summaries, f.out.due()} {
+		if !due.IsZero() && due.Before(at) {
+			at = due
 		}
+	}
+	return at
+}
+
+// wait returns when there may be something to send. Meanwhile the link's heartbeat speaks for the stream, and the stream carries it.
+func (f *pullStream) wait(ctx context.Context, changed <-chan struct{}, due <-chan time.Time) error {
+	carry := f.heartbeat.carry
+	if time.Since(f.bulkAt) < f.shard.o.Timing.Silence {
+		carry = nil
+	}
+	f.member.wait(f.sent, f.out.sentThrough())
+	defer f.member.work()
+	for {
 		select {
+		case m := <-carry:
+			if err := f.stream.Send(&peerv1.PullResponse{Heartbeat: m}); err != nil {
+				return err
+			}
+			continue
+		case <-f.member.speak:
+			f.speaks = true
 		case <-changed:
 		case <-f.in.wake:
-		case <-timer.C:
+		case <-due:
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-f.server.quit:
 			return errStopping
 		}
+		return nil
 	}
 }
 
@@ -126,8 +168,11 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 		f.server.entries.Add(uint64(len(m.Entries)))
 		f.server.bytes.Add(uint64(cost))
 		scanned = !more
+		if cost > busyBytes {
+			f.bulkAt = now
+		}
 		if cost > maxBatch { // a command of the largest size leaves no room for anything else
-			if err := f.stream.Send(&peerv1.PullResponse{Entries: m.Entries, Applied: f.out.sentThrough()}); err != nil {
+			if err := f.send(&peerv1.PullResponse{Entries: m.Entries, Applied: f.out.sentThrough()}); err != nil {
 				return false, err
 			}
 			m.Entries = nil
@@ -135,12 +180,13 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 	}
 	m.Applied, m.BeyondLog = f.out.sentThrough(), f.out.beyond
 	m.Registry = f.entriesOfRegistry()
-	if scanned && now.Sub(f.lastAt) >= f.shard.o.Timing.Summaries && f.shard.tellsIdle(now) {
-		list, index, err := f.shard.summarizer.summarize()
+	if scanned && !clock.SameInterval(f.lastAt, now, f.shard.o.Timing.Summaries) && f.shard.tellsIdle(now) {
+		all, err := f.shard.summarizer.summarize()
 		if err != nil {
 			return false, err
 		}
-		m.Standings, m.StandingsIndex = f.teller.changes(now, list), index
+		m.Standings, m.StandingsIndex = f.teller.changes(now, all.list), all.index
+		f.edition = all.edition
 		m.TakesShort = f.lastAt.IsZero()
 		f.lastAt = now
 		st := f.shard.o.Replica.State()
@@ -152,12 +198,16 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 			m.Actor, m.Floor, m.Swept = uint64(t.Actor), t.Floor, t.Swept
 		}
 	}
-	if len(m.Entries) == 0 && len(m.Standings) == 0 && len(m.Registry) == 0 && m.Marks == nil && now.Sub(f.sentAt) < f.shard.o.Timing.Heartbeat {
+	select {
+	case <-f.member.speak:
+		f.speaks = true
+	default:
+	}
+	if len(m.Entries) == 0 && len(m.Standings) == 0 && len(m.Registry) == 0 && m.Marks == nil && !f.speaks {
 		return more, nil
 	}
-	f.out.beyond = false
-	f.sentAt = now
-	return more, f.send(m)
+	f.out.beyond, f.speaks = false, false
+	return more || len(m.Registry) > 0, f.send(m)
 }
 
 // registryMark names an entry of the registry.

@@ -73,7 +73,7 @@ func (s *Shard) read(id crdt.GenerationID, f func(*shard.Snapshot, *shard.Genera
 func (p *puller) recallDeletes(ctx context.Context) {
 	var last map[crdt.GenerationID][]byte
 	for clock.Sleep(ctx, clock.Next(p.timing.Recall)) {
-		next := map[crdt.GenerationID][]byte{}
+		changed, next := p.replica.Changed(), map[crdt.GenerationID][]byte{}
 		for _, g := range p.replica.State().Generations() {
 			if !g.MayHaveDropped() || g.Regional() {
 				continue
@@ -88,7 +88,9 @@ func (p *puller) recallDeletes(ctx context.Context) {
 			}
 			next[g.ID] = at
 		}
-		last = next
+		if last = next; len(next) == 0 {
+			_ = clock.Await(ctx, changed) // the loop ends with the context
+		}
 	}
 }
 

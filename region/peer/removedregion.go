@@ -69,12 +69,12 @@ func (p *puller) importFrom(ctx context.Context, conn *link) error {
 	if err != nil {
 		return err
 	}
-	summaries, _, err := p.shard.summarizer.summarize() // so that it sends no records that are held here
+	own, err := p.shard.summarizer.summarize() // so that it sends no records that are held here
 	if err != nil {
 		return err
 	}
 	ask := &peerv1.PullRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Cursor: p.removed.cursor, Credit: Window, TakesParts: true,
-		Standings: new(teller).changes(time.Now(), summaries), Marks: p.replica.State().Tables().Tips.Append(nil)}
+		Standings: new(teller).changes(time.Now(), own.list), Marks: p.replica.State().Tables().Tips.Append(nil)}
 	ask.RegistryEpoch, ask.Registry = p.replica.State().Registry().Last()
 	if err := sendRequest(stream, ask); err != nil {
 		return err

@@ -33,6 +33,7 @@ type Server struct {
 	address  func(node string) string
 	queue    *limit.Limit
 	refused  *refusals
+	beats    heartbeats
 	entries  atomic.Uint64
 	bytes    atomic.Uint64
 	quit     chan struct{}
@@ -50,6 +51,7 @@ func NewServer(id Identity, shard func(number uint32) (*Shard, group.Member), ad
 	logger = cmp.Or(logger, hclog.NewNullLogger())
 	return &Server{
 		id: id, shard: shard, address: address, queue: queue, refused: newRefusals(logger), quit: make(chan struct{}),
+		beats: heartbeats{byLink: map[linkKey]*heartbeat{}},
 	}
 }
 
@@ -135,6 +137,10 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	if first.Cursor > sh.o.Replica.State().Index { // of a log that this region has forgotten
 		f.out.scanned = 0
 	}
+	var leave func()
+	f.member = &member{number: first.Stream, replica: sh.o.Replica, speak: make(chan struct{}, 1)}
+	f.heartbeat, leave = s.beats.join(linkKey{first.Hello.Region, first.Link}, f.member, sh.o.Timing.Heartbeat)
+	defer leave()
 	err = f.run(ctx)
 	if errors.Is(err, ErrProtocol) {
 		return s.refused.note("protocol", fmt.Sprintf("region %s: %v", first.Hello.Region, err))

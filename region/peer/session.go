@@ -25,8 +25,8 @@ const Window = 8 << 20
 // maxQueue bounds the messages with entries that wait here; a peer that keeps to its credit sends fewer.
 const maxQueue = 1 << 12
 
-// sayEvery is the longest interval between a puller's messages.
-const sayEvery = time.Second
+// sayEvery is the longest interval between a puller's messages. It is well below pullerSilence.
+const sayEvery = 3 * time.Second
 
 // session is one Pull stream of a puller.
 type session struct {
@@ -38,8 +38,10 @@ type session struct {
 	short    atomic.Bool    // the peer takes short summaries
 	reported *peerSummaries // of this stream; by puller.mu
 	news     uint64         // how often the peer told summaries; by puller.mu
+	settled  bool           // the shard held all of them when it last compared, and they have not changed since; by puller.mu
 
 	teller   teller
+	edition  uint64 // of the summaries, as told
 	packer   packer
 	tips     table.Tips    // own, as told
 	owed     uint64        // credit to be given back
@@ -54,8 +56,10 @@ type session struct {
 
 	queue struct {
 		sync.Mutex
-		items []queuedMessage
-		err   error // what ended the stream
+		items    []queuedMessage
+		messages uint64 // that have come; see peerv1.Heartbeat
+		applied  uint64 // the highest of all items so far
+		err      error  // what ended the stream
 	}
 	wake chan struct{} // has a value when the queue has changed
 }
@@ -85,12 +89,14 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	})
 	defer watch.stop()
 	s.watch = watch
+	number := s.conn.listeners.add(s)
+	defer s.conn.listeners.remove(number)
 	s.stream, err = peerv1.NewPeerServiceClient(s.conn).Pull(ctx)
 	if err != nil {
 		return false, fmt.Errorf("pull: %w", err)
 	}
 	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window, TakesParts: true,
-		TakesShort: true}
+		TakesShort: true, Link: s.conn.number, Stream: number}
 	r := s.replica.State().Registry()
 	first.RegistryEpoch, first.Registry = r.Last()
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
@@ -104,17 +110,17 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 
 // sendRequest sends a request with the changes to the summaries.
 func (s *session) sendRequest(m *peerv1.PullRequest) error {
-	list, _, err := s.shard.summarizer.summarize()
+	all, err := s.shard.summarizer.summarize()
 	if err != nil {
 		return err
 	}
 	now := time.Now()
 	s.teller.short = s.short.Load()
-	m.Standings = s.teller.changes(now, list)
+	m.Standings, s.edition = s.teller.changes(now, all.list), all.edition
 	if tips := s.replica.State().Tables().Tips; !maps.Equal(tips, s.tips) {
 		s.tips, m.Marks = tips, tips.Append(nil)
 	}
-	if m.Hello == nil && m.Credit == 0 && len(m.Standings) == 0 && m.Marks == nil && now.Sub(s.saidAt) < sayEvery {
+	if m.Hello == nil && m.Credit == 0 && len(m.Standings) == 0 && m.Marks == nil && clock.SameInterval(s.saidAt, now, sayEvery) {
 		return nil
 	}
 	s.saidAt = now
@@ -131,7 +137,7 @@ func (s *session) sendKeepalives(ctx context.Context) (stop func()) {
 	s.watch.setTimeout(joinPatience * s.timing.Silence)
 	return clock.Beside(ctx, func(ctx context.Context) {
 		defer s.watch.setTimeout(s.timing.Silence)
-		for clock.Sleep(ctx, sayEvery) {
+		for clock.Sleep(ctx, clock.Next(sayEvery)) {
 			if s.sendRequest(&peerv1.PullRequest{}) != nil {
 				return // what ended the stream is what receiving finds
 			}
@@ -155,6 +161,7 @@ func (s *session) receive(watch *watchdog) {
 			s.queue.err = err
 		} else {
 			s.enqueue(queuedMessage{m.Entries, m.Registry, m.Applied})
+			s.queue.messages++
 		}
 		s.queue.Unlock()
 		clock.Wake(s.wake)
@@ -164,7 +171,7 @@ func (s *session) receive(watch *watchdog) {
 	}
 }
 
-// next returns the peer's next message, with the standings that came ahead of it.
+// next returns the peer's next message, with the standings that came ahead of it. It passes heartbeats on.
 func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
 	var standings []*peerv1.Standing
 	for len(standings) <= maxGenerations {
@@ -172,8 +179,14 @@ func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
 		if err != nil {
 			return nil, err
 		}
-		watch.reset()
 		s.conn.markHeard()
+		if m.Heartbeat != nil {
+			if err := s.conn.listeners.take(m.Heartbeat); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		watch.reset()
 		if standings = append(standings, m.Standings...); !m.MoreStandings {
 			m.Standings = standings
 			return m, nil
@@ -186,7 +199,9 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.in.heard = now
+	news := len(m.Standings) > 0 || m.Marks != nil
+	s.settled = s.settled && !news
+	s.hear(now)
 	if m.TakesShort {
 		s.short.Store(true)
 	}
@@ -196,8 +211,9 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	if err := s.reported.takeTips(m.Marks, m.MarksIndex, tableHead{table.Actor(m.Actor), m.Floor, m.Swept}); err != nil {
 		return err
 	}
-	if len(m.Standings) > 0 || m.Marks != nil {
+	if news {
 		s.news++
+		s.shard.stir()
 	}
 	if len(s.reported.told) > 0 || m.StandingsIndex > 0 {
 		s.in.reported, s.in.connected = s.reported, true
@@ -225,9 +241,10 @@ func (s *session) charge(m *peerv1.PullResponse) error {
 // enqueue appends an item, or merges it into the last one, so that everything queued is proposed together in one commit.
 // The caller holds the queue's lock.
 func (s *session) enqueue(x queuedMessage) {
+	s.queue.applied = max(s.queue.applied, x.applied)
 	if n := len(s.queue.items); n > 0 && len(x.registry) == 0 {
 		last := &s.queue.items[n-1]
-		last.entries, last.applied = append(last.entries, x.entries...), x.applied
+		last.entries, last.applied = append(last.entries, x.entries...), s.queue.applied
 		return
 	}
 	s.queue.items = append(s.queue.items, x)
@@ -249,6 +266,7 @@ func (s *session) dequeue() ([]queuedMessage, error) {
 func (s *session) work(ctx context.Context) (worked bool, err error) {
 	timer := time.NewTimer(clock.Next(s.timing.Summaries))
 	defer timer.Stop()
+	var changed <-chan struct{} // set while ticks have nothing to do
 	for {
 		items, err := s.dequeue()
 		if err != nil {
@@ -256,6 +274,10 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 				err = errSilent
 			}
 			return worked, err
+		}
+		if changed != nil && (len(items) > 0 || clock.Closed(changed)) {
+			changed = nil
+			timer.Reset(clock.Next(s.timing.Summaries))
 		}
 		for _, x := range items {
 			worked = true
@@ -273,7 +295,7 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 		if len(items) > 0 {
 			select {
 			case <-timer.C: // however much comes
-				if err := s.tick(ctx, timer); err != nil {
+				if changed, err = s.tick(ctx, timer); err != nil {
 					return worked, err
 				}
 			default:
@@ -282,8 +304,9 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 		}
 		select {
 		case <-s.wake:
+		case <-changed:
 		case <-timer.C:
-			if err := s.tick(ctx, timer); err != nil {
+			if changed, err = s.tick(ctx, timer); err != nil {
 				return worked, err
 			}
 		case <-ctx.Done():
@@ -295,13 +318,22 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 	}
 }
 
-// tick reports the shard's points to the peer, and compares them with the peer's.
-func (s *session) tick(ctx context.Context, again *time.Timer) error {
-	defer func() { again.Reset(clock.Next(s.timing.Summaries)) }()
+// tick reports the shard's points to the peer, and compares them with the peer's. If that leaves nothing to do, it sets the timer only for
+// the next keepalive, and returns a channel that is closed when the shard changes.
+func (s *session) tick(ctx context.Context, again *time.Timer) (changed <-chan struct{}, err error) {
+	changed = s.replica.Changed()
 	if err := s.sendRequest(&peerv1.PullRequest{}); err != nil {
-		return s.ended(err)
+		return nil, s.ended(err)
 	}
-	return s.comparePoints(ctx)
+	if err := s.comparePoints(ctx); err != nil {
+		return nil, err
+	}
+	if !s.even || s.tables.early > 0 || !s.shard.summarizer.current(s.edition) {
+		again.Reset(clock.Next(s.timing.Summaries))
+		return nil, nil
+	}
+	again.Reset(clock.Next(sayEvery))
+	return changed, nil
 }
 
 // ended returns what ended the stream where that is known, else err.

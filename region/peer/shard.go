@@ -11,7 +11,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // Shard runs one shard's exchange with its peers in other regions. It is safe for concurrent use.
@@ -24,6 +26,10 @@ type Shard struct {
 	vouched    vouched
 	proofs     proofs
 	leadership atomic.Pointer[leadership]
+	stirred    struct { // see Calm
+		sync.Mutex
+		clock.Signal
+	}
 }
 
 // New returns a Shard. It does nothing before Run.
@@ -129,6 +135,19 @@ func (s *Shard) isMember(region crdt.RegionID) bool {
 // Peers returns what is known of every other region that counts, in order of region.
 func (s *Shard) Peers() []View {
 	st := s.o.Replica.State()
+	list := s.views(st)
+	for i := range list {
+		if v := &list[i]; !v.Level.IsZero() || len(v.Told) > 0 { // level with it, there may be no job to tell of
+			v.Behind = recordsBehind(st, v.Told)
+		}
+	}
+	return list
+}
+
+// Reports is Peers without View.Behind, which takes a look at every source.
+func (s *Shard) Reports() []View { return s.views(s.o.Replica.State()) }
+
+func (s *Shard) views(st *shard.State) []View {
 	list := make([]View, 0, len(s.pullers))
 	for _, p := range s.pullers {
 		if s.isMember(p.peer.Region) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
@@ -213,31 +214,43 @@ type summarizer struct {
 	replica Replica
 	every   time.Duration
 
-	mu         sync.Mutex
+	mu sync.Mutex
+	summaries
 	at         time.Time
-	index      uint64
-	list       []*Summary
 	listFloors uint64                      // the index of the floors in list
 	floors     map[crdt.GenerationID]int64 // replaced, never changed
 	floorsAt   time.Time
 	floorsFor  uint64
 }
 
+// summaries are those of all generations, in order.
+type summaries struct {
+	list    []*Summary
+	index   uint64 // of the log, at which they were taken
+	edition uint64 // rises whenever they are taken anew
+}
+
 // floorEvery is the interval between computations of floors, which for sessions read stored cells. While a long session holds the horizon they
 // read all, so they also take only one part in floorShare of the time.
 const floorEvery, floorShare = 250 * time.Millisecond, 20
 
-// summarize returns the summaries in order of generation, and the index of the log that they were taken at. They share what did not change with
-// earlier ones.
-func (t *summarizer) summarize() ([]*Summary, uint64, error) {
+// current reports whether an edition of the summaries stays as it is until the shard changes.
+func (t *summarizer) current(edition uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.edition == edition && t.index == t.replica.State().Index && t.listFloors == t.index
+}
+
+// summarize returns the summaries. They share what did not change with earlier ones.
+func (t *summarizer) summarize() (summaries, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now, st := time.Now(), t.replica.State()
-	if now.Sub(t.at) < t.every || st.Index == t.index && t.listFloors == t.index {
-		return t.list, t.index, nil
+	if clock.SameInterval(t.at, now, t.every) || st.Index == t.index && t.listFloors == t.index {
+		return t.summaries, nil
 	}
 	if err := t.takeFloors(now, st); err != nil {
-		return nil, 0, err
+		return summaries{}, err
 	}
 	last := map[crdt.GenerationID]*Summary{}
 	for _, s := range t.list {
@@ -258,7 +271,8 @@ func (t *summarizer) summarize() ([]*Summary, uint64, error) {
 		t.list = append(t.list, s)
 	}
 	t.at, t.index, t.listFloors = now, st.Index, t.floorsFor
-	return t.list, t.index, nil
+	t.edition++
+	return t.summaries, nil
 }
 
 // invalidate makes the next call of tell recompute.

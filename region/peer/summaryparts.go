@@ -3,6 +3,7 @@ package peer
 import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
+	"time"
 
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
@@ -48,7 +49,8 @@ func (f *pullStream) send(m *peerv1.PullResponse) error {
 		if err := f.stream.Send(&peerv1.PullResponse{Standings: part, MoreStandings: true}); err != nil {
 			return err
 		}
-		m.Standings = rest
+		m.Standings, f.bulkAt = rest, time.Now()
 	}
+	f.sent++
 	return f.stream.Send(m)
 }

@@ -57,6 +57,16 @@ func (t *teller) changes(now time.Time, summaries []*Summary) (list []*peerv1.St
 	return list
 }
 
+// due returns when changes has hashes to tell although no summary has changed, or the zero time.
+func (t *teller) due() (at time.Time) {
+	for _, told := range t.told {
+		if at.IsZero() || !told.due.IsZero() && told.due.Before(at) {
+			at = told.due
+		}
+	}
+	return at
+}
+
 // numbers reports whether exactly the sources of a frontier have numbers.
 func (t *toldSummary) numbers(f crdt.Frontier) bool {
 	return t.numbered != nil && len(t.numbered) == len(f) &&

@@ -304,6 +304,9 @@ func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error)
 // at the state, then wait.
 func (r *Replica) Changed() <-chan struct{} { return r.instance.Load().machine.Changed() }
 
+// Busy reports whether the state machine is in use; see shard.Machine.Busy.
+func (r *Replica) Busy() bool { return r.instance.Load().machine.Busy() }
+
 // Linearizable returns when State and Snapshot reflect every command that was acknowledged before the call, by any
 // leader. It fails if this node does not lead; see group.Linearizable.
 func (r *Replica) Linearizable(ctx context.Context) error {
@@ -362,6 +365,14 @@ func (r *Replica) Status() group.Status {
 		return g.Status()
 	}
 	return group.Status{Shard: uint32(r.id), Role: "Damaged", Applied: r.State().Index, Staleness: math.MaxInt64}
+}
+
+// Term is Status().Term, without the cost of the rest.
+func (r *Replica) Term() uint64 {
+	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
+		return g.Term()
+	}
+	return 0
 }
 
 // Leader returns the member that leads the shard as far as this node knows, or the zero Member.

@@ -245,6 +245,15 @@ func (m *Machine) Changed() <-chan struct{} {
 	return m.mu.changed
 }
 
+// Busy reports whether Changed or Snapshot would have to wait now, as they do while a command is stored. It does not wait.
+func (m *Machine) Busy() bool {
+	if !m.mu.TryLock() {
+		return true
+	}
+	m.mu.Unlock()
+	return false
+}
+
 // ErrClosed says that a Machine was closed.
 var ErrClosed = errors.New("the replica was closed")
 

@@ -98,6 +98,9 @@ type SourceState struct {
 	superseded bool // see Generation.Superseded
 }
 
+// Superseded is Generation.Superseded without a search.
+func (s *SourceState) Superseded() bool { return s.superseded }
+
 // Unread reports whether the source is still at its first point.
 func (s *SourceState) Unread() bool { return s.First != nil && s.Point == *s.First }
 

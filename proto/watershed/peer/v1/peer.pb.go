@@ -166,6 +166,10 @@ type PullRequest struct {
 	Marks         []byte                 `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                                       // crdt/table's Marks of the puller, when they have changed
 	TakesParts    bool                   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"`          // in the first message: the puller understands PullResponse.more_standings
 	TakesShort    bool                   `protobuf:"varint,9,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`          // in the first message: the puller understands Standing.moves and Entry.ranges
+	// In the first message: a random number that the puller's streams over one connection share, and this stream's number among them. The
+	// puller then understands PullResponse.heartbeat.
+	Link          uint64 `protobuf:"fixed64,10,opt,name=link,proto3" json:"link,omitempty"`
+	Stream        uint64 `protobuf:"varint,11,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -261,6 +265,20 @@ func (x *PullRequest) GetTakesShort() bool {
 		return x.TakesShort
 	}
 	return false
+}
+
+func (x *PullRequest) GetLink() uint64 {
+	if x != nil {
+		return x.Link
+	}
+	return 0
+}
+
+func (x *PullRequest) GetStream() uint64 {
+	if x != nil {
+		return x.Stream
+	}
+	return 0
 }
 
 // Standing is a shard's progress in one generation. A stream's first Standing of a generation is complete; later ones hold
@@ -413,6 +431,7 @@ type PullResponse struct {
 	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it dropped the marks of finished actors
 	MoreStandings  bool                   `protobuf:"varint,12,opt,name=more_standings,json=moreStandings,proto3" json:"more_standings,omitempty"`   // the standings count only together with those of the next message
 	TakesShort     bool                   `protobuf:"varint,13,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`            // in the first message with standings: the peer understands Standing.moves
+	Heartbeat      *Heartbeat             `protobuf:"bytes,14,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`                                 // if set, nothing else is
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -538,6 +557,74 @@ func (x *PullResponse) GetTakesShort() bool {
 	return false
 }
 
+func (x *PullResponse) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		return x.Heartbeat
+	}
+	return nil
+}
+
+// Heartbeat stands for an empty PullResponse on each of some streams of one link. Any stream of that link may carry it.
+type Heartbeat struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Streams       []uint64               `protobuf:"varint,1,rep,packed,name=streams,proto3" json:"streams,omitempty"`
+	Sent          []uint64               `protobuf:"varint,2,rep,packed,name=sent,proto3" json:"sent,omitempty"`       // by stream: the responses before it, without heartbeats and those with more_standings
+	Applied       []uint64               `protobuf:"varint,3,rep,packed,name=applied,proto3" json:"applied,omitempty"` // by stream: as in PullResponse
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Heartbeat) Reset() {
+	*x = Heartbeat{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Heartbeat) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Heartbeat) ProtoMessage() {}
+
+func (x *Heartbeat) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
+func (*Heartbeat) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Heartbeat) GetStreams() []uint64 {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetSent() []uint64 {
+	if x != nil {
+		return x.Sent
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetApplied() []uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return nil
+}
+
 type Entry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -549,7 +636,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -561,7 +648,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -574,7 +661,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Entry) GetIndex() uint64 {
@@ -610,7 +697,7 @@ type StateRequest struct {
 
 func (x *StateRequest) Reset() {
 	*x = StateRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +709,7 @@ func (x *StateRequest) String() string {
 func (*StateRequest) ProtoMessage() {}
 
 func (x *StateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +722,7 @@ func (x *StateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRequest.ProtoReflect.Descriptor instead.
 func (*StateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StateRequest) GetHello() *Hello {
@@ -677,7 +764,7 @@ type StateChunk struct {
 
 func (x *StateChunk) Reset() {
 	*x = StateChunk{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -689,7 +776,7 @@ func (x *StateChunk) String() string {
 func (*StateChunk) ProtoMessage() {}
 
 func (x *StateChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -702,7 +789,7 @@ func (x *StateChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateChunk.ProtoReflect.Descriptor instead.
 func (*StateChunk) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StateChunk) GetHead() *StateHead {
@@ -741,7 +828,7 @@ type StateHead struct {
 
 func (x *StateHead) Reset() {
 	*x = StateHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -753,7 +840,7 @@ func (x *StateHead) String() string {
 func (*StateHead) ProtoMessage() {}
 
 func (x *StateHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -766,7 +853,7 @@ func (x *StateHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHead.ProtoReflect.Descriptor instead.
 func (*StateHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *StateHead) GetFrontier() []byte {
@@ -827,7 +914,7 @@ type TablesRequest struct {
 
 func (x *TablesRequest) Reset() {
 	*x = TablesRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +926,7 @@ func (x *TablesRequest) String() string {
 func (*TablesRequest) ProtoMessage() {}
 
 func (x *TablesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +939,7 @@ func (x *TablesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TablesRequest.ProtoReflect.Descriptor instead.
 func (*TablesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TablesRequest) GetHello() *Hello {
@@ -873,7 +960,7 @@ type TablesChunk struct {
 
 func (x *TablesChunk) Reset() {
 	*x = TablesChunk{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +972,7 @@ func (x *TablesChunk) String() string {
 func (*TablesChunk) ProtoMessage() {}
 
 func (x *TablesChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +985,7 @@ func (x *TablesChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TablesChunk.ProtoReflect.Descriptor instead.
 func (*TablesChunk) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TablesChunk) GetHead() *TablesHead {
@@ -934,7 +1021,7 @@ type TablesHead struct {
 
 func (x *TablesHead) Reset() {
 	*x = TablesHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1033,7 @@ func (x *TablesHead) String() string {
 func (*TablesHead) ProtoMessage() {}
 
 func (x *TablesHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1046,7 @@ func (x *TablesHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TablesHead.ProtoReflect.Descriptor instead.
 func (*TablesHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TablesHead) GetMarks() []byte {
@@ -996,7 +1083,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1008,7 +1095,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1021,7 +1108,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RecallRequest) GetHello() *Hello {
@@ -1069,7 +1156,7 @@ type RecallResponse struct {
 
 func (x *RecallResponse) Reset() {
 	*x = RecallResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1081,7 +1168,7 @@ func (x *RecallResponse) String() string {
 func (*RecallResponse) ProtoMessage() {}
 
 func (x *RecallResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1094,7 +1181,7 @@ func (x *RecallResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallResponse.ProtoReflect.Descriptor instead.
 func (*RecallResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RecallResponse) GetRecall() []byte {
@@ -1127,7 +1214,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1139,7 +1226,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1152,7 +1239,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DigestRequest) GetHello() *Hello {
@@ -1211,7 +1298,7 @@ type DigestPage struct {
 
 func (x *DigestPage) Reset() {
 	*x = DigestPage{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1310,7 @@ func (x *DigestPage) String() string {
 func (*DigestPage) ProtoMessage() {}
 
 func (x *DigestPage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1323,7 @@ func (x *DigestPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestPage.ProtoReflect.Descriptor instead.
 func (*DigestPage) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DigestPage) GetAbove() int64 {
@@ -1285,7 +1372,7 @@ type DigestSlot struct {
 
 func (x *DigestSlot) Reset() {
 	*x = DigestSlot{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1297,7 +1384,7 @@ func (x *DigestSlot) String() string {
 func (*DigestSlot) ProtoMessage() {}
 
 func (x *DigestSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1310,7 +1397,7 @@ func (x *DigestSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestSlot.ProtoReflect.Descriptor instead.
 func (*DigestSlot) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DigestSlot) GetTime() int64 {
@@ -1357,7 +1444,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1456,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1469,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DigestResponse) GetNode() string {
@@ -1485,7 +1572,7 @@ type SummaryRequest struct {
 
 func (x *SummaryRequest) Reset() {
 	*x = SummaryRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1497,7 +1584,7 @@ func (x *SummaryRequest) String() string {
 func (*SummaryRequest) ProtoMessage() {}
 
 func (x *SummaryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1510,7 +1597,7 @@ func (x *SummaryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryRequest.ProtoReflect.Descriptor instead.
 func (*SummaryRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SummaryRequest) GetHello() *Hello {
@@ -1532,7 +1619,7 @@ type SummaryResponse struct {
 
 func (x *SummaryResponse) Reset() {
 	*x = SummaryResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1544,7 +1631,7 @@ func (x *SummaryResponse) String() string {
 func (*SummaryResponse) ProtoMessage() {}
 
 func (x *SummaryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1557,7 +1644,7 @@ func (x *SummaryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryResponse.ProtoReflect.Descriptor instead.
 func (*SummaryResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SummaryResponse) GetRegion() []byte {
@@ -1598,7 +1685,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1697,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +1710,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SubmitRequest) GetHello() *Hello {
@@ -1649,7 +1736,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1748,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1761,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SubmitResponse) GetResult() []byte {
@@ -1694,7 +1781,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1793,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1806,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LogsRequest) GetHello() *Hello {
@@ -1749,7 +1836,7 @@ type LogsResponse struct {
 
 func (x *LogsResponse) Reset() {
 	*x = LogsResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1761,7 +1848,7 @@ func (x *LogsResponse) String() string {
 func (*LogsResponse) ProtoMessage() {}
 
 func (x *LogsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1774,7 +1861,7 @@ func (x *LogsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsResponse.ProtoReflect.Descriptor instead.
 func (*LogsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LogsResponse) GetLogs() []*LogState {
@@ -1824,7 +1911,7 @@ type LogState struct {
 
 func (x *LogState) Reset() {
 	*x = LogState{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1923,7 @@ func (x *LogState) String() string {
 func (*LogState) ProtoMessage() {}
 
 func (x *LogState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +1936,7 @@ func (x *LogState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogState.ProtoReflect.Descriptor instead.
 func (*LogState) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LogState) GetTopic() string {
@@ -1890,7 +1977,7 @@ type TrySinksRequest struct {
 
 func (x *TrySinksRequest) Reset() {
 	*x = TrySinksRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1902,7 +1989,7 @@ func (x *TrySinksRequest) String() string {
 func (*TrySinksRequest) ProtoMessage() {}
 
 func (x *TrySinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1915,7 +2002,7 @@ func (x *TrySinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySinksRequest.ProtoReflect.Descriptor instead.
 func (*TrySinksRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TrySinksRequest) GetHello() *Hello {
@@ -1942,7 +2029,7 @@ type TrySinksResponse struct {
 
 func (x *TrySinksResponse) Reset() {
 	*x = TrySinksResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +2041,7 @@ func (x *TrySinksResponse) String() string {
 func (*TrySinksResponse) ProtoMessage() {}
 
 func (x *TrySinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +2054,7 @@ func (x *TrySinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySinksResponse.ProtoReflect.Descriptor instead.
 func (*TrySinksResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TrySinksResponse) GetPassed() []*SinkTrial {
@@ -1995,7 +2082,7 @@ type SinkTrial struct {
 
 func (x *SinkTrial) Reset() {
 	*x = SinkTrial{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2007,7 +2094,7 @@ func (x *SinkTrial) String() string {
 func (*SinkTrial) ProtoMessage() {}
 
 func (x *SinkTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2020,7 +2107,7 @@ func (x *SinkTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkTrial.ProtoReflect.Descriptor instead.
 func (*SinkTrial) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SinkTrial) GetGeneration() []byte {
@@ -2053,7 +2140,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2065,7 +2152,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2078,7 +2165,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NodesRequest) GetHello() *Hello {
@@ -2101,7 +2188,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2113,7 +2200,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2126,7 +2213,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *NodesResponse) GetRegion() string {
@@ -2176,7 +2263,7 @@ type OwnRequest struct {
 
 func (x *OwnRequest) Reset() {
 	*x = OwnRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2188,7 +2275,7 @@ func (x *OwnRequest) String() string {
 func (*OwnRequest) ProtoMessage() {}
 
 func (x *OwnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2201,7 +2288,7 @@ func (x *OwnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnRequest.ProtoReflect.Descriptor instead.
 func (*OwnRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *OwnRequest) GetHello() *Hello {
@@ -2243,7 +2330,7 @@ type OwnMessage struct {
 
 func (x *OwnMessage) Reset() {
 	*x = OwnMessage{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2255,7 +2342,7 @@ func (x *OwnMessage) String() string {
 func (*OwnMessage) ProtoMessage() {}
 
 func (x *OwnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2268,7 +2355,7 @@ func (x *OwnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMessage.ProtoReflect.Descriptor instead.
 func (*OwnMessage) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *OwnMessage) GetShard() uint32 {
@@ -2301,7 +2388,7 @@ type OwnResponse struct {
 
 func (x *OwnResponse) Reset() {
 	*x = OwnResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +2400,7 @@ func (x *OwnResponse) String() string {
 func (*OwnResponse) ProtoMessage() {}
 
 func (x *OwnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2413,7 @@ func (x *OwnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnResponse.ProtoReflect.Descriptor instead.
 func (*OwnResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *OwnResponse) GetTimeMs() int64 {
@@ -2347,7 +2434,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2446,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2459,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *JoinRequest) GetHello() *Hello {
@@ -2407,7 +2494,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2419,7 +2506,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2432,7 +2519,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *JoinResponse) GetMember() uint32 {
@@ -2466,7 +2553,7 @@ type OwnMark struct {
 
 func (x *OwnMark) Reset() {
 	*x = OwnMark{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2478,7 +2565,7 @@ func (x *OwnMark) String() string {
 func (*OwnMark) ProtoMessage() {}
 
 func (x *OwnMark) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2491,7 +2578,7 @@ func (x *OwnMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMark.ProtoReflect.Descriptor instead.
 func (*OwnMark) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OwnMark) GetEpoch() uint64 {
@@ -2519,7 +2606,7 @@ type OwnStateRequest struct {
 
 func (x *OwnStateRequest) Reset() {
 	*x = OwnStateRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2618,7 @@ func (x *OwnStateRequest) String() string {
 func (*OwnStateRequest) ProtoMessage() {}
 
 func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2631,7 @@ func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateRequest.ProtoReflect.Descriptor instead.
 func (*OwnStateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnStateRequest) GetHello() *Hello {
@@ -2578,7 +2665,7 @@ type OwnStateResponse struct {
 
 func (x *OwnStateResponse) Reset() {
 	*x = OwnStateResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2590,7 +2677,7 @@ func (x *OwnStateResponse) String() string {
 func (*OwnStateResponse) ProtoMessage() {}
 
 func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2603,7 +2690,7 @@ func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateResponse.ProtoReflect.Descriptor instead.
 func (*OwnStateResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OwnStateResponse) GetDigest() []byte {
@@ -2636,7 +2723,7 @@ type HoldLogRequest struct {
 
 func (x *HoldLogRequest) Reset() {
 	*x = HoldLogRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2648,7 +2735,7 @@ func (x *HoldLogRequest) String() string {
 func (*HoldLogRequest) ProtoMessage() {}
 
 func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2661,7 +2748,7 @@ func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogRequest.ProtoReflect.Descriptor instead.
 func (*HoldLogRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *HoldLogRequest) GetHello() *Hello {
@@ -2721,7 +2808,7 @@ type HoldLogResponse struct {
 
 func (x *HoldLogResponse) Reset() {
 	*x = HoldLogResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2733,7 +2820,7 @@ func (x *HoldLogResponse) String() string {
 func (*HoldLogResponse) ProtoMessage() {}
 
 func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2746,7 +2833,7 @@ func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogResponse.ProtoReflect.Descriptor instead.
 func (*HoldLogResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HoldLogResponse) GetEnds() []*SealedAt {
@@ -2803,7 +2890,7 @@ type SealedAt struct {
 
 func (x *SealedAt) Reset() {
 	*x = SealedAt{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2815,7 +2902,7 @@ func (x *SealedAt) String() string {
 func (*SealedAt) ProtoMessage() {}
 
 func (x *SealedAt) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2828,7 +2915,7 @@ func (x *SealedAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedAt.ProtoReflect.Descriptor instead.
 func (*SealedAt) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SealedAt) GetGeneration() []byte {
@@ -2872,7 +2959,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +2971,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +2984,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AccountRequest) GetHello() *Hello {
@@ -2946,7 +3033,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2958,7 +3045,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2971,7 +3058,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AccountResponse) GetHead() *AccountHead {
@@ -3016,7 +3103,7 @@ type AccountHead struct {
 
 func (x *AccountHead) Reset() {
 	*x = AccountHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3028,7 +3115,7 @@ func (x *AccountHead) String() string {
 func (*AccountHead) ProtoMessage() {}
 
 func (x *AccountHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3041,7 +3128,7 @@ func (x *AccountHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountHead.ProtoReflect.Descriptor instead.
 func (*AccountHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AccountHead) GetFull() int64 {
@@ -3131,7 +3218,7 @@ type ChangedRow struct {
 
 func (x *ChangedRow) Reset() {
 	*x = ChangedRow{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3230,7 @@ func (x *ChangedRow) String() string {
 func (*ChangedRow) ProtoMessage() {}
 
 func (x *ChangedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3243,7 @@ func (x *ChangedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedRow.ProtoReflect.Descriptor instead.
 func (*ChangedRow) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ChangedRow) GetWindowEnd() int64 {
@@ -3187,7 +3274,7 @@ type SinkRequest struct {
 
 func (x *SinkRequest) Reset() {
 	*x = SinkRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3199,7 +3286,7 @@ func (x *SinkRequest) String() string {
 func (*SinkRequest) ProtoMessage() {}
 
 func (x *SinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3212,7 +3299,7 @@ func (x *SinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRequest.ProtoReflect.Descriptor instead.
 func (*SinkRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SinkRequest) GetHello() *Hello {
@@ -3266,7 +3353,7 @@ type SinkResponse struct {
 
 func (x *SinkResponse) Reset() {
 	*x = SinkResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3365,7 @@ func (x *SinkResponse) String() string {
 func (*SinkResponse) ProtoMessage() {}
 
 func (x *SinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3378,7 @@ func (x *SinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkResponse.ProtoReflect.Descriptor instead.
 func (*SinkResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SinkResponse) GetEntries() []byte {
@@ -3315,7 +3402,7 @@ type RepairOrder struct {
 
 func (x *RepairOrder) Reset() {
 	*x = RepairOrder{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3327,7 +3414,7 @@ func (x *RepairOrder) String() string {
 func (*RepairOrder) ProtoMessage() {}
 
 func (x *RepairOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3340,7 +3427,7 @@ func (x *RepairOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairOrder.ProtoReflect.Descriptor instead.
 func (*RepairOrder) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RepairOrder) GetId() string {
@@ -3388,7 +3475,7 @@ type RepairRequest struct {
 
 func (x *RepairRequest) Reset() {
 	*x = RepairRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3400,7 +3487,7 @@ func (x *RepairRequest) String() string {
 func (*RepairRequest) ProtoMessage() {}
 
 func (x *RepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3413,7 +3500,7 @@ func (x *RepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
 func (*RepairRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RepairRequest) GetHello() *Hello {
@@ -3439,7 +3526,7 @@ type RepairResponse struct {
 
 func (x *RepairResponse) Reset() {
 	*x = RepairResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3451,7 +3538,7 @@ func (x *RepairResponse) String() string {
 func (*RepairResponse) ProtoMessage() {}
 
 func (x *RepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3464,7 +3551,7 @@ func (x *RepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
 func (*RepairResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RepairResponse) GetSinks() []*v1.SinkRepair {
@@ -3485,7 +3572,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3584,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3597,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -3543,7 +3630,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3555,7 +3642,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3568,7 +3655,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -3598,7 +3685,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3610,7 +3697,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3623,7 +3710,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -3719,7 +3806,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3731,7 +3818,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3744,7 +3831,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -3811,7 +3898,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06shards\x18\x05 \x01(\rR\x06shards\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\rR\aversion\"#\n" +
 	"\aRemoved\x12\x18\n" +
-	"\aregions\x18\x01 \x01(\fR\aregions\"\xc3\x02\n" +
+	"\aregions\x18\x01 \x01(\fR\aregions\"\xef\x02\n" +
 	"\vPullRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\x04R\x06cursor\x12\x16\n" +
@@ -3823,7 +3910,10 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\vtakes_parts\x18\b \x01(\bR\n" +
 	"takesParts\x12\x1f\n" +
 	"\vtakes_short\x18\t \x01(\bR\n" +
-	"takesShort\"\xfa\x02\n" +
+	"takesShort\x12\x12\n" +
+	"\x04link\x18\n" +
+	" \x01(\x06R\x04link\x12\x16\n" +
+	"\x06stream\x18\v \x01(\x04R\x06stream\"\xfa\x02\n" +
 	"\bStanding\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3844,7 +3934,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06_shownB\b\n" +
 	"\x06_movesB\f\n" +
 	"\n" +
-	"_idle_bits\"\xbc\x03\n" +
+	"_idle_bits\"\xf8\x03\n" +
 	"\fPullResponse\x122\n" +
 	"\aentries\x18\x01 \x03(\v2\x18.watershed.peer.v1.EntryR\aentries\x129\n" +
 	"\tstandings\x18\x02 \x03(\v2\x1b.watershed.peer.v1.StandingR\tstandings\x12\x18\n" +
@@ -3862,7 +3952,12 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05swept\x18\v \x01(\x03R\x05swept\x12%\n" +
 	"\x0emore_standings\x18\f \x01(\bR\rmoreStandings\x12\x1f\n" +
 	"\vtakes_short\x18\r \x01(\bR\n" +
-	"takesShort\"O\n" +
+	"takesShort\x12:\n" +
+	"\theartbeat\x18\x0e \x01(\v2\x1c.watershed.peer.v1.HeartbeatR\theartbeat\"S\n" +
+	"\tHeartbeat\x12\x18\n" +
+	"\astreams\x18\x01 \x03(\x04R\astreams\x12\x12\n" +
+	"\x04sent\x18\x02 \x03(\x04R\x04sent\x12\x18\n" +
+	"\aapplied\x18\x03 \x03(\x04R\aapplied\"O\n" +
 	"\x05Entry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\fR\acommand\x12\x16\n" +
@@ -4162,144 +4257,146 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
 	(*PullRequest)(nil),      // 2: watershed.peer.v1.PullRequest
 	(*Standing)(nil),         // 3: watershed.peer.v1.Standing
 	(*PullResponse)(nil),     // 4: watershed.peer.v1.PullResponse
-	(*Entry)(nil),            // 5: watershed.peer.v1.Entry
-	(*StateRequest)(nil),     // 6: watershed.peer.v1.StateRequest
-	(*StateChunk)(nil),       // 7: watershed.peer.v1.StateChunk
-	(*StateHead)(nil),        // 8: watershed.peer.v1.StateHead
-	(*TablesRequest)(nil),    // 9: watershed.peer.v1.TablesRequest
-	(*TablesChunk)(nil),      // 10: watershed.peer.v1.TablesChunk
-	(*TablesHead)(nil),       // 11: watershed.peer.v1.TablesHead
-	(*RecallRequest)(nil),    // 12: watershed.peer.v1.RecallRequest
-	(*RecallResponse)(nil),   // 13: watershed.peer.v1.RecallResponse
-	(*DigestRequest)(nil),    // 14: watershed.peer.v1.DigestRequest
-	(*DigestPage)(nil),       // 15: watershed.peer.v1.DigestPage
-	(*DigestSlot)(nil),       // 16: watershed.peer.v1.DigestSlot
-	(*DigestResponse)(nil),   // 17: watershed.peer.v1.DigestResponse
-	(*SummaryRequest)(nil),   // 18: watershed.peer.v1.SummaryRequest
-	(*SummaryResponse)(nil),  // 19: watershed.peer.v1.SummaryResponse
-	(*SubmitRequest)(nil),    // 20: watershed.peer.v1.SubmitRequest
-	(*SubmitResponse)(nil),   // 21: watershed.peer.v1.SubmitResponse
-	(*LogsRequest)(nil),      // 22: watershed.peer.v1.LogsRequest
-	(*LogsResponse)(nil),     // 23: watershed.peer.v1.LogsResponse
-	(*LogState)(nil),         // 24: watershed.peer.v1.LogState
-	(*TrySinksRequest)(nil),  // 25: watershed.peer.v1.TrySinksRequest
-	(*TrySinksResponse)(nil), // 26: watershed.peer.v1.TrySinksResponse
-	(*SinkTrial)(nil),        // 27: watershed.peer.v1.SinkTrial
-	(*NodesRequest)(nil),     // 28: watershed.peer.v1.NodesRequest
-	(*NodesResponse)(nil),    // 29: watershed.peer.v1.NodesResponse
-	(*OwnRequest)(nil),       // 30: watershed.peer.v1.OwnRequest
-	(*OwnMessage)(nil),       // 31: watershed.peer.v1.OwnMessage
-	(*OwnResponse)(nil),      // 32: watershed.peer.v1.OwnResponse
-	(*JoinRequest)(nil),      // 33: watershed.peer.v1.JoinRequest
-	(*JoinResponse)(nil),     // 34: watershed.peer.v1.JoinResponse
-	(*OwnMark)(nil),          // 35: watershed.peer.v1.OwnMark
-	(*OwnStateRequest)(nil),  // 36: watershed.peer.v1.OwnStateRequest
-	(*OwnStateResponse)(nil), // 37: watershed.peer.v1.OwnStateResponse
-	(*HoldLogRequest)(nil),   // 38: watershed.peer.v1.HoldLogRequest
-	(*HoldLogResponse)(nil),  // 39: watershed.peer.v1.HoldLogResponse
-	(*SealedAt)(nil),         // 40: watershed.peer.v1.SealedAt
-	(*AccountRequest)(nil),   // 41: watershed.peer.v1.AccountRequest
-	(*AccountResponse)(nil),  // 42: watershed.peer.v1.AccountResponse
-	(*AccountHead)(nil),      // 43: watershed.peer.v1.AccountHead
-	(*ChangedRow)(nil),       // 44: watershed.peer.v1.ChangedRow
-	(*SinkRequest)(nil),      // 45: watershed.peer.v1.SinkRequest
-	(*SinkResponse)(nil),     // 46: watershed.peer.v1.SinkResponse
-	(*RepairOrder)(nil),      // 47: watershed.peer.v1.RepairOrder
-	(*RepairRequest)(nil),    // 48: watershed.peer.v1.RepairRequest
-	(*RepairResponse)(nil),   // 49: watershed.peer.v1.RepairResponse
-	(*SurveyRequest)(nil),    // 50: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),   // 51: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),           // 52: watershed.peer.v1.Extent
-	(*Lack)(nil),             // 53: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),    // 54: watershed.v1.SinkRepair
+	(*Heartbeat)(nil),        // 5: watershed.peer.v1.Heartbeat
+	(*Entry)(nil),            // 6: watershed.peer.v1.Entry
+	(*StateRequest)(nil),     // 7: watershed.peer.v1.StateRequest
+	(*StateChunk)(nil),       // 8: watershed.peer.v1.StateChunk
+	(*StateHead)(nil),        // 9: watershed.peer.v1.StateHead
+	(*TablesRequest)(nil),    // 10: watershed.peer.v1.TablesRequest
+	(*TablesChunk)(nil),      // 11: watershed.peer.v1.TablesChunk
+	(*TablesHead)(nil),       // 12: watershed.peer.v1.TablesHead
+	(*RecallRequest)(nil),    // 13: watershed.peer.v1.RecallRequest
+	(*RecallResponse)(nil),   // 14: watershed.peer.v1.RecallResponse
+	(*DigestRequest)(nil),    // 15: watershed.peer.v1.DigestRequest
+	(*DigestPage)(nil),       // 16: watershed.peer.v1.DigestPage
+	(*DigestSlot)(nil),       // 17: watershed.peer.v1.DigestSlot
+	(*DigestResponse)(nil),   // 18: watershed.peer.v1.DigestResponse
+	(*SummaryRequest)(nil),   // 19: watershed.peer.v1.SummaryRequest
+	(*SummaryResponse)(nil),  // 20: watershed.peer.v1.SummaryResponse
+	(*SubmitRequest)(nil),    // 21: watershed.peer.v1.SubmitRequest
+	(*SubmitResponse)(nil),   // 22: watershed.peer.v1.SubmitResponse
+	(*LogsRequest)(nil),      // 23: watershed.peer.v1.LogsRequest
+	(*LogsResponse)(nil),     // 24: watershed.peer.v1.LogsResponse
+	(*LogState)(nil),         // 25: watershed.peer.v1.LogState
+	(*TrySinksRequest)(nil),  // 26: watershed.peer.v1.TrySinksRequest
+	(*TrySinksResponse)(nil), // 27: watershed.peer.v1.TrySinksResponse
+	(*SinkTrial)(nil),        // 28: watershed.peer.v1.SinkTrial
+	(*NodesRequest)(nil),     // 29: watershed.peer.v1.NodesRequest
+	(*NodesResponse)(nil),    // 30: watershed.peer.v1.NodesResponse
+	(*OwnRequest)(nil),       // 31: watershed.peer.v1.OwnRequest
+	(*OwnMessage)(nil),       // 32: watershed.peer.v1.OwnMessage
+	(*OwnResponse)(nil),      // 33: watershed.peer.v1.OwnResponse
+	(*JoinRequest)(nil),      // 34: watershed.peer.v1.JoinRequest
+	(*JoinResponse)(nil),     // 35: watershed.peer.v1.JoinResponse
+	(*OwnMark)(nil),          // 36: watershed.peer.v1.OwnMark
+	(*OwnStateRequest)(nil),  // 37: watershed.peer.v1.OwnStateRequest
+	(*OwnStateResponse)(nil), // 38: watershed.peer.v1.OwnStateResponse
+	(*HoldLogRequest)(nil),   // 39: watershed.peer.v1.HoldLogRequest
+	(*HoldLogResponse)(nil),  // 40: watershed.peer.v1.HoldLogResponse
+	(*SealedAt)(nil),         // 41: watershed.peer.v1.SealedAt
+	(*AccountRequest)(nil),   // 42: watershed.peer.v1.AccountRequest
+	(*AccountResponse)(nil),  // 43: watershed.peer.v1.AccountResponse
+	(*AccountHead)(nil),      // 44: watershed.peer.v1.AccountHead
+	(*ChangedRow)(nil),       // 45: watershed.peer.v1.ChangedRow
+	(*SinkRequest)(nil),      // 46: watershed.peer.v1.SinkRequest
+	(*SinkResponse)(nil),     // 47: watershed.peer.v1.SinkResponse
+	(*RepairOrder)(nil),      // 48: watershed.peer.v1.RepairOrder
+	(*RepairRequest)(nil),    // 49: watershed.peer.v1.RepairRequest
+	(*RepairResponse)(nil),   // 50: watershed.peer.v1.RepairResponse
+	(*SurveyRequest)(nil),    // 51: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),   // 52: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),           // 53: watershed.peer.v1.Extent
+	(*Lack)(nil),             // 54: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),    // 55: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
 	3,  // 1: watershed.peer.v1.PullRequest.standings:type_name -> watershed.peer.v1.Standing
-	5,  // 2: watershed.peer.v1.PullResponse.entries:type_name -> watershed.peer.v1.Entry
+	6,  // 2: watershed.peer.v1.PullResponse.entries:type_name -> watershed.peer.v1.Entry
 	3,  // 3: watershed.peer.v1.PullResponse.standings:type_name -> watershed.peer.v1.Standing
-	0,  // 4: watershed.peer.v1.StateRequest.hello:type_name -> watershed.peer.v1.Hello
-	8,  // 5: watershed.peer.v1.StateChunk.head:type_name -> watershed.peer.v1.StateHead
-	0,  // 6: watershed.peer.v1.TablesRequest.hello:type_name -> watershed.peer.v1.Hello
-	11, // 7: watershed.peer.v1.TablesChunk.head:type_name -> watershed.peer.v1.TablesHead
-	0,  // 8: watershed.peer.v1.RecallRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 9: watershed.peer.v1.DigestRequest.hello:type_name -> watershed.peer.v1.Hello
-	15, // 10: watershed.peer.v1.DigestRequest.page:type_name -> watershed.peer.v1.DigestPage
-	16, // 11: watershed.peer.v1.DigestPage.after:type_name -> watershed.peer.v1.DigestSlot
-	16, // 12: watershed.peer.v1.DigestResponse.last:type_name -> watershed.peer.v1.DigestSlot
-	0,  // 13: watershed.peer.v1.SummaryRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 14: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 15: watershed.peer.v1.LogsRequest.hello:type_name -> watershed.peer.v1.Hello
-	24, // 16: watershed.peer.v1.LogsResponse.logs:type_name -> watershed.peer.v1.LogState
-	0,  // 17: watershed.peer.v1.TrySinksRequest.hello:type_name -> watershed.peer.v1.Hello
-	27, // 18: watershed.peer.v1.TrySinksRequest.outlets:type_name -> watershed.peer.v1.SinkTrial
-	27, // 19: watershed.peer.v1.TrySinksResponse.passed:type_name -> watershed.peer.v1.SinkTrial
-	0,  // 20: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 21: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
-	31, // 22: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
-	0,  // 23: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
-	35, // 24: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
-	0,  // 25: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 26: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
-	40, // 27: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
-	0,  // 28: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
-	43, // 29: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
-	44, // 30: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
-	0,  // 31: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 32: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
-	47, // 33: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	54, // 34: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	0,  // 35: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	52, // 36: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	53, // 37: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	2,  // 38: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	6,  // 39: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	9,  // 40: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	12, // 41: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	14, // 42: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	18, // 43: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	20, // 44: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	28, // 45: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	22, // 46: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	25, // 47: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
-	30, // 48: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	33, // 49: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	36, // 50: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	38, // 51: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	41, // 52: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	45, // 53: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	48, // 54: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	50, // 55: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 56: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	7,  // 57: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	10, // 58: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	13, // 59: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	17, // 60: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	19, // 61: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	21, // 62: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	29, // 63: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	23, // 64: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	26, // 65: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
-	32, // 66: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	34, // 67: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	37, // 68: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	39, // 69: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	42, // 70: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	46, // 71: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	49, // 72: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	51, // 73: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	56, // [56:74] is the sub-list for method output_type
-	38, // [38:56] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	5,  // 4: watershed.peer.v1.PullResponse.heartbeat:type_name -> watershed.peer.v1.Heartbeat
+	0,  // 5: watershed.peer.v1.StateRequest.hello:type_name -> watershed.peer.v1.Hello
+	9,  // 6: watershed.peer.v1.StateChunk.head:type_name -> watershed.peer.v1.StateHead
+	0,  // 7: watershed.peer.v1.TablesRequest.hello:type_name -> watershed.peer.v1.Hello
+	12, // 8: watershed.peer.v1.TablesChunk.head:type_name -> watershed.peer.v1.TablesHead
+	0,  // 9: watershed.peer.v1.RecallRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 10: watershed.peer.v1.DigestRequest.hello:type_name -> watershed.peer.v1.Hello
+	16, // 11: watershed.peer.v1.DigestRequest.page:type_name -> watershed.peer.v1.DigestPage
+	17, // 12: watershed.peer.v1.DigestPage.after:type_name -> watershed.peer.v1.DigestSlot
+	17, // 13: watershed.peer.v1.DigestResponse.last:type_name -> watershed.peer.v1.DigestSlot
+	0,  // 14: watershed.peer.v1.SummaryRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 15: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 16: watershed.peer.v1.LogsRequest.hello:type_name -> watershed.peer.v1.Hello
+	25, // 17: watershed.peer.v1.LogsResponse.logs:type_name -> watershed.peer.v1.LogState
+	0,  // 18: watershed.peer.v1.TrySinksRequest.hello:type_name -> watershed.peer.v1.Hello
+	28, // 19: watershed.peer.v1.TrySinksRequest.outlets:type_name -> watershed.peer.v1.SinkTrial
+	28, // 20: watershed.peer.v1.TrySinksResponse.passed:type_name -> watershed.peer.v1.SinkTrial
+	0,  // 21: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 22: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
+	32, // 23: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
+	0,  // 24: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
+	36, // 25: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
+	0,  // 26: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 27: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
+	41, // 28: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
+	0,  // 29: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
+	44, // 30: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
+	45, // 31: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
+	0,  // 32: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 33: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
+	48, // 34: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	55, // 35: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	0,  // 36: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	53, // 37: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	54, // 38: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	2,  // 39: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	7,  // 40: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	10, // 41: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	13, // 42: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	15, // 43: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	19, // 44: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	21, // 45: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	29, // 46: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	23, // 47: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	26, // 48: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	31, // 49: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	34, // 50: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	37, // 51: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	39, // 52: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	42, // 53: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	46, // 54: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	49, // 55: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	51, // 56: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 57: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	8,  // 58: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	11, // 59: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	14, // 60: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	18, // 61: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	20, // 62: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	22, // 63: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	30, // 64: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 65: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 66: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	33, // 67: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	35, // 68: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	38, // 69: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	40, // 70: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	43, // 71: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	47, // 72: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	50, // 73: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	52, // 74: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	57, // [57:75] is the sub-list for method output_type
+	39, // [39:57] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -4308,15 +4405,15 @@ func file_watershed_peer_v1_peer_proto_init() {
 		return
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[3].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[38].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[43].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[39].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[44].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   54,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
