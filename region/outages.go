@@ -27,7 +27,7 @@ func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, owned *owner.
 		return
 	}
 	o := absence.Options{
-		Replica: r, Contacts: peers.Contacts, Peers: peers.Peers, Logs: &n.logs, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
+		Replica: r, Contacts: peers.Contacts, Peers: peers.Peers, Calm: peers.Calm, Logs: &n.logs, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
 		Logger: n.o.Logger.Named("absence").With("shard", r.Shard()),
 		First:  func() *shard.State { return n.env.Router.State(0) },
 		Flip:   n.flipFor(causeLog, owned),

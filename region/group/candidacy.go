@@ -1,7 +1,6 @@
 package group
 
 import (
-	"slices"
 	"strconv"
 	"sync"
 
@@ -31,8 +30,12 @@ func (g *Group) Candidacy() Candidacy {
 	if last, _ := g.log.LastIndex(); last < s.LastIndex { // Raft says it nowhere else
 		s.LastTerm, _ = strconv.ParseUint(g.raft.Stats()["last_snapshot_term"], 10, 64)
 	}
-	voters := g.Voters()
-	s.Voters, s.Votes = len(voters), slices.Contains(voters, g.host.cfg.NodeID) && !g.host.StaleDisk()
+	for _, server := range g.raft.GetConfiguration().Configuration().Servers {
+		if server.Suffrage == raft.Voter {
+			s.Voters++
+			s.Votes = s.Votes || string(server.ID) == g.host.cfg.NodeID && !g.host.StaleDisk()
+		}
+	}
 	s.Asks = role == raft.Candidate && g.transport.tally.canWin(s.Term, s.Voters)
 	return s
 }

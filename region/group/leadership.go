@@ -147,6 +147,9 @@ func (g *Group) Leader() Member {
 	return g.host.member(string(id), string(address))
 }
 
+// Term returns the term that this node is at.
+func (g *Group) Term() uint64 { return g.raft.CurrentTerm() }
+
 // IsLeader reports whether this node believes that it leads. It may be wrong for as long as its lease: only Linearizable
 // and Propose verify it. While the disk stalls it does not lead.
 func (g *Group) IsLeader() bool { return g.raft.State() == raft.Leader && !g.host.Stalled() }

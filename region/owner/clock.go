@@ -39,8 +39,10 @@ type systemClock struct {
 func (c *systemClock) Now() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, wall, spread := readBoth()
-	c.judge.trusted(now, wall, spread)
+	now := sinceBoot()
+	if !c.judge.begun || now-c.judge.at >= compareOver { // so that Trusted compares over no longer than that
+		c.judge.trusted(readBoth())
+	}
 	return now + c.shift
 }
 

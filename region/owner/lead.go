@@ -51,24 +51,26 @@ type handover struct {
 // goroutine.
 type leading struct {
 	*Shard
-	ctx      context.Context
-	term     uint64
-	last     time.Duration // of the clock; never goes back
-	hurried  int           // extra ticks since the epoch began; see untilTick
-	state    election.State
-	revision uint64
-	origins  map[election.MemberID]crdt.RegionID // of members that are in no configuration
-	heard    map[election.MemberID]time.Duration
-	stood    map[crdt.RegionID]joinRecord
-	aheadAt  time.Time   // when it was said last that the wall clock is ahead; of sweeps
-	fetching atomic.Bool // a state is being brought
-	removed  bool        // told that it is no member any more
-	began    time.Duration
-	waiting  []*write
-	tail     tail
-	weighed  time.Duration // when the log is weighed next
-	flipping *adminRequest
-	given    handover
+	ctx        context.Context
+	term       uint64
+	last       time.Duration // of the clock; never goes back
+	hurried    int           // extra ticks since the epoch began; see untilTick
+	state      election.State
+	revision   uint64
+	origins    map[election.MemberID]crdt.RegionID // of members that are in no configuration
+	heard      map[election.MemberID]time.Duration
+	stood      map[crdt.RegionID]joinRecord
+	aheadAt    time.Time   // when it was said last that the wall clock is ahead; of sweeps
+	emptyAt    uint64      // 1 + a revision at which there were neither rows nor sessions; of sweeps
+	fetching   atomic.Bool // a state is being brought
+	removed    bool        // told that it is no member any more
+	began      time.Duration
+	waiting    []*write
+	tail       tail
+	weighed    time.Duration // when the log is weighed next
+	weighedFor uint64        // 1 + the revision at which it was weighed last
+	flipping   *adminRequest
+	given      handover
 
 	shown   atomic.Pointer[election.State] // the state whose commands are all applied
 	lacking atomic.Pointer[[]crdt.RegionID]
@@ -376,7 +378,7 @@ func (l *leading) prove() {
 		list := l.in.proofs
 		l.in.proofs = nil
 		l.in.Unlock()
-		if err := l.o.Replica.Linearizable(l.ctx); err != nil || l.ctx.Err() != nil || l.o.Replica.Status().Term != l.term {
+		if err := l.o.Replica.Linearizable(l.ctx); err != nil || l.ctx.Err() != nil || l.o.Replica.Term() != l.term {
 			continue
 		}
 		for _, x := range list {

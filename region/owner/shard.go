@@ -32,6 +32,7 @@ type Replica interface {
 	Submit(ctx context.Context, c shard.Command, raw []byte) (wait func(context.Context) (shard.Result, error))
 	Linearizable(ctx context.Context) error
 	Status() group.Status
+	Term() uint64
 	Leader() group.Member
 	StepDown()
 	// HoldRegistry waits for registry entries in flight, and blocks new ones until release.
@@ -194,7 +195,7 @@ func (s *Shard) leadOnce(ctx context.Context, attempt uint64) error {
 		clock.Sleep(ctx, distrustFor/10)
 		return errors.Join(ErrClock, ctx.Err())
 	}
-	term := s.o.Replica.Status().Term
+	term := s.o.Replica.Term()
 	if err := s.o.Replica.Linearizable(ctx); err != nil {
 		return err
 	}

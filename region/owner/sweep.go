@@ -16,6 +16,8 @@ const (
 	sweepEvery = time.Second
 	// maxTables bounds how many tables each sweep checks for having been dropped.
 	maxTables = 1 << 12
+	// endOfTime is when every row with a time to live and every session is over, in Unix milliseconds.
+	endOfTime = 1 << 62
 )
 
 // sweeps removes what is over in the shard's owned tables, while this leadership lasts and the region owns the shard: rows
@@ -40,6 +42,9 @@ func (l *leading) sweep() (more bool, err error) {
 	if ahead > 0 && l.aheadAt.Add(time.Minute).Before(time.Now()) {
 		l.aheadAt = time.Now()
 		l.logger.Warn("this node's wall clock is far ahead of those of all other regions: owned tables don't follow it", "by", ahead+maxApart)
+	}
+	if l.emptyAt == l.o.Replica.State().Ownership().Revision+1 {
+		return false, nil
 	}
 	op, more, err := l.expired(l.o.Wall.Settled())
 	if err != nil || len(op.Expired)+len(op.Sessions)+len(op.Dropped) == 0 {
@@ -67,6 +72,13 @@ func (l *leading) expired(now time.Time) (op ownedtable.Op, more bool, err error
 	}
 	tables, err := r.Tables(maxTables)
 	if err != nil {
+		return op, false, err
+	}
+	if len(tables) == 0 {
+		all, _, err := r.Sweep(endOfTime, endOfTime)
+		if err == nil && len(all.Expired)+len(all.Sessions) == 0 {
+			l.emptyAt = snap.Ownership().Revision + 1
+		}
 		return op, false, err
 	}
 	for _, id := range tables {

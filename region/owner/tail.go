@@ -55,11 +55,12 @@ func span(s ownedtable.Sizes, most election.Position) election.Position {
 
 // boundLog bounds the log's size in bytes by adjusting how many entries it keeps.
 func (l *leading) boundLog(now time.Duration) {
-	if now < l.weighed {
+	if now < l.weighed || l.weighedFor == l.revision+1 {
 		return
 	}
 	l.weighed = now + weighEvery
 	if sizes, err := l.Sizes(); err == nil {
+		l.weighedFor = l.revision + 1
 		l.state = l.state.Keep(span(sizes, l.o.Settings.Span))
 	}
 }

@@ -47,6 +47,7 @@ func (r *solo) Submit(_ context.Context, _ shard.Command, raw []byte) func(conte
 }
 
 func (r *solo) Linearizable(context.Context) error { return nil }
+func (r *solo) Term() uint64                       { return 1 }
 func (r *solo) Status() group.Status               { return group.Status{Term: 1, Role: "Leader"} }
 func (r *solo) Leader() group.Member               { return group.Member{} }
 func (r *solo) StepDown()                          { r.stepped.Add(1) }

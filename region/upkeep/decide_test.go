@@ -291,9 +291,23 @@ func TestHorizonWaitsForTheNextOwner(t *testing.T) {
 	if b.settle(); b.generation().Horizon != 1000 {
 		t.Fatalf("horizon %d without an owner", b.generation().Horizon)
 	}
-	b.peers[0].Told[b.job.ID].Sent, b.peers[0].Told[b.job.ID].Floor = 1500, 1500
-	if b.settle(); b.generation().Horizon != 1500 {
-		t.Fatalf("horizon %d, and the next owner bears 1500", b.generation().Horizon)
+	b.peers[0].Told[b.job.ID].Sent, b.peers[0].Told[b.job.ID].Floor = 2000, 2000
+	if b.settle(); b.generation().Horizon != 2000 {
+		t.Fatalf("horizon %d, and the next owner bears 2000", b.generation().Horizon)
+	}
+}
+
+func TestNoHorizonIsProposedBetweenTwoWindowEnds(t *testing.T) {
+	b := newBench(t)
+	for i := range b.peers {
+		b.peers[i].Told[b.job.ID].Floor = 9000
+	}
+	for _, step := range [][2]int64{{1200, 1200}, {1999, 1200}, {2000, 2000}} {
+		b.floor = step[0]
+		b.pass(horizonEvery, 0, 1)
+		if b.settle(); b.generation().Horizon != step[1] {
+			t.Fatalf("with a floor of %d the horizon is %d, want %d", step[0], b.generation().Horizon, step[1])
+		}
 	}
 }
 

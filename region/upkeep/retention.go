@@ -18,7 +18,7 @@ func readClock(g *shard.Generation, members []crdt.RegionID) eventClock {
 	c := eventClock{active: crdt.MaxTime, passed: crdt.MaxTime}
 	for _, origin := range members {
 		for st := range g.Sources(origin) {
-			if g.Plan.Sources()[st.Source.Input].Table || g.Superseded(st.Source) {
+			if g.Plan.Sources()[st.Source.Input].Table || st.Superseded() {
 				continue
 			}
 			watermark := st.Point.Watermark

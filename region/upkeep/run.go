@@ -22,6 +22,7 @@ type Replica interface {
 	Config() *shard.Config
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
+	Changed() <-chan struct{}
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 }
 
@@ -38,7 +39,7 @@ type Options struct {
 	LeaderUptime func() time.Duration
 	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable (default 3 s).
 	UnreachableAfter time.Duration
-	Every            time.Duration    // how often Run looks (default 200 ms)
+	Every            time.Duration    // how often Run looks while the shard changes (default 200 ms)
 	CheckEvery       time.Duration    // how far apart replicas are compared (default 10 s)
 	Now              func() time.Time // default: time.Now
 	Wall             func() time.Time // by which sessions end for good, so it must not be ahead (default: Now)
@@ -75,6 +76,9 @@ func Run(ctx context.Context, o Options) {
 		failures := 0
 		t, e, h := &trimmer{replica: o.Replica}, &expirer{replica: o.Replica}, &hider{replica: o.Replica}
 		for clock.Sleep(ctx, clock.Next(pinRounds*o.Every)) {
+			if changed := o.Replica.Changed(); len(o.Replica.State().Generations()) == 0 && clock.Await(ctx, changed) != nil {
+				return
+			}
 			if err := errors.Join(h.round(ctx), t.round(ctx), e.round(ctx)); err == nil || ctx.Err() != nil {
 				failures = 0
 			} else if failures++; failures%warnEvery == 0 {
@@ -84,7 +88,7 @@ func Run(ctx context.Context, o Options) {
 	})()
 	away := o.LeaderUptime != nil && o.LeaderUptime() < steadyFor
 	last := time.Now().Round(0) // by the wall clock: the runtime's own one stands still while the machine sleeps
-	for pause := time.Duration(0); clock.Sleep(ctx, pause); pause = clock.Next(o.Every) {
+	for r := newRest(o); ctx.Err() == nil; {
 		now := time.Now().Round(0)
 		away = away || now.Sub(last) > o.UnreachableAfter // the process was paused: nobody heard of this region
 		last = now
@@ -95,14 +99,18 @@ func Run(ctx context.Context, o Options) {
 		}
 		if err == nil {
 			o.Peers.Vouch(now, o.UnreachableAfter)
+		}
+		rests := r.look(time.Now())
+		if err == nil {
 			err = runOnce(ctx, o, d, logger)
 		}
-		if err == nil && time.Since(pinned) >= pinRounds*o.Every {
+		if err == nil && !rests && time.Since(pinned) >= pinRounds*o.Every {
 			pinned, err = time.Now(), pin(ctx, o, pins)
 		}
 		if err != nil && ctx.Err() == nil {
 			logger.Debug("upkeep failed", "error", err)
 		}
+		r.pause(ctx, err != nil)
 	}
 }
 
@@ -124,7 +132,7 @@ func forget(ctx context.Context, o Options) error {
 func pin(ctx context.Context, o Options, p *pinner) error {
 	ctx, cancel := context.WithTimeout(ctx, o.UnreachableAfter/2) // or Run would mistake the wait for a pause
 	defer cancel()
-	list, err := p.commands(o.Peers.Peers())
+	list, err := p.commands(o.Peers.Reports())
 	for _, c := range list {
 		if _, err := o.Replica.Propose(ctx, c); err != nil {
 			return err
@@ -135,7 +143,7 @@ func pin(ctx context.Context, o Options, p *pinner) error {
 
 // runOnce looks at the shard and proposes what is to be done.
 func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error {
-	s := &Observation{Peers: o.Peers.Peers(), State: o.Replica.State(), Joining: o.Peers.Joining(),
+	s := &Observation{Peers: o.Peers.Reports(), State: o.Replica.State(), Joining: o.Peers.Joining(),
 		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter)}
 	if o.Registry != nil {
 		s.Registry = o.Registry()

@@ -115,7 +115,7 @@ func (s *sight) relayed(g *shard.Generation, r region) bool {
 // standing returns the sources of a region that do not move.
 func (s *sight) standing(g *shard.Generation, id crdt.RegionID) (list []crdt.Source) {
 	for st := range g.Sources(id) {
-		if !g.Superseded(st.Source) && !s.moved(g, st) {
+		if !st.Superseded() && !s.moved(g, st) {
 			list = append(list, st.Source)
 		}
 	}
@@ -136,7 +136,7 @@ func (s *sight) absent(g *shard.Generation, r region, patience time.Duration) (l
 	for st := range g.Sources(r.Region) {
 		var out bool
 		switch {
-		case g.Superseded(st.Source):
+		case st.Superseded():
 		case lag.exceededBy(g, st):
 			out = true
 		case returned || g.Absence.Has(st.Source):
@@ -198,4 +198,12 @@ func (s *sight) due(limit time.Duration) time.Duration {
 		}
 	}
 	return limit
+}
+
+// rests reports whether time alone changes nothing, for as long as all regions are heard and all logs answer.
+func (s *sight) rests() bool {
+	return s.state == s.earlier && s.now.Sub(s.earlierAt) >= movedWithin &&
+		len(s.away) == 0 && !s.returned && len(s.seen.symptoms) == 0 && len(s.seen.undeclared) == 0 &&
+		lists.All(s.regions, func(r region) bool { return !r.logs.Troubled() }) &&
+		lists.All(s.state.Generations(), func(g *shard.Generation) bool { return g.Absence.Empty() })
 }

@@ -105,7 +105,7 @@ func (s *sight) examine(g *shard.Generation, r region, found map[sourceKey]sympt
 		}
 		return cmp.Or(last, first)
 	}
-	earlier := s.earlier.Generation(g.ID)
+	earlier := s.earlier.Generation(g.ID).Cursor()
 	for st := range g.Sources(r.Region) {
 		was, known := earlier.Point(st.Source)
 		if !known || !counts(g, st) {
@@ -136,7 +136,7 @@ func (s *sight) examine(g *shard.Generation, r region, found map[sourceKey]sympt
 
 // counts reports whether the partial watermark waits for a source.
 func counts(g *shard.Generation, st *shard.SourceState) bool {
-	return !st.Idle && !g.Superseded(st.Source) && !g.Absence.Has(st.Source)
+	return !st.Idle && !st.Superseded() && !g.Absence.Has(st.Source)
 }
 
 // lasts reports whether a symptom has held for a time.

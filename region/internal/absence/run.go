@@ -19,8 +19,10 @@ import (
 )
 
 const (
-	// lookEvery is the longest pause between two looks.
+	// lookEvery is the longest pause between two looks, unless the shard is at rest.
 	lookEvery = 200 * time.Millisecond
+	// restFor is that pause for a shard at rest. It is for what an operator declares, and for a disk that fills.
+	restFor = 2 * time.Second
 	// movedWithin is how long a source counts as moving after a record. It is less than logwatch.Noticed.
 	movedWithin = 2 * time.Second
 	// connectWithin is what a new leader allows for reaching its peers, before their silence counts.
@@ -36,6 +38,7 @@ const (
 type Replica interface {
 	Config() *shard.Config
 	State() *shard.State
+	Changed() <-chan struct{}
 	Room() error
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 }
@@ -46,6 +49,7 @@ type Options struct {
 	First            func() *shard.State // returns this node's state of shard 0
 	Contacts         func() []peer.Contact
 	Peers            func() []peer.View
+	Calm             func() (stirred <-chan struct{}, calm bool) // see peer.Shard.Calm
 	Logs             *logwatch.Watch
 	Flip             func(ctx context.Context, to crdt.RegionID) error
 	UnreachableAfter time.Duration
@@ -73,12 +77,16 @@ func Run(ctx context.Context, o Options) {
 	l := &leader{Options: o, began: time.Now()}
 	successors := make(chan []crdt.RegionID)
 	defer clock.Beside(ctx, func(ctx context.Context) { l.handOver(ctx, successors) })()
-	for pause := lookEvery; rest(ctx, pause); {
+	for sleep(ctx, lookEvery); ctx.Err() == nil; {
 		if o.Replica.State().Format < format.Absence {
+			sleep(ctx, lookEvery)
 			continue
 		}
+		troubled := o.Logs.Troubled()
+		stirred, calm := o.Calm()
 		s := l.look(time.Now())
-		if err := l.act(ctx, s); err != nil && ctx.Err() == nil {
+		err := l.act(ctx, s)
+		if err != nil && ctx.Err() == nil {
 			o.Logger.Debug("could not record which sources are left out", "error", err)
 		}
 		if list := append(s.successors(), l.successorsWithRoom(s)...); len(list) > 0 && s.now.Sub(l.began) >= movedWithin {
@@ -87,17 +95,44 @@ func Run(ctx context.Context, o Options) {
 			default: // a flip is under way
 			}
 		}
-		pause = s.due(clock.Next(lookEvery))
+		if err == nil && calm && s.rests() && o.Replica.Room() == nil {
+			l.rest(ctx, s.state, stirred, troubled)
+		} else {
+			sleep(ctx, s.due(clock.Next(lookEvery)))
+		}
 	}
 }
 
-// rest sleeps for a pause. It returns false when ctx has ended.
-func rest(ctx context.Context, pause time.Duration) bool {
+// rest waits while the shard keeps a state, and nothing is wrong with its peers or with any log.
+func (l *leader) rest(ctx context.Context, st *shard.State, stirred, troubled <-chan struct{}) {
+	changed := l.Replica.Changed()
+	if l.Replica.State() != st {
+		return
+	}
+	select {
+	case <-clock.At(restFor):
+		if _, calm := l.Calm(); calm {
+			return
+		}
+	case <-changed:
+	case <-stirred:
+	case <-troubled:
+	case <-ctx.Done():
+	}
+	last := l.past[len(l.past)-1] // nothing has changed until now, which the next looks would know had there been no rest
+	l.past = l.past[:0]
+	for ago := movedWithin; ago >= 0; ago -= lookEvery {
+		l.past = append(l.past, pastState{time.Now().Add(-ago), last.state, last.ends})
+	}
+	sleep(ctx, inboxWithin) // the process may have been held up
+}
+
+// sleep sleeps for a pause, and a little longer if the process was held up.
+func sleep(ctx context.Context, pause time.Duration) {
 	began := time.Now()
 	if clock.Sleep(ctx, pause) && time.Since(began) > pause+inboxWithin {
 		clock.Sleep(ctx, inboxWithin)
 	}
-	return ctx.Err() == nil
 }
 
 func (l *leader) look(now time.Time) *sight {

@@ -40,6 +40,11 @@ func PartitionOf(s crdt.Source) log.Partition {
 	return log.Partition{Topic: s.Topic, Index: s.Partition}
 }
 
+// Troubled reports whether anything is wrong with the region's logs, or the region goes on without another.
+func (r Report) Troubled() bool {
+	return !r.Down.IsZero() || len(r.Silent) > 0 || r.Unanswered || r.Late || len(r.Without) > 0 || len(r.Away) > 0
+}
+
 // Silence returns for how long a source's log has not answered.
 func (r Report) Silence(now time.Time, s crdt.Source) time.Duration {
 	return age(now, r.Silent[PartitionOf(s)])

@@ -45,6 +45,7 @@ type Watch struct {
 	mu       sync.Mutex
 	reports  map[crdt.RegionID]dated
 	returned time.Time // until when Returned holds
+	troubled clock.Signal
 }
 
 type dated struct {
@@ -76,6 +77,16 @@ func (w *Watch) put(region crdt.RegionID, r Report) {
 		w.reports = map[crdt.RegionID]dated{}
 	}
 	w.reports[region] = dated{r, time.Now()}
+	if r.Troubled() {
+		w.troubled.Send()
+	}
+}
+
+// Troubled returns a channel that is closed with the next Report that is Troubled.
+func (w *Watch) Troubled() <-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.troubled.Next()
 }
 
 // Run asks until ctx ends.

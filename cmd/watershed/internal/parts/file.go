@@ -38,7 +38,7 @@ func (n *Node) followFile(ctx context.Context, env *region.Env) error {
 		Help: "Settings that have changed in the node's configuration file, and take effect at its next start."})
 	env.Registerer.MustRegister(broken, waiting, n.processors.restarts, n.processors.states)
 	hourly := clock.Seldom{Every: time.Hour}
-	for {
+	for first := true; ; first = false {
 		n.processors.prune(liveJobs(env))
 		if !clock.Sleep(ctx, clock.Next(lookEvery)) {
 			return nil
@@ -57,11 +57,14 @@ func (n *Node) followFile(ctx context.Context, env *region.Env) error {
 				env.Logger.Info("changes of the configuration file are in force", "settings", strings.Join(taken, ", "))
 			}
 		}
+		broken.Set(map[bool]float64{true: 1}[n.file.Broken()])
+		if !changed && !first {
+			continue
+		}
 		others := n.inForce.Load().Changes(*n.file.Get())
 		if changed && len(others) > 0 {
 			env.Logger.Warn("settings have changed in the configuration file that need a restart", "settings", strings.Join(others, ", "))
 		}
-		broken.Set(map[bool]float64{true: 1}[n.file.Broken()])
 		waiting.Set(float64(len(others)))
 	}
 }

@@ -1,0 +1,79 @@
+package absence
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/peer"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// runningShard is a rig's shard under Run. Its peers are heard until b falls silent.
+type runningShard struct {
+	*shard.Machine
+
+	mu      sync.Mutex
+	looks   int
+	silent  time.Time // since when b is
+	stirred clock.Signal
+}
+
+func (s *runningShard) Room() error { return nil }
+
+func (s *runningShard) Propose(_ context.Context, c shard.Command) (shard.Result, error) {
+	res, _ := s.Apply(s.State().Index+1, shard.Encode(c)).(shard.Result)
+	return res, nil
+}
+
+func (s *runningShard) contacts() []peer.Contact {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.looks++
+	list := []peer.Contact{{Region: "b", Heard: time.Now(), Connected: true}, {Region: "c", Heard: time.Now(), Connected: true}}
+	if !s.silent.IsZero() {
+		list[0].Heard = s.silent
+	}
+	return list
+}
+
+func (s *runningShard) calm() (<-chan struct{}, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.stirred.Next(), s.silent.IsZero()
+}
+
+func TestAShardAtRestLooksSeldomAndLeavesASilentRegionOutOnTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, partial400)
+		s := &runningShard{Machine: r.machine}
+		defer clock.Beside(t.Context(), func(ctx context.Context) {
+			Run(ctx, Options{Replica: s, First: s.State, Contacts: s.contacts, Calm: s.calm, Logs: new(logwatch.Watch),
+				UnreachableAfter: 3 * time.Second, Logger: hclog.NewNullLogger()})
+		})()
+		time.Sleep(time.Minute + 100*time.Millisecond)
+		s.mu.Lock()
+		if s.looks > 45 {
+			t.Errorf("%d looks in a minute", s.looks)
+		}
+		s.silent = time.Now()
+		s.mu.Unlock()
+
+		time.Sleep(250 * time.Millisecond) // the latest that region/peer tells of it
+		s.mu.Lock()
+		s.stirred.Send()
+		s.mu.Unlock()
+		time.Sleep(150 * time.Millisecond)
+		synctest.Wait()
+		if g := s.State().Generation(r.job.ID); !g.Without(crdt.RegionID("b")) {
+			t.Errorf("after 400 ms of silence, left out are %+v", g.Absence)
+		}
+	})
+}
