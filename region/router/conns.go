@@ -26,13 +26,14 @@ const (
 	ConnWindow   = 16 << 20
 )
 
-// DialOptions are those of every connection between nodes of a deployment: bounded messages, a short back-off, the protocol
-// version, and keepalives that detect a silently lost node. They bypass HTTPS_PROXY, which is meant for the object store.
+// DialOptions are those of every connection between nodes of a deployment: bounded messages, fixed windows, a short back-off, the
+// protocol version, and keepalives that detect a silently lost node. They bypass HTTPS_PROXY, which is meant for the object store.
 func DialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithNoProxy(),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
+		grpc.WithStaticStreamWindowSize(StreamWindow), grpc.WithStaticConnWindowSize(ConnWindow),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: time.Second,
@@ -62,11 +63,10 @@ type Conns struct {
 	}
 }
 
-// NewConns returns an empty set whose connections are made with options, by default DialOptions with fixed windows, which
-// suit the nodes of a region.
+// NewConns returns an empty set whose connections are made with options, by default DialOptions.
 func NewConns(options ...grpc.DialOption) *Conns {
 	if len(options) == 0 {
-		options = append(DialOptions(), grpc.WithStaticStreamWindowSize(StreamWindow), grpc.WithStaticConnWindowSize(ConnWindow))
+		options = DialOptions()
 	}
 	c := &Conns{}
 	c.options = append(slices.Clone(options), grpc.WithContextDialer(c.dial))
