@@ -10,8 +10,8 @@
 
 deployment: rides
 
-# Only a restore can change it: docs/operations/sizing.md. Default: 16
-shards: 16
+# Only a restore can change it: docs/operations/sizing.md. Default: 32, or the number that an earlier run has written
+shards: 32
 
 # The replicas of each shard in a region: 1, 3 or 5. It can be raised later: docs/operations/grow.md. Default: 3, or 1 for a region that
 # began with fewer than three nodes

@@ -117,13 +117,16 @@ func except(all []string, names ...string) []string {
 
 func isHost(s string) bool { return namePattern.MatchString(s) || net.ParseIP(s) != nil }
 
+// defaultShards is for a new deployment whose file names no number. docs/operations/sizing.md gives the reasons.
+const defaultShards = 32
+
 func describe(file string, src []byte) (*description, error) {
 	root, err := config.ReadTree(file, src, "a deployment with its regions")
 	if err != nil {
 		return nil, err
 	}
 	d := &description{reader: strict.Reader{File: file}, root: root}
-	d.Shards = 16
+	d.Shards = defaultShards
 	d.checkTree(root)
 	if !d.allow(root, "the file", config.Fields(d.deploymentFields), []string{"regions"}, shared) || !decode(d, root, &d.deploymentFields) {
 		return nil, d.mistakes()

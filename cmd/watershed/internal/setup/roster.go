@@ -57,6 +57,9 @@ func (b *builder) identify(removed []string) error {
 		b.fail(b.root, "deployment", "that name, or another --out", "%s holds the deployment %s", b.Dir, b.roster.Deployment)
 		return b.mistakes()
 	}
+	if member(b.root, "shards") == nil { // the default of the first run, which may have been another
+		b.Shards = b.roster.Shards
+	}
 	splits := member(member(b.withData()[0].tree, "checkpoints"), "split") != nil
 	if b.Shards != b.roster.Shards && !splits {
 		b.fail(b.root, "shards", b.orAnew("the same, or a restore as in docs/operations/more-shards.md"), "shards is %d, and was %d", b.Shards, b.roster.Shards)

@@ -198,12 +198,23 @@ func TestNamesAndNumbersAreGivenOnce(t *testing.T) {
 	}
 }
 
+func TestOnlyANewDeploymentGetsTheDefaultNumberOfShards(t *testing.T) {
+	t.Parallel()
+	fresh, existing := newDesk(t), newDesk(t)
+	fresh.run("shards: 32", "")
+	existing.run("shards: 32", "shards: 16")
+	existing.run("shards: 16", "")
+	if a, b := fresh.node("us-east-1").Shards, existing.node("us-east-1").Shards; a != defaultShards || b != 16 {
+		t.Errorf("a new deployment has %d shards, and one that had 16 has %d", a, b)
+	}
+}
+
 func TestWhatARunningDeploymentCannotFollowIsRefused(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
 	d.run()
 	d.refuses("holds the deployment rides", "deployment: rides", "deployment: fares")
-	d.refuses("shards is 32, and was 16", "shards: 16", "shards: 32")
+	d.refuses("shards is 64, and was 32", "shards: 32", "shards: 64")
 	d.refuses("--removed us-east-2", "us2.", "us9.")
 	d.refuses("--removed tie", "name: tie", "name: arbiter")
 	d.refuses("the id of us3.example.org", "id: us-east-3", "id: third")
