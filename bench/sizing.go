@@ -47,11 +47,13 @@ type bill struct {
 
 // prices are what a deployment is sized by. Times are CPU seconds of a whole region.
 type prices struct {
-	Shard     float64 // for each second, with nothing to do
+	Node      float64 // for each second, with nothing to do
+	Shard     float64 // the same
 	Record    float64
 	Cell      float64
 	Advance   float64
 	PeerCell  float64
+	PeerNode  float64 // for each second that a node exchanges heartbeats and leases with another region
 	PeerShard float64 // for each second that a shard follows another region, beside what it takes from there
 	Link      float64 // bytes of a cell
 	Disk      float64 // bytes of a slot in one replica
@@ -69,13 +71,18 @@ func (s shape) slots() float64 {
 	return float64(s.jobs) * distinct(float64(s.records), float64(s.keys))
 }
 
+// idle returns the cores that a shape takes without events.
+func (p prices) idle(s shape) float64 {
+	if s.peer {
+		return (p.Node+p.PeerNode)*float64(s.nodes) + (p.Shard+p.PeerShard)*float64(s.shards)
+	}
+	return p.Node*float64(s.nodes) + p.Shard*float64(s.shards)
+}
+
 // predict returns what a shape should take. How long a run lasts and how often it flushes depend on the machine, so both are given.
 func (p prices) predict(s shape, wall, advances float64) bill {
 	cells := s.cells(advances)
-	always := p.Shard*float64(s.shards)*wall + p.Advance*advances
-	if s.peer {
-		always += p.PeerShard * float64(s.shards) * wall
-	}
+	always := p.idle(s)*wall + p.Advance*advances
 	if s.peer && s.keys == manyKeys {
 		always += auditShare * float64(s.nodes*runtime.NumCPU()) * max(0, wall-auditAfter.Seconds())
 	}
@@ -83,7 +90,7 @@ func (p prices) predict(s shape, wall, advances float64) bill {
 		link: p.Link * cells, disk: p.Disk * s.slots()}
 }
 
-// pricesOf solves for the prices, given four runs in each of which one of them outweighs the others.
+// pricesOf solves for the prices, given four runs in each of which one of them outweighs the others. All have as many nodes.
 func pricesOf(shapes [4]shape, costs [4]bill) (p prices) {
 	const (
 		trickle = iota
@@ -91,7 +98,8 @@ func pricesOf(shapes [4]shape, costs [4]bill) (p prices) {
 		many
 		linked
 	)
-	p.Shard = costs[trickle].idle / float64(shapes[trickle].shards)
+	p.Shard = (costs[trickle].idle - costs[few].idle) / float64(shapes[trickle].shards-shapes[few].shards)
+	p.Node = (costs[few].idle - p.idle(shapes[few])) / float64(shapes[few].nodes)
 	left := func(i int) bill {
 		want := p.predict(shapes[i], costs[i].wall, costs[i].advances)
 		return bill{cpu: costs[i].cpu - want.cpu, peerCPU: costs[i].peerCPU - want.peerCPU}
@@ -101,6 +109,7 @@ func pricesOf(shapes [4]shape, costs [4]bill) (p prices) {
 		p.Advance += left(trickle).cpu / costs[trickle].advances
 		p.Record += left(few).cpu / float64(shapes[few].records)
 		p.Cell += left(many).cpu / cells
+		p.PeerNode += (costs[many].idle - p.idle(shapes[many])) / float64(shapes[many].nodes)
 		p.PeerShard += left(linked).cpu / (float64(shapes[linked].shards) * costs[linked].wall)
 	}
 	p.PeerCell, p.Link, p.Disk = left(many).peerCPU/cells, costs[many].link/cells, costs[many].disk/shapes[many].slots()
@@ -129,9 +138,10 @@ func measureSizing(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("| an idle shard | its link to a region | a record | a cell | an Advance | another region's cell | a cell on the link | a slot on disk |\n|---|---|---|---|---|---|---|---|\n"+
-		"| %.2f ms a second | %.2f ms a second | %.2f µs | %.2f µs | %.2f ms | %.2f µs | %.0f bytes | %.0f bytes |\n\n",
-		p.Shard*1e3, p.PeerShard*1e3, p.Record*1e6, p.Cell*1e6, p.Advance*1e3, p.PeerCell*1e6, p.Link, p.Disk)
+	fmt.Printf("| an idle node | its link to a region | an idle shard | its link | a record | a cell | an Advance | another region's cell | a cell on the link | a slot on disk |\n"+
+		"|---|---|---|---|---|---|---|---|---|---|\n"+
+		"| %.1f ms a second | %.1f ms a second | %.2f ms a second | %.2f ms a second | %.2f µs | %.2f µs | %.2f ms | %.2f µs | %.0f bytes | %.0f bytes |\n\n",
+		p.Node*1e3, p.PeerNode*1e3, p.Shard*1e3, p.PeerShard*1e3, p.Record*1e6, p.Cell*1e6, p.Advance*1e3, p.PeerCell*1e6, p.Link, p.Disk)
 	fmt.Println("| run | figure | predicted | measured | ratio |\n|---|---|---|---|---|")
 	for _, s := range []shape{
 		{name: "keys", nodes: 3, shards: 16, partitions: 64, jobs: 1, keys: manyKeys, records: 3_000_000, trickle: 90 * time.Second, peer: true},
@@ -223,13 +233,10 @@ func (s shape) run(ctx context.Context, watershed, jobs, memory string) (c bill,
 			return c, err
 		}
 	}
-	if s.trickle == 0 {
+	clock.Sleep(ctx, steadySettle)
+	rest, err := d.during(func() error { clock.Sleep(ctx, 8*time.Second); return ctx.Err() })
+	if c.idle = rest.cores(); err == nil && s.trickle == 0 {
 		err = s.produce(ctx, d)
-	} else {
-		clock.Sleep(ctx, 3*time.Second) // for the leaders to settle
-		var rest usage
-		rest, err = d.during(func() error { clock.Sleep(ctx, 5*time.Second); return ctx.Err() })
-		c.idle = rest.cores()
 	}
 	if err != nil {
 		return c, err
