@@ -25,6 +25,9 @@ const (
 	requestBytes = 2 << 20
 	// linger is how long leases wait for those of other shards, to go in one message.
 	linger = time.Millisecond
+	// restingLinger is the same once only leases have travelled for restsAfter. They are renewals then, which nobody waits for, and those
+	// of different nodes arrive a few milliseconds apart.
+	restingLinger, restsAfter = 8 * time.Millisecond, 2 * time.Second
 	// unheard is how long a node may leave a message unanswered before another node is tried.
 	unheard = 600 * time.Millisecond
 	// openWithin is the same for the first message, which may need a new connection.
@@ -123,6 +126,29 @@ func (l *sender) urgent() bool {
 	return len(l.mu.messages) > 0
 }
 
+// gather waits until what is queued should be sent. It returns false when ctx has ended.
+func (l *sender) gather(ctx context.Context, rests bool) bool {
+	if clock.Await(ctx, l.wake) != nil {
+		return false
+	}
+	wait := linger
+	if rests {
+		wait = restingLinger
+	}
+	enough := time.NewTimer(wait)
+	defer enough.Stop()
+	for !l.urgent() {
+		select {
+		case <-l.wake:
+		case <-enough.C:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
 // run keeps a stream open until ctx ends.
 func (l *sender) run(ctx context.Context) {
 	for next := 0; ctx.Err() == nil; next++ {
@@ -192,11 +218,14 @@ func (l *sender) stream(ctx context.Context, address string) error {
 			l.up.Store(true)
 		}
 	})
-	for {
-		if clock.Await(ctx, l.wake) != nil || !l.urgent() && !clock.Sleep(ctx, linger) {
+	for busy := time.Now(); ; {
+		if !l.gather(ctx, time.Since(busy) >= restsAfter) {
 			return context.Cause(ctx)
 		}
 		for x := l.take(); x != nil; x = l.take() {
+			if len(x.Messages) > 0 {
+				busy = time.Now()
+			}
 			if open.Add(1) == 1 {
 				watchdog.Reset(unheard)
 			}
