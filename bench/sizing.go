@@ -235,7 +235,8 @@ func (s shape) run(ctx context.Context, watershed, jobs, memory string) (c bill,
 	}
 	clock.Sleep(ctx, steadySettle)
 	rest, err := d.during(func() error { clock.Sleep(ctx, 8*time.Second); return ctx.Err() })
-	if c.idle = rest.cores(); err == nil && s.trickle == 0 {
+	c.idle = rest.cores()
+	if err == nil && s.trickle == 0 {
 		err = s.produce(ctx, d)
 	}
 	if err != nil {

@@ -64,7 +64,8 @@ func measureSteady(ctx context.Context, args []string) error {
 		return err
 	}
 	var base steadyCost
-	if s.profiles = ""; *baseline != "" {
+	s.profiles = ""
+	if *baseline != "" {
 		if base, err = s.run(ctx, *baseline); err != nil {
 			return fmt.Errorf("baseline: %w", err)
 		}
@@ -123,7 +124,8 @@ func (s steadyLoad) run(ctx context.Context, watershed string) (c steadyCost, er
 	}
 	defer peer.client.Close()
 	clock.Sleep(ctx, steadySettle)
-	if c.idle, err = s.watch(ctx, "idle", s.idle, d, peer); err != nil {
+	c.idle, err = s.watch(ctx, "idle", s.idle, d, peer)
+	if err != nil {
 		return c, err
 	}
 	if s.loaded > 0 {

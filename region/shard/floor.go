@@ -41,6 +41,15 @@ func (g *Generation) HorizonAt(time int64) int64 {
 	return slices.Min(horizons)
 }
 
+// MayDropAt reports whether a higher horizon can change what a generation holds. Fixed windows go only when it passes their ends.
+func (g *Generation) MayDropAt(h int64) bool {
+	w := g.Plan.Last().Window
+	if len(g.Plan.Stages) > 1 || g.Plan.Expires() || w.Kind == keyspace.Session || w.Kind == keyspace.Global {
+		return true
+	}
+	return w.LastEnd(h) > g.Horizon
+}
+
 // stageFloor is Floor for one of the stages that read topics.
 func (s *Snapshot) stageFloor(g *StageView) (int64, error) {
 	base := floorBase(s.Members(s.cfg), g, s.Unreachable, s.unsent(g))

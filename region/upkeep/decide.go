@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer"
@@ -297,21 +296,12 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 			}
 			h = min(h, floor)
 		}
-		if h > g.Horizon && h != crdt.MaxTime && mayDrop(g, h) {
+		if h > g.Horizon && h != crdt.MaxTime && g.MayDropAt(h) {
 			d.horizons[g.ID] = s.Now
 			list = append(list, &shard.Horizon{Generation: g.ID, H: h})
 		}
 	}
 	return list
-}
-
-// mayDrop reports whether a higher horizon can change what a generation holds. Fixed windows go only when it passes their ends.
-func mayDrop(g *shard.Generation, h int64) bool {
-	w := g.Plan.Last().Window
-	if len(g.Plan.Stages) > 1 || g.Plan.Expires() || w.Kind == keyspace.Session || w.Kind == keyspace.Global {
-		return true
-	}
-	return w.LastEnd(h) > g.Horizon
 }
 
 // peersOf returns the peers that hold a copy of a generation: all, or none.

@@ -58,7 +58,7 @@ func TestAShardAtRestLooksSeldomAndLeavesASilentRegionOutOnTime(t *testing.T) {
 			Run(ctx, Options{Replica: s, First: s.State, Contacts: s.contacts, Calm: s.calm, Logs: new(logwatch.Watch),
 				UnreachableAfter: 3 * time.Second, Logger: hclog.NewNullLogger()})
 		})()
-		time.Sleep(time.Minute + 100*time.Millisecond)
+		clock.Sleep(t.Context(), time.Minute+100*time.Millisecond)
 		s.mu.Lock()
 		if s.looks > 45 {
 			t.Errorf("%d looks in a minute", s.looks)
@@ -66,11 +66,11 @@ func TestAShardAtRestLooksSeldomAndLeavesASilentRegionOutOnTime(t *testing.T) {
 		s.silent = time.Now()
 		s.mu.Unlock()
 
-		time.Sleep(250 * time.Millisecond) // the latest that region/peer tells of it
+		clock.Sleep(t.Context(), 250*time.Millisecond) // the latest that region/peer tells of it
 		s.mu.Lock()
 		s.stirred.Send()
 		s.mu.Unlock()
-		time.Sleep(150 * time.Millisecond)
+		clock.Sleep(t.Context(), 150*time.Millisecond)
 		synctest.Wait()
 		if g := s.State().Generation(r.job.ID); !g.Without(crdt.RegionID("b")) {
 			t.Errorf("after 400 ms of silence, left out are %+v", g.Absence)
