@@ -34,6 +34,7 @@ var may = map[string][]string{
 	"internal/lists":    {},
 	"internal/locked":   {},
 	"internal/budget":   {},
+	"internal/income":   {},
 	"internal/borrowed": {},
 	"internal/prefetch": {},
 	"internal/pace":     {},
@@ -279,7 +280,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/locked", "internal/borrowed", "internal/budget", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/locked", "internal/borrowed", "internal/budget", "internal/income", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

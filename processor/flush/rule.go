@@ -2,7 +2,11 @@
 // DESIGN.md gives the reasons.
 package flush
 
-import "time"
+import (
+	"time"
+
+	"github.com/watershed-db/watershed/internal/income"
+)
 
 // MaxWait is the longest that the budget holds a batch back. It stays below the 5 s that a read waits for the records that it names:
 // the demands of other regions don't reach this worker.
@@ -18,8 +22,8 @@ const (
 	advancePrice, rangePrice = 400 * time.Microsecond, 36 * time.Microsecond
 	// recordIncome is what each record that is read adds to the budget: a large load can afford more flushes.
 	recordIncome = 40 * time.Nanosecond
-	// savedFor is how much unused income an account keeps.
-	savedFor = time.Second
+	// narrowWeight is the part of a job with one busy shard, by that of a job with many. Little serves the first in full.
+	narrowWeight = 3
 )
 
 // Account is a part of the budget. Each kind of waiter has its own, so none can starve another.
@@ -40,6 +44,7 @@ var dilution = [accounts]time.Duration{Reads: 8, Watches: 8, Followers: 8, Nobod
 
 // Batch is what the rule knows of a shard's batch.
 type Batch struct {
+	Job     income.Job
 	Flushed time.Time // when the shard's last Advance was sent
 	Ranges  int       // of that Advance
 	News    bool      // it has cells, or moves the shard's time
@@ -58,7 +63,7 @@ type Rule struct {
 	Interval      time.Duration // the deadline of watchers and followers
 	EmptyInterval time.Duration // the deadline of a batch without news
 
-	spent [accounts]time.Time // up to when each account's income is spent
+	accounts [accounts]income.Account
 }
 
 // Due returns when a batch is to be flushed unless an account changes before, and who pays then.
@@ -95,7 +100,7 @@ func (r *Rule) Due(b Batch) (at time.Time, payer Account) {
 // as many times older as it is dearer than the cheapest. So old and cheap batches go first, and no queue is needed.
 func (r *Rule) dueFor(b Batch, a Account, deadline time.Duration) (time.Time, Account) {
 	weight := float64(price(b.Ranges)) / float64(advancePrice)
-	debt := max(r.spent[a].Sub(b.Flushed), 0) // as of Flushed; it falls while the batch ages
+	debt := r.accounts[a].Debt(b.Job, b.Flushed) // as of Flushed; it falls while the batch ages
 	wait := time.Duration(float64(debt) * weight / (1 + weight))
 	if wait >= MaxWait {
 		wait, a = MaxWait, Free
@@ -109,22 +114,18 @@ func (r *Rule) dueFor(b Batch, a Account, deadline time.Duration) (time.Time, Ac
 
 func price(ranges int) time.Duration { return advancePrice + time.Duration(ranges)*rangePrice }
 
-// Pay charges an account for an Advance with so many ranges.
-func (r *Rule) Pay(now time.Time, a Account, ranges int) {
+// Pay charges an account for a job's Advance with so many ranges. busy is how many of the job's shards got news with their last one.
+func (r *Rule) Pay(now time.Time, a Account, job income.Job, busy, ranges int) {
 	if a == Free {
 		return
 	}
-	if saved := now.Add(-savedFor); r.spent[a].Before(saved) {
-		r.spent[a] = saved
-	}
-	r.spent[a] = r.spent[a].Add(price(ranges) * dilution[a])
+	weight := max(narrowWeight/float64(max(busy, 1)), 1)
+	r.accounts[a].Pay(now, income.Payment{Job: job, Weight: weight, Price: price(ranges) * dilution[a], MaxDebt: 2 * MaxWait})
 }
 
-// Earn credits the accounts of watchers and followers for records that were read.
-func (r *Rule) Earn(records int) {
+// Earn credits the accounts of watchers and followers for records that a job has read.
+func (r *Rule) Earn(job income.Job, records int) {
 	for _, a := range [...]Account{Watches, Followers} {
-		if !r.spent[a].IsZero() {
-			r.spent[a] = r.spent[a].Add(-time.Duration(records) * recordIncome * dilution[a])
-		}
+		r.accounts[a].Earn(job, time.Duration(records)*recordIncome*dilution[a])
 	}
 }

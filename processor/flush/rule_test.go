@@ -1,10 +1,13 @@
 package flush
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/watershed-db/watershed/internal/income"
 )
 
 const ms = time.Millisecond
@@ -16,8 +19,9 @@ func newRule() *Rule { return &Rule{Interval: 40 * ms, EmptyInterval: time.Secon
 // busy is a shard whose batch has records again right after each flush.
 type busy struct {
 	Batch
-	flushes int
-	longest time.Duration // between two of them
+	siblings int // other busy shards of its job
+	flushes  int
+	longest  time.Duration // between two of them
 }
 
 func times(n int, b Batch) (out []*busy) {
@@ -34,7 +38,7 @@ func play(r *Rule, shards []*busy, d time.Duration) (paid [accounts]time.Duratio
 		for _, s := range shards {
 			s.longest = max(s.longest, now.Sub(s.Flushed))
 			if at, payer := r.Due(s.Batch); !at.After(now) {
-				r.Pay(now, payer, s.Ranges)
+				r.Pay(now, payer, s.Job, s.siblings+1, s.Ranges)
 				paid[payer] += price(s.Ranges)
 				s.Flushed = now
 				s.flushes++
@@ -55,7 +59,7 @@ func drawBatch(t *rapid.T) Batch {
 func drawRule(t *rapid.T) *Rule {
 	r := newRule()
 	for a := Reads; a < accounts; a++ {
-		r.Pay(epoch, a, rapid.IntRange(0, 50_000).Draw(t, "debt"))
+		r.Pay(epoch, a, income.Job{}, 1, rapid.IntRange(0, 50_000).Draw(t, "debt"))
 	}
 	return r
 }
@@ -69,7 +73,7 @@ func TestAnyLoadStaysWithinTheBudgetAndNoBatchWaitsTooLong(t *testing.T) {
 		const d = 10 * time.Second
 		paid := play(newRule(), shards, d)
 		for a := Reads; a < accounts; a++ {
-			if most := (savedFor+d+MaxWait)/dilution[a] + price(512); paid[a] > most {
+			if most := (time.Second+d+MaxWait)/dilution[a] + price(512); paid[a] > most {
 				t.Fatalf("account %d has paid %v, and earned %v", a, paid[a], most)
 			}
 		}
@@ -149,11 +153,38 @@ func TestACheapBatchGoesMoreOftenThanADearOne(t *testing.T) {
 	}
 }
 
+// jobOf returns the busy shards of a job that another region follows.
+func jobOf(id byte, shards int) []*busy {
+	list := times(shards, Batch{Job: income.Job{id}, Ranges: 32, Followed: true})
+	for _, s := range list {
+		s.siblings = shards - 1
+	}
+	return list
+}
+
+func TestJobsShareAnAccountHoweverManyShardsTheyKeepBusy(t *testing.T) {
+	flushes := func(job []*busy) (n int) {
+		for _, s := range job {
+			n += s.flushes
+		}
+		return n
+	}
+	small, large := jobOf(1, 1), jobOf(2, 64)
+	if play(newRule(), slices.Concat(large, small), time.Minute); flushes(small) < 1400 {
+		t.Errorf("a job that asks for 1500 flushes gets %d, and one of 64 shards %d", flushes(small), flushes(large))
+	}
+	medium, large := jobOf(1, 8), jobOf(2, 32)
+	paid := play(newRule(), slices.Concat(large, medium), time.Minute)
+	if m, l := flushes(medium), flushes(large); 5*m < 4*l || 5*l < 4*m || paid[Followers]*dilution[Followers] > 66*time.Second {
+		t.Errorf("a job of 8 shards gets %d flushes, and one of 32 shards %d, for %v", m, l, paid[Followers])
+	}
+}
+
 func TestRecordsPayForFlushes(t *testing.T) {
 	r, b := newRule(), times(1, Batch{Followed: true})[0].Batch
-	r.Pay(epoch, Followers, 10_000)
+	r.Pay(epoch, Followers, b.Job, 1, 10_000)
 	before, _ := r.Due(b)
-	r.Earn(10_000_000)
+	r.Earn(b.Job, 10_000_000)
 	if after, _ := r.Due(b); before.Sub(epoch) <= r.Interval || after.Sub(epoch) != r.Interval {
 		t.Errorf("due after %v, and after %v with the records", before.Sub(epoch), after.Sub(epoch))
 	}

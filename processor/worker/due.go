@@ -8,6 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/income"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/flush"
 )
 
@@ -64,9 +66,10 @@ func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 func (t *task) payForDue(now time.Time) (due []*target, urgent bool, next time.Time) {
 	w, large := t.f.w, t.largeBatch()
 	followed := w.config.Followed()
+	busy := lists.Count(t.targets, func(to *target) bool { return to.hadNews })
 	w.rule.Lock()
 	defer w.rule.Unlock()
-	w.rule.Earn(t.earned)
+	w.rule.Earn(income.Job(t.f.id), t.earned)
 	t.earned = 0
 	for _, to := range t.ready {
 		b := t.batchOf(to, now)
@@ -78,7 +81,8 @@ func (t *task) payForDue(now time.Time) (due []*target, urgent bool, next time.T
 			}
 			continue
 		}
-		w.rule.Pay(now, payer, t.feed.Ranges(to.shard))
+		to.hadNews = b.News
+		w.rule.Pay(now, payer, b.Job, busy, t.feed.Ranges(to.shard))
 		due, urgent = append(due, to), urgent || to.closes || to.read
 	}
 	return due, urgent, next
@@ -95,6 +99,7 @@ func (w *Worker) due(b flush.Batch) (time.Time, flush.Account) {
 func (t *task) batchOf(to *target, now time.Time) flush.Batch {
 	live := t.live(to)
 	return flush.Batch{
+		Job:     income.Job(t.f.id),
 		Flushed: to.flushed, Ranges: to.ranges, Live: live, News: t.feed.BatchLen(to.shard) > 0 || to.passes || to.idles,
 		Pressing: t.ending != nil || (to.closes && live),
 		Read:     to.read, Watched: t.acts || to.idles || now.Before(to.watched), Followed: to.passes,

@@ -115,6 +115,7 @@ type target struct {
 	flaggedTo  int64                     // the last idleThrough that it was told
 	flaggedAll bool                      // it was told of all task.idleMarks
 	flagging   bool
+	hadNews    bool // its last batch had; see flush.Batch
 }
 
 type stoppedSource struct {

@@ -5,14 +5,14 @@ package beat
 import (
 	"sync"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/income"
 )
 
 const (
 	// commandPrice is how long the budget takes to earn one command on one replica. A node then spends about a third of a core on
 	// commands that only make rows fresher, its own and those of other leaders. It is not measured, or one slow shard would slow every job.
 	commandPrice = time.Millisecond
-	// savedFor is how much unused income the budget keeps, so that bursts cost no time.
-	savedFor = time.Second
 	// maxRest bounds the rest after work that was slow by itself.
 	maxRest = time.Second
 	// cheapest is the number of commands that work takes at least.
@@ -22,7 +22,7 @@ const (
 // Budget is what all feeders and sinks of a node may spend. It is safe for concurrent use. A nil Budget never runs out.
 type Budget struct {
 	mu       sync.Mutex
-	spent    time.Time // up to when the income is spent
+	account  income.Account
 	replicas int
 }
 
@@ -33,34 +33,30 @@ func (b *Budget) SetReplicas(n int) {
 	b.replicas = n
 }
 
-func (b *Budget) pay(now time.Time, commands int) {
+func (b *Budget) pay(now time.Time, job income.Job, commands int) {
 	if b == nil {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if saved := now.Add(-savedFor); b.spent.Before(saved) {
-		b.spent = saved
-	}
-	b.spent = b.spent.Add(time.Duration(commands*max(b.replicas, 1)) * commandPrice)
-	if most := now.Add(2 * maxRest); b.spent.After(most) { // nobody waits for longer, so more debt would only outlast its cause
-		b.spent = most
-	}
+	price := time.Duration(commands*max(b.replicas, 1)) * commandPrice
+	b.account.Pay(now, income.Payment{Job: job, Weight: 1, Price: price, MaxDebt: 2 * maxRest}) // nobody waits for longer
 }
 
-// debt returns for how long after a time the income is spent.
-func (b *Budget) debt(at time.Time) time.Duration {
+// debt returns for how long after a time a job has nothing to spend.
+func (b *Budget) debt(job income.Job, at time.Time) time.Duration {
 	if b == nil {
 		return 0
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return max(b.spent.Sub(at), 0)
+	return b.account.Debt(job, at)
 }
 
-// Pace is the beat of one feeder or sink. Set Budget before the first use. It is not safe for concurrent use.
+// Pace is the beat of one feeder or sink. Set Budget and Job before the first use. It is not safe for concurrent use.
 type Pace struct {
 	Budget *Budget
+	Job    income.Job
 
 	ended    time.Time // the last work
 	took     time.Duration
@@ -71,16 +67,16 @@ type Pace struct {
 func (p *Pace) Worked(began, ended time.Time, commands int) {
 	p.ended, p.took = ended, ended.Sub(began)
 	p.commands = commands
-	p.Budget.pay(ended, commands)
+	p.Budget.pay(ended, p.Job, commands)
 }
 
 // Next returns when the next work may begin. Work rests for as long as it has taken, so a hot key keeps no core busy.
 //
 // The budget may go into debt for work that has waited as long as the debt lasts, or as many times longer as it is dearer than the
-// cheapest. So cheap jobs get all that they ask for beside a dear one, and no queue is needed.
+// cheapest. So no queue is needed. A job within an equal part of the income has no debt, however many feeders others have.
 func (p *Pace) Next() time.Time {
 	weight := float64(max(p.commands, cheapest)) / cheapest
-	wait := time.Duration(float64(p.Budget.debt(p.ended)) * weight / (1 + weight))
+	wait := time.Duration(float64(p.Budget.debt(p.Job, p.ended)) * weight / (1 + weight))
 	return p.ended.Add(min(max(wait, p.took), maxRest))
 }
 
@@ -88,4 +84,4 @@ func (p *Pace) Next() time.Time {
 const brief = 50 * time.Millisecond
 
 // Free reports whether the next work may begin whenever it is due, even at once.
-func (p *Pace) Free() bool { return p.took <= brief && p.Budget.debt(p.ended) == 0 }
+func (p *Pace) Free() bool { return p.took <= brief && p.Budget.debt(p.Job, p.ended) == 0 }

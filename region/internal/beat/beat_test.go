@@ -3,6 +3,8 @@ package beat
 import (
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/income"
 )
 
 const replicas = 3
@@ -59,6 +61,22 @@ func TestACheapJobGetsAllThatItAsksForBesideADearOne(t *testing.T) {
 	cheap, dear := &worker{commands: cheapest, every: 200 * time.Millisecond}, &worker{commands: 60}
 	if run(time.Minute, cheap, dear); cheap.rounds < 295 {
 		t.Errorf("it has %d of 300 rounds, and the dear one %d", cheap.rounds, dear.rounds)
+	}
+}
+
+func TestAJobWithinItsPartGetsAllBesideOneWithManyFeeders(t *testing.T) {
+	cheap := &worker{Pace: Pace{Job: income.Job{1}}, commands: 4, every: 50 * time.Millisecond}
+	workers := []*worker{cheap}
+	for range 40 {
+		workers = append(workers, &worker{commands: 4})
+	}
+	run(time.Minute, workers...)
+	commands, earned := 0, int(time.Minute/commandPrice)/replicas
+	for _, w := range workers {
+		commands += w.rounds * w.commands
+	}
+	if cheap.rounds != 1200 || commands > earned*11/10 {
+		t.Errorf("it has %d of 1200 rounds, and all take %d commands of a budget of %d", cheap.rounds, commands, earned)
 	}
 }
 
