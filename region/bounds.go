@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/feeding"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
@@ -35,6 +36,10 @@ func (n *Node) openBounds() (err error) {
 	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, n.totalsMemory.Refused)
 	n.viewMemory = limit.New("view_bytes", "bytes", int64(c.ViewMemory()), queueWait)
 	n.bounds.Mention("view_bytes", n.viewMemory.Most, n.viewMemory.Used, n.viewMemory.Refused)
+	n.batchMemory = limit.New("batch_bytes", "bytes", int64(c.BatchMemory()), queueWait)
+	n.bounds.Mention("batch_bytes", n.batchMemory.Most, n.batchMemory.Used, n.batchMemory.Refused)
+	n.feedMemory = feeding.NewMemory(int64(c.FeedMemory()), n.batchMemory)
+	n.bounds.Mention("feed_bytes", n.feedMemory.Most, n.feedMemory.Used, n.feedMemory.Waits)
 	n.openReaders()
 	stat := n.o.StatFS
 	if stat == nil {

@@ -126,7 +126,7 @@ func TestBoundsAreShownAndHold(t *testing.T) {
 	for _, name := range []string{
 		"calls", "region_calls", "scans", "region_reads", "watchers", "peer_streams", "grpc_connections", "http_connections", "sql_connections",
 		"raft_connections", "shard_proposal_bytes", "shard_backlog_bytes", "shard_table_bytes", "peer_queue_bytes", "snapshot_transfers",
-		"peer_window_bytes", "jobs", "whole_watches", "disk_free_bytes", "block_cache_bytes", "totals_bytes", "view_bytes",
+		"peer_window_bytes", "jobs", "whole_watches", "disk_free_bytes", "block_cache_bytes", "totals_bytes", "view_bytes", "feed_bytes", "batch_bytes",
 	} {
 		for _, metric := range []string{"watershed_limit", "watershed_used"} {
 			if !strings.Contains(text, metric+`{name="`+name+`"} `) {

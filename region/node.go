@@ -146,6 +146,8 @@ type Node struct {
 	readers         *limit.Readers
 	totalsMemory    *limit.Limit
 	viewMemory      *limit.Limit
+	batchMemory     *limit.Limit
+	feedMemory      *feeding.Memory
 	readMemory      *limit.Limit
 	host            *group.Host
 	admission       *admission.Node

@@ -76,7 +76,8 @@ func (n *Node) attach(r *replica.Replica) {
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
-	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
+	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Memory: n.feedMemory,
+		Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)

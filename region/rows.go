@@ -34,7 +34,8 @@ func (n *Node) emission(id keyspace.ShardID) *emission.Emission {
 // newEmission returns the sender of a shard's rows, which works while this node leads the shard.
 func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
 	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Scans: n.scans, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
-		AskOwner: n.server.AskOwner, Beginning: n.beginning, Budget: &n.beats, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
+		AskOwner: n.server.AskOwner, Beginning: n.beginning, Budget: &n.beats, BatchMemory: n.batchMemory, CalendarMemory: n.totalsMemory,
+		Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
 }
 
 // beginning implements emission.Config.Beginning. It covers the ids of the topics, since one that was made anew begins at 0 again.

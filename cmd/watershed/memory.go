@@ -20,7 +20,7 @@ func tuneGC(c config.Config) (ballast []byte) {
 	if c.Memory == 0 {
 		return make([]byte, 64<<20)
 	}
-	limit := c.Heap()
+	limit := c.Heap() - c.CodeMemory()
 	if info, ok := debug.ReadBuildInfo(); !ok || !slices.Contains(info.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"}) {
 		limit += c.Databases() // without C, Pebble takes its memory from the heap
 	}

@@ -46,6 +46,12 @@ func (c Config) LogMemory() Size { return c.share(64, 1<<20, 16<<20) }
 // ReadMemory returns how much all reads of rows may hold together.
 func (c Config) ReadMemory() Size { return c.share(8, 16<<20, 2<<30) }
 
+// FeedMemory returns how much the rows may take that are on their way between stages.
+func (c Config) FeedMemory() Size { return c.share(16, 16<<20, 512<<20) }
+
+// BatchMemory returns how much stages and sinks may hold of rows that they can't send yet, or would rather send together.
+func (c Config) BatchMemory() Size { return c.share(16, 16<<20, 1<<30) }
+
 // ViewMemory returns how much the earlier states may hold together, with which stages and sinks compare a shard's present one.
 func (c Config) ViewMemory() Size { return c.share(8, 0, (storeTables+1)*Size(c.Shards)*c.Store.Table) }
 
@@ -62,6 +68,12 @@ func (c Config) Databases() Size {
 
 // Heap returns what Memory leaves for everything but the databases.
 func (c Config) Heap() Size { return c.Memory - programMemory - c.Databases() }
+
+// CodeMemory returns the room for code that a node keeps beyond programMemory. The kernel may map more of the binary than the node uses,
+// and takes that back when memory is short. So a small node, which needs all of its heap, keeps none.
+func (c Config) CodeMemory() Size {
+	return max(min((c.Memory-MinMemory)/8, (c.Heap()-max(minHeap, c.Worker.Memory))/2, 32<<20), 0)
+}
 
 func (k *checker) memory(c Config) {
 	switch {

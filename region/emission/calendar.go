@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
@@ -28,6 +29,7 @@ type calendar struct {
 	waiting heldRows // were not sent
 	partial heldRows // were sent, but not complete
 	bytes   int
+	memory  budget.Reservation
 }
 
 // calendarMark tells the states of an outbox apart. The zero value is that of none.
@@ -56,7 +58,10 @@ type heldRow struct {
 const heldRowSize = 48
 
 // reset empties the calendar for a scan that rebuilds it.
-func (c *calendar) reset() { *c = calendar{limit: crdt.MaxTime} }
+func (c *calendar) reset() {
+	c.memory.Release()
+	*c = calendar{limit: crdt.MaxTime, memory: c.memory}
+}
 
 // covers reports whether the calendar lists all rows that an outbox has yet to release up to a time.
 func (c *calendar) covers(o *outbox.State, upTo int64) bool {
@@ -80,10 +85,13 @@ func (c *calendar) add(row *rows.Row, r outbox.Release) {
 	}
 	heap.Push(list, heldRow{row.Due, min(row.End, outbox.GlobalEnd), bytes.Clone(row.Key)})
 	c.bytes += len(row.Key) + heldRowSize
-	if c.bytes > maxCalendarBytes {
+	for c.bytes > maxCalendarBytes || !c.reserve() {
 		c.shrink()
 	}
 }
+
+// reserve counts the rows against the node's memory, and reports whether there is room. The first bufferStep of them need none.
+func (c *calendar) reserve() bool { return c.memory.Resize(int64(c.bytes / bufferStep * bufferStep)) }
 
 // shrink forgets the later half of the rows.
 func (c *calendar) shrink() {
@@ -110,6 +118,7 @@ func (c *calendar) take(r outbox.Release) (due []heldRow) {
 	for _, row := range due {
 		c.bytes -= len(row.key) + heldRowSize
 	}
+	c.reserve() // less than before
 	byName := func(a, b heldRow) int { return cmp.Or(cmp.Compare(a.end, b.end), bytes.Compare(a.key, b.key)) }
 	slices.SortFunc(due, byName)
 	return slices.CompactFunc(due, func(a, b heldRow) bool { return byName(a, b) == 0 })

@@ -20,6 +20,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/meter"
@@ -54,6 +55,8 @@ type Config struct {
 	Scans   *repair.Scans // of the node; nil: the shard reads Sinks alone
 	Budget  *beat.Budget  // of the node; nil for no bound
 	Others  Others        // nil: there are none
+	// BatchMemory bounds the rows that all outlets gather for a Write, and CalendarMemory their calendars. Nil is no bound.
+	BatchMemory, CalendarMemory budget.Memory
 	// Beginning returns a hash of where the region has begun to read for a generation, or 0 if that is not known. It may be nil.
 	Beginning func(crdt.GenerationID) uint64
 	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.

@@ -2,8 +2,10 @@ package emission
 
 import (
 	"sync"
+	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -12,15 +14,40 @@ type rowBuffer struct {
 	rows   []job.Row
 	keys   []byte       // what rows point into
 	values []crdt.Value // the same
+	size   int
+	memory budget.Reservation // for what exceeds bufferStep
 }
 
+// bufferStep is what a rowBuffer reserves at a time. It may hold that much without asking, so it never waits.
+const bufferStep = 64 << 10
+
 // spareRows are for the next batch of any runner. Touching new memory would cost as much as filling it.
-var spareRows = sync.Pool{New: func() any { return &rowBuffer{rows: make([]job.Row, 0, batchRows)} }}
+var spareRows = sync.Pool{New: func() any { return new(rowBuffer) }}
+
+// newRowBuffer returns an empty buffer, which has to be freed. The memory may be nil.
+func newRowBuffer(memory budget.Memory) *rowBuffer {
+	g := spareRows.Get().(*rowBuffer)
+	g.memory = budget.In(memory)
+	return g
+}
 
 // keep adds a copy of a row.
 func (g *rowBuffer) keep(row job.Row) {
 	row.Key, row.KeyValues, row.Values = keep(&g.keys, row.Key), keep(&g.values, row.KeyValues), keep(&g.values, row.Values)
 	g.rows = append(g.rows, row)
+	g.size += int(unsafe.Sizeof(row)) + len(row.Key) + sizeOfValues(row.KeyValues) + sizeOfValues(row.Values)
+}
+
+func sizeOfValues(values []crdt.Value) (n int) {
+	for _, v := range values {
+		n += int(unsafe.Sizeof(v)) + len(v.Text())
+	}
+	return n
+}
+
+// full reports whether the rows have to be passed on before another is kept.
+func (g *rowBuffer) full() bool {
+	return len(g.rows) >= batchRows || !g.memory.Resize(int64(g.size/bufferStep*bufferStep))
 }
 
 // keep appends a list to a buffer, and returns the copy.
@@ -34,6 +61,8 @@ func (g *rowBuffer) reset() {
 	clear(g.rows)
 	clear(g.values)
 	g.rows, g.keys, g.values = g.rows[:0], g.keys[:0], g.values[:0]
+	g.size = 0
+	g.memory.Release()
 }
 
 // free returns g to spareRows.

@@ -11,7 +11,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/income"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -150,7 +152,8 @@ func termsOf(st *shard.State, g *shard.OutletView) terms {
 func (e *Emission) newRunner(n outletID, job string) *runner {
 	r := &runner{e: e, outletID: n, job: job, volatile: sinks.KindOf(n.sink).Volatile, logger: e.c.Logger.With("sink", n.sink), wake: make(chan struct{}, 1)}
 	r.own.end = crdt.MinTime
-	r.beat.Budget = e.c.Budget
+	r.beat = beat.Pace{Budget: e.c.Budget, Job: income.Job(n.id)}
+	r.calendar.memory = budget.In(e.c.CalendarMemory)
 	r.report.Store(&noReport)
 	return r
 }
@@ -179,6 +182,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 }
 
 func (r *runner) run(ctx context.Context) {
+	defer r.calendar.reset()
 	backoff := clock.Backoff{First: firstPause, Last: maxPause}
 	for ctx.Err() == nil {
 		r.work.SetBlocked(r.waitReason != "")

@@ -96,7 +96,7 @@ func (r *runner) batch(ctx context.Context) error {
 			g.Watermark = min(g.Watermark, g.Outbox.Full)
 		}
 		r.steps.Begin(g.Outbox.Last)
-		w.rowBuffer, w.steps = spareRows.Get().(*rowBuffer), &r.steps
+		w.rowBuffer, w.steps = newRowBuffer(r.e.c.BatchMemory), &r.steps
 		defer w.rowBuffer.free()
 		began := time.Now()
 		r.batchBegan = r.e.now()
@@ -450,7 +450,7 @@ func (w *writer) gather(row job.Row) error {
 	if w.sent == 0 && len(w.rows) == 0 && w.past == nil {
 		w.prefetchCursor()
 	}
-	if w.keep(row); len(w.rows) >= batchRows {
+	if w.keep(row); w.full() {
 		return w.write()
 	}
 	return nil

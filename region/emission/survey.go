@@ -292,7 +292,7 @@ func belowCount(stage *plan.Stage, row *job.Row) bool {
 // addOwn adds the shard's rows, each with the sum that the target would have.
 func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, span job.Span, rules *repair.Rules,
 	entries *repair.Sorter, target emit.Target) error {
-	page := spareRows.Get().(*rowBuffer)
+	page := newRowBuffer(s.r.e.c.BatchMemory)
 	defer page.free()
 	flush := func() error {
 		if len(page.rows) == 0 {
@@ -325,7 +325,7 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Outl
 		case e.Kind == repair.Hidden || target == nil:
 			return entries.Add(&e)
 		}
-		if page.keep(*row); len(page.rows) < batchRows {
+		if page.keep(*row); !page.full() {
 			return nil
 		}
 		return flush()

@@ -42,16 +42,19 @@ func readDeltas(r *registry.Reader, b []byte) []crdt.Delta {
 // byte of a command is copied many times on its way through three Raft logs.
 const minPacked, maxUnpacked = 16 << 10, 32 << 20
 
-// sparePlain has memory for slots that are yet to be compressed.
-var sparePlain = sync.Pool{New: func() any { return new([]byte) }}
+// spareBytes has memory for slots while they are compressed.
+var spareBytes = sync.Pool{New: func() any { return new([]byte) }}
 
 // appendPacked ends a command with some bytes, which it compresses if they are many.
 func appendPacked(b, plain []byte) []byte {
 	if len(plain) < minPacked {
 		return append(wire.AppendBool(b, false), plain...)
 	}
-	b = slices.Grow(wire.AppendBool(b, true), s2.MaxEncodedLen(len(plain)))
-	return b[:len(b)+len(s2.Encode(b[len(b):cap(b)], plain))]
+	// Raft's log keeps the command and counts only its length, so the room for the worst case is not part of it.
+	room := spareBytes.Get().(*[]byte)
+	defer spareBytes.Put(room)
+	*room = slices.Grow((*room)[:0], s2.MaxEncodedLen(len(plain)))
+	return append(wire.AppendBool(b, true), s2.Encode((*room)[:cap(*room)], plain)...)
 }
 
 // unpack takes what appendPacked wrote, and lets r go on with the plain bytes.
@@ -107,8 +110,8 @@ func (c *Feed) AppendBody(b []byte) []byte {
 	b = wire.AppendList(b, c.Replace, func(x SlotRange, b []byte) []byte {
 		return wire.AppendBytes(appendVarint(wire.AppendBytes(appendVarint(b, x.From), x.FromKey), x.To), x.ToKey)
 	})
-	plain := sparePlain.Get().(*[]byte)
-	defer sparePlain.Put(plain)
+	plain := spareBytes.Get().(*[]byte)
+	defer spareBytes.Put(plain)
 	*plain = appendDeltas(wire.AppendBytes((*plain)[:0], appendDeltas(nil, c.Subtract)), c.Deltas)
 	return appendPacked(b, *plain)
 }

@@ -84,7 +84,7 @@ func (r *round) compare(past shard.Past, marks []rows.ChangeMark) error {
 }
 
 func (r *round) room() error {
-	if r.relay.Size() > r.limits.held {
+	if !r.mayHold(r.relay.Size()) {
 		return errTooMany
 	}
 	return nil

@@ -55,6 +55,9 @@ func (e *Feeding) sight(id feederID, g *shard.OutletView, part stall.Part) stall
 		return s
 	}
 	s.Steps, s.Pace = f.steps.Total(), max(s.Pace, time.Duration(f.rest.Load()))
+	if f.turn.waiting.Load() {
+		s.Cause = "it waits for memory that other stages' rows take"
+	}
 	if cause := f.cause.Load(); cause != nil {
 		s.Cause, s.Fails = (*cause).Error(), true
 	}

@@ -15,9 +15,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/income"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -52,6 +54,7 @@ type feeder struct {
 	known    bool     // the targets' cursors are
 	skipped  bool     // the last round has told some shards nothing
 	totals   keptTotals
+	turn     turn
 	sent     atomic.Int64 // Feeds that it has proposed in the present round
 	calm     uint64       // the last index at which it had nothing to pass on
 
@@ -72,7 +75,8 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 	shards, edge := e.c.Replica.Config().Shards, g.Outbox.Feeds
 	name := stageName(g.Stage(g.Edge(edge).To))
 	return &feeder{Feeding: e, feederID: id, edge: edge, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
-		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, e.c.Budget), targets: make([]target, shards),
+		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, beat.Pace{Budget: e.c.Budget, Job: income.Job(id.generation)}),
+		targets: make([]target, shards), turn: turn{of: e.c.Memory, job: id.generation},
 		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Edge(edge).From})}
 }
 
@@ -85,7 +89,8 @@ func (f *feeder) run(ctx context.Context) {
 	}()
 	backoff, worked := clock.Backoff{First: firstPause, Last: maxPause}, time.Now()
 	for ctx.Err() == nil {
-		changed, g := f.c.Replica.Changed(), f.in(f.c.Replica.State())
+		st, changed := f.changes.watch(f.generation)
+		g := f.in(st)
 		if g == nil {
 			return
 		}
@@ -150,6 +155,12 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 	if !f.known || (!rows && !untold) {
 		return 0, f.poll(ctx, g, now)
 	}
+	defer f.turn.end()
+	if rows && f.turn.lacks() && g.Outbox.Pending > fewMarks { // it waits before it holds a view or a page of marks
+		if err := f.takeTurn(ctx); err != nil {
+			return 0, err
+		}
+	}
 	if rows {
 		f.schedule.begun = now()
 	}
@@ -157,6 +168,15 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 		f.known, f.schedule.owed = false, true
 	}
 	return 0, err
+}
+
+// takeTurn waits for the node's memory. That is no stall while the rounds ahead move, unless this feeder's last try has failed.
+func (f *feeder) takeTurn(ctx context.Context) error {
+	return f.turn.take(ctx, func() {
+		if f.cause.Load() == nil {
+			f.steps.Step()
+		}
+	})
 }
 
 // poll asks every shard for its cursor and its floor.
@@ -242,6 +262,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	if err := r.run(); err != nil {
 		return errors.Join(err, snap.Close())
 	}
+	taken = taken.Add(r.waited)
 	f.schedule.fed(now(), r.cost)
 	if g.Plan.Delivers() && rows {
 		f.schedule.beat.Worked(taken, now(), commands+int(f.sent.Load()))

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/region/internal/beat"
@@ -40,6 +41,7 @@ type Config struct {
 	Replica Replica
 	Shards  Shards
 	Budget  *beat.Budget // of the node; nil for no bound
+	Memory  *Memory      // of the node; nil for no bound
 	Logger  hclog.Logger
 	Metrics *Metrics     // nil: counted and not shown
 	Meter   *meter.Meter // nil: no time is measured
@@ -52,6 +54,7 @@ const lookEvery = 50 * time.Millisecond
 type Feeding struct {
 	c       Config
 	limits  limits
+	changes *jobChanges
 	feeders *supervisor.Supervisor[feederID, *feeder]
 }
 
@@ -72,13 +75,16 @@ func New(c Config) *Feeding {
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics(nil)
 	}
-	e := &Feeding{c: c, limits: usualLimits}
+	e := &Feeding{c: c, limits: c.Memory.limits(), changes: &jobChanges{replica: c.Replica, watched: map[crdt.GenerationID]jobWatch{}}}
 	e.feeders = supervisor.New(supervisor.Config[feederID, *feeder]{Changed: c.Replica.Changed, Rest: lookEvery, Wanted: e.wanted, Start: e.start})
 	return e
 }
 
 // Run feeds while this node leads the shard: until ctx ends. It may be called again when it has returned.
-func (e *Feeding) Run(ctx context.Context) { e.feeders.Run(ctx) }
+func (e *Feeding) Run(ctx context.Context) {
+	defer clock.Beside(ctx, e.changes.run)()
+	e.feeders.Run(ctx)
+}
 
 // wanted lists the feeders of all generations.
 func (e *Feeding) wanted() (list []feederID) {

@@ -108,7 +108,7 @@ func (p *pass) shrink() {
 				largest, most = id, size
 			}
 		}
-		if total <= p.limits.held {
+		if p.mayHold(total) {
 			return
 		}
 		middle, ok := middleOf(p.made[largest].deltas)

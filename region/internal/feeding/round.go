@@ -48,6 +48,7 @@ type round struct {
 	skipsEmpty bool       // a shard that is at the last view gets no empty Feed
 	catchesUp  bool       // its rows are of a backlog
 	cost       cost
+	waited     time.Duration       // for turns
 	rows       int                 // that were added
 	read       int                 // these, and those that were withdrawn
 	retraced   []*shard.FeedCursor // by shard: nil, or how far an earlier try was followed; see findHeld
@@ -97,7 +98,8 @@ func (r *round) bringAll(held []shard.FeedCursor) error {
 		r.group = lists.Filter(left, alike)
 		left = slices.DeleteFunc(left, alike)
 		err := r.bring(first)
-		if err = cmp.Or(r.await(), err); err != nil {
+		err = cmp.Or(r.await(), err)
+		if r.turn.end(); err != nil {
 			return err
 		}
 	}
@@ -136,11 +138,11 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 		if err := cmp.Or(r.send(changes), r.await()); err != nil {
 			return err
 		}
-		began := r.now()
+		began := r.workTime()
 		if changes, err = r.replace(); err != nil {
 			return err
 		}
-		took := r.now().Sub(began)
+		took := r.workTime().Sub(began)
 		r.cost.time, r.cost.corrects = r.cost.time+took, r.cost.corrects || compared
 		r.series.replacing.Add(took.Seconds())
 	}
@@ -172,7 +174,7 @@ func (r *round) addWindows(from, to int64) error {
 	if from >= to {
 		return nil
 	}
-	began := r.now()
+	began := r.workTime()
 	err := r.snap.Rows(r.g.StageView, outbox.SpanOf(from, to), func(row *job.Row) error {
 		if err := r.add(row); err != nil {
 			return err
@@ -180,7 +182,7 @@ func (r *round) addWindows(from, to int64) error {
 		return r.flush()
 	})
 	if r.link.from.Kind == keyspace.Session && to-r.link.from.Size <= from { // it has looked at every key that was active a gap ago
-		r.cost.time += r.now().Sub(began)
+		r.cost.time += r.workTime().Sub(began)
 	}
 	return err
 }
@@ -192,14 +194,47 @@ func (r *round) add(row *job.Row) error {
 	return r.progress()
 }
 
-// progress counts a row that was read.
+// progress counts a row that was read. A round that is no longer small waits for its turn.
 func (r *round) progress() error {
 	r.read++
+	if r.turn.lacks() && r.relay.Size() > smallRound {
+		return r.awaitTurn()
+	}
 	if r.read%rowsPerStep != 0 {
 		return nil
 	}
 	r.steps.Step()
+	r.turn.step()
+	if r.relay.Size() <= smallRound { // it may read for long before it sends
+		return cmp.Or(r.ctx.Err(), r.yield())
+	}
 	return r.ctx.Err()
+}
+
+// yield lets another job's round go first, if it is that job's turn. The relay has little.
+func (r *round) yield() error {
+	if !r.turn.isOwed() {
+		return nil
+	}
+	if err := r.await(); err != nil {
+		return err
+	}
+	return r.awaitTurn()
+}
+
+func (r *round) awaitTurn() error {
+	began := r.now()
+	err := r.takeTurn(r.ctx)
+	r.waited += r.now().Sub(began)
+	return err
+}
+
+// workTime is a clock that stands while the round waits for its turn. A feeder rests after work, and not after waiting.
+func (r *round) workTime() time.Time { return r.now().Add(-r.waited) }
+
+// mayHold reports whether the round may keep so many bytes of slots that it can't send yet. Its turn covers the first of them.
+func (r *round) mayHold(bytes int) bool {
+	return bytes <= r.limits.held && r.turn.hold(bytes-2*r.limits.flush)
 }
 
 // flush sends what the relay has gathered, if that is much.
@@ -235,11 +270,23 @@ func (r *round) drain() []change {
 
 // send begins to send changes as chunks. It waits for the ones before, so reading and sending overlap, and memory stays bounded.
 func (r *round) send(changes []change) error {
-	return r.start(changes, false, func(id keyspace.ShardID) bool { return !changes[id].empty() })
+	if err := r.start(changes, false, func(id keyspace.ShardID) bool { return !changes[id].empty() }); err != nil {
+		return err
+	}
+	return r.yield()
 }
 
 // finish begins to send the last changes.
 func (r *round) finish(changes []change, skipsEmpty bool) error {
+	if err := r.await(); err != nil {
+		return err
+	}
+	size := 0
+	for _, c := range changes {
+		size += c.size()
+	}
+	r.relay = nil
+	r.turn.shrink(copies * int64(size)) // others can read while these are committed
 	if r.catchesUp {
 		r.work.Set(meter.Idle)
 		clock.Sleep(r.ctx, finishEvery-time.Duration(r.now().UnixNano())%finishEvery)

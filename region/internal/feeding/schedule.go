@@ -138,8 +138,8 @@ func (s *schedule) eager(g *shard.OutletView, now time.Time) bool {
 	return g.Plan.Delivers() && prompt && s.behind == 0 && s.beat.Free() && !s.rested.After(now)
 }
 
-func newSchedule(shards int, budget *beat.Budget) schedule {
-	return schedule{beat: beat.Pace{Budget: budget}, pace: max(linger, time.Duration(shards*shards)*perCommand), owed: true, polls: firstPoll}
+func newSchedule(shards int, pace beat.Pace) schedule {
+	return schedule{beat: pace, pace: max(linger, time.Duration(shards*shards)*perCommand), owed: true, polls: firstPoll}
 }
 
 // next returns when the feeder has work. With rows that is a round. Otherwise it is a poll, which fetches floors, finds shards that have

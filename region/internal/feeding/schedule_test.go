@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/region/internal/backlog"
+	"github.com/watershed-db/watershed/region/internal/beat"
 )
 
 func TestTheWindowsOfABacklogShareARound(t *testing.T) {
@@ -27,7 +28,7 @@ func TestTheWindowsOfABacklogShareARound(t *testing.T) {
 }
 
 func TestFeedersThatHaveHeardAtAboutTheSameTimePollTogether(t *testing.T) {
-	first, second := newSchedule(8, nil), newSchedule(8, nil)
+	first, second := newSchedule(8, beat.Pace{}), newSchedule(8, beat.Pace{})
 	now := time.Unix(1e9, 0)
 	first.heard(now, true)
 	second.heard(now.Add(linger), true)

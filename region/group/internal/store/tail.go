@@ -6,11 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// tailBytes is what the tail of a shard's log may take, however many shards there are.
+// tailBytes is what the tail of a shard's log may take, however many shards there are, unless the store has little memory.
 const tailBytes = 1 << 20
 
+// smallMemory is the memory of the smallest node's store. All its tails together take that much, and those of a larger store up to four times its own.
+const smallMemory = 4 << 20
+
 // tailLimit bounds the tail of each log. Few shards get large entries, which would otherwise be read back and copied at once.
-func (s *LogStore) tailLimit() int { return max(tailBytes, 4*s.memory/int(s.splits.shards.Load())) }
+func (s *LogStore) tailLimit() int {
+	all := s.memory * min(max(s.memory/smallMemory, 1), 4)
+	return max(min(tailBytes, s.memory/16), all/int(s.splits.shards.Load()))
+}
 
 // tailCache holds the last entries of a log in memory: what was just stored is read at once by the machine, and on a leader for each
 // follower. Nobody changes the data of an entry.
