@@ -124,5 +124,8 @@ func TestAJobStartsAndPausesAlikeInARegionThatHearsOfItLate(t *testing.T) {
 	if said := x.ask(east, "job", "resume", "later", "--rate", "100", "--output", "table"); !slices.Contains(strings.Fields(string(said)), "100") {
 		t.Errorf("resume says %s", said)
 	}
+	if metric(t, d.Regions[east].HTTP[0], `watershed_job_rate_limit{job_name="later"}`) != 100 {
+		t.Error("the metric does not show the limit")
+	}
 	x.awaitAsWhole("later")
 }

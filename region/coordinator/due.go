@@ -39,6 +39,7 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 					if why := stopped(state.Registry(), task); why != "" {
 						s.Cause, s.Fails = "it is stopped: "+why, true
 					}
+					s.Cause = state.Registry().Generation(g.ID).NoteLimit(s.Cause)
 					list = append(list, s)
 				}
 			}

@@ -32,6 +32,7 @@ var (
 	jobAbsent = gauge("watershed_job_absent_sources",
 		"Sources of a region that partial windows leave out: they could not be read, and have not caught up since.", "job_name", "origin")
 	jobDisk    = gauge("watershed_job_disk_bytes", "About what the job's state takes on disk, in the shards that this node leads.", "job_name")
+	jobLimit   = gauge("watershed_job_rate_limit", "Records a second that the job or pipe may read in each region; nothing without a limit.", "job_name")
 	jobPaused  = gauge("watershed_job_paused", "1 while the job or pipe is paused, else 0.", "job_name")
 	jobSlowest = gauge("watershed_job_slowest_source_timestamp_seconds",
 		"Watermark of the source that the job's windows wait for, 0 before it has one; nothing while no source has anything to wait for, or the job is paused.",
@@ -154,20 +155,23 @@ func absent(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	}
 }
 
-// paused exports which jobs and pipes are paused. A generation that is stopped for good waits for nobody.
+// paused exports which jobs and pipes are paused, and their rate limits. A generation that is stopped for good waits for nobody.
 func paused(out chan<- prometheus.Metric, st *shard.State) {
-	byName := map[string]float64{}
+	byName, limits := map[string]float64{}, map[string]int64{}
 	for _, l := range st.Registry().Lineages() {
 		for _, g := range l.Generations {
 			value := 0.0
 			if g.Rate == 0 && !g.StoppedForGood() {
 				value = 1
 			}
-			byName[l.NameOf(g.ID)] = value
+			byName[l.NameOf(g.ID)], limits[l.NameOf(g.ID)] = value, g.Rate
 		}
 	}
 	for name, value := range byName {
 		jobPaused.tell(out, value, name)
+		if limits[name] > 0 {
+			jobLimit.tell(out, float64(limits[name]), name)
+		}
 	}
 }
 

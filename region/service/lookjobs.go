@@ -94,7 +94,7 @@ func (r *Reporter) whyHeld(first *shard.State, id crdt.GenerationID, source crdt
 		return fmt.Sprintf("region %s can't be reached", source.Region)
 	}
 	work := r.o.Coordinator.Status(coordinator.Task{Generation: id, Source: source})
-	return summary.Clip(cmp.Or(work.Stopped, work.Waits))
+	return first.Registry().Generation(id).NoteLimit(summary.Clip(cmp.Or(work.Stopped, work.Waits)))
 }
 
 // addShard adds a shard that the node leads.

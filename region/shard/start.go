@@ -20,6 +20,12 @@ func (s *State) Paused(g *Generation) bool {
 	return ok && part.Rate == 0
 }
 
+// RateLimit returns how many records a second a generation may read in each region, or 0 if it has no limit or is paused.
+func (s *State) RateLimit(g *Generation) int64 {
+	part, _ := s.part(g)
+	return max(part.Rate, 0)
+}
+
 // Started returns a generation's job with the generation's start. Whoever judges its records must use this one.
 func (s *State) Started(g *Generation) *plan.Plan {
 	if part, ok := s.part(g); ok {

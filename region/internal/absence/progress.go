@@ -106,6 +106,7 @@ func (s *sight) examine(g *shard.Generation, r region, found map[sourceKey]sympt
 		return cmp.Or(last, first)
 	}
 	earlier := s.earlier.Generation(g.ID).Cursor()
+	takeTurns := s.state.RateLimit(g) > 0 && anyMoved(s.earlier.Generation(g.ID), g, r.Region)
 	for st := range g.Sources(r.Region) {
 		was, known := earlier.Point(st.Source)
 		if !known || !counts(g, st) {
@@ -117,7 +118,8 @@ func (s *sight) examine(g *shard.Generation, r region, found map[sourceKey]sympt
 		backlog := end - st.Point.Offset
 
 		x := s.seen.symptoms[key]
-		x.standing = since(st.Point.Offset == was.Offset, x.standing, s.earlierAt)
+		waitsItsTurn := takeTurns && (!hasEnd || backlog > 1)
+		x.standing = since(st.Point.Offset == was.Offset && !waitsItsTurn, x.standing, s.earlierAt)
 		x.unknown = since(r.logs.Unanswered || r.logs.Late, x.unknown, s.now)
 		if r.logs.Unanswered { // the link is too slow even for that question
 			x.growing = since(shard.Behind(st.Point.Watermark, g.TimeIn(s.self), logwatch.Noticed.Milliseconds()), x.growing, s.now)
@@ -132,6 +134,26 @@ func (s *sight) examine(g *shard.Generation, r region, found map[sourceKey]sympt
 			found[key] = x
 		}
 	}
+}
+
+// anyMoved reports whether a shard has applied records of a region since an earlier state.
+func anyMoved(earlier, g *shard.Generation, id crdt.RegionID) bool {
+	for st := range g.Sources(id) {
+		if was, known := earlier.Point(st.Source); known && was.Offset != st.Point.Offset {
+			return true
+		}
+	}
+	return false
+}
+
+// longestTurn returns how long a rate limit may keep all of a region's sources standing: each may have a worker of its own.
+func (s *sight) longestTurn(g *shard.Generation, id crdt.RegionID) (d time.Duration) {
+	if limit := s.state.RateLimit(g); limit > 0 {
+		for range g.Sources(id) {
+			d += time.Second / time.Duration(limit)
+		}
+	}
+	return d
 }
 
 // counts reports whether the partial watermark waits for a source.
@@ -152,6 +174,9 @@ func (s *sight) sick(g *shard.Generation, st *shard.SourceState) bool {
 	}
 	id := st.Source.Region
 	patience := s.patience(g, id)
+	if !x.standing.IsZero() {
+		x.standing = x.standing.Add(s.longestTurn(g, id))
+	}
 	unread := s.lasts(x.unread, max(patience-logwatch.Noticed, unreadFor))
 	stands, shrunk := s.lasts(x.standing, max(patience, stuckAfter)), s.lasts(x.shrunk, logwatch.Noticed)
 	if Folds(g.Plan) { // a false alarm changes the order of its events for good, so only signs count that markers can't cause
@@ -172,7 +197,8 @@ func (s *sight) sick(g *shard.Generation, st *shard.SourceState) bool {
 	}
 	interrupted := s.seen.interrupted[originKey{g.ID, id}]
 	abandoned := s.lasts(x.standing, max(patience, movedWithin)) && x.standing.Before(interrupted.Add(settlesWithin))
-	return abandoned || (id != s.self && s.lasts(x.growing, max(patience-logwatch.Noticed, growingFor)))
+	limited := s.state.RateLimit(g) > 0 // then its backlog grows by choice
+	return abandoned || (id != s.self && !limited && s.lasts(x.growing, max(patience-logwatch.Noticed, growingFor)))
 }
 
 // stalling returns the sick sources without which time would go on. If all are sick, or none is behind a healthy one, leaving them

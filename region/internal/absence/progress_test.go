@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 )
 
@@ -134,6 +135,26 @@ func TestNoSourceIsLeftOutThatMakesProgressOrHoldsNothingBack(t *testing.T) {
 			t.Errorf("%s: %+v is left out", name, p.generation().Absence)
 		}
 	}
+}
+
+func TestARateLimitMakesNoSourceSickAndHidesNoFullDisk(t *testing.T) {
+	limited := func() *player {
+		p := newPlayer(t, partial400)
+		l := registry.PlainLineage(p.generation().Plan.Name, p.job.ID)
+		l.SetRate(nil, 4)
+		p.apply(&registry.TellLineages{At: p.job.ID, Lineages: []registry.Lineage{l}})
+		return p
+	}
+	p := limited()
+	if p.play(25*time.Second, healthy().with(10, 2, b0, b1)); p.changed > 0 {
+		t.Errorf("while their backlogs grow, %+v is left out", p.generation().Absence)
+	}
+	p = limited()
+	if p.play(25*time.Second, healthy().with(10, 4, b0).with(10, 0, b1)); p.changed > 0 {
+		t.Errorf("while it waits for its turn, %+v is left out", p.generation().Absence)
+	}
+	p.play(8*time.Second, healthy().with(10, 0, b0, b1))
+	p.expectOut("a full disk", b0, b1)
 }
 
 func TestAShortLossWhoseProducersStayAwayCostsNoMoreThanALongOne(t *testing.T) {

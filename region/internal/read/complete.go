@@ -155,6 +155,8 @@ func (c *completion) look(ctx context.Context) (lacking []*regionEnds, why []str
 			}
 			if g, _ := c.q.lineage.Generation(p.generation); g.Rate == 0 {
 				reason += ", and " + g.Label() + " is paused"
+			} else {
+				reason = g.NoteLimit(reason)
 			}
 			lacking, why = append(lacking, r), append(why, fmt.Sprintf("waiting for region %s: %s", r.region, reason))
 		}

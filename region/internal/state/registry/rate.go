@@ -1,9 +1,24 @@
 package registry
 
-import "github.com/watershed-db/watershed/crdt"
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+)
 
 // Paused reports whether a generation reads nothing.
 func (r *Registry) Paused(id crdt.GenerationID) bool { return r.Generation(id).Rate == 0 }
+
+// NoteLimit adds a generation's rate limit, if it has one, to a reason why it is behind. The reason may be empty.
+func (g Generation) NoteLimit(reason string) string {
+	if g.Rate <= 0 {
+		return reason
+	}
+	if reason != "" {
+		reason += ", and "
+	}
+	return fmt.Sprintf("%sits rate is limited to %d a second", reason, g.Rate)
+}
 
 // Prepared reports whether a job began paused, and nobody has edited its Lineage since. It has read nothing, and waits for the jobs
 // that are applied together with it.
