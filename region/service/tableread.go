@@ -88,10 +88,9 @@ func (s *Server) readTable(ctx context.Context, d table.Def, in *regionv1.ReadTa
 		err = s.reads.AtHolder(id, func(_ router.Node, there *grpc.ClientConn) error { return ask(ctx, there) })
 		return out, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, read.LeaderWithin)
-	defer cancel()
-	err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), func(ctx context.Context, region string) error {
-		if region != s.o.Region {
+	elsewhere := false
+	atOwner := func(ctx context.Context, region string) error {
+		if elsewhere = region != s.o.Region; elsewhere {
 			return s.AtRegion(ctx, region, ask)
 		}
 		return s.ownerError(s.o.Router.AtLeader(ctx, id, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
@@ -103,6 +102,12 @@ func (s *Server) readTable(ctx context.Context, d table.Def, in *regionv1.ReadTa
 			}
 			return err
 		}))
+	}
+	_ = s.o.Router.Patiently(ctx, id, read.LeaderWithin, func(ctx context.Context) error { // it returns err, or nil
+		if err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), atOwner); elsewhere {
+			return nil // whether another region is only busy can't be told from here
+		}
+		return err
 	})
 	return out, err
 }

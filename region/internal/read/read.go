@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	// LeaderWithin bounds the search for a shard's leader.
+	// LeaderWithin bounds the search for a shard's leader. Like SurelyWithin, it grows while the shard is only busy: see Router.Patiently.
 	LeaderWithin = 4 * time.Second
 	// seenWithin bounds the wait for points that a client has seen.
 	seenWithin = 5 * time.Second
@@ -68,9 +68,7 @@ func (s *Server) Find(ctx context.Context, what, name string, look func(*shard.S
 // SyncRegistry returns when this node's replica of shard 0 holds everything that the region acknowledged before the call. If that
 // can't be reached it fails with Unavailable, since this node can't answer the question.
 func (s *Server) SyncRegistry(ctx context.Context, asked string) error {
-	ctx, cancel := context.WithTimeout(ctx, SurelyWithin)
-	defer cancel()
-	if err := s.o.Workflows.Calls.CatchUp(ctx); err != nil {
+	if err := s.o.Router.Patiently(ctx, 0, SurelyWithin, s.o.Workflows.Calls.CatchUp); err != nil {
 		return status.Errorf(codes.Unavailable, "this node can't say %s: %s", asked, status.Convert(s.o.Router.Status(err)).Message())
 	}
 	return nil
@@ -238,9 +236,7 @@ func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, o
 func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) (
 	stream grpc.ServerStreamingClient[regionv1.ReadResponse], first *regionv1.ReadResponse, err error,
 ) {
-	search, cancel := context.WithTimeout(ctx, LeaderWithin)
-	defer cancel()
-	err = s.o.Router.AtLeader(search, id, func(try context.Context, here *replica.Replica, there *grpc.ClientConn) error {
+	ask := func(try context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		stream = nil
 		if here != nil {
 			return s.prepareLinearizable(try, here, q, func() error { return here.Linearizable(try) })
@@ -263,7 +259,8 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 		}
 		context.AfterFunc(ctx, stop)
 		return nil
-	})
+	}
+	err = s.o.Router.Patiently(ctx, id, LeaderWithin, func(search context.Context) error { return s.o.Router.AtLeader(search, id, ask) })
 	return stream, first, err
 }
 
