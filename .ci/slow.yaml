@@ -52,7 +52,7 @@ steps:
 
   - name: e2e-sql
     seconds: 160
-    e2e: [aggregates, differential, nested, numbers, quiettopic, randomframes, run, run_bad, sqlport, tpch]
+    e2e: [aggregates, differential, nested, numbers, quiettopic, randomframes, run, run_bad, sqlport, tpch, tpchmemory]
     paths: [processor/sql, processor/sqljob, processor/rows, region/internal/pgwire]
   - name: e2e-jobs
     seconds: 110
