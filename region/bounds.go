@@ -24,6 +24,12 @@ const connectionWait = time.Second
 // queueWait is the retry delay for another region's leader while too much is queued for other regions.
 const queueWait = 500 * time.Millisecond
 
+// memories are the parts of a node's memory that its shards share.
+type memories struct {
+	readMemory, totalsMemory, viewMemory, batchMemory *limit.Limit
+	feedMemory                                        *feeding.Memory
+}
+
 // openBounds sets up the metrics of the node's bounds, and checks the disk for the first time.
 func (n *Node) openBounds() (err error) {
 	c := n.o.Config

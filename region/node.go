@@ -133,22 +133,18 @@ type Options struct {
 
 // Node is one node of a region.
 type Node struct {
-	o               Options
-	env             *Env
-	metrics         *metrics.Registries
-	commands        *metrics.Commands
-	scrubber        *integrity.Scrubber
-	lock            *os.File
-	cache           *keyspace.Cache
-	merges          *keyspace.MergeBudget
-	bounds          *limit.Set
-	disk            *limit.Disk
-	readers         *limit.Readers
-	totalsMemory    *limit.Limit
-	viewMemory      *limit.Limit
-	batchMemory     *limit.Limit
-	feedMemory      *feeding.Memory
-	readMemory      *limit.Limit
+	o        Options
+	env      *Env
+	metrics  *metrics.Registries
+	commands *metrics.Commands
+	scrubber *integrity.Scrubber
+	lock     *os.File
+	cache    *keyspace.Cache
+	merges   *keyspace.MergeBudget
+	bounds   *limit.Set
+	disk     *limit.Disk
+	readers  *limit.Readers
+	memories
 	host            *group.Host
 	admission       *admission.Node
 	replicas        *replicaset.Set

@@ -172,6 +172,7 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 
 // takeTurn waits for the node's memory. That is no stall while the rounds ahead move, unless this feeder's last try has failed.
 func (f *feeder) takeTurn(ctx context.Context) error {
+	defer f.work.Set(f.work.Set(meter.Blocked))
 	return f.turn.take(ctx, func() {
 		if f.cause.Load() == nil {
 			f.steps.Step()
