@@ -82,6 +82,10 @@ func TestAnExpensiveJobAndItsStageAreFound(t *testing.T) {
 		list := must(t, "job", "list", "--output", "jsonl", "--endpoint", n.GRPC)
 		return pointsAtTheJoin(t, list), string(must(t, "job", "list", "--output", "table", "--endpoint", n.GRPC))
 	})
+	runbook := readProcedure(t, "runbook.md", "A job is expensive", map[string]string{"E": n.GRPC, "JOB": "pairs", "N": "100"})
+	for _, command := range []string{"watershed job list", "watershed job show", "watershed job resume"} {
+		runbook.must(command)
+	}
 	for _, args := range [][]string{{"job", "list"}, {"job", "show", "pairs"}} {
 		said := string(must(t, append(args, "--output", "table", "--endpoint", n.GRPC)...))
 		if t.Log("\n" + said); !strings.Contains(said, "BACKPRESSURE") {
