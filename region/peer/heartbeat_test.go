@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -73,11 +74,16 @@ func (s notedStream) SendMsg(m any) error {
 }
 
 func newNodePair(t *testing.T) *nodePair {
-	p := &nodePair{World: peertest.New(t, peertest.Options{}, "a", "b")}
-	a, b := p.Region("a"), p.Region("b")
+	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j := peertest.NewJob(t, 1, peertest.File())
-	a.Must(j.Add)
-	b.Must(j.Add)
+	w.Region("a").Must(j.Add)
+	w.Region("b").Must(j.Add)
+	return connectNodes(t, w)
+}
+
+func connectNodes(t *testing.T, w *peertest.World) *nodePair {
+	p := &nodePair{World: w}
+	a, b := p.Region("a"), p.Region("b")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -168,4 +174,14 @@ func TestAStuckShardFallsSilentBehindAHealthyNodesHeartbeat(t *testing.T) {
 
 	release()
 	p.awaitHeard(time.Now(), 2)
+}
+
+// A summary of index 0 looks like none, and a shard without jobs has nothing else to send.
+func TestAShardWithoutJobsIsConnectedAfterItsFirstCommand(t *testing.T) {
+	p := connectNodes(t, peertest.New(t, peertest.Options{}, "a", "b"))
+	p.awaitOnlyHeartbeats()
+	p.Region("a").Must(&shard.Raise{Format: format.Succession})
+	p.Await("the shards to be connected", func() bool {
+		return !slices.ContainsFunc(p.pullers, func(s *peer.Shard) bool { return !s.Contacts()[0].Connected })
+	})
 }

@@ -45,6 +45,7 @@ type pullStream struct {
 	tables  tableHead  // as sent
 	lastAt  time.Time  // when summaries were last looked at
 	edition uint64     // of those summaries
+	indexed bool       // one of them had an index above 0
 	heardAt time.Time
 }
 
@@ -187,6 +188,9 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 		}
 		m.Standings, m.StandingsIndex = f.teller.changes(now, all.list), all.index
 		f.edition = all.edition
+		if all.index > 0 && !f.indexed { // a puller waits for that, even if there is no job to tell of
+			f.indexed, f.speaks = true, true
+		}
 		m.TakesShort = f.lastAt.IsZero()
 		f.lastAt = now
 		st := f.shard.o.Replica.State()
