@@ -40,7 +40,7 @@ func TestWhatWaitsForPullersIsBounded(t *testing.T) {
 		return stream
 	}
 	early := func(stream grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.PullResponse]) (n int) {
-		for n < commands/2 {
+		for scanned := false; n < commands/2 || !scanned; { // until then the stream takes and gives room
 			m, err := stream.Recv()
 			if err != nil {
 				t.Fatal(err)
@@ -49,6 +49,7 @@ func TestWhatWaitsForPullersIsBounded(t *testing.T) {
 				t.Fatalf("%d bytes wait, at most %d may", used, most)
 			}
 			n += len(m.Entries)
+			scanned = scanned || m.StandingsIndex > 0
 		}
 		return n
 	}
