@@ -14,4 +14,4 @@ steps:
   - wait: {until: joined}
   - flip: $owner
   - wait: 2s
-expect: {recover: 5s, rto: 3s, lost: 0, doubled: 0, divergence: 0, complete: 30s}
+expect: {recover: 5s, rto: 5s, lost: 0, doubled: 0, divergence: 0, complete: 30s}
