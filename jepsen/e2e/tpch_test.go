@@ -21,7 +21,8 @@ type tpchTable struct {
 	values        string              // a template of JSON. $id is the row's number, and #n a random one below n
 }
 
-// tpchTables returns tables with so many orders. With 1,500 they have the sizes of the scale factor 0.001, but for 20 suppliers.
+// tpchTables returns the tables of TPC-H, sized by the number of orders. 1,500 orders give the row counts of scale factor 0.001,
+// except that there are always 20 suppliers.
 func tpchTables(orders int) []tpchTable {
 	const suppliers, perKey = 20, 4
 	customers, parts, nations := max(orders/10, 60), orders*2/15, max(orders/60, 8)

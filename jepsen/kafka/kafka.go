@@ -154,7 +154,7 @@ func (b *Broker) choosePorts() error {
 	return os.WriteFile(name, fmt.Appendln(nil, b.port, b.control, b.login), 0o644)
 }
 
-// run starts the process and waits until the broker answers. The arguments are Kafka's own.
+// run starts the process and waits until the broker answers.
 func (b *Broker) run(ctx context.Context) error {
 	cmd := exec.Command("bash", filepath.Join(b.scripts, "kafka.sh"), "run", strconv.Itoa(b.port), b.options.DataDir,
 		strconv.Itoa(b.control))

@@ -8,7 +8,7 @@
 #
 # DIR is formatted when it is empty and taken as it is otherwise. The process becomes the broker: SIGTERM stops it
 # cleanly, kill -9 crashes it. The cache is $WATERSHED_KAFKA_CACHE, by default ~/.cache/watershed-kafka. Further
-# server properties come from $KAFKA_PROPERTIES (lines), further JVM options from $KAFKA_JVM. Arguments after the ports go to Kafka.
+# server properties come from $KAFKA_PROPERTIES (lines), further JVM options from $KAFKA_JVM.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -104,7 +104,7 @@ run() {
   format "$port" "$dir" "$controller"
   # shellcheck disable=SC2086 # KAFKA_JVM is a list
   exec java "${small[@]}" "-XX:SharedArchiveFile=$archive" ${KAFKA_JVM:-} -cp "$(classpath)" kafka.Kafka \
-    "$dir/server.properties" "${@:4}"
+    "$dir/server.properties"
 }
 
 # tool fetches the tools' own jar alone: those for topics and ACLs need nothing else that a broker lacks.
