@@ -45,8 +45,8 @@ type Upgradable interface {
 }
 
 var (
-	errReplaying = errors.New("commands that the state holds already are still being replayed")
-	errSkipped   = errors.New("the state holds the command already")
+	errReplaying = errors.New("can't take a Raft snapshot yet: the replica is still replaying log entries that it applied before the restart")
+	errSkipped   = errors.New("Raft log entry skipped: the replica has already applied it")
 )
 
 // checkpointFolder, in a group's folder, holds a checkpoint until a snapshot takes it.
@@ -107,14 +107,14 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	dir := filepath.Join(f.dir, checkpointFolder)
 	if err := f.fs.RemoveAll(dir); err != nil {
-		return nil, fmt.Errorf("clear checkpoint folder: %w", err)
+		return nil, fmt.Errorf("clear the checkpoint directory: %w", err)
 	}
 	index, err := f.machine.Checkpoint(dir)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
 	if applied := f.applied.get(); index != applied {
-		return nil, fmt.Errorf("checkpoint holds index %d, applied is %d", index, applied)
+		return nil, fmt.Errorf("internal error: the checkpoint is at Raft index %d, expected the applied index %d", index, applied)
 	}
 	f.entries.Store(0)
 	f.bytes.Store(0)
@@ -132,7 +132,7 @@ func (f *fsm) Restore(archive io.ReadCloser) error {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	if applied := f.machine.AppliedIndex(); applied != index {
-		return fmt.Errorf("restored state holds index %d, its snapshot said %d", applied, index)
+		return fmt.Errorf("the state restored from a Raft snapshot is at index %d, but the snapshot declares index %d", applied, index)
 	}
 	f.lastSeen, f.skipThrough = index, index
 	f.backlog.applied(index)

@@ -45,7 +45,7 @@ const (
 
 // ErrConfiguration says that a change was made for another configuration than the group has, or makes no sense for it.
 // Nothing was changed.
-var ErrConfiguration = errors.New("the group has different members")
+var ErrConfiguration = errors.New("the Raft membership change does not apply to the group's current members")
 
 // configurations remembers the last configuration that was applied.
 type configurations struct {
@@ -114,7 +114,7 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 		return fmt.Errorf("shard %d: %w", g.shard, err)
 	}
 	if what == Remove && id == g.host.cfg.NodeID {
-		return fmt.Errorf("shard %d: %w: a leader does not remove itself", g.shard, ErrConfiguration)
+		return fmt.Errorf("shard %d: %w: the leader can't remove itself, and must transfer leadership first", g.shard, ErrConfiguration)
 	}
 	if seat, ok := now.Seat(id); ok {
 		address = seat.Address
@@ -126,7 +126,7 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 		err := g.await(ctx, func() raft.Future {
 			return g.raft.AddNonvoter(raft.ServerID(moved.ID), raft.ServerAddress(moved.Address), index, timeout)
 		})
-		return cmp.Or(g.proposeError(err), fmt.Errorf("shard %d: %w: %s has got its new address first", g.shard, ErrConfiguration, moved.ID))
+		return cmp.Or(g.proposeError(err), fmt.Errorf("shard %d: %w: the address was still registered to node %s, which has now been updated; try again", g.shard, ErrConfiguration, moved.ID))
 	}
 	server, at := raft.ServerID(id), raft.ServerAddress(address)
 	err = g.await(ctx, func() raft.Future {
@@ -159,7 +159,7 @@ func (m Membership) allows(what Alter, id string, index uint64) error {
 	seat, ok := m.Seat(id)
 	switch {
 	case index == 0 || index != m.Index:
-		return fmt.Errorf("%w: a change for the configuration at %d, it is at %d", ErrConfiguration, index, m.Index)
+		return fmt.Errorf("%w: it was made for the configuration at index %d, and the current one is at index %d", ErrConfiguration, index, m.Index)
 	case what == AddNonvoter && ok, what != AddNonvoter && !ok,
 		what == Promote && seat.Voter, what == Demote && !seat.Voter, what < AddNonvoter || what > Remove:
 		return fmt.Errorf("%w: change %d of %s", ErrConfiguration, what, id)
@@ -180,7 +180,7 @@ func (g *Group) HandTo(ctx context.Context, id string) error {
 	}
 	seat, _ := now.Seat(id)
 	if !seat.Voter {
-		return fmt.Errorf("shard %d: %w: %s has no vote", g.shard, ErrConfiguration, id)
+		return fmt.Errorf("shard %d: %w: node %s is not a voter, so it can't become the leader", g.shard, ErrConfiguration, id)
 	}
 	g.caughtUpFirst([]Member{{ID: id}}, nil)
 	return g.readError(g.await(ctx, func() raft.Future {

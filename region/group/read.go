@@ -43,7 +43,7 @@ func (g *Group) LinearizableFor(ctx context.Context, w Witness) (uint64, error) 
 func (g *Group) WaitApplied(ctx context.Context, index uint64) error {
 	err := g.applied.wait(ctx, index, g.stopped)
 	if err != nil && !errors.Is(err, ErrStopped) {
-		return fmt.Errorf("%w: state is at index %d, not at %d: %w", ErrUnavailable, g.applied.get(), index, err)
+		return fmt.Errorf("%w: the replica has applied Raft index %d, and has not yet reached %d: %w", ErrUnavailable, g.applied.get(), index, err)
 	}
 	return err
 }

@@ -29,13 +29,13 @@ const (
 	rebuildCatchingUp              // it comes from the leader
 )
 
-var errRebuilding = errors.New("the replica is being rebuilt and has no vote yet")
+var errRebuilding = errors.New("the replica is being rebuilt from the leader, and can't vote in Raft elections until that is done")
 
 func readRebuild(s *store.ShardStable) (stage rebuildStage, last uint64, err error) {
 	value, err := s.Get(keyRebuild)
 	switch {
 	case err != nil:
-		return 0, 0, fmt.Errorf("read the progress of a rebuild: %w", err)
+		return 0, 0, fmt.Errorf("read the progress of a replica rebuild: %w", err)
 	case len(value) == 0:
 		return rebuildNone, 0, nil
 	case len(value) != 9 || value[0] > byte(rebuildCatchingUp):
@@ -52,7 +52,7 @@ func writeRebuild(s *store.ShardStable, stage rebuildStage, last uint64) error {
 // state: the next Start takes all of it from the leader. After a crash or an error in between, ResumeRebuild continues.
 func (h *Host) Rebuild(shard uint32, drop func() error) error {
 	if h.Group(shard) != nil {
-		return fmt.Errorf("rebuild shard %d: it runs", shard)
+		return fmt.Errorf("can't rebuild the replica of shard %d while its Raft group is running on this node", shard)
 	}
 	if len(h.addresses.Others(h.cfg.NodeID)) == 0 {
 		return fmt.Errorf("rebuild shard %d: %w", shard, ErrAlone)

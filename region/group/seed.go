@@ -24,7 +24,7 @@ const seedTerm = 1
 func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("seed group of shard %d: %w", shard, err)
+			err = fmt.Errorf("initialize the Raft group of shard %d from existing state: %w", shard, err)
 		}
 	}()
 	if first == nil {

@@ -62,7 +62,7 @@ func spread(n uint64, node string, shard uint32) uint64 {
 // Snapshot makes a snapshot now and truncates the log, except for what is kept for followers and peers.
 func (g *Group) Snapshot() error {
 	if err := g.raft.ReloadConfig(g.reloadable()); err != nil {
-		return fmt.Errorf("set trailing logs: %w", err)
+		return fmt.Errorf("set how many Raft log entries are retained after a snapshot: %w", err)
 	}
 	err := g.raft.Snapshot().Error()
 	switch {
@@ -74,7 +74,7 @@ func (g *Group) Snapshot() error {
 	case errors.Is(err, raft.ErrRaftShutdown):
 		return ErrStopped
 	default:
-		return fmt.Errorf("snapshot of shard %d: %w", g.shard, err)
+		return fmt.Errorf("take a Raft snapshot of shard %d: %w", g.shard, err)
 	}
 }
 

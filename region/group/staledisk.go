@@ -30,8 +30,8 @@ const (
 )
 
 var (
-	errStaleDisk     = errors.New("this node's folder is an old copy: it has no vote")
-	errDiskUnchecked = errors.New("the other node has not yet reported what it knows of this node's folder: no votes until then")
+	errStaleDisk     = errors.New("this node can't vote in Raft elections: its data directory is an outdated copy")
+	errDiskUnchecked = errors.New("this node can't vote in Raft elections yet: it is waiting for the other node to confirm that its data directory is not an outdated copy")
 )
 
 // StartCounter knows how often each node of the region has opened its data folder. Any goroutine may call it.

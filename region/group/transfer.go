@@ -93,7 +93,7 @@ func (g *Group) transferringTo() (transferee Member, ok bool) {
 }
 
 // errNoFollower says that a member does not campaign.
-var errNoFollower = errors.New("it is a candidate already, or leads")
+var errNoFollower = errors.New("this node can't start a Raft election: it is already a candidate or the leader")
 
 // refuseTransfer answers a leader that hands leadership to a member that is not a follower, and returns false for any other
 // call. Raft would accept, but a candidate does nothing then. A member that was told to campaign and lost stays a candidate
@@ -118,7 +118,7 @@ const (
 )
 
 // errTransferring says that this node is transferring its leadership. Nothing was proposed.
-var errTransferring = errors.New("leadership is moving")
+var errTransferring = errors.New("a Raft leadership transfer is in progress: try again")
 
 // awaitLeader returns when a leader is known, or when there was none for leaderWait after a time.
 func (g *Group) awaitLeader(ctx context.Context, from time.Time) {

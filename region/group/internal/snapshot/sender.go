@@ -277,17 +277,17 @@ func readNeed(r io.Reader) (int64, error) {
 func awaitOK(r io.Reader) error {
 	var head [3]byte
 	if _, err := io.ReadFull(r, head[:1]); err != nil {
-		return fmt.Errorf("await a follower's answer: %w", err)
+		return fmt.Errorf("wait for the follower's response to a Raft snapshot: %w", err)
 	}
 	if head[0] == replyOK {
 		return nil
 	}
 	if _, err := io.ReadFull(r, head[1:]); err != nil {
-		return fmt.Errorf("await a follower's answer: %w", err)
+		return fmt.Errorf("wait for the follower's response to a Raft snapshot: %w", err)
 	}
 	why := make([]byte, min(int(binary.BigEndian.Uint16(head[1:])), maxRefusal))
 	if _, err := io.ReadFull(r, why); err != nil {
-		return fmt.Errorf("await a follower's answer: %w", err)
+		return fmt.Errorf("wait for the follower's response to a Raft snapshot: %w", err)
 	}
 	return fmt.Errorf("%w: %q", errSnapshotRefused, why)
 }

@@ -68,16 +68,16 @@ var _ raft.SnapshotStore = (*Store)(nil)
 func Open(fsys vfs.FS, group string) (*Store, error) {
 	s := &Store{fs: fsys, dir: fsys.PathJoin(group, snapshotFolder), incoming: fsys.PathJoin(group, incomingFolder)}
 	if err := fsys.MkdirAll(s.dir, 0o755); err != nil {
-		return nil, fmt.Errorf("open snapshot store: %w", err)
+		return nil, fmt.Errorf("open the Raft snapshot store: %w", err)
 	}
 	names, err := fsys.List(s.dir)
 	if err != nil {
-		return nil, fmt.Errorf("open snapshot store: %w", err)
+		return nil, fmt.Errorf("open the Raft snapshot store: %w", err)
 	}
 	for _, name := range names {
 		if strings.HasPrefix(name, unfinished) {
 			if err := fsys.RemoveAll(fsys.PathJoin(s.dir, name)); err != nil {
-				return nil, fmt.Errorf("open snapshot store: %w", err)
+				return nil, fmt.Errorf("open the Raft snapshot store: %w", err)
 			}
 		}
 	}
@@ -246,7 +246,7 @@ func (s *Store) reap() error {
 func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if version != raft.SnapshotVersionMax {
-		return nil, fmt.Errorf("create snapshot: version %d", version)
+		return nil, fmt.Errorf("create Raft snapshot: unsupported snapshot version %d", version)
 	}
 	id := fmt.Sprintf("%016x-%016x-%016x", term, index, time.Now().UnixNano())
 	sink := &snapshotSink{store: s, dir: s.fs.PathJoin(s.dir, unfinished+id), meta: Meta{
@@ -304,7 +304,7 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	return s.archive.Write(p)
 }
 
-var errNoState = errors.New("snapshot without state")
+var errNoState = errors.New("the Raft snapshot contains no shard state")
 
 // Close makes the snapshot durable and removes older ones.
 func (s *snapshotSink) Close() error {
@@ -317,7 +317,7 @@ func (s *snapshotSink) Close() error {
 	s.ended = true
 	if s.archive != nil {
 		if err := s.store.DiscardIncoming(); err != nil {
-			return fmt.Errorf("clear what came for a snapshot: %w", err)
+			return fmt.Errorf("remove the files received for a Raft snapshot: %w", err)
 		}
 	}
 	return s.store.reap()
@@ -337,7 +337,7 @@ func (s *snapshotSink) finish() error {
 		return fmt.Errorf("%w: %w", errNoState, err)
 	}
 	if s.meta.StateIndex > s.meta.Raft.Index {
-		return fmt.Errorf("%w snapshot: state at index %d, log at %d", codec.ErrCorrupt, s.meta.StateIndex, s.meta.Raft.Index)
+		return fmt.Errorf("%w Raft snapshot: its state is at index %d, beyond the snapshot's log index %d", codec.ErrCorrupt, s.meta.StateIndex, s.meta.Raft.Index)
 	}
 	sizer, size, err := newArchiveReader(fsys, state, s.meta.StateIndex)
 	if err != nil {

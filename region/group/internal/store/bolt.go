@@ -67,7 +67,7 @@ func readBolt(path string, bucket []byte, take func(key, value []byte) error) er
 		return err
 	}
 	if info.Size() > maxBolt {
-		return fmt.Errorf("%w: %d bytes, more than %d", codec.ErrCorrupt, info.Size(), maxBolt)
+		return fmt.Errorf("%w BoltDB file: its size of %d bytes exceeds the limit of %d", codec.ErrCorrupt, info.Size(), maxBolt)
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -90,7 +90,7 @@ func readBoltBytes(b, bucket []byte, take func(key, value []byte) error) error {
 		return f.walkBucket(value, take)
 	})
 	if err == nil && !found {
-		return fmt.Errorf("%w: it holds nothing", codec.ErrCorrupt)
+		return fmt.Errorf("%w BoltDB file: the expected bucket is missing", codec.ErrCorrupt)
 	}
 	return err
 }
@@ -108,7 +108,7 @@ func (f *boltFile) readHeads() error {
 	case err != nil:
 		return err
 	case f.pageSize != size, first != second+1 && second != first+1:
-		return fmt.Errorf("%w: its heads have the numbers %d and %d", codec.ErrCorrupt, first, second)
+		return fmt.Errorf("%w BoltDB file: its two meta pages are inconsistent (transaction ids %d and %d)", codec.ErrCorrupt, first, second)
 	}
 	if first > second {
 		f.root = root
@@ -119,17 +119,17 @@ func (f *boltFile) readHeads() error {
 // readHead takes over the head in the page at an offset, and returns its number.
 func (f *boltFile) readHead(page uint64) (number uint64, err error) {
 	if page+headAt+headSize > uint64(len(f.bytes)) {
-		return 0, fmt.Errorf("%w: it ends at a head: %w", codec.ErrCorrupt, io.ErrUnexpectedEOF)
+		return 0, fmt.Errorf("%w BoltDB file: a meta page is truncated: %w", codec.ErrCorrupt, io.ErrUnexpectedEOF)
 	}
 	head, order := f.bytes[page+headAt:][:headSize], binary.NativeEndian
 	sum := fnv.New64a()
 	sum.Write(head[:headSum])
 	f.pageSize, f.root = uint64(order.Uint32(head[8:])), order.Uint64(head[headRoot:])
 	if order.Uint32(head) != headMagic || f.pageSize < headAt+headSize || f.pageSize > maxPage || sum.Sum64() != order.Uint64(head[headSum:]) {
-		return 0, fmt.Errorf("%w: the head at %d does not match its checksum", codec.ErrCorrupt, page)
+		return 0, fmt.Errorf("%w BoltDB file: the meta page at offset %d is invalid or fails its checksum", codec.ErrCorrupt, page)
 	}
 	if version := order.Uint32(head[4:]); version != headVersion {
-		return 0, fmt.Errorf("%w: a database of version %d, expected %d", codec.ErrCorrupt, version, headVersion)
+		return 0, fmt.Errorf("%w BoltDB file: its format version is %d, expected %d", codec.ErrCorrupt, version, headVersion)
 	}
 	return order.Uint64(head[headNumber:]), nil
 }
@@ -137,11 +137,11 @@ func (f *boltFile) readHead(page uint64) (number uint64, err error) {
 // walkBucket yields the records of a bucket that is stored as value.
 func (f *boltFile) walkBucket(value []byte, take func(key, value []byte) error) error {
 	if len(value) < boltBucketHead {
-		return fmt.Errorf("%w: a bucket of %d bytes", codec.ErrCorrupt, len(value))
+		return fmt.Errorf("%w BoltDB file: a bucket of %d bytes is shorter than its header", codec.ErrCorrupt, len(value))
 	}
 	each := func(flags uint32, key, value []byte) error {
 		if flags != 0 {
-			return fmt.Errorf("%w: record %q has flags %#x", codec.ErrCorrupt, key, flags)
+			return fmt.Errorf("%w BoltDB file: record %q has unexpected flags %#x", codec.ErrCorrupt, key, flags)
 		}
 		return take(key, value)
 	}
@@ -150,7 +150,7 @@ func (f *boltFile) walkBucket(value []byte, take func(key, value []byte) error) 
 	}
 	kind, elements, err := splitPage(value[boltBucketHead:])
 	if err == nil && kind != boltLeaf {
-		err = fmt.Errorf("%w: a bucket of kind %#x", codec.ErrCorrupt, kind)
+		err = fmt.Errorf("%w BoltDB file: an inline bucket has page type %#x, expected a leaf page", codec.ErrCorrupt, kind)
 	}
 	if err != nil {
 		return err
@@ -171,7 +171,7 @@ func (f *boltFile) walk(number uint64, depth int, each func(flags uint32, key, v
 	case kind == boltLeaf:
 		return eachOfLeaf(elements, page[boltPageHead:], each)
 	case kind != boltBranch:
-		return fmt.Errorf("%w: page %d has kind %#x", codec.ErrCorrupt, number, kind)
+		return fmt.Errorf("%w BoltDB file: page %d has type %#x, expected a branch or leaf page", codec.ErrCorrupt, number, kind)
 	}
 	for at := range elements {
 		below := binary.NativeEndian.Uint64(page[boltPageHead+at*boltElement+8:])
@@ -189,17 +189,17 @@ func (f *boltFile) page(number uint64, depth int) ([]byte, error) {
 	case number >= pages:
 		return nil, fmt.Errorf("%w: page %d of %d", codec.ErrCorrupt, number, pages)
 	case f.seen[number], depth > maxBoltDepth:
-		return nil, fmt.Errorf("%w: page %d is in the tree twice", codec.ErrCorrupt, number)
+		return nil, fmt.Errorf("%w BoltDB file: page %d is referenced twice, or is too deep in the tree", codec.ErrCorrupt, number)
 	}
 	f.seen[number] = true
 	page := f.bytes[number*f.pageSize:]
 	order := binary.NativeEndian
 	if own := order.Uint64(page); own != number {
-		return nil, fmt.Errorf("%w: page %d says that it is %d", codec.ErrCorrupt, number, own)
+		return nil, fmt.Errorf("%w BoltDB file: page %d has the id %d in its header", codec.ErrCorrupt, number, own)
 	}
 	more := uint64(order.Uint32(page[12:]))
 	if more >= pages-number {
-		return nil, fmt.Errorf("%w: page %d goes on for %d of %d", codec.ErrCorrupt, number, more, pages)
+		return nil, fmt.Errorf("%w BoltDB file: page %d has %d overflow pages, which run past the file's %d pages", codec.ErrCorrupt, number, more, pages)
 	}
 	return page[:(more+1)*f.pageSize], nil
 }
@@ -207,11 +207,11 @@ func (f *boltFile) page(number uint64, depth int) ([]byte, error) {
 // splitPage returns what a page says of itself, the number of elements being one that there is room for.
 func splitPage(page []byte) (kind, elements int, err error) {
 	if len(page) < boltPageHead {
-		return 0, 0, fmt.Errorf("%w: a page of %d bytes", codec.ErrCorrupt, len(page))
+		return 0, 0, fmt.Errorf("%w BoltDB file: a page of %d bytes is shorter than its header", codec.ErrCorrupt, len(page))
 	}
 	kind, elements = int(binary.NativeEndian.Uint16(page[8:])), int(binary.NativeEndian.Uint16(page[10:]))
 	if room := (len(page) - boltPageHead) / boltElement; elements > room {
-		return 0, 0, fmt.Errorf("%w: %d elements, room for %d", codec.ErrCorrupt, elements, room)
+		return 0, 0, fmt.Errorf("%w BoltDB file: a page declares %d elements, but has room for only %d", codec.ErrCorrupt, elements, room)
 	}
 	return kind, elements, nil
 }
@@ -225,7 +225,7 @@ func eachOfLeaf(elements int, b []byte, each func(flags uint32, key, value []byt
 		middle := begin + uint64(order.Uint32(element[8:]))
 		end := middle + uint64(order.Uint32(element[12:]))
 		if begin < boltElement || end > uint64(len(element)) {
-			return fmt.Errorf("%w: element %d of %d ends at %d of %d", codec.ErrCorrupt, at, elements, end, len(element))
+			return fmt.Errorf("%w BoltDB file: element %d of %d is out of bounds: it ends at byte %d, and %d are available", codec.ErrCorrupt, at, elements, end, len(element))
 		}
 		if err := each(order.Uint32(element), element[begin:middle:middle], element[middle:end:end]); err != nil {
 			return err

@@ -23,7 +23,7 @@ func appendLogKey(dst []byte, shard uint32, index uint64) []byte {
 
 func logIndexOf(key []byte) (uint64, error) {
 	if len(key) != logKeySize {
-		return 0, fmt.Errorf("%w log key: %d bytes", codec.ErrCorrupt, len(key))
+		return 0, fmt.Errorf("%w Raft log key: invalid length of %d bytes", codec.ErrCorrupt, len(key))
 	}
 	return binary.BigEndian.Uint64(key[shardKeySize:]), nil
 }

@@ -74,23 +74,23 @@ func OpenLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog 
 	opts.EventListener = logEvents(logger, dog)
 	there, err := pebble.Peek(dir, files)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("open log store: %w", err)
+		return nil, fmt.Errorf("open the Raft log store: %w", err)
 	}
 	db, err := pebble.Open(dir, opts)
 	if pebble.IsCorruptionError(err) {
-		return nil, fmt.Errorf("open log store: %w: %s: %w", ErrLogDamaged, dir, err)
+		return nil, fmt.Errorf("open the Raft log store: %w: %s: %w", ErrLogDamaged, dir, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open log store: %w", err)
+		return nil, fmt.Errorf("open the Raft log store: %w", err)
 	}
 	if err := checkLogStore(db); err != nil {
-		return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
+		return nil, errors.Join(fmt.Errorf("open the Raft log store: %w", err), db.Close())
 	}
 	if there == nil || there.FormatMajorVersion < pebble.FormatWALSyncChunks {
 		// A new database begins with a WAL of the oldest format, in which everything after a damaged record is treated as a
 		// torn end and dropped. From the next one on the records say how far the file was synced, and damage is an error.
 		if err := db.Flush(); err != nil {
-			return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
+			return nil, errors.Join(fmt.Errorf("open the Raft log store: %w", err), db.Close())
 		}
 	}
 	s := &LogStore{db: db, fs: files, dir: dir, memory: int(memory), splits: splits, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
@@ -106,7 +106,9 @@ func logEvents(logger hclog.Logger, dog *Watchdog) *pebble.EventListener {
 	var writesWait atomic.Bool // for a flush or a compaction
 	return &pebble.EventListener{
 		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
-		BackgroundError: func(err error) { dog.fail(fmt.Errorf("log store background work: %w", err)) },
+		BackgroundError: func(err error) {
+			dog.fail(fmt.Errorf("background flush or compaction of the Raft log store failed: %w", err))
+		},
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
 			dog.fail(fmt.Errorf("%w: %s: %w", ErrLogDamaged, info.Path, info.Details))
 		},
@@ -140,7 +142,7 @@ func (s *LogStore) Close() error {
 		err = errors.Join(err, l.segments.close())
 	}
 	if err != nil {
-		return fmt.Errorf("close log store: %w", err)
+		return fmt.Errorf("close the Raft log store: %w", err)
 	}
 	return nil
 }
@@ -161,7 +163,7 @@ func (s *LogStore) Shard(shard uint32) (*ShardLog, error) {
 	}
 	l := &ShardLog{store: s, shard: shard, segments: segments{fs: s.fs, dir: s.dir, shard: shard}}
 	if err := s.watchdog.read("open log", l.load); err != nil {
-		return nil, fmt.Errorf("open log of shard %d: %w", shard, err)
+		return nil, fmt.Errorf("open the Raft log of shard %d: %w", shard, err)
 	}
 	s.mu.shards[shard] = l
 	s.splits.shards.Add(1)

@@ -42,7 +42,7 @@ func checkLogStore(db *pebble.DB) error {
 
 func checkStored(value []byte) error {
 	if len(value) != 4 {
-		return fmt.Errorf("%w version of the log store: %d bytes", codec.ErrCorrupt, len(value))
+		return fmt.Errorf("%w Raft log store: its version record has %d bytes, expected 4", codec.ErrCorrupt, len(value))
 	}
 	return codec.CheckVersion("log store", int(binary.BigEndian.Uint32(value)), storeVersion)
 }

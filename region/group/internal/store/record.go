@@ -73,7 +73,7 @@ func decodeRecord(value []byte, entry *raft.Log) (place, error) {
 		return place{}, err
 	}
 	if len(value) < placeSize {
-		return place{}, fmt.Errorf("%w log entry: %d bytes", codec.ErrCorrupt, len(value))
+		return place{}, fmt.Errorf("%w Raft log entry: its record of %d bytes is truncated", codec.ErrCorrupt, len(value))
 	}
 	p := place{
 		segment: binary.BigEndian.Uint64(value[1:]), offset: binary.BigEndian.Uint64(value[9:]),
@@ -96,7 +96,7 @@ func appendRecords(batch *pebble.Batch, shard uint32, records []record) error {
 		appendLogKey(op.Key[:0], shard, r.entry.Index)
 		r.put(op.Value)
 		if err := op.Finish(); err != nil {
-			return fmt.Errorf("store log entries: %w", err)
+			return fmt.Errorf("write Raft log entries: %w", err)
 		}
 	}
 	return nil

@@ -15,7 +15,7 @@ func (s *LogStore) Tables() (dir string, names []string, err error) {
 	}
 	levels, err := dbOf(s).SSTables()
 	if err != nil {
-		return "", nil, fmt.Errorf("list tables of the log: %w", err)
+		return "", nil, fmt.Errorf("list the SSTables of the Raft log store: %w", err)
 	}
 	for _, level := range levels {
 		for _, t := range level {

@@ -196,7 +196,7 @@ func (s *segments) read(p place) ([]byte, error) {
 		return nil, err
 	}
 	if size := uint64(info.Size()); p.offset > size || uint64(p.size) > size-p.offset {
-		return nil, fmt.Errorf("%w: %s has %d bytes, and lacks %d at offset %d", ErrLogDamaged, path, size, p.size, p.offset)
+		return nil, fmt.Errorf("%w: segment %s is truncated: it has %d bytes, but an entry needs %d at offset %d", ErrLogDamaged, path, size, p.size, p.offset)
 	}
 	data := make([]byte, p.size)
 	if _, err := file.ReadAt(data, int64(p.offset)); err != nil && !errors.Is(err, io.EOF) {

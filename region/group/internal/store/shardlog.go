@@ -124,7 +124,7 @@ func (l *ShardLog) getStored(index uint64, entry *raft.Log) error {
 		return l.store.watchdog.fail(err)
 	}
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
-		return fmt.Errorf("read log entry %d of shard %d: %w", index, l.shard, err)
+		return fmt.Errorf("read Raft log entry %d of shard %d: %w", index, l.shard, err)
 	}
 	return err
 }
@@ -165,11 +165,11 @@ func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 	last := l.mu.last
 	l.mu.RUnlock()
 	if last != 0 && entries[0].Index != last+1 {
-		return fmt.Errorf("store log entry %d of shard %d: the last one is %d", entries[0].Index, l.shard, last)
+		return fmt.Errorf("internal error: Raft log entry %d of shard %d does not directly follow the last stored entry, %d", entries[0].Index, l.shard, last)
 	}
 	for i, entry := range entries {
 		if entry.Index != entries[0].Index+uint64(i) {
-			return fmt.Errorf("store log entries of shard %d: %d follows %d", l.shard, entry.Index, entries[i-1].Index)
+			return fmt.Errorf("internal error: Raft log entries of shard %d are not consecutive: %d follows %d", l.shard, entry.Index, entries[i-1].Index)
 		}
 	}
 	if err := l.write(entries); err != nil {
@@ -238,7 +238,7 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 		return nil
 	}
 	if low > first && high < last {
-		return fmt.Errorf("delete log entries %d to %d of shard %d: would leave a gap in %d to %d", low, high, l.shard, first, last)
+		return fmt.Errorf("internal error: deleting Raft log entries %d to %d of shard %d would leave a gap in the log, which has entries %d to %d", low, high, l.shard, first, last)
 	}
 	// The bounds move before the entries go, so that no reader mistakes a deleted entry for a hole; a write that fails ends
 	// the process.
@@ -257,7 +257,7 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	l.mu.Unlock()
 	batch := dbOf(l.store).NewBatch()
 	if err := batch.DeleteRange(appendLogKey(nil, l.shard, low), upperBound(l.shard, high), nil); err != nil {
-		return l.store.watchdog.fail(fmt.Errorf("delete log entries: %w", err))
+		return l.store.watchdog.fail(fmt.Errorf("delete Raft log entries: %w", err))
 	}
 	if err := commit(l.store, "delete log entries", batch); err != nil {
 		return err

@@ -60,7 +60,7 @@ var (
 func OpenStableStore(path string, dog *Watchdog) (*StableStore, error) {
 	s := &StableStore{watchdog: dog, records: map[string][]byte{}}
 	if err := s.open(path); err != nil {
-		return nil, fmt.Errorf("open stable store: %w", err)
+		return nil, fmt.Errorf("open the Raft stable store (terms and votes): %w", err)
 	}
 	return s, nil
 }
@@ -127,7 +127,7 @@ func (s *StableStore) load(path string) error {
 		return s.verify(stored)
 	}
 	if stored[string(stableSum)] != nil {
-		return fmt.Errorf("%w: version 1 had no sum of the records", codec.ErrCorrupt)
+		return fmt.Errorf("%w Raft stable store: it is marked as version 1, but has a checksum record that only later versions write", codec.ErrCorrupt)
 	}
 	s.records = stored
 	return nil
@@ -145,7 +145,7 @@ func (s *StableStore) verify(stored map[string][]byte) error {
 	sum := s.records[string(stableSum)]
 	delete(s.records, string(stableSum))
 	if !bytes.Equal(sum, sumOf(s.records)) {
-		return fmt.Errorf("%w: records are missing", codec.ErrCorrupt)
+		return fmt.Errorf("%w Raft stable store: records are missing (the checksum over all records does not match)", codec.ErrCorrupt)
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func withChecksum(key, value []byte) []byte {
 func withoutChecksum(key, stored []byte) ([]byte, error) {
 	n := len(stored) - stableChecksum
 	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != stableCRC(key, stored[:n]) {
-		return nil, fmt.Errorf("%w: record %q does not match its checksum", codec.ErrCorrupt, key)
+		return nil, fmt.Errorf("%w Raft stable store: record %q does not match its checksum", codec.ErrCorrupt, key)
 	}
 	return stored[:n:n], nil
 }
@@ -245,7 +245,7 @@ func (s *StableStore) Close() error {
 		return nil
 	}
 	if err := s.bolt.Close(); err != nil {
-		return fmt.Errorf("close stable store: %w", err)
+		return fmt.Errorf("close the Raft stable store: %w", err)
 	}
 	return nil
 }
@@ -310,7 +310,7 @@ func stableUint64(key []byte, get func(key []byte) ([]byte, error)) (uint64, err
 	case err != nil || len(value) == 0:
 		return 0, err
 	case len(value) != 8:
-		return 0, fmt.Errorf("%w stable value %q: %d bytes", codec.ErrCorrupt, key, len(value))
+		return 0, fmt.Errorf("%w Raft stable store: value %q has %d bytes, expected 8", codec.ErrCorrupt, key, len(value))
 	}
 	return binary.BigEndian.Uint64(value), nil
 }
@@ -323,7 +323,7 @@ func (s *ShardStable) CheckTerm(log *ShardLog) error {
 		return err
 	}
 	if last := log.LastTerm(); last > term {
-		return fmt.Errorf("%w: stable store: the term is %d, the log of shard %d ends in %d", ErrLogDamaged, term, s.shard, last)
+		return fmt.Errorf("%w: the stable store has term %d, but the log of shard %d ends in the later term %d", ErrLogDamaged, term, s.shard, last)
 	}
 	return nil
 }

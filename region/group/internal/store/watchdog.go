@@ -130,7 +130,7 @@ func (w *watchedCall) watchLocked() {
 		runtime.Gosched() // a timer passes the goroutines that wait for a core, and the watched call does not
 		if w.advance(countedOf(step, time.Since(began))) {
 			what := strings.TrimSpace(w.what + " " + w.file)
-			w.watchdog.fail(fmt.Errorf("%s: %w: no answer for %v", what, ErrStalled, w.watchdog.hard))
+			w.watchdog.fail(fmt.Errorf("%s: %w: the operation did not complete within %v", what, ErrStalled, w.watchdog.hard))
 		}
 	})
 }
@@ -188,7 +188,7 @@ func (d *Watchdog) do(what string, write func() error) error {
 	end := d.begin(what)
 	go func() {
 		stack.Grow()
-		err := fmt.Errorf("%s: ended without a result", what) // pebble's Fatalf ends the goroutine
+		err := fmt.Errorf("%s: the storage engine aborted the write with a fatal error; see the node's log", what) // pebble's Fatalf ends the goroutine
 		defer func() {
 			end()
 			done <- err

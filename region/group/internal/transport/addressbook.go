@@ -18,7 +18,7 @@ type AddressBook struct {
 
 var _ raft.ServerAddressProvider = (*AddressBook)(nil)
 
-var errUnknownMember = errors.New("not among the nodes that are known")
+var errUnknownMember = errors.New("the Raft address of the target node is not known")
 
 // NewAddressBook returns an address book that knows no node.
 func NewAddressBook() *AddressBook {

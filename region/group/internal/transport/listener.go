@@ -242,7 +242,7 @@ func (m *Listener) register(s *stream) error {
 		return net.ErrClosed
 	}
 	if m.mu.streams[s.shard] != nil {
-		return fmt.Errorf("shard %d is already served", s.shard)
+		return fmt.Errorf("internal error: shard %d is already registered with the Raft listener", s.shard)
 	}
 	m.mu.streams[s.shard] = s
 	return nil

@@ -85,8 +85,8 @@ func (v prefaceReply) String() string {
 }
 
 var (
-	errPreface        = errors.New("not a valid first frame")
-	errPrefaceVersion = errors.New("another protocol version")
+	errPreface        = errors.New("invalid handshake on the Raft port: the client may not be a Watershed node")
+	errPrefaceVersion = errors.New("the other node uses a different version of the Raft transport protocol")
 )
 
 // appendTo appends the frame. The names must have at most MaxName bytes.
@@ -109,14 +109,14 @@ func (p preface) appendTo(dst []byte) []byte {
 func readPreface(r io.Reader) (preface, error) {
 	var header [prefaceHeader]byte
 	if _, err := io.ReadFull(r, header[:]); err != nil {
-		return preface{}, fmt.Errorf("read first frame: %w", err)
+		return preface{}, fmt.Errorf("read the Raft connection's handshake: %w", err)
 	}
 	kind := slices.Index(prefaceMagics[:], string(header[:4]))
 	if kind < 0 {
 		return preface{}, errPreface
 	}
 	if header[4] != prefaceVersion {
-		return preface{}, fmt.Errorf("%w: it speaks %d, this node %d", errPrefaceVersion, header[4], prefaceVersion)
+		return preface{}, fmt.Errorf("%w: it has version %d, this node has %d", errPrefaceVersion, header[4], prefaceVersion)
 	}
 	size := int(binary.BigEndian.Uint16(header[5:]))
 	if size < 8 || size > maxPrefaceBody {
@@ -124,7 +124,7 @@ func readPreface(r io.Reader) (preface, error) {
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(r, body); err != nil {
-		return preface{}, fmt.Errorf("read first frame: %w", err)
+		return preface{}, fmt.Errorf("read the Raft connection's handshake: %w", err)
 	}
 	sum := crc32.Update(crc32.Checksum(header[:], codec.Castagnoli), codec.Castagnoli, body[:size-4])
 	if sum != binary.BigEndian.Uint32(body[size-4:]) {

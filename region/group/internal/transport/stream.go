@@ -23,7 +23,7 @@ const maxDial = time.Second
 // that ended may not have been found dead yet.
 const maxInbound = 64
 
-var errTooManyInbound = errors.New("a group has too many connections")
+var errTooManyInbound = errors.New("too many inbound connections to one Raft group")
 
 // dialError says that a peer could not be reached, or would not take the connection.
 type dialError struct {
@@ -244,11 +244,11 @@ func (s *stream) sendPreface(conn net.Conn, timeout time.Duration, kind prefaceK
 	self := s.listener.self
 	self.Shard, self.Kind = s.shard, kind
 	if _, err := conn.Write(self.appendTo(nil)); err != nil {
-		return fmt.Errorf("send first frame: %w", err)
+		return fmt.Errorf("send the Raft connection's handshake: %w", err)
 	}
 	var answer [1]byte
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
-		return fmt.Errorf("await answer to the first frame: %w", err)
+		return fmt.Errorf("wait for the response to the Raft connection's handshake: %w", err)
 	}
 	switch v := prefaceReply(answer[0]); v {
 	case accepted:
@@ -256,7 +256,7 @@ func (s *stream) sendPreface(conn net.Conn, timeout time.Duration, kind prefaceK
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {
 			return refusal(v)
 		}
-		return fmt.Errorf("%w: it speaks %d, this node %d", refusal(v), answer[0], prefaceVersion)
+		return fmt.Errorf("%w: it has version %d, this node has %d", refusal(v), answer[0], prefaceVersion)
 	case refusedNode:
 		s.listener.expelled()
 		return refusal(v)

@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
-var errNoAnswer = errors.New("the group does not answer on that node")
+var errNoAnswer = errors.New("the Raft group is not responding on the other node")
 
 // trunk is the end of a trunk that has dialled it.
 type trunk struct {
@@ -112,7 +112,7 @@ func (k *trunk) read() error {
 		delete(k.mu.waiting, answer.id)
 		k.mu.Unlock()
 		if !ok {
-			return fmt.Errorf("%w answer on a trunk: call %d waits for none", codec.ErrCorrupt, answer.id)
+			return fmt.Errorf("%w response on a shared Raft connection: no call with id %d is pending", codec.ErrCorrupt, answer.id)
 		}
 		if call.late.Stop(); answer.none {
 			call.done(trunkAnswer{}, errNoAnswer)

@@ -78,7 +78,7 @@ func (c trunkCall) appendTo(b []byte) []byte {
 	return b
 }
 
-var errBatch = fmt.Errorf("%w batch of a trunk", codec.ErrCorrupt)
+var errBatch = fmt.Errorf("%w batch of Raft messages from another node", codec.ErrCorrupt)
 
 // cutSized splits off bytes that have their length before them.
 func cutSized(b []byte) (first, rest []byte, ok bool) {
