@@ -287,9 +287,9 @@ func (n *Node) Admit(ctx context.Context, r *replica.Replica) error {
 }
 
 var (
-	errStillVoter = errors.New("this node still has a vote, or its leader does not know")
+	errStillVoter = errors.New("this node is still a voter in the Raft group, or the leader has not confirmed that it is not")
 	// ErrDuplicate says that a replica stays out, because a second process runs under this node's name.
-	ErrDuplicate = errors.New("another process answers at this node's address, and has data: this one's configuration may be a copy")
+	ErrDuplicate = errors.New("another process answers at this node's address, and has data: check that two nodes do not use the same configuration")
 )
 
 // hasDuplicate reports whether whoever answers at this node's address is a member of a shard's group. It is asked for replicas that hold

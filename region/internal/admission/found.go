@@ -39,7 +39,7 @@ func (n *Node) Found(ctx context.Context, without []string) (already bool, err e
 	c := n.o.Config
 	for _, name := range without {
 		if _, ok := c.Member(name); !ok || name == c.Region {
-			return false, status.Errorf(codes.InvalidArgument, "there is no other region %.64q", name)
+			return false, status.Errorf(codes.InvalidArgument, "--without names %.64q, which is not one of the deployment's other regions", name)
 		}
 	}
 	if already, err = n.askFounders(ctx, false); already || err != nil {
@@ -54,7 +54,7 @@ func (n *Node) Found(ctx context.Context, without []string) (already bool, err e
 			return false, nil
 		}
 		if !clock.Sleep(ctx, enterEvery) {
-			return false, status.Errorf(codes.DeadlineExceeded, "the nodes of region %s have yet to elect a leader: is their raft port open?", c.Region)
+			return false, status.Errorf(codes.DeadlineExceeded, "the nodes of region %s have not elected a leader yet: check that they can reach each other's raft port", c.Region)
 		}
 	}
 }
@@ -83,10 +83,10 @@ func (n *Node) askFounders(ctx context.Context, permit bool) (founded bool, err 
 	case founded:
 		return true, nil
 	case len(silent) > 0:
-		return false, status.Errorf(codes.Unavailable, "region %s is not founded while a node may have its data: no answer from %s",
+		return false, status.Errorf(codes.Unavailable, "can't bootstrap region %s: a node that does not respond may already have its data; no response from %s",
 			c.Region, strings.Join(silent, ", "))
 	case len(holding) > 0:
-		return false, status.Errorf(codes.Unavailable, "region %s has data already, on %s, and no leader yet", c.Region, strings.Join(holding, ", "))
+		return false, status.Errorf(codes.Unavailable, "region %s already has data (on %s) but no Raft leader yet: wait for the election, and try again", c.Region, strings.Join(holding, ", "))
 	}
 	return false, nil
 }
@@ -96,15 +96,15 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 	c := n.o.Config
 	self, _ := c.Member(c.Region)
 	existed := func(says string) error {
-		return status.Errorf(codes.FailedPrecondition, "region %s has existed as member %d, %s. An empty region under that number would "+
-			"break its promises: restore it under a new one, see docs/operations/restore.md", c.Region, self.Member, says)
+		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. An empty region under that number would "+
+			"break its consistency guarantees: restore it under a new member number, see docs/operations/restore.md", c.Region, self.Member, says)
 	}
 	if n.region.Store != nil {
 		within, cancel := context.WithTimeout(ctx, storeWithin)
 		defer cancel()
 		member, err := checkpoint.LastWriter(within, n.region.Store, c.Region)
 		if err != nil {
-			return status.Errorf(codes.Unavailable, "whether region %s has checkpoints is not known: %v", c.Region, err)
+			return status.Errorf(codes.Unavailable, "can't check whether region %s has checkpoints in the object store: %v", c.Region, err)
 		}
 		if member >= self.Member {
 			return existed(fmt.Sprintf("or later: its checkpoints are of member %d", member))
@@ -117,7 +117,7 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 			return existed("says region " + r.Name)
 		}
 		if err != nil && !slices.Contains(without, r.Name) {
-			unknown = status.Errorf(codes.Unavailable, "region %s can't say whether %s has existed before (%s). Start its nodes, or use "+
+			unknown = status.Errorf(codes.Unavailable, "can't ask region %s whether region %s has existed before (%s). Start its nodes, or use "+
 				"--without %s if the deployment is new", r.Name, c.Region, status.Convert(err).Message(), r.Name)
 		}
 	}

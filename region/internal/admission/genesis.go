@@ -40,7 +40,7 @@ type genesisRegion struct {
 	Witness bool   `json:"witness,omitempty"`
 }
 
-var errNoRegions = errors.New("it names no regions, or not this one")
+var errNoRegions = errors.New("the file with the deployment's initial regions is invalid: it lists no regions, or not this node's region")
 
 // loadGenesis returns what the shards of the node's folder begin with. While the folder has yet to begin, that is what the configuration
 // says, which may still change.

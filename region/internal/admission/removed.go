@@ -15,7 +15,7 @@ import (
 )
 
 // ErrRemoved says that the node was removed from its region.
-var ErrRemoved = errors.New("was removed from the region: its data serves no purpose any more. `watershed node add` takes it back")
+var ErrRemoved = errors.New("was removed from the region, so its data is no longer used: run `watershed node add` to add it again")
 
 // RemovedError is ErrRemoved with what AwaitReturn needs.
 type RemovedError struct {

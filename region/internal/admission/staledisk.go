@@ -82,7 +82,7 @@ func (n *Node) putAsideIfStale(ctx context.Context) error {
 			err = datadir.WriteIdentity(c)
 		}
 		if err != nil {
-			return datadir.Wrap(c.Data, fmt.Errorf("%v, and can't be put aside: %w", ErrStale, err))
+			return datadir.Wrap(c.Data, fmt.Errorf("%v, and can't be moved aside: %w", ErrStale, err))
 		}
 		n.o.Logger.Warn("the data folder was an old copy: what it held is kept aside, and the node gets everything from the others. Delete it "+
 			"when the node is ready", "kept", filepath.Join(c.Data, kept))
@@ -171,7 +171,7 @@ func (n *Node) countStart(ctx context.Context) error {
 		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && leaderSaysStale(ctx, c, n.o.Conns, n.starts.Load()) {
 			return ErrStale
 		}
-		return errors.New("the folder is an old copy, and the others may need this node")
+		return errors.New("this node's data directory is an outdated copy, but is not discarded yet, since the other nodes may need this node for a quorum")
 	}
 	had, _, err := datadir.ReadStarts(c.Data)
 	if err != nil {

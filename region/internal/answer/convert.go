@@ -27,13 +27,13 @@ func KeyValue(v *watershedv1.Value) (crdt.Value, error) {
 		return crdt.Int(k.Int), nil
 	case *watershedv1.Value_Float:
 		if math.IsNaN(k.Float) || math.IsInf(k.Float, 0) {
-			return crdt.Value{}, fmt.Errorf("%v is not a valid value", k.Float)
+			return crdt.Value{}, fmt.Errorf("%v is not a valid key value: a number must be finite", k.Float)
 		}
 		return crdt.Float(k.Float), nil
 	case *watershedv1.Value_Text:
 		return crdt.Text(k.Text), nil
 	default:
-		return crdt.Value{}, errors.New("a key can't hold an integer beyond 64 bits")
+		return crdt.Value{}, errors.New("a key can't contain an integer of more than 64 bits")
 	}
 }
 

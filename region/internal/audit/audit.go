@@ -86,7 +86,7 @@ func (a *Auditor) subjectOf(l registry.Lineage, of registry.Generation) (*subjec
 // subjects returns what a request means.
 func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (out []*subject, err error) {
 	if in.FromMs != nil && in.ToMs != nil && in.GetFromMs() >= in.GetToMs() {
-		return nil, status.Error(codes.InvalidArgument, "no window starts in that time: from must lie before to")
+		return nil, status.Error(codes.InvalidArgument, "the audit's time range is empty: from must be earlier than to")
 	}
 	if err := a.region.Calls.CatchUp(ctx); err != nil {
 		return nil, err
@@ -101,11 +101,11 @@ func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (o
 			continue
 		}
 		if scope := s.spec.Plan.Scope; !scope.RunsIn(a.region.RegionID()) {
-			return nil, status.Errorf(codes.FailedPrecondition, "job %s runs only in %s: ask a node there", l.Job, scope.Where())
+			return nil, status.Errorf(codes.FailedPrecondition, "job %s runs only in %s: connect to a node there", l.Job, scope.Where())
 		}
 		if origin := crdt.RegionID(in.GetOrigin()); origin != "" {
 			if !slices.Contains(s.origins, origin) {
-				return nil, status.Errorf(codes.NotFound, "no region %.64q holds data; `watershed region list` lists the regions", origin)
+				return nil, status.Errorf(codes.NotFound, "there is no region %.64q that stores data; `watershed region list` lists the regions", origin)
 			}
 			s.origins = []crdt.RegionID{origin}
 		}
@@ -113,7 +113,7 @@ func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (o
 		out = append(out, s)
 	}
 	if len(out) == 0 {
-		return nil, status.Errorf(codes.FailedPrecondition, "%s has no cells: it is a pipe, or has not begun yet", in.GetName())
+		return nil, status.Errorf(codes.FailedPrecondition, "%s has no state to audit: it is a pipe, or has not started yet", in.GetName())
 	}
 	return out, nil
 }

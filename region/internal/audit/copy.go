@@ -84,7 +84,7 @@ func begin(try context.Context, cancel context.CancelFunc, open func() error) er
 	inTime := context.AfterFunc(try, cancel)
 	err := open()
 	if !inTime() {
-		err = status.Error(codes.DeadlineExceeded, "no answer in time")
+		err = status.Error(codes.DeadlineExceeded, "timed out waiting for a node to respond to the audit request")
 	}
 	if err != nil {
 		cancel()
@@ -103,7 +103,7 @@ func (a *Auditor) open(ctx context.Context, s source, region crdt.RegionID, p pa
 	return c, nil
 }
 
-var errMalformed = errors.New("a node's answer is malformed")
+var errMalformed = errors.New("a node sent a malformed response to an audit request")
 
 func (c *partCopy) askHead(ctx context.Context, in *peerv1.DigestRequest) error {
 	out, err := c.ask(ctx, in)

@@ -54,7 +54,7 @@ func (a *Auditor) Recount(ctx context.Context, in *watershedv1.AuditRequest, abr
 				case slices.Contains(a.others(), origin):
 					err = a.recountThere(ctx, origin, in, out)
 				default:
-					err = errors.New("its region was removed")
+					err = errors.New("can't recount the records: their region of origin was removed")
 				}
 				if err != nil {
 					out.gap(&watershedv1.AuditGap{Generation: in.GetName(), Origin: string(origin), Against: theLog, Reason: reason(err)})
@@ -89,7 +89,7 @@ func (a *Auditor) recountThere(ctx context.Context, origin crdt.RegionID, in *wa
 		last = m
 	}
 	if !errors.Is(err, io.EOF) || last.GetReport() == nil {
-		return fmt.Errorf("the region does not answer: %w", err)
+		return fmt.Errorf("the records' region of origin does not respond to the recount request: %w", err)
 	}
 	out.merge(last.GetReport())
 	return nil
@@ -97,7 +97,7 @@ func (a *Auditor) recountThere(ctx context.Context, origin crdt.RegionID, in *wa
 
 func (a *Auditor) recountHere(ctx context.Context, subjects []*subject, out *report) error {
 	if a.o.Logs == nil {
-		return errors.New("the node reads no logs")
+		return errors.New("this node can't recount records: it has no access to the input topics")
 	}
 	select {
 	case a.recounting <- struct{}{}:

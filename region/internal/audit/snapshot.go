@@ -28,7 +28,7 @@ const (
 	healthEvery = 100 * time.Millisecond
 )
 
-var errEnded = status.Error(codes.Unavailable, "the replica has ended")
+var errEnded = status.Error(codes.Unavailable, "the shard replica stopped during the audit: try again")
 
 // snapshot answers for one origin's cells, or for those of a later stage, in a replica of this node.
 type snapshot struct {
@@ -49,7 +49,7 @@ type snapshot struct {
 func (a *Auditor) Serve(r *replica.Replica, first *peerv1.DigestRequest,
 	stream grpc.BidiStreamingServer[peerv1.DigestRequest, peerv1.DigestResponse]) error {
 	if len(first.GetGeneration()) != len(crdt.GenerationID{}) {
-		return status.Errorf(codes.InvalidArgument, "a generation of %d bytes", len(first.GetGeneration()))
+		return status.Errorf(codes.InvalidArgument, "invalid audit request: the job generation id has an invalid length of %d bytes", len(first.GetGeneration()))
 	}
 	s, err := a.snapshotOf(r, crdt.GenerationID(first.GetGeneration()), int(first.GetStage()), crdt.RegionID(first.GetOrigin()))
 	if err != nil {
@@ -78,7 +78,7 @@ func (a *Auditor) snapshotOf(r *replica.Replica, id crdt.GenerationID, edge int,
 	s := &snapshot{node: a.region.Node, replica: r, id: id, edge: edge, origin: origin, trail: newTrail(r, id, origin)}
 	held, err := r.Snapshot()
 	if err == nil && (held.Generation(id) == nil || edge > len(held.Generation(id).Plan.Edges())) {
-		err = errors.Join(status.Error(codes.NotFound, "the shard does not hold the job"), held.Close())
+		err = errors.Join(status.Error(codes.NotFound, "the job to audit is not present on this shard"), held.Close())
 	}
 	if err != nil {
 		s.trail.close()
@@ -119,7 +119,7 @@ func (s *snapshot) ask(ctx context.Context, in *peerv1.DigestRequest) (*peerv1.D
 	if in.Meet != nil {
 		var err error
 		if theirs, err = crdt.DecodeFrontier(in.Meet); err != nil {
-			return nil, status.Error(codes.InvalidArgument, "the points can't be decoded")
+			return nil, status.Error(codes.InvalidArgument, "invalid audit request: its partition offsets can't be decoded")
 		}
 		s.meet(ctx, theirs)
 	}

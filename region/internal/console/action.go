@@ -95,7 +95,7 @@ func (a action) perform(v *visit) (view, error) {
 	}
 	shown := view{Title: c.Title, Data: c, Still: true}
 	if f, ok := lists.Find(c.Fields, func(f field) bool { return f.Required && strings.TrimSpace(v.FormValue(f.Name)) == "" }); ok {
-		err = status.Errorf(codes.InvalidArgument, "The field %q is empty.", f.Label)
+		err = status.Errorf(codes.InvalidArgument, "The field %q is required.", f.Label)
 	} else {
 		c.Outcome, err = c.run()
 	}

@@ -81,7 +81,7 @@ func TestAnActionWithAWrongOrMissingParameterDoesNothing(t *testing.T) {
 	} {
 		f.post(actionPath(address), nil).expect(t, code, "problem")
 	}
-	f.post(actionPath("flip"), url.Values{"to": {"ap-south"}, "more": {strings.Repeat("x", maxForm)}}).expect(t, 400, "problem", "at most 4 MiB")
+	f.post(actionPath("flip"), url.Values{"to": {"ap-south"}, "more": {strings.Repeat("x", maxForm)}}).expect(t, 400, "problem", "limit is 4 MiB")
 	if got := f.called("ClusterService/Flip"); len(got) > 0 {
 		t.Errorf("flipped %v", got)
 	}
@@ -117,7 +117,7 @@ func TestAFlipBetweenUnequalStatesIsNoSuccess(t *testing.T) {
 	f := newFake(t)
 	f.answer("ClusterService/Flip", &watershedv1.FlipResponse{Certificate: &watershedv1.FlipCertificate{
 		Given: &watershedv1.HeldState{Rows: 2}, Taken: &watershedv1.HeldState{Rows: 1}}})
-	f.post(actionPath("flip?to=ap-south&shard=1"), nil).expect(t, http.StatusServiceUnavailable, "problem", "states differed: 2 rows and 1 row")
+	f.post(actionPath("flip?to=ap-south&shard=1"), nil).expect(t, http.StatusServiceUnavailable, "problem", "the old owner had 2 rows, and the new owner has 1 row")
 }
 
 func TestARefusalInsideAnAnswerIsNoSuccess(t *testing.T) {

@@ -68,7 +68,7 @@ func (c console) logIn(w http.ResponseWriter, r *http.Request) {
 // try returns why a token does not open the console.
 func (c console) try(r *http.Request, token string) error {
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return status.Error(codes.InvalidArgument, "That is not a token. Paste the one word that `watershed token new` has printed.")
+		return status.Error(codes.InvalidArgument, "That is not a valid token. Paste only the token that `watershed token new` printed, without spaces.")
 	}
 	_, end, err := c.begin(httpapi.WithToken(r, token), pageWait)
 	end()

@@ -135,7 +135,7 @@ func (c console) begin(r *http.Request, wait time.Duration) (_ *visit, end func(
 func parseForm(w http.ResponseWriter, r *http.Request, most int64) error {
 	r.Body = http.MaxBytesReader(w, r.Body, most)
 	if err := r.ParseForm(); err != nil {
-		return status.Errorf(codes.InvalidArgument, "The form can't be read: %v. It may have at most %s.", err, size(most))
+		return status.Errorf(codes.InvalidArgument, "The submitted form can't be read: %v. The size limit is %s.", err, size(most))
 	}
 	return nil
 }

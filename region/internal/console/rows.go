@@ -141,7 +141,7 @@ func (r *liveRows) scan(ctx context.Context, key []*watershedv1.KeyFilter, after
 		var m *watershedv1.ScanResponse
 		m, err = stream.Recv()
 		if c := m.GetColumns(); c != nil && !(slices.Equal(c.GetKey(), r.columns.GetKey()) && slices.Equal(c.GetValues(), r.columns.GetValues())) {
-			return nil, false, fmt.Errorf("the columns of %s have just changed", r.job)
+			return nil, false, fmt.Errorf("the columns of job %s changed while its rows were being read: reload the page", r.job)
 		}
 		for _, row := range m.GetRows().GetRows() {
 			if len(rows) >= scannedRows || bytes >= scannedBytes {

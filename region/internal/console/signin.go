@@ -83,7 +83,7 @@ func (c console) redeem(r *http.Request, attempt url.Values) (token string, _ er
 	case state == "" || state != answer.Get("state"):
 		return "", errors.New("this sign-in was not started in this browser, or has expired: sign in again")
 	case answer.Has("error"):
-		return "", fmt.Errorf("the provider says %.100s: %.200s", answer.Get("error"), answer.Get("error_description"))
+		return "", fmt.Errorf("sign-in failed: the identity provider returned %.100s: %.200s", answer.Get("error"), answer.Get("error_description"))
 	}
 	return c.node.Provider.FinishSignIn(r.Context(), returnAddress(r), attempt.Get("state"), attempt.Get("secret"), answer.Get("code"))
 }

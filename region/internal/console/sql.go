@@ -98,7 +98,7 @@ func loadSQL(v *visit) (view, error) {
 			return view{}, err
 		}
 		if len(answer.GetJob().GetFile()) == 0 {
-			return view{}, status.Errorf(codes.PermissionDenied, "The file of %s needs the role reader on that job.", name)
+			return view{}, status.Errorf(codes.PermissionDenied, "Viewing the job file of %s requires the reader role on that job.", name)
 		}
 		p.Text = cmp.Or(answer.GetJob().GetSql(), string(answer.GetJob().GetFile()))
 		p.checkCharacters()
@@ -176,7 +176,7 @@ func (p *sqlPage) runText(v *visit) error {
 		return err
 	}
 	if len(statements) == 0 {
-		return errors.New("there is no statement: write a SELECT, or a job")
+		return errors.New("the SQL text contains no statement: enter a SELECT query or a job definition")
 	}
 	switch first := statements[0].(type) {
 	case *sql.CreateSource, *sql.CreateView, *sql.CreateSink, *sql.CreateFunction:

@@ -110,7 +110,7 @@ func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, in *w
 	case codes.Unauthenticated:
 		return err
 	case codes.Unavailable, codes.DeadlineExceeded:
-		return fmt.Errorf("%s\nWhether it was applied is not known. Applying it again is safe", status.Convert(err).Message())
+		return fmt.Errorf("%s\nIt is not known whether the job was applied. Applying it again is safe", status.Convert(err).Message())
 	default:
 		return errors.New(status.Convert(err).Message())
 	}

@@ -166,7 +166,7 @@ func checkFresh(dir string) error {
 		switch name := e.Name(); {
 		case slices.Contains(beforeUse[:], name), strings.HasPrefix(name, AsidePrefix):
 		default:
-			return fmt.Errorf("%w: it holds %s and no %s", ErrForeign, e.Name(), identityFile)
+			return fmt.Errorf("%w: it contains %s, but no identity file %s", ErrForeign, e.Name(), identityFile)
 		}
 	}
 	return nil
@@ -176,7 +176,7 @@ func checkFresh(dir string) error {
 func (id *Identity) Check(c config.Config) error {
 	want, added := identityOf(c), func(name string) bool { r, _ := c.Member(name); return r.Added }
 	differ := func(what string, has, wants any) error {
-		return fmt.Errorf("%w: its %s is %v, the configuration says %v", ErrForeign, what, has, wants)
+		return fmt.Errorf("%w: its %s is %v, but the configuration file has %v", ErrForeign, what, has, wants)
 	}
 	switch {
 	case id.Deployment != want.Deployment:

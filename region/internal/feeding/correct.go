@@ -11,14 +11,14 @@ import (
 )
 
 // errTooMany says that marked rows can't be corrected one by one, since they don't fit in memory.
-var errTooMany = errors.New("too many rows to compare")
+var errTooMany = errors.New("too many changed rows to compare in memory for the downstream stage")
 
 // correct deals with the marks of the windows that a cursor has. If it knows that cursor's rows, it gathers the differences, and reports
 // that. Otherwise the parts that these windows feed are stale.
 func (r *round) correct(held shard.FeedCursor) (compares bool, err error) {
 	past, err := r.snap.Sent(r.g)
 	if err != nil {
-		return false, fmt.Errorf("read the last round's view: %w", err)
+		return false, fmt.Errorf("read the rows as last sent to the downstream stage: %w", err)
 	}
 	defer func() { err = errors.Join(err, past.Close()) }()
 	compares = past.Exact && held == r.g.Outbox.Fed

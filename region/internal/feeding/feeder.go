@@ -299,7 +299,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 func (f *feeder) plannedView() (*shard.Snapshot, error) {
 	snap, err := f.c.Replica.Snapshot()
 	if err != nil {
-		return nil, fmt.Errorf("read the shard: %w", err)
+		return nil, fmt.Errorf("read the shard's state for the downstream stage: %w", err)
 	}
 	g := f.in(snap.State)
 	if g == nil || g.Outbox.Open == nil || !g.Fed() {
@@ -331,7 +331,7 @@ func (f *feeder) send(ctx context.Context, to keyspace.ShardID, c *shard.Feed) e
 		err = refusal(res)
 	}
 	if err != nil {
-		return fmt.Errorf("shard %d does not take its Feed: %w", to, err)
+		return fmt.Errorf("shard %d did not accept a batch for the downstream stage: %w", to, err)
 	}
 	f.targets[to].at, f.targets[to].floor = res.Cursor, res.Floor
 	f.targets[to].told = f.targets[to].told.With(c.Caveats)

@@ -314,7 +314,7 @@ func TestAViewIsNotKeptWhileAShardIsDown(t *testing.T) {
 	}
 	r.flush()
 	r.clock = r.clock.Add(time.Minute)
-	if _, err := r.step(r.feeders[0][0]); err == nil || !strings.Contains(err.Error(), "does not take its Feed") {
+	if _, err := r.step(r.feeders[0][0]); err == nil || !strings.Contains(err.Error(), "did not accept a batch") {
 		t.Errorf("it says %v", err)
 	}
 	const size = 32 << 10

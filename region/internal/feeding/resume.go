@@ -18,7 +18,7 @@ func (r *round) findHeld() ([]shard.FeedCursor, error) {
 	began := slices.Repeat([]shard.FeedCursor{fed}, len(r.targets))
 	behind, err := r.snap.Behind(r.g)
 	if err != nil {
-		return nil, fmt.Errorf("read which shards were skipped: %w", err)
+		return nil, fmt.Errorf("read which shards the last batch for the downstream stage skipped: %w", err)
 	}
 	for _, b := range behind {
 		began[b.Shard] = b.Cursor

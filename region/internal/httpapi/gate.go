@@ -77,7 +77,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request) error {
 // check returns why a request is refused by its headers.
 func (g *gate) check(r *http.Request) error {
 	if host := (&url.URL{Host: r.Host}).Hostname(); !overTLS(r) && !g.isOwn(host) {
-		return status.Errorf(codes.PermissionDenied, "the node is not known as %.253q: use its address, or add the name to http.hosts in its configuration file", host)
+		return status.Errorf(codes.PermissionDenied, "the HTTP host name %.253q is not allowed: use the node's address, or add the name to http.hosts in its configuration file", host)
 	}
 	if err := g.origins.Check(r); err != nil {
 		return status.Error(codes.PermissionDenied, "cross-origin requests are not allowed")

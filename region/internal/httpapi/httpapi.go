@@ -102,7 +102,7 @@ func (a *API) admitted(next http.Handler) http.Handler {
 // maxBody bounds a request's body. A job file of 1 MiB fits, in base64.
 const maxBody = 2 << 20
 
-var errTooLarge = refusal{http.StatusRequestEntityTooLarge, status.Errorf(codes.ResourceExhausted, "the body has more than %d bytes", maxBody)}
+var errTooLarge = refusal{http.StatusRequestEntityTooLarge, status.Errorf(codes.ResourceExhausted, "the request body exceeds the limit of %d bytes", maxBody)}
 
 func readBody(r *http.Request) ([]byte, error) {
 	if r.ContentLength > maxBody {

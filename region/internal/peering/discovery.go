@@ -121,7 +121,7 @@ func (l *discoverer) ask(ctx context.Context, region crdt.RegionID, round int) {
 func (p *Peers) Nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
 	answer, err := AskNodes(ctx, p.id.Hello(0), address, p.o.Guard.DialOptions(string(region)))
 	if err == nil && answer.GetRegion() != string(region) {
-		return nil, fmt.Errorf("a node of region %.64q answers", answer.GetRegion())
+		return nil, fmt.Errorf("the address belongs to a node of another region, %.64q: check the region addresses in the configuration file", answer.GetRegion())
 	}
 	return answer, err
 }
@@ -212,7 +212,7 @@ func readAddresses(dir string) (addressBook, error) {
 		return book, err
 	}
 	if info.Size() > maxAddresses {
-		return book, fmt.Errorf("%s has %d bytes, at most %d are read", addressesFile, info.Size(), maxAddresses)
+		return book, fmt.Errorf("the file %s has %d bytes, which exceeds the limit of %d", addressesFile, info.Size(), maxAddresses)
 	}
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -222,7 +222,7 @@ func readAddresses(dir string) (addressBook, error) {
 		return addressBook{}, fmt.Errorf("%s is damaged", addressesFile)
 	}
 	if book.Version > AddressesVersion {
-		return addressBook{}, fmt.Errorf("%w: %s has format %d, this one knows up to %d", datadir.ErrNewer, addressesFile, book.Version, AddressesVersion)
+		return addressBook{}, fmt.Errorf("%w: %s has format %d, and this build supports up to %d", datadir.ErrNewer, addressesFile, book.Version, AddressesVersion)
 	}
 	return book, nil
 }

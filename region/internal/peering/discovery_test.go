@@ -22,10 +22,10 @@ func TestDamagedAddressFilesAreRefusedAndOldMembersIgnored(t *testing.T) {
 		t.Fatalf("no file: %v, %v", book, err)
 	}
 	for text, want := range map[string]string{
-		`{"version": 2}`:                    "format 2, this one knows up to 1",
+		`{"version": 2}`:                    "format 2, and this build supports up to 1",
 		`{"version": 1`:                     "is damaged",
 		`{}`:                                "is damaged",
-		strings.Repeat(" ", maxAddresses+1): "at most",
+		strings.Repeat(" ", maxAddresses+1): "exceeds the limit",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, addressesFile), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

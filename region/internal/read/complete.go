@@ -118,7 +118,7 @@ func (s *Server) newCompletion(q *query, in *watershedv1.Completeness) (*complet
 		all = []string{s.o.Region}
 	}
 	if other, ok := lists.Find(in.GetRegions(), func(name string) bool { return !slices.Contains(all, name) }); ok {
-		return nil, status.Errorf(codes.InvalidArgument, "%.64q is not a region with data; expected one of %s", other, strings.Join(all, ", "))
+		return nil, status.Errorf(codes.InvalidArgument, "%.64q is not a region that stores data; expected one of %s", other, strings.Join(all, ", "))
 	}
 	for _, name := range all {
 		if len(in.GetRegions()) == 0 || slices.Contains(in.GetRegions(), name) {

@@ -55,7 +55,7 @@ func edgesOf(span job.Span, read spanReader, each func(*job.Row) error) error {
 	return err
 }
 
-var errFound = errors.New("the first row is found")
+var errFound = errors.New("scan stopped early: the first row was found (not a failure)")
 
 // first calls each with the first row of a span, and returns its window's end.
 func (read spanReader) first(span job.Span, each func(*job.Row) error) (end int64, found bool, err error) {

@@ -63,7 +63,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 }
 
 // errBeginAgain ends a read that can't go on with another timeline. Clients retry after its code.
-var errBeginAgain = status.Error(codes.Unavailable, "the job's timeline has changed")
+var errBeginAgain = status.Error(codes.Unavailable, "the job switched to another generation during the read: try again")
 
 func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error) {
 	if want := scan.GetSelection().GetTimeline(); want != nil && !bytes.Equal(want, v.id()) {
@@ -90,10 +90,10 @@ func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error)
 	names := answer.Columns(g.Spec).GetValues()
 	q.by = slices.Index(names, scan.GetBy())
 	if q.by < 0 {
-		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value of job %s, which has %q", scan.GetBy(), g.Plan.Name, names)
+		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value column of job %s, which has %q", scan.GetBy(), g.Plan.Name, names)
 	}
 	if scan.GetTop() > MaxTop {
-		return nil, status.Errorf(codes.InvalidArgument, "top is %d, the limit is %d", scan.GetTop(), MaxTop)
+		return nil, status.Errorf(codes.InvalidArgument, "the request asks for the top %d rows, and the limit is %d", scan.GetTop(), MaxTop)
 	}
 	return q, nil
 }
@@ -122,5 +122,5 @@ func readable(g *shard.StageView) error {
 	if !g.Spec.Needs().Owner {
 		return nil
 	}
-	return status.Errorf(codes.FailedPrecondition, "job %s has a fold, whose rows go only to its sinks and can't be queried; watershed job show reports its progress", g.Name)
+	return status.Errorf(codes.FailedPrecondition, "job %s has a fold (stateful UDF), whose rows go only to its sinks and can't be queried; watershed job show reports its progress", g.Name)
 }

@@ -69,7 +69,7 @@ func (s *Server) Find(ctx context.Context, what, name string, look func(*shard.S
 // can't be reached it fails with Unavailable, since this node can't answer the question.
 func (s *Server) SyncRegistry(ctx context.Context, asked string) error {
 	if err := s.o.Router.Patiently(ctx, 0, SurelyWithin, s.o.Workflows.Calls.CatchUp); err != nil {
-		return status.Errorf(codes.Unavailable, "this node can't say %s: %s", asked, status.Convert(s.o.Router.Status(err)).Message())
+		return status.Errorf(codes.Unavailable, "this node can't determine %s: %s", asked, status.Convert(s.o.Router.Status(err)).Message())
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, v view, x 
 	stop := clock.Beside(ctx, func(ctx context.Context) { s.demandRecords(ctx, r, x, w) })
 	defer stop()
 	if err := Await(ctx, r, seenWithin, reached); err != nil {
-		return status.Errorf(codes.Unavailable, "shard %d has not reached the offsets that the client has already seen", r.Shard())
+		return status.Errorf(codes.Unavailable, "shard %d has not yet caught up with the offsets that the client has already seen: try again", r.Shard())
 	}
 	return nil
 }
@@ -268,7 +268,7 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 func (q *query) relay(from grpc.ServerStreamingClient[regionv1.ReadResponse], m *regionv1.ReadResponse, out func(part) error) error {
 	for !m.GetEnd() {
 		if len(m.GetKeys()) != len(m.GetRows()) {
-			return status.Error(codes.Internal, "a node of this region sent rows without keys")
+			return status.Error(codes.Internal, "internal error: another node's read response has different numbers of rows and keys")
 		}
 		p := part{state: m.GetState(), rows: make([]sortedRow, 0, len(m.GetRows()))}
 		for i, r := range m.GetRows() {
@@ -283,7 +283,7 @@ func (q *query) relay(from grpc.ServerStreamingClient[regionv1.ReadResponse], m 
 		}
 		var err error
 		if m, err = from.Recv(); errors.Is(err, io.EOF) {
-			return status.Error(codes.Unavailable, "the shard's leader ended its response early")
+			return status.Error(codes.Unavailable, "the shard's leader ended its response before all rows were sent: try again")
 		} else if err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ func relayed(ctx context.Context) ([]keyspace.ShardID, error) {
 	for _, v := range incoming.Get(onlyShards) {
 		n, err := strconv.ParseUint(v, 10, 16)
 		if err != nil {
-			return nil, status.Errorf(codes.InvalidArgument, "%s: %q is not a shard's number", onlyShards, v)
+			return nil, status.Errorf(codes.InvalidArgument, "request metadata %s: %q is not a valid shard number", onlyShards, v)
 		}
 		out = append(out, keyspace.ShardID(n))
 	}
@@ -99,7 +99,7 @@ func (s *Server) beginRemote(ctx context.Context, id keyspace.ShardID, in *water
 			_, err = stream.Recv() // the columns: the watch has begun
 		}
 		if !slow.Stop() {
-			err = status.Errorf(codes.Unavailable, "node %s did not start watching shard %d", n.ID, id)
+			err = status.Errorf(codes.Unavailable, "node %s did not start watching shard %d in time: try again", n.ID, id)
 		}
 		if err != nil {
 			cancel()

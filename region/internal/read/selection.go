@@ -66,7 +66,7 @@ func newSelection(stage *plan.Stage, in *watershedv1.Selection) (*selection, err
 				f.GetName(), stage.Plan.Name, stage.Key)
 		}
 		if s.allowed[i] != nil {
-			return nil, status.Errorf(codes.InvalidArgument, "the key's %s is given twice", f.GetName())
+			return nil, status.Errorf(codes.InvalidArgument, "the key column %s is given more than once in the filter", f.GetName())
 		}
 		v, err := filterValue(f.GetValue())
 		if err != nil {

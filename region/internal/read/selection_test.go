@@ -41,8 +41,8 @@ func TestWrongSelectionsAreRefused(t *testing.T) {
 	nan := &watershedv1.KeyFilter{Name: "zone", Value: &watershedv1.Value{Kind: &watershedv1.Value_Float{Float: math.NaN()}}}
 	for says, in := range map[string]*watershedv1.Selection{
 		`"town" is not part of the key`: {Key: []*watershedv1.KeyFilter{keyPart("town", crdt.Null())}},
-		"city is given twice":           {Key: []*watershedv1.KeyFilter{city, city}},
-		"NaN is not a valid value":      {Key: []*watershedv1.KeyFilter{nan}},
+		"city is given more than once":  {Key: []*watershedv1.KeyFilter{city, city}},
+		"NaN is not a valid key value":  {Key: []*watershedv1.KeyFilter{nan}},
 		"beyond 64 bits":                {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
 		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, MaxSeen+1)},
 	} {

@@ -16,7 +16,7 @@ import (
 )
 
 // errMissedRetractions ends a watch that has lost track of rows which vanished: reading all rows would not show them. Clients retry after its code.
-var errMissedRetractions = status.Error(codes.Unavailable, "rows were deleted faster than the watch could report them")
+var errMissedRetractions = status.Error(codes.Unavailable, "rows were deleted faster than the watch could report them: start the watch again")
 
 // watchable fails for the rows of a join, which no slot has.
 func watchable(stage *plan.Stage) error {

@@ -103,7 +103,7 @@ func (e *Entry) Append(b []byte) []byte {
 }
 
 // ErrEncoding says that bytes are not entries.
-var ErrEncoding = errors.New("malformed entries of a repair")
+var ErrEncoding = errors.New("malformed row entries in a sink repair")
 
 func readEntry(r *wire.Reader) Entry {
 	return Entry{

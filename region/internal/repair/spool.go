@@ -37,7 +37,7 @@ func (s *Spool) Add(e *Entry) error {
 		return nil
 	}
 	if err := s.flush(); err != nil {
-		return fmt.Errorf("write a repair's temporary file: %w", err)
+		return fmt.Errorf("write the temporary file of a sink repair: %w", err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (r *Run) Next() (Entry, error) {
 	if len(r.reader.B) == 0 {
 		b, err := r.load()
 		if err != nil {
-			return Entry{}, fmt.Errorf("read a repair's temporary file: %w", err)
+			return Entry{}, fmt.Errorf("read the temporary file of a sink repair: %w", err)
 		}
 		r.reader = wire.Reader{B: b, Base: ErrEncoding}
 	}
@@ -112,7 +112,7 @@ func (r *Run) load() ([]byte, error) {
 		return nil, err
 	}
 	if xxh3.Hash(b) != next.sum {
-		return nil, errors.New("a block has a wrong checksum")
+		return nil, errors.New("checksum mismatch in a block of the temporary file")
 	}
 	r.blocks = r.blocks[1:]
 	return b, nil

@@ -49,7 +49,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 		return d, nil
 	}
 	if len(d.Lineage.Timeline) > registry.MaxSegments {
-		return d, fmt.Errorf("a timeline has at most %d segments: delete a replaced generation, or switch with --at earliest", registry.MaxSegments)
+		return d, fmt.Errorf("the switch would divide the job's windows among more than %d time ranges: delete a replaced generation, or switch with --at earliest", registry.MaxSegments)
 	}
 	sharers := v.sharers(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
@@ -101,16 +101,16 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	sharers := v.sharers(to, crdt.MinTime)
 	switch serving := v.serving(); {
 	case to.folds() != serving.folds():
-		return 0, fmt.Errorf("only one of %s and %s has a fold: apply the new file under another name", to.Label(), serving.Label())
+		return 0, fmt.Errorf("only one of %s and %s has a fold (stateful UDF), so the job can't switch between them: apply the new file under another name", to.Label(), serving.Label())
 	case to.WholeFrom == NotBegun:
-		return 0, fmt.Errorf("%s has not begun to read in every region: watershed job show %[1]s says why", to.Label())
+		return 0, fmt.Errorf("generation %s has not started reading in every region: watershed job show %[1]s gives the reason", to.Label())
 	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
-		return 0, fmt.Errorf("%s lacks rows of a table, whose topic has lost records that %s has read: apply the file under another name, "+
-			"or have all rows written to a new topic and replay with that", to.Label(), serving.Label())
+		return 0, fmt.Errorf("generation %s lacks rows of a table, because the table's topic no longer has records that %s read: apply the file under another name, "+
+			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
 	case to.folds() && h.After != registry.NextWindow:
-		return 0, errors.New("a fold's rows can't be retracted: it switches only with --at next")
+		return 0, errors.New("a job with a fold (stateful UDF) can switch only with --at next, since its rows can't be retracted")
 	}
 	whole, kept := wholeAfter(to, sharers), v.keptAfter(to, sharers)
 	if !v.undoes(h) { // which takes a seam away
@@ -124,10 +124,10 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case after == crdt.MaxTime:
 		return 0, errors.New("the job has closed all its windows: switch with --at earliest")
 	case after < whole:
-		return 0, fmt.Errorf("%s lacks records of the windows that end up to %s, and the switch would be at %s: %s", to.Label(), timeText(whole),
+		return 0, fmt.Errorf("generation %s lacks records of the windows that end up to %s, and the switch would be at %s: %s", to.Label(), timeText(whole),
 			timeText(after), laterOr(to, "replay it with an earlier --from if the log reaches further back"))
 	case after < kept:
-		return 0, fmt.Errorf("retention has passed the windows that end up to %s, and the switch would be at %s: %s", timeText(kept),
+		return 0, fmt.Errorf("the windows that end up to %s are past their retention, and the switch would be at %s: %s", timeText(kept),
 			timeText(after), laterOr(to, "name a later time"))
 	}
 	return after, nil
@@ -156,7 +156,7 @@ func (v View) wanted(to *Generation, h registry.Hold, whole, kept int64) (int64,
 	old := v.before(to, h.After)
 	earlier, shares := common(old, to, h.After, (*Generation).floor)
 	if shares && earlier < max(old.floor(h.After), to.floor(h.After)) && !old.gridless() && !to.gridless() {
-		return 0, fmt.Errorf("%s is no boundary of the windows of both %s and %s: the nearest are %s and %s", timeText(h.After), old.Label(), to.Label(),
+		return 0, fmt.Errorf("the switch time %s is not a window boundary of both %s and %s: the nearest common boundaries are %s and %s", timeText(h.After), old.Label(), to.Label(),
 			timeText(earlier), timeText(v.commonFrom(to, h.After)))
 	}
 	if !shares {
@@ -223,9 +223,9 @@ func (v View) keptAfter(to *Generation, sharers []*Generation) int64 {
 func checkGlobal(to, serving *Generation, h registry.Hold) error {
 	switch {
 	case h.After != registry.NextWindow && h.After != Earliest:
-		return errors.New("a global window has no boundary, so a switch replaces all its rows: leave out --at")
+		return errors.New("--at can't be used with a global window, since a switch replaces all its rows: omit --at")
 	case to.WholeFrom > max(to.Start, serving.begins()):
-		return fmt.Errorf("%s lacks records from before %s, which the log no longer has: give its file a start from then on, and replay it again",
+		return fmt.Errorf("generation %s lacks records from before %s, which the topic no longer retains: set start in its job file to that time or later, and replay it again",
 			to.Label(), timeText(to.WholeFrom))
 	}
 	return nil
@@ -235,7 +235,7 @@ func checkGlobal(to, serving *Generation, h registry.Hold) error {
 func (v View) fits(to *Generation, correction bool) error {
 	files := sharing.Files{Lineage: v.Lineage, Of: func(id crdt.GenerationID) *plan.Plan { return v.generation(id).Job }}
 	if why := files.Misfits(to.ID, to.Job, correction); len(why) > 0 {
-		return fmt.Errorf("%s does not fit: %s", to.Label(), strings.Join(why, "; "))
+		return fmt.Errorf("generation %s is not compatible with the job's sinks: %s", to.Label(), strings.Join(why, "; "))
 	}
 	return nil
 }

@@ -143,16 +143,16 @@ func TestASwitchThatWouldSpoilRowsIsRefusedWithWhatToDo(t *testing.T) {
 	}{
 		"not whole":         {tens, tens, func(_, g *Generation) { g.WholeFrom = 11 * second }, 10 * second, "lacks records of the windows that end up to 1970-01-01T00:00:20Z"},
 		"not whole at next": {tens, tens, func(_, g *Generation) { g.Start = 40 * second }, next, "use --at earliest"},
-		"not begun":         {tens, tens, func(_, g *Generation) { g.WholeFrom = NotBegun }, next, "has not begun to read"},
+		"not begun":         {tens, tens, func(_, g *Generation) { g.WholeFrom = NotBegun }, next, "has not started reading"},
 		"below the old horizon": {tens, tens, func(old, _ *Generation) { old.Horizon = 20 * second }, 10 * second,
-			"retention has passed the windows that end up to 1970-01-01T00:00:20Z"},
-		"below a horizon to come":           {tens, tens, func(old, _ *Generation) { old.Closed = 125 * second }, 10 * second, "retention has passed"},
-		"between boundaries":                {tens, "window: {tumbling: 4s}", nil, 30 * second, "the nearest are 1970-01-01T00:00:20Z and 1970-01-01T00:00:40Z"},
+			"up to 1970-01-01T00:00:20Z are past their retention"},
+		"below a horizon to come":           {tens, tens, func(old, _ *Generation) { old.Closed = 125 * second }, 10 * second, "past their retention"},
+		"between boundaries":                {tens, "window: {tumbling: 4s}", nil, 30 * second, "the nearest common boundaries are 1970-01-01T00:00:20Z and 1970-01-01T00:00:40Z"},
 		"all closed":                        {tens, tens, func(old, _ *Generation) { old.Closed = crdt.MaxTime }, next, "has closed all its windows"},
 		"a fold in the past":                {fold, fold, nil, Earliest, "only with --at next"},
 		"a fold for windows":                {tens, fold, nil, next, "only one of j-v2 and j-v1 has a fold"},
-		"a global window at a time":         {global, global, nil, 10 * second, "leave out --at"},
-		"a global window that is not whole": {global, global, func(_, g *Generation) { g.WholeFrom = second }, next, "give its file a start"},
+		"a global window at a time":         {global, global, nil, 10 * second, "omit --at"},
+		"a global window that is not whole": {global, global, func(_, g *Generation) { g.WholeFrom = second }, next, "set start in its job file"},
 		"a correction with another key":     {tens, tens, func(_, g *Generation) { g.Job = parse(t, "other", tens) }, 10 * second, "can't retract"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -214,7 +214,7 @@ func TestAFoldThatIsBehindAndMakesNoStepIsStuck(t *testing.T) {
 	if err := began.at(36*second).Stuck(v2, began); err != nil {
 		t.Errorf("after a step: %v", err)
 	}
-	if err := began.Stuck(v2, began); err == nil || !strings.Contains(err.Error(), "from 1970-01-01T00:00:20Z to 1970-01-01T00:00:35Z has no rows") {
+	if err := began.Stuck(v2, began); err == nil || !strings.Contains(err.Error(), "no rows are emitted for the time from 1970-01-01T00:00:20Z to 1970-01-01T00:00:35Z") {
 		t.Errorf("without a step: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrRecord says that a row of a fold's table can't be read.
-var ErrRecord = errors.New("malformed record of a fold")
+var ErrRecord = errors.New("malformed record in the stored state of a fold (stateful UDF)")
 
 // View is a generation's fold at one position of the owned log. It is valid as long as its reader is; Head stays valid after that.
 type View struct {
@@ -123,7 +123,7 @@ func (v *View) Record(outlets []string, known map[string]Position) (op *ownedtab
 	for next.Removed.Chunks < least.Chunks && len(op.Sets) < removeRows && next.Removed.Bytes-old.Removed.Bytes < removeBytes {
 		c, _, ok, err := v.Chunk(next.Removed.Chunks)
 		if !ok {
-			return nil, false, errors.Join(fmt.Errorf("%w: chunk %d is missing", ErrRecord, next.Removed.Chunks), err)
+			return nil, false, errors.Join(fmt.Errorf("%w: output chunk %d is missing", ErrRecord, next.Removed.Chunks), err)
 		}
 		op.Sets, next.Removed = append(op.Sets, ownedtable.Set{Key: chunkKey(next.Removed.Chunks)}), c.End
 	}

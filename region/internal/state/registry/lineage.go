@@ -128,17 +128,17 @@ func (l Lineage) check() error {
 	isLive := func(id crdt.GenerationID) bool { _, ok := l.Generation(id); return ok }
 	switch {
 	case len(l.Generations) > MaxGenerations:
-		return fmt.Errorf("a job has at most %d generations: delete one", MaxGenerations)
+		return fmt.Errorf("a job can have at most %d generations: delete one first", MaxGenerations)
 	case !l.Timeline.valid():
-		return fmt.Errorf("a timeline has 1 to %d segments, in order", MaxSegments)
+		return fmt.Errorf("invalid job timeline: expected 1 to %d time ranges in ascending order, each served by one generation", MaxSegments)
 	case !isLive(l.Timeline.Last().Generation):
-		return errors.New("no generation would serve the next windows")
+		return errors.New("the change would leave the job without a generation that serves its future windows")
 	case slices.ContainsFunc(l.Timeline, func(s Segment) bool { return s.Generation != crdt.GenerationID{} && !isLive(s.Generation) }):
-		return errors.New("the timeline names a generation that the job does not have")
+		return errors.New("the change would leave some of the job's windows assigned to a generation that does not exist")
 	case l.Hold != nil && !isLive(l.Hold.To):
-		return errors.New("a switch to that generation is being decided")
+		return errors.New("can't delete the generation while a switch to it is in progress")
 	case slices.ContainsFunc(l.Generations, func(g Generation) bool { return g.Rate < Unlimited }):
-		return errors.New("a rate is negative")
+		return errors.New("the rate limit of a job generation can't be negative")
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (c *SetLineage) Entry(r *Registry, _ Deployment) (Entry, error) {
 func keptFrom(before Lineage, list []Generation) error {
 	for _, g := range list {
 		if was, ok := before.Generation(g.ID); !ok || was.Number != g.Number || was.Name != g.Name || was.Start != g.Start {
-			return fmt.Errorf("%s is not a generation of the job", g.Label())
+			return fmt.Errorf("%s is not an existing generation of the job", g.Label())
 		}
 	}
 	return nil
@@ -88,7 +88,7 @@ func (c *JobBegin) ReadBody(r *Reader) {
 func (c *JobBegin) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Lineage.Job || j.Meaning() != c.Meaning {
-		return nil, errors.New("the job file does not mean what the command says")
+		return nil, errors.New("the job file is invalid, or does not match the job name and definition hash in the catalog command")
 	}
 	c.Epoch = o.Epoch
 	_, err = io.ReadFull(o.Random, c.Tag[:])
@@ -104,13 +104,13 @@ func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
 		return Entry{}, ErrEdited
 	}
 	if kept < 0 || next.Generations[kept].Name != c.Name || runs == (c.Name == next.Job) {
-		return Entry{}, errors.New("the first generation has its job's name, and each later one another")
+		return Entry{}, errors.New("invalid generation name: the first generation must have the job's name, and later ones a different name")
 	}
 	if _, taken := r.live[c.Name]; taken || r.lineages[c.Name].Job != "" {
-		return Entry{}, fmt.Errorf("the name %s is taken", c.Name)
+		return Entry{}, fmt.Errorf("the name %s is already used by another job or generation", c.Name)
 	}
 	if runs && kept != len(before.Generations) {
-		return Entry{}, errors.New("a replay deletes no generation")
+		return Entry{}, errors.New("the command that starts a replay can't also delete a generation of the job")
 	}
 	next.At, next.Generations[kept].ID = e.Generation, e.Generation
 	for i, b := range next.Borrowed {

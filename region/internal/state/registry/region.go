@@ -108,9 +108,9 @@ func (c *ChangeRegion) Entry(r *Registry, d Deployment) (Entry, error) {
 	case now == c.Stage:
 		return Entry{}, NoChange{}
 	case now == Removed:
-		return Entry{}, fmt.Errorf("region %s was removed; a region that is added needs a name that none ever had", c.Region)
+		return Entry{}, fmt.Errorf("region %s was removed, and region names can't be reused: add it under a new name", c.Region)
 	case c.Region == d.Self && c.Stage != Member:
-		return Entry{}, fmt.Errorf("region %s owns the registry", c.Region)
+		return Entry{}, fmt.Errorf("region %s can't be removed while it owns the catalog: move ownership to another region first", c.Region)
 	}
 	e := r.Next(c.Epoch, c.Stage.Op())
 	e.Name = string(c.Region)

@@ -169,12 +169,12 @@ func (c *SealLog) Entry(r *Registry, _ Deployment) (Entry, error) {
 	seal := c.Seal
 	switch now := r.Seal(seal.Log); {
 	case now != nil && (now.First != Undecided || seal.First == Undecided):
-		return Entry{}, fmt.Errorf("%v is sealed already", seal.Log)
+		return Entry{}, fmt.Errorf("partition %v is already sealed", seal.Log)
 	case now != nil: // everything else stays as agreed
 		seal = *now
 		seal.First, seal.TopicID = c.Seal.First, c.Seal.TopicID
 	case r.Current(seal.Log) != seal.Log.Incarnation:
-		return Entry{}, fmt.Errorf("incarnation %d of the log stands", r.Current(seal.Log))
+		return Entry{}, fmt.Errorf("can't seal that incarnation of the partition: the current incarnation is %d", r.Current(seal.Log))
 	}
 	e := r.Next(c.Epoch, LogSealed)
 	e.File = seal.AppendTo(nil)

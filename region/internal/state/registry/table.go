@@ -92,7 +92,7 @@ func (c *RegisterTable) Parted() bool { return c.Def.Parts > 0 }
 // Prepare checks the table's file.
 func (c *RegisterTable) Prepare(o Owner) (Command, error) {
 	if d, err := table.Parse(c.Def.Name, c.File); err != nil || d != c.Def {
-		return nil, errors.New("the table's file does not mean what the command says")
+		return nil, errors.New("the table file is invalid, or does not match the table definition in the catalog command")
 	}
 	c.Epoch = o.Epoch
 	return c, nil
@@ -105,11 +105,11 @@ func (c *RegisterTable) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 func (c *RegisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
 	switch live, there := r.Table(c.Def.Name); {
 	case there && live.Table != c.Def:
-		return live, errors.New("the table's meaning has changed")
+		return live, errors.New("a table with this name already exists with a different definition")
 	case there:
 		return live, NoChange{}
 	case len(r.tables) >= MaxTables:
-		return Entry{}, fmt.Errorf("there are %d tables, and no more may be", MaxTables)
+		return Entry{}, fmt.Errorf("the deployment already has %d tables, which is the limit: delete one first", MaxTables)
 	}
 	e := r.Next(c.Epoch, TableAdded)
 	e.Name, e.File, e.Table = c.Def.Name, bytes.Clone(c.File), c.Def

@@ -153,7 +153,7 @@ func (c *EnterVerdict) Entry(r *Registry, _ Deployment) (Entry, error) {
 // later decision on its record.
 func (r *Registry) AdmitVerdict(v Verdict) error {
 	if !slices.ContainsFunc(r.Jobs(), func(e Entry) bool { return e.Generation == v.Generation }) {
-		return errors.New("its job is gone")
+		return errors.New("the job of the record that crashes the UDF process no longer exists")
 	}
 	list := r.VerdictsOf(v.Generation)
 	i, known := slices.BinarySearchFunc(list, v, CompareVerdicts)
@@ -163,7 +163,7 @@ func (r *Registry) AdmitVerdict(v Verdict) error {
 	case v.Finding == Open:
 		return r.roomForCase(v)
 	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
-		return errors.New("its case is not open")
+		return errors.New("no decision is pending on skipping the record that crashes the UDF process")
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (r *Registry) roomForCase(v Verdict) error {
 			continue
 		}
 		if x.Finding == Open {
-			return fmt.Errorf("the regions have yet to agree on offset %d", x.Offset)
+			return fmt.Errorf("the regions have not yet agreed on whether to skip the earlier crashing record at offset %d", x.Offset)
 		}
 		if age := v.Time - x.Time; max(age, -age) < time.Hour.Milliseconds() {
 			lately++
@@ -184,11 +184,11 @@ func (r *Registry) roomForCase(v Verdict) error {
 	}
 	switch {
 	case lately >= MaxVerdictsPerHour:
-		return fmt.Errorf("%d records of the source have ended the processor within an hour, so it is taken for broken", lately)
+		return fmt.Errorf("%d records of the partition have crashed the UDF process within an hour, so the UDF is considered broken and no more are skipped", lately)
 	case len(list) >= MaxVerdictsPerJob:
-		return fmt.Errorf("%d records of the job have ended the processor, and no more are passed over", len(list))
+		return fmt.Errorf("%d records of the job have crashed the UDF process, which is the limit: no more are skipped", len(list))
 	case len(r.Verdicts()) >= maxVerdicts:
-		return fmt.Errorf("%d records of all jobs have ended their processors, and no more are passed over", maxVerdicts)
+		return fmt.Errorf("%d records across all jobs have crashed UDF processes, which is the limit: no more are skipped", maxVerdicts)
 	}
 	return nil
 }

@@ -25,10 +25,10 @@ const (
 const RecordVersion = 1
 
 // ErrState marks a stored state that a shard can't load: from another shard or deployment, of a newer version, or damaged.
-var ErrState = errors.New("stored shard state does not fit")
+var ErrState = errors.New("stored shard state is corrupt or incompatible")
 
 // ErrNewer marks what a newer build has written: the message says both versions. It is never guessed at.
-var ErrNewer = errors.New("written by a newer version of watershed")
+var ErrNewer = errors.New("the data was written by a newer version of watershed")
 
 // Reader decodes the parts of registry entries and shard commands.
 type Reader struct{ wire.Reader }
@@ -40,7 +40,7 @@ func (r *Reader) RecordVersion() {
 	case v < RecordVersion:
 		r.Fail("version %d is unknown", v)
 	default:
-		r.FailWith(fmt.Errorf("%w: a record of version %d, this build reads %d", ErrNewer, v, RecordVersion))
+		r.FailWith(fmt.Errorf("%w: a record has version %d, and this build supports up to %d", ErrNewer, v, RecordVersion))
 	}
 }
 

@@ -26,5 +26,5 @@ func KeyOf(name []byte) (id tabledef.ID, key []byte, err error) {
 	case (kind == kindValue || kind == kindBeside) && len(row) > len(id) && checkRowKey(row[len(id):]) == nil:
 		return tabledef.ID(row), row[len(id):], nil
 	}
-	return id, nil, fmt.Errorf("%w: a value of tables of an unknown kind, %.60q", registry.ErrState, name)
+	return id, nil, fmt.Errorf("%w: the table record with key %.60q is of an unknown kind", registry.ErrState, name)
 }

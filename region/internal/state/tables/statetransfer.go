@@ -166,7 +166,7 @@ func (s *Step) joinSessions(b []byte) {
 	t := s.State
 	part, err := table.DecodeSessions(b)
 	if err != nil {
-		s.Fail(fmt.Errorf("%w: sessions of the copy beside: %w", registry.ErrState, err))
+		s.Fail(fmt.Errorf("%w: decode the client sessions of a table state transfer: %w", registry.ErrState, err))
 		return
 	}
 	part.Raise(t.sessions.Floor())

@@ -202,14 +202,14 @@ func TestABrokenProcessorGetsNoMoreVerdicts(t *testing.T) {
 		if err := open(source, i, time.Duration(i)*time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		if again, other := open(source, i, 0), open(source, i+1, 0); !errors.Is(again, registry.NoChange{}) || !strings.Contains(fmt.Sprint(other), "yet to agree") {
+		if again, other := open(source, i, 0), open(source, i+1, 0); !errors.Is(again, registry.NoChange{}) || !strings.Contains(fmt.Sprint(other), "not yet agreed") {
 			t.Fatalf("the same again: %v; another one: %v", again, other)
 		}
 		v := r.VerdictsOf(id)[i]
 		v.Finding = registry.Passed
 		r, _ = enter(t, r, 1<<17, v)
 	}
-	if err := open(source, 99, 59*time.Minute); !strings.Contains(fmt.Sprint(err), "taken for broken") {
+	if err := open(source, 99, 59*time.Minute); !strings.Contains(fmt.Sprint(err), "considered broken") {
 		t.Errorf("one more: %v", err)
 	}
 	if err := errors.Join(open(crdt.Source{Region: "b", Topic: "t"}, 99, 59*time.Minute), open(source, 98, 61*time.Minute)); err != nil {
