@@ -162,7 +162,7 @@ func TestProposeIsForMembers(t *testing.T) {
 	_, err := client.Propose(t.Context(), &regionv1.ProposeRequest{
 		Deployment: "test", Command: shard.Encode(&shard.Horizon{Generation: crdt.GenerationID{15: 1}, H: 1 << 50}),
 	})
-	if status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "horizon is not taken") {
+	if status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "horizon is internal") {
 		t.Errorf("a horizon from outside: %v", err)
 	}
 }

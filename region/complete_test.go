@@ -83,7 +83,7 @@ func TestACompleteReadWaitsForEachRegionThatItNames(t *testing.T) {
 	refused(2000, "the region does not say where its logs end")
 	answered(2000, 5, "a")
 	answered(0, 5) // every source has passed that for good, so nobody is asked
-	if _, err := read(t.Context(), 2000, 0, "c"); !strings.Contains(fmt.Sprint(err), `"c" is not a region with data`) {
+	if _, err := read(t.Context(), 2000, 0, "c"); !strings.Contains(fmt.Sprint(err), `"c" is not a region that stores data`) {
 		t.Errorf("a region that does not exist: %v", err)
 	}
 }

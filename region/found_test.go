@@ -69,7 +69,7 @@ func TestARegionIsNotFoundedAgain(t *testing.T) {
 		if err == nil {
 			t.Fatal("b is founded again")
 		}
-		if strings.Contains(err.Error(), "has existed as member 2, says region a") {
+		if strings.Contains(err.Error(), "has existed before as member 2, says region a") {
 			return nil
 		}
 		return err

@@ -58,7 +58,7 @@ import (
 
 var (
 	// ErrTooOld says that a live job uses a built-in in a version that this build does not have.
-	ErrTooOld = errors.New("this version of watershed is too old for a job that runs")
+	ErrTooOld = errors.New("this version of watershed is too old for a running job")
 	// ErrOld says that Run ended because the data folder is an old copy. The next Open puts it aside.
 	ErrOld = admission.ErrStale
 	// ErrRemoved says that Run ended because the node was removed from its region. The error is a *RemovedError.
@@ -263,7 +263,7 @@ func (n *Node) checkPins() error {
 	for _, e := range n.local.Get(0).State().Registry().Jobs() {
 		for _, p := range e.Pinned {
 			if have[p.Name] < p.Version {
-				return fmt.Errorf("%w: job %s uses %s in version %d, this one has %d", ErrTooOld, e.Name, p.Name, p.Version, have[p.Name])
+				return fmt.Errorf("%w: job %s uses %s in version %d, but this build has version %d; upgrade this node", ErrTooOld, e.Name, p.Name, p.Version, have[p.Name])
 			}
 		}
 	}

@@ -127,9 +127,9 @@ func TestTheOverviewSaysWhichSourceHoldsAJobAndWhatItsRowsWaitFor(t *testing.T) 
 	_, err := overview.Figures(t.Context(), &watershedv1.FiguresRequest{Names: []string{"rate"}})
 	wantRefusal(t, err, codes.InvalidArgument, `names: "rate" is not known; expected records_per_second`)
 	_, err = overview.Events(t.Context(), &watershedv1.EventsRequest{Limit: 1001})
-	wantRefusal(t, err, codes.InvalidArgument, "limit: 1001, at most 1000")
+	wantRefusal(t, err, codes.InvalidArgument, "1001 events, and the limit is 1000")
 	_, err = overview.Overview(t.Context(), &watershedv1.OverviewRequest{Jobs: make([]string, 101)})
-	wantRefusal(t, err, codes.InvalidArgument, "jobs: the request names 101, and the limit is 100")
+	wantRefusal(t, err, codes.InvalidArgument, "the request names 101 jobs, and the limit is 100")
 }
 
 func TestCallersLearnWhoTheyAreAndEventsNameThem(t *testing.T) {

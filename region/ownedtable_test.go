@@ -118,9 +118,9 @@ func TestOwnedWritesAreRefused(t *testing.T) {
 		says string
 	}{
 		"an element":       {here.prepare(0, "k", add("x")), codes.InvalidArgument, "supports only put, compare-and-set and delete"},
-		"too big":          {here.prepare(0, "k", put("12345678901")), codes.FailedPrecondition, "10 are allowed"},
-		"too big to be":    {here.prepare(0, "k", swap("1", "12345678901")), codes.FailedPrecondition, "10 are allowed"},
-		"expects nothing":  {here.prepare(0, "k", swap("1", 7)), codes.InvalidArgument, "expects nothing"},
+		"too big":          {here.prepare(0, "k", put("12345678901")), codes.FailedPrecondition, "the limit is 10"},
+		"too big to be":    {here.prepare(0, "k", swap("1", "12345678901")), codes.FailedPrecondition, "the limit is 10"},
+		"expects nothing":  {here.prepare(0, "k", swap("1", 7)), codes.InvalidArgument, "has no condition"},
 		"a future session": {here.prepare(0, "k", put("x")), codes.FailedPrecondition, "too far ahead"},
 	} {
 		if name == "a future session" {

@@ -26,7 +26,7 @@ type RemovedError = admission.RemovedError
 // restarted, and stays removed. It does nothing for the nodes that found the region.
 func Rejoin(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	if c.Join != config.JoinAuto {
-		return errors.New("--rejoin needs join: auto in the node's configuration file")
+		return errors.New("--rejoin requires the setting `join: auto` in the node's configuration file")
 	}
 	found, err := datadir.ReadIdentity(c.Data)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -105,7 +105,7 @@ func TestAJobKeepsItsNameThroughAReplayAndASwitch(t *testing.T) {
 		wantRefusal(t, err, codes.InvalidArgument, "refers to a generation of job toy")
 	}
 	_, err = jobs.Delete(ctx, &watershedv1.DeleteJobRequest{Name: "toy-v2"})
-	wantRefusal(t, err, codes.FailedPrecondition, "toy-v2 serves job toy")
+	wantRefusal(t, err, codes.FailedPrecondition, "toy-v2 is currently serving job toy")
 	for _, step := range [][2]string{{"toy-v1", "toy running"}, {"toy", ""}} {
 		if out, err := jobs.Delete(ctx, &watershedv1.DeleteJobRequest{Name: step[0]}); !out.GetExisted() || c.listedJobs(true) != step[1] {
 			t.Errorf("after the deletion of %s: %s, %v", step[0], c.listedJobs(true), err)
@@ -153,7 +153,7 @@ func TestAReplayBeginsOnceAndOnlyIfEveryRegionCanRunIt(t *testing.T) {
 	_, err = lifecycle.Replay(t.Context(), &watershedv1.ReplayRequest{Name: "other"})
 	wantRefusal(t, err, codes.ResourceExhausted, "has 3, and the limit is 3")
 	_, err = lifecycle.Replay(t.Context(), &watershedv1.ReplayRequest{Name: "other", File: []byte(toyJob)})
-	wantRefusal(t, err, codes.InvalidArgument, "names job toy, not other")
+	wantRefusal(t, err, codes.InvalidArgument, "defines job toy, but the replay is for job other")
 	_, err = lifecycle.Replay(t.Context(), &watershedv1.ReplayRequest{File: calls(2), Abandon: true})
 	wantRefusal(t, err, codes.FailedPrecondition, "of region a can't call p.f")
 	if listed := b.listedJobs(true); listed != "other running, toy running, toy-v2 replaying" {

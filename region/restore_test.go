@@ -254,7 +254,7 @@ func TestAnInterruptedRestoreResumesAndNoNodeRunsOnHalfOfIt(t *testing.T) {
 				Config: second.nodeConfig(0, ""), Parts: Parts{Logs: second.logs}, Fatal: func(error) {},
 				Listeners: listeners(t),
 			}
-			if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "has not ended") {
+			if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "did not finish") {
 				t.Fatalf("a node runs on half a restore: %v", err)
 			}
 		}

@@ -52,7 +52,7 @@ func (n *Node) beginning(id crdt.GenerationID) (sum uint64) {
 type taggingOpener struct{ n *Node }
 
 // errNoEntry says that this node has not received the job's registry entry yet, which has the name for the job's transactions.
-var errNoEntry = errors.New("this node's copy of the registry lacks the job")
+var errNoEntry = errors.New("the job has not yet reached this node's copy of the catalog; this is temporary")
 
 // Open implements emit.Opener.
 func (s taggingOpener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {

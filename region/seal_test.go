@@ -42,7 +42,7 @@ func TestALogThatIsReadIsNotSealed(t *testing.T) {
 		answer, err := watershedv1.NewClusterServiceClient(c.conn(0)).SealSource(t.Context(),
 			&watershedv1.SealSourceRequest{Source: "a/events/0", From: &from})
 		switch last := i == len(feeds)-1; {
-		case !last && (status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "other reads it")):
+		case !last && (status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "other still reads it")):
 			t.Fatalf("sealed as %+v, or refused for another reason: %v", answer, err)
 		case last && (err != nil || answer.GetSources()[0].GetIncarnation() != 1 || answer.GetSources()[0].GetFirst() != from):
 			t.Fatalf("sealed as %+v: %v", answer, err)

@@ -145,7 +145,7 @@ func TestEachStageOfAJobCanBeRead(t *testing.T) {
 	for want, s := range map[string]*watershedv1.Selection{
 		"its stages are: records, counts": {Stage: "count"},
 		"can't wait for points":           {Seen: []*watershedv1.SourcePoint{{Region: "a", Topic: "events", Offset: 6}}},
-		"can't wait until a read is":      {Complete: &watershedv1.Completeness{ToMs: 1000, WaitMs: 100}},
+		"does not support complete":       {Complete: &watershedv1.Completeness{ToMs: 1000, WaitMs: 100}},
 	} {
 		s.Job = "toy"
 		_, _, err := cs[0].scan(0, &watershedv1.ScanRequest{Selection: s, Top: 1, By: "keys"})

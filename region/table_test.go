@@ -296,13 +296,13 @@ func TestTableWritesAreRefused(t *testing.T) {
 		says string
 	}{
 		"no table":             {&watershedv1.WriteRequest{Table: "none", Key: textOf("k")}, codes.NotFound, `there is no table "none"`},
-		"no operation":         {small.prepare(0, "k", &watershedv1.WriteRequest{}), codes.InvalidArgument, "without an operation"},
+		"no operation":         {small.prepare(0, "k", &watershedv1.WriteRequest{}), codes.InvalidArgument, "specifies no operation"},
 		"another type's":       {small.prepare(0, "k", increment(1)), codes.InvalidArgument, "a set takes no increment"},
 		"compare-and-set":      {small.prepare(0, "k", &watershedv1.WriteRequest{Operation: &watershedv1.WriteRequest_CompareAndSet{CompareAndSet: &watershedv1.CompareAndSet{}}}), codes.InvalidArgument, "only an owned table"},
 		"a counter that sinks": {grow.prepare(0, "k", increment(-1)), codes.InvalidArgument, "a counter only grows"},
 		"too big":              {small.prepare(0, "k", add(strings.Repeat("x", 300))), codes.FailedPrecondition, "200 are allowed"},
-		"a long key":           {small.prepare(0, "k", add("x")), codes.InvalidArgument, "at most 4096"},
-		"no session":           {small.prepare(0, "k", add("x")), codes.InvalidArgument, "without a session"},
+		"a long key":           {small.prepare(0, "k", add("x")), codes.InvalidArgument, "the limit is 4096"},
+		"no session":           {small.prepare(0, "k", add("x")), codes.InvalidArgument, "needs a client session"},
 		"of the future":        {small.prepare(0, "k", add("x")), codes.FailedPrecondition, "too far ahead"},
 		"another table":        {small.prepare(0, "k", add("x")), codes.FailedPrecondition, "made again"},
 	} {

@@ -233,7 +233,7 @@ func TestANodeAndAShardAnswerOnlyFromOneTimeline(t *testing.T) {
 		t.Errorf("after the columns of the first generation came %q, %v", got, err)
 	}
 	want := rows("1000 K 1 2 null toy-v1;2000 K 2 4 3 toy-v2;3000 K 2 4 3 toy-v2;")
-	if got, err := readBehind(1000); got != want && !strings.Contains(fmt.Sprint(err), "can't say which timeline") { // on a slow machine
+	if got, err := readBehind(1000); got != want && !strings.Contains(fmt.Sprint(err), "can't determine which timeline") { // on a slow machine
 		t.Errorf("a node that is behind answers %q, %v", got, err)
 	}
 	w.expectRows(0, local, want)
@@ -248,7 +248,7 @@ func TestANodeAndAShardAnswerOnlyFromOneTimeline(t *testing.T) {
 		if strings.HasPrefix(got, rows("1000 K 2")) {
 			t.Fatalf("a shard that is behind answers %q", got)
 		}
-		if !strings.Contains(fmt.Sprint(err), "has not been told") {
+		if !strings.Contains(fmt.Sprint(err), "has not yet received") {
 			return fmt.Errorf("got %q, %v", got, err)
 		}
 		return nil
@@ -285,7 +285,7 @@ func TestAWatchFollowsTheTimelineAndEndsWithIt(t *testing.T) {
 	alone := watch(keyedScan("toy-v1", "k", "d"), "n", "s")
 	w.give(0, 2000, w.next[0])
 	for _, stream := range before {
-		if m, err := stream.Recv(); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "timeline") {
+		if m, err := stream.Recv(); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "switched to another generation") {
 			t.Fatalf("a watch of the earlier timeline gets %v, %v", m, err)
 		}
 	}

@@ -164,7 +164,7 @@ func mustFlip(t testing.TB, flags ...string) {
 		if r.status == 0 {
 			return
 		}
-		if said := string(r.stderr); !strings.Contains(said, "did not take it in time") && !strings.Contains(said, "its owner goes on") {
+		if said := string(r.stderr); !strings.Contains(said, "did not take over in time") && !strings.Contains(said, "of the shard did not complete") {
 			t.Fatalf("watershed %s: status %d: %s", strings.Join(args, " "), r.status, said)
 		}
 		t.Logf("%s", r.stderr)

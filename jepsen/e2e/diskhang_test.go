@@ -100,7 +100,7 @@ func TestHungDiskLosesItsLeaderships(t *testing.T) {
 	}
 	traffic(other)
 	if err := wait(hung.Process()); err == nil || !strings.Contains(hung.Output(), "the node cannot go on") ||
-		!strings.Contains(hung.Output(), "disk stalled: no answer for") {
+		!strings.Contains(hung.Output(), "disk stalled: the operation did not complete") {
 		t.Errorf("the node with the hung disk: %v:\n%s", err, hung.Output())
 	}
 	traffic(other)

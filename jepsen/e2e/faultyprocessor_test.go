@@ -208,7 +208,7 @@ func TestTwoRegionsAgreeThoughTheirProcessorsFail(t *testing.T) {
 	x.write(kafkas[0], true)
 	await(t, settleWithin, "the verdict to wait for "+west, func() (bool, string) {
 		got, shown := countsAt(t, "job", "faulty", "--endpoint", a.GRPC)
-		return got.Invalid == 1 && strings.Contains(shown, "every region has to agree, and "+west), shown
+		return got.Invalid == 1 && strings.Contains(shown, "every region must agree to skip a record that crashes the UDF process, and region "+west), shown
 	})
 	b.start()
 	var faults []byte

@@ -371,7 +371,7 @@ func foldsInOneRegion(t *testing.T, flags ...string) {
 	slices.Sort(got)
 	sameLines(t, "the webhook", got, want)
 	m.refusedOnce(east)
-	watershed(t, nil, append([]string{"query", "mixes"}, m.endpoint(east)...)...).refused(t, 1, "has a fold, whose rows go only to its sinks")
+	watershed(t, nil, append([]string{"query", "mixes"}, m.endpoint(east)...)...).refused(t, 1, "has a fold (stateful UDF), whose rows go only to its sinks")
 	other := strings.NewReplacer("name: mixes", "name: other", "version: 1", "version: 2").Replace(fmt.Sprintf(mixesJob, "]"))
 	watershed(t, nil, append([]string{"job", "apply", writeJob(t, other)}, m.endpoint(east)...)...).refused(t, 1, "can't call numbers.mixes", "the job asks for 2")
 }

@@ -137,7 +137,7 @@ func TestOnlyAnOperatorChangesANodesAddresses(t *testing.T) {
 	s.start(double)
 	s.logs(double, "another process answers at this node's address")
 	s.exec(p[0], "node", "add", double.name, "--raft", double.ports["7400"], "--grpc", double.ports["7401"], "--http", double.ports["7402"]).
-		refused(t, 1, "To move it, stop it first")
+		refused(t, 1, "To move that node, stop it first")
 	if said := double.output.String(); strings.Contains(said, "its vote is taken") {
 		t.Errorf("the copy has taken a vote: %s", said)
 	}
@@ -182,10 +182,10 @@ func TestNoPodFoundsARegionThatWasThere(t *testing.T) {
 	p[2].process.Kill()
 	s.lose(p[:2]...)
 	s.start(p[:2]...)
-	s.exec(p[0], "region", "found", "--timeout", "3s").refused(t, 1, "no answer from", "watershed-2")
+	s.exec(p[0], "region", "found", "--timeout", "3s").refused(t, 1, "no response from", "watershed-2")
 	s.lose(p[2])
 	s.start(p[2])
-	s.exec(p[0], "region", "found").refused(t, 1, "region us-east has existed as member 1", "its checkpoints")
+	s.exec(p[0], "region", "found").refused(t, 1, "region us-east has existed before as member 1", "its checkpoints")
 	s.waits(awaitsFounding, p...)
 
 	s.lose(p...)
@@ -239,6 +239,6 @@ func TestTwoStatefulSetsFormOneDeployment(t *testing.T) {
 
 	b.lose(b.pods[:3]...)
 	b.start(b.pods[:3]...)
-	b.exec(b.pods[0], "region", "found", "--without", east).refused(t, 1, "region eu-west has existed as member 2, says region us-east")
+	b.exec(b.pods[0], "region", "found", "--without", east).refused(t, 1, "region eu-west has existed before as member 2, says region us-east")
 	b.waits(awaitsFounding, b.pods[:3]...)
 }

@@ -37,7 +37,7 @@ func TestSinksStayRightThroughFlipsAndAForcedTakeover(t *testing.T) {
 	k.refused(append([]string{"owner", "flip", "--to", "mars", "--shard", "0"}, k.endpoint(east)...), `no region "mars"`)
 	c.cut(east, west)
 	k.apart(west, east)
-	k.refused(append([]string{"owner", "flip", "--to", east, "--shard", "0"}, k.endpoint(west)...), "its owner goes on")
+	k.refused(append([]string{"owner", "flip", "--to", east, "--shard", "0"}, k.endpoint(west)...), "of the shard did not complete")
 	c.heal(east, west)
 	k.owned(west, east, west)
 	k.refused(append([]string{"owner", "force", "--to", east, "--shard", "0", "--yes"}, k.endpoint(east)...), "nothing to force")

@@ -221,7 +221,7 @@ func pipesAreNoJobs(t *testing.T, d *deployment) {
 	changed := func(pairs ...string) string { return writeJob(t, strings.NewReplacer(pairs...).Replace(drawsPipe)) }
 	run("job", "delete", "draws").refused(t, 1, "watershed pipe delete draws")
 	run("pipe", "delete", "drawn").refused(t, 1, "watershed job delete drawn")
-	run("query", "draws").refused(t, 1, "its rows are in topic drawn")
+	run("query", "draws").refused(t, 1, "read its output from topic drawn")
 	run("pipe", "apply", changed("version: 1", "version: 2")).refused(t, 1, "can't call numbers.draw1")
 	run("pipe", "apply", changed("topic: drawn", "topic: other")).refused(t, 1, "to.topic changed")
 	run("pipe", "apply", changed("name: draws", "name: drawn")).refused(t, 1, "can't share a name")

@@ -101,20 +101,20 @@ func TestNodeCommandsAreRefused(t *testing.T) {
 	m1, m3 := c.nodes[0], c.nodes[2]
 	other := c.newcomer()
 	admin("drain", "m1").refused(t, 1, "region us-east: node m1 can't be drained, it holds shard 0, 1",
-		"2 active nodes are left for 3 replicas of every shard")
-	admin("remove", "m1").refused(t, 1, "2 active nodes are left for 3 replicas of every shard")
+		"2 active nodes would remain, and each shard needs 3 replicas")
+	admin("remove", "m1").refused(t, 1, "2 active nodes would remain, and each shard needs 3 replicas")
 	for _, what := range []string{"drain", "remove"} {
 		admin(what, "eu-west-1").refused(t, 1, `node `+what+`: region us-east: unknown node "eu-west-1"`)
 	}
-	admin(append([]string{"add", "m1"}, other.reach()...)...).refused(t, 1, "node id m1 is taken: it is at "+m1.GRPC)
+	admin(append([]string{"add", "m1"}, other.reach()...)...).refused(t, 1, "node id m1 is taken by a running node at "+m1.GRPC)
 	admin("add", "m4", "--raft", m1.Raft, "--grpc", other.GRPC, "--http", other.HTTP).refused(t, 1,
 		"address "+m1.Raft+" is taken by node m1")
-	admin("add", "m4", "--raft", "here", "--grpc", other.GRPC, "--http", other.HTTP).refused(t, 1, `its address is "here", want HOST:PORT`)
+	admin("add", "m4", "--raft", "here", "--grpc", other.GRPC, "--http", other.HTTP).refused(t, 1, `the address "here" is invalid; expected HOST:PORT`)
 	admin(append([]string{"add", "m4", "--weight", "4000000"}, other.reach()...)...).refused(t, 1, "weight")
 	watershed(t, nil, "node", "drain", "m1", "--endpoint", freeAddress(t), "--timeout", "1s").refused(t, 1, "node drain: ")
 
 	m3.Kill()
-	admin("remove", "m1").refused(t, 1, "region us-east: node m1 can't be removed, shard 0, 1: no majority without it")
+	admin("remove", "m1").refused(t, 1, "region us-east: node m1 can't be removed, shard 0, 1: a Raft group would lose its quorum without this node")
 	m3.start()
 
 	// One that is admitted and never runs: who waits is told so, and may stop waiting.

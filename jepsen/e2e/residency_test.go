@@ -137,8 +137,8 @@ func TestARegionalJobIsChangedFromAbroadAndNeedsNoOtherRegion(t *testing.T) {
 	d.produce("orders", "home")
 	d.goesOn()
 	d.at(d.abroad, "query", "buyers").refused(t, 1, "runs only in "+west)
-	d.at(d.abroad, "job", "apply", writeJob(t, buyersJob)).refused(t, 1, "another scope")
-	d.at(d.abroad, "job", "apply", writeJob(t, buyersJob+"scope: region\nregions: [mars]")).refused(t, 1, "regions has mars")
+	d.at(d.abroad, "job", "apply", writeJob(t, buyersJob)).refused(t, 1, "a different scope")
+	d.at(d.abroad, "job", "apply", writeJob(t, buyersJob+"scope: region\nregions: [mars]")).refused(t, 1, "regions include mars")
 	const reader = "name: reader\nsources: [{topic: buyers, format: json, table: true, envelope: rows}]\nselect: {n: n}"
 	d.at(d.abroad, "job", "apply", writeJob(t, reader)).refused(t, 1, "regional-rows")
 	d.at(d.abroad, "region", "remove", west).refused(t, 1, "its part of the regional job buyers")

@@ -79,7 +79,7 @@ func TestTablesReachEveryRegion(t *testing.T) {
 	if got := d.mustTable(east, "apply", tags, "--output", "jsonl"); !strings.Contains(got, `"regions":["us-east"],"missing":["eu-west"]`) {
 		t.Errorf("applied while cut apart: %s", got)
 	}
-	d.table(west, "apply", writeTable(t, "more", "type: set\n"), "--timeout", "3s").refused(t, 1, "us-east, which owns the registry")
+	d.table(west, "apply", writeTable(t, "more", "type: set\n"), "--timeout", "3s").refused(t, 1, "us-east, which owns the catalog")
 	d.node(west, 0).Kill()
 	d.node(west, 0).start()
 	if got := d.tables(west); got != "visits:counter" {

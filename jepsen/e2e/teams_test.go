@@ -152,8 +152,8 @@ var completed = map[string]string{
 // refusals has what the node says to the commands for which this deployment lacks the fault or the nodes, by their beginning. It says that
 // only to a caller with the grant.
 var refusals = map[string]string{
-	"node add NEW":                      "want HOST:PORT",
-	"node add NODE --raft":              "want HOST:PORT",
+	"node add NEW":                      "expected HOST:PORT",
+	"node add NODE --raft":              "expected HOST:PORT",
 	"node remove":                       "too few nodes",
 	"source seal":                       "only a stopped partition",
 	"shard rebuild --node NODE --shard": "no other node leads",

@@ -46,7 +46,7 @@ func NewDisk(path string, floor uint64, stat func(string) (Space, error), logger
 	d := &Disk{path: path, floor: floor, stat: stat, logger: logger}
 	s, err := stat(path)
 	if err != nil {
-		return nil, fmt.Errorf("free space of %s: %w", path, err)
+		return nil, fmt.Errorf("read the free disk space of %s: %w", path, err)
 	}
 	d.note(s)
 	return d, nil

@@ -180,7 +180,7 @@ func (l *Link) session(ctx context.Context, address string, report func() []work
 	if address == "" {
 		leader, ok := l.Router.Leader(0)
 		if !ok {
-			return errors.New("shard 0 has no leader")
+			return errors.New("can't connect to the task coordinator: shard 0 currently has no Raft leader")
 		}
 		address = leader.GRPC
 	}
@@ -320,7 +320,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 			}
 			first, err := crdt.DecodePoint(s.GetFirst())
 			if err != nil {
-				return nil, fmt.Errorf("first point of %s: %w", id, err)
+				return nil, fmt.Errorf("read the starting offset of %s: %w", id, err)
 			}
 			var topic log.TopicID
 			if raw, err := hex.DecodeString(s.GetTopicId()); err == nil {

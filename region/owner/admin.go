@@ -222,7 +222,7 @@ func (l *leading) addMember(ctx context.Context, o *adminRequest) error {
 		}
 		e = election.Remove{Member: a.instead} // restored: its old member is gone for good
 	} else if slices.ContainsFunc(conf.Members, func(m election.Member) bool { return m.Region == string(a.region) }) {
-		o.finish(election.Note{}, fmt.Errorf("shard %d: region %s has a member: %w", l.id, a.region, election.ErrNoMember))
+		o.finish(election.Note{}, fmt.Errorf("shard %d: can't add region %s, which is already a member under another number: %w", l.id, a.region, election.ErrNoMember))
 		return nil
 	}
 	out, _, err := l.stepFor(ctx, e, l.o.Clock.Now(), nil)

@@ -206,12 +206,12 @@ func (x *Exchange) dropInvalid(from crdt.RegionID, err error) {
 
 func checkEntries(m election.Message, list [][]byte) error {
 	if m.Kind != election.Entries && len(list) > 0 {
-		return errors.New("entries with a message that has none")
+		return errors.New("invalid message from another region: it carries log entries, but its type allows none")
 	}
 	size := 0
 	for _, e := range list {
 		if size += len(e); len(e) > ownedtable.MaxEntry || size > ownedlog.MaxBytes {
-			return errors.New("entries that are too large")
+			return errors.New("invalid message from another region: its log entries exceed the size limit")
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 
 // ErrFlipBack means that a planned flip could not finish. The region is still the owner, or lost the shard in some other
 // way.
-var ErrFlipBack = errors.New("the shard could not be handed over, and its owner goes on")
+var ErrFlipBack = errors.New("the flip (planned failover) of the shard did not complete")
 
 const (
 	// holdRowsWithin bounds how long a sink may delay a flip.
@@ -128,7 +128,7 @@ func (s *Shard) awaitRegistry(ctx context.Context, region crdt.RegionID) error {
 			return nil
 		}
 		if err == nil {
-			err = fmt.Errorf("it has taken the registry up to %d of %d", position, registry.Position())
+			err = fmt.Errorf("its copy of the catalog is behind: it is at position %d of %d", position, registry.Position())
 		}
 		if !clock.Sleep(ctx, registryPause) {
 			return fmt.Errorf("region %s: %w", region, err)

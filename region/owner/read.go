@@ -52,7 +52,7 @@ func (r Reading) End() error {
 		return err
 	}
 	if _, epoch := state.Owner(); epoch != r.epoch {
-		return fmt.Errorf("shard %d: %w: its owner has changed during the read", r.shard.id, group.ErrUnavailable)
+		return fmt.Errorf("shard %d: %w: its owner region changed during the read; try again", r.shard.id, group.ErrUnavailable)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 	for _, m := range held {
 		in.Held = append(in.Held, &peerv1.OwnMark{Epoch: uint64(m.Epoch), Position: uint64(m.Position)})
 	}
-	err = errors.New("no other region is known")
+	err = errors.New("can't join the shard's owner election: no address of another region is known")
 	for _, region := range x.o.Directory.Regions() {
 		for node := range x.nodes(region) {
 			try, cancel := context.WithTimeout(ctx, askWithin)
@@ -62,7 +62,7 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 			if e == nil && answer.GetMember() > 0 && answer.GetMember() < 1<<16 {
 				return Admission{election.MemberID(answer.GetMember()), election.Position(answer.GetStands()), election.Epoch(answer.GetEpoch())}, nil
 			}
-			if err = cmp.Or(e, fmt.Errorf("region %s names member %d", region, answer.GetMember())); status.Code(err) != codes.Unavailable {
+			if err = cmp.Or(e, fmt.Errorf("region %s responded to the join request with the invalid member number %d", region, answer.GetMember())); status.Code(err) != codes.Unavailable {
 				break // the region has answered
 			}
 		}
@@ -72,7 +72,7 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 
 // Registry implements Regions.
 func (x *Exchange) Registry(ctx context.Context, region crdt.RegionID) (epoch, position uint64, err error) {
-	err = errors.New("no node of it is known")
+	err = errors.New("no node address is known for the other region")
 	for node := range x.nodes(region) {
 		try, cancel := context.WithTimeout(ctx, askWithin)
 		answer, e := node.Summary(try, &peerv1.SummaryRequest{Hello: x.hello(0)})
@@ -90,7 +90,7 @@ func (x *Exchange) State(ctx context.Context, id keyspace.ShardID, from crdt.Reg
 	take func(ownedtable.Digest, []byte) error,
 ) error {
 	in := &peerv1.OwnStateRequest{Hello: x.hello(id), Epoch: uint64(at.Epoch), Position: uint64(at.Position)}
-	err := fmt.Errorf("no node of region %s is known", from)
+	err := fmt.Errorf("no node address is known for region %s", from)
 	for node := range x.nodes(from) {
 		began := false
 		err = receiveState(ctx, node, in, func(d ownedtable.Digest, rows []byte) error {
@@ -120,7 +120,7 @@ func receiveState(ctx context.Context, node peerv1.PeerServiceClient, in *peerv1
 			return err
 		}
 		if len(m.GetDigest()) != len(ownedtable.Digest{}) {
-			return fmt.Errorf("a digest of %d bytes", len(m.GetDigest()))
+			return fmt.Errorf("invalid state transfer from another region: its digest has an invalid length of %d bytes", len(m.GetDigest()))
 		}
 		if err := take(ownedtable.Digest(m.GetDigest()), m.GetRows()); err != nil {
 			return err

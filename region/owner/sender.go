@@ -173,7 +173,7 @@ func (l *sender) run(ctx context.Context) {
 }
 
 // errUnheard means that a node left messages unanswered.
-var errUnheard = errors.New("the node does not answer")
+var errUnheard = errors.New("the other region's node does not respond to owner election and replication messages")
 
 // stream sends to one node until it fails.
 func (l *sender) stream(ctx context.Context, address string) error {

@@ -92,12 +92,12 @@ var (
 	// ErrNoLease says that the owner has no lease at present, so its state may be stale.
 	ErrNoLease = errors.New("the owner region has no lease: too few other regions respond")
 	// ErrRemoved says that the region was removed from the deployment: it has no part in the owned log any more.
-	ErrRemoved = errors.New("this region was removed from the deployment for good: it owns nothing, takes nothing and sends nothing any more; " +
-		"what only it had is in its ledger: watershed conflicts list (docs/operations/regions.md)")
+	ErrRemoved = errors.New("this region was removed from the deployment for good: it no longer owns shards, accepts data or writes to sinks; " +
+		"to see the writes that only it has, run watershed conflicts list (docs/operations/regions.md)")
 	// ErrClock says that the node's clock is not trusted.
-	ErrClock = errors.New("this node's clock is not trusted")
+	ErrClock = errors.New("this node's clock is considered unreliable, so the node can't use ownership leases")
 	// ErrNothingLost says that a force was requested although all members are responding.
-	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force")
+	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force: use watershed owner flip to move ownership")
 )
 
 // NotOwnerError says that another region owns the shard, and which one as far as this one knows.
@@ -337,7 +337,7 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 				s.logger.Warn("the region is not taken in again: if no region serves the shard, run `owner force` in the one that owned it last", "error", err)
 			}
 			clock.Sleep(ctx, 5*retry)
-			return errors.Join(fmt.Errorf("shard %d: to be taken in again: %w", s.id, err), ctx.Err())
+			return errors.Join(fmt.Errorf("shard %d: this region could not rejoin the owner election: %w", s.id, err), ctx.Err())
 		}
 		c.As, admitted, s.refusals = answer.As, answer, 0
 	}
@@ -353,5 +353,5 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 			return err
 		}
 	}
-	return fmt.Errorf("rejoined as member %d: %v %s", c.As, res.Code, res.Reason)
+	return fmt.Errorf("the shard did not record that this region rejoined as member %d: %v %s", c.As, res.Code, res.Reason)
 }

@@ -18,7 +18,7 @@ const stateBytes = 1 << 20
 
 // ErrNoState means that the state at the requested entry id is not available: the log has another history, or no longer reaches
 // back that far.
-var ErrNoState = errors.New("no state at that entry is known")
+var ErrNoState = errors.New("can't transfer the shard's state at the requested entry: the cross-region log has diverged, or no longer retains that entry")
 
 // State hands out the state of the shard's owned tables at an entry id, with the digest of the whole beside each chunk. It reads
 // what this node's replica holds.
@@ -103,7 +103,7 @@ func (l *leading) fetch(from crdt.RegionID, at election.EntryID) (err error) {
 		return err
 	}
 	if ok, err := l.staged(at); !ok {
-		return errors.Join(errors.New("what came is not the state whose digest was told"), err)
+		return errors.Join(errors.New("the shard state received from another region does not match its digest"), err)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (w *write) finish(result []byte, err error) {
 // change the entry afterwards.
 func (s *Shard) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error) {
 	if len(entry) > ownedtable.MaxEntry {
-		return nil, fmt.Errorf("%w: an entry of %d bytes, at most %d are allowed", group.ErrTooLarge, len(entry), ownedtable.MaxEntry)
+		return nil, fmt.Errorf("%w: the write has %d bytes, and the limit is %d", group.ErrTooLarge, len(entry), ownedtable.MaxEntry)
 	}
 	l := s.awaitLeading(ctx)
 	if l == nil {
@@ -137,7 +137,7 @@ func (l *leading) propose(ctx context.Context) error {
 	}
 	out, results, err := l.stepFor(ctx, election.Propose{Entries: election.Position(len(list))}, l.o.Clock.Now(), entries)
 	if err == nil && out.Refused == nil && len(results) == 0 {
-		err = errors.New("a write was not logged")
+		err = errors.New("a write was not appended to the shard's cross-region log")
 	}
 	if err != nil {
 		for _, w := range list {

@@ -54,7 +54,7 @@ func (s *Shard) Yielded(id crdt.GenerationID, epoch uint64) (at crdt.Frontier, o
 // for any transient failure.
 func (s *Shard) Handover(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
 	at crdt.Frontier) (*shard.Handover, error) {
-	err := fmt.Errorf("%w: no node of region %s is known", shard.ErrHandoverLater, from)
+	err := fmt.Errorf("%w: no node address is known for region %s", shard.ErrHandoverLater, from)
 	for _, p := range s.pullers {
 		if p.peer.Region != from {
 			continue
@@ -112,7 +112,7 @@ func (s *Shard) handoverFrom(ctx context.Context, from crdt.RegionID, address st
 		}
 		switch {
 		case a.Points == nil:
-			return nil, fmt.Errorf("%w: a handover without a head", ErrProtocol)
+			return nil, fmt.Errorf("%w: the sink handover response has no header", ErrProtocol)
 		case m.End || len(a.Dirty) > outbox.MaxDirty:
 			return a, a.Check()
 		}

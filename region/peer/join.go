@@ -27,7 +27,7 @@ type stateJoin struct {
 // check reads the head, and fails if the state must not be installed.
 func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if j.head == nil {
-		return fmt.Errorf("%w: a state without a head", ErrProtocol)
+		return fmt.Errorf("%w: the state transfer has no header", ErrProtocol)
 	}
 	j.to, err = crdt.DecodeFrontier(j.head.Frontier)
 	if err != nil {
@@ -36,18 +36,18 @@ func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if n := len(j.head.Unconfirmed); n > 0 {
 		src, err := crdt.DecodeSource(j.head.Unconfirmed[0])
 		if err != nil {
-			return fmt.Errorf("%w: an unconfirmed source can't be decoded", ErrProtocol)
+			return fmt.Errorf("%w: the id of an unconfirmed partition in the state transfer can't be decoded", ErrProtocol)
 		}
 		why := errProving
 		if !j.head.Proving {
-			why = fmt.Errorf("%.400s; if the log can't prove it any more, run: watershed region resync %s",
-				cmp.Or(j.head.Why, "its build reads no log beyond its marks: upgrade it first"), j.shard.o.Self)
+			why = fmt.Errorf("%.400s; if the topic no longer has the records to verify this, run: watershed region resync %s",
+				cmp.Or(j.head.Why, "the other region's version can't reread the topic to verify this: upgrade it first"), j.shard.o.Self)
 		}
-		return fmt.Errorf("%w: %v at offset %d (%d sources): %w", errUnconfirmed, src, have[src].Offset, n, why)
+		return fmt.Errorf("%w: %v at offset %d (%d partitions in total): %w", errUnconfirmed, src, have[src].Offset, n, why)
 	}
 	for src := range j.to {
 		if src.Region != j.key.origin {
-			return fmt.Errorf("%w: a state of origin %s with source %v", ErrProtocol, j.key.origin, src)
+			return fmt.Errorf("%w: the state transfer for region %s includes partition %v of another region", ErrProtocol, j.key.origin, src)
 		}
 	}
 	return nil
@@ -65,7 +65,7 @@ func (j *stateJoin) fill(ctx context.Context, c *staging.Copy, next func() (*pee
 		}
 		x, err := crdt.DecodeAdvance(m.Cells)
 		if err != nil || x.Generation != j.key.generation || x.Origin != j.key.origin || len(x.Ranges) > 0 {
-			return errors.Join(fmt.Errorf("%w: not a valid chunk of the origin that was asked for", ErrProtocol), err)
+			return errors.Join(fmt.Errorf("%w: a state transfer chunk is malformed, or is not for the requested job and region", ErrProtocol), err)
 		}
 		if len(x.Deltas) == 0 { // the sender is at work
 			continue

@@ -64,7 +64,7 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 		return conn, nil
 	}
 	if l.closed {
-		return nil, errors.New("links are closed")
+		return nil, errors.New("the connections to other regions are closed: the node is stopping")
 	}
 	at := &link{target: target, number: rand.Uint64() | 1}
 	options := slices.Concat(l.options, []grpc.DialOption{grpc.WithContextDialer(at.dial)})

@@ -61,7 +61,7 @@ func (l *listeners) watch(ctx context.Context) {
 // take passes a heartbeat on to the sessions that it lists. It fails with ErrProtocol.
 func (l *listeners) take(m *peerv1.Heartbeat) error {
 	if len(m.Sent) != len(m.Streams) || len(m.Applied) != len(m.Streams) {
-		return fmt.Errorf("%w: a heartbeat has %d streams, %d counts and %d indexes", ErrProtocol, len(m.Streams), len(m.Sent), len(m.Applied))
+		return fmt.Errorf("%w: a heartbeat lists %d streams, but has %d counts and %d indexes; expected one of each per stream", ErrProtocol, len(m.Streams), len(m.Sent), len(m.Applied))
 	}
 	now := time.Now()
 	l.mu.Lock()

@@ -72,7 +72,7 @@ func (k *packer) unpack(e *peerv1.Entry) ([]byte, error) {
 	c, _ := shard.Decode(e.Command)
 	x, ok := c.(*shard.Advance)
 	if !ok {
-		return nil, fmt.Errorf("%w: entry %d has ranges, and is no Advance", ErrProtocol, e.Index)
+		return nil, fmt.Errorf("%w: replicated entry %d has offset ranges, but is not a batch of records", ErrProtocol, e.Index)
 	}
 	r := &registry.Reader{Reader: wire.Reader{B: e.Ranges, Base: ErrProtocol}}
 	key, forget := originKey{x.Generation, x.Origin}, r.Bool()
@@ -81,7 +81,7 @@ func (k *packer) unpack(e *peerv1.Entry) ([]byte, error) {
 		r.Fail("more than %d sources", maxPacked)
 	}
 	if err := r.Done(); err != nil {
-		return nil, fmt.Errorf("ranges of entry %d: %w", e.Index, err)
+		return nil, fmt.Errorf("decode the offset ranges of replicated entry %d: %w", e.Index, err)
 	}
 	return shard.Encode(x), nil
 }

@@ -56,7 +56,7 @@ type proofRange struct {
 var (
 	errProving      = errors.New("the log is being read")
 	errOtherHistory = errors.New("the log shows that the histories differ")
-	errNoProver     = errors.New("no log can be read")
+	errNoProver     = errors.New("the node has no access to the topic, so it can't verify that both regions processed the same records")
 )
 
 // verify reads the log between the claimed mark and one of this shard's. It returns nil if one leads to the other.

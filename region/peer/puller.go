@@ -247,7 +247,7 @@ func isFromPeer(err error) bool {
 }
 
 // errAgain ends a session that must restart at once, from another cursor.
-var errAgain = errors.New("to be pulled again")
+var errAgain = errors.New("the replication stream is restarting from another position (not a failure)")
 
 func (p *puller) try(ctx context.Context, address string, forwarded bool) (worked bool, err error) {
 	if forwarded {

@@ -60,7 +60,7 @@ func (s *Shard) read(id crdt.GenerationID, f func(*shard.Snapshot, *shard.Genera
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	g := snap.Generation(id)
 	if g == nil {
-		return status.Errorf(codes.NotFound, "generation %x is unknown here", id)
+		return status.Errorf(codes.NotFound, "job generation %x is not known in this region", id)
 	}
 	if g.Regional() {
 		return status.Error(codes.PermissionDenied, shard.ErrRegional.Error())
@@ -136,7 +136,7 @@ func (p *puller) recall(ctx context.Context, id crdt.GenerationID, from []byte) 
 	decoded, err := shard.Decode(out.Recall)
 	c, ok := decoded.(*shard.Recall)
 	if !ok || c.Generation != id {
-		return nil, errors.Join(fmt.Errorf("%w: not the deletes that were asked for", ErrProtocol), err)
+		return nil, errors.Join(fmt.Errorf("%w: the response does not contain the requested deletes of the job", ErrProtocol), err)
 	}
 	return out.Next, p.takeRecall(ctx, c)
 }
@@ -178,5 +178,5 @@ func (p *puller) takeRecall(ctx context.Context, c *shard.Recall) error {
 			return ctx.Err()
 		}
 	}
-	return errors.New("the shard stays behind the peer")
+	return errors.New("can't apply the other region's deletes yet: this shard has not caught up with that region")
 }

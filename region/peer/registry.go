@@ -48,7 +48,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 		return nil
 	case fresh[0].Position > position || fresh[len(fresh)-1].Epoch > epoch:
 	case sizeOf(fresh) > maxParted:
-		err := fmt.Errorf("registry: it has parted from the peer's, whose entries since have more than %d bytes", maxParted)
+		err := fmt.Errorf("the catalog has diverged from the other region's, whose entries since then exceed the limit of %d bytes", maxParted)
 		if s.warned.Due("registry") {
 			s.logger.Error("the registry of a region is not taken", "error", err)
 		}

@@ -138,7 +138,7 @@ func (p *puller) importEntries(ctx context.Context, list []*peerv1.Entry) (cost 
 			continue
 		}
 		if !t.Begun {
-			return cost, fmt.Errorf("shard %d takes no writes to tables yet", p.replica.Config().Shard)
+			return cost, fmt.Errorf("shard %d is not ready to accept table writes yet", p.replica.Config().Shard)
 		}
 		again := &tables.Write{Actor: t.Actor, Table: f.Op.Table, Type: f.Op.Type, Key: f.Op.Key, Op: f.Op.Op, Now: time.Now().UnixMilli(),
 			Limits: importLimits}
@@ -162,7 +162,7 @@ func (p *puller) countImported(res shard.Result) error {
 	case res.Refusal == tables.RefusedOperation || res.Refusal == tables.RefusedSize:
 		p.logger.Error("a write to a table that only a removed region has can't be taken", "reason", res.Reason)
 	default:
-		return fmt.Errorf("the shard says %v: %s", res.Code, res.Reason)
+		return fmt.Errorf("the shard did not apply a table write from a removed region: %v: %s", res.Code, res.Reason)
 	}
 	return nil
 }

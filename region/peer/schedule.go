@@ -257,7 +257,7 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, commandHead, error) {
 	}
 	h, ok := headOf(c)
 	if !ok {
-		return nil, commandHead{}, fmt.Errorf("log entry %d: a %T has the marker of another command", out.Index, c)
+		return nil, commandHead{}, fmt.Errorf("internal error: Raft log entry %d is marked for cross-region replication, but holds a %T, which is not replicated", out.Index, c)
 	}
 	return raw, h, nil
 }

@@ -226,7 +226,7 @@ func (in *requestQueue) first(ctx context.Context, quit chan struct{}) (*peerv1.
 	select {
 	case <-in.wake:
 	case <-patience.C:
-		return nil, status.Error(codes.DeadlineExceeded, "no first message")
+		return nil, status.Error(codes.DeadlineExceeded, "timed out waiting for the first message of a replication stream")
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-quit:

@@ -64,7 +64,7 @@ type session struct {
 	wake chan struct{} // has a value when the queue has changed
 }
 
-var errSilent = errors.New("nothing was heard from the peer for too long")
+var errSilent = errors.New("replication stream timed out: no message from the other region")
 
 // comparison is the input of a comparison: the local state, what the peer reported, and how much of that was taken.
 type comparison struct{ index, news, cursor uint64 }
@@ -192,7 +192,7 @@ func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
 			return m, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: summaries of more than %d generations", ErrProtocol, maxGenerations)
+	return nil, fmt.Errorf("%w: it sent progress summaries for more than %d job generations", ErrProtocol, maxGenerations)
 }
 
 func (s *session) takeSummaries(m *peerv1.PullResponse) error {
@@ -228,7 +228,7 @@ func (s *session) charge(m *peerv1.PullResponse) error {
 		s.waiting.Add(costOf(e))
 	}
 	if granted := s.granted.Load(); s.received > granted+maxBatch+router.MaxMessage {
-		return fmt.Errorf("%w: %d bytes of entries for a credit of %d", ErrProtocol, s.received, granted)
+		return fmt.Errorf("%w: it sent %d bytes of entries, exceeding its flow control credit of %d", ErrProtocol, s.received, granted)
 	}
 	s.queue.Lock()
 	defer s.queue.Unlock()

@@ -46,7 +46,7 @@ func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, reg
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	g := snap.Generation(id)
 	if g == nil {
-		return status.Errorf(codes.NotFound, "generation %x is unknown here", id)
+		return status.Errorf(codes.NotFound, "job generation %x is not known in this region", id)
 	}
 	if g.Regional() {
 		return status.Error(codes.PermissionDenied, shard.ErrRegional.Error())
@@ -84,7 +84,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 		p, own := have[src], frontier[src]
 		switch _, ok := frontier[src]; {
 		case !ok || p.Offset > own.Offset:
-			return nil, nil, status.Errorf(codes.FailedPrecondition, "source %v stands below the receiver's point", src)
+			return nil, nil, status.Errorf(codes.FailedPrecondition, "can't transfer state: this region is behind the requesting region in partition %v", src)
 		case p.Mark() != own.Mark():
 			behind[src] = p
 		}
@@ -107,7 +107,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	return head, open, nil
 }
 
-var errUnconfirmed = errors.New("the peer can't tell whether this shard's points lie on its history")
+var errUnconfirmed = errors.New("the other region can't confirm that this shard processed the same records as it did")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
 // errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.
@@ -122,11 +122,11 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have, clai
 		Have: crdt.AppendFrontier(nil, claimed),
 	})
 	if err != nil {
-		return fmt.Errorf("ask for state: %w", err)
+		return fmt.Errorf("request a state transfer from the other region: %w", err)
 	}
 	first, err := receiveWithin(conn, stream, cancel, p.timing.Silence+proveWithin)
 	if err != nil {
-		return fmt.Errorf("ask for state: %w", err)
+		return fmt.Errorf("request a state transfer from the other region: %w", err)
 	}
 	j := &stateJoin{puller: p, key: key, head: first.GetHead()}
 	if err := j.check(have); err != nil {

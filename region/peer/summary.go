@@ -16,7 +16,7 @@ import (
 )
 
 // ErrProtocol marks a peer's violation of the protocol.
-var ErrProtocol = errors.New("peer breaks the protocol")
+var ErrProtocol = errors.New("replication protocol violation by the other region")
 
 // Bounds of what a peer may tell.
 const (
@@ -104,9 +104,9 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	}
 	switch {
 	case len(m.GetGeneration()) != len(s.Generation):
-		return nil, fmt.Errorf("%w: a generation of %d bytes", ErrProtocol, len(m.GetGeneration()))
+		return nil, fmt.Errorf("%w: a job generation id has an invalid length of %d bytes", ErrProtocol, len(m.GetGeneration()))
 	case len(m.Declared) > maxRegions || len(m.Idle) > maxSources:
-		return nil, fmt.Errorf("%w: %d regions, %d idle sources", ErrProtocol, len(m.Declared), len(m.Idle))
+		return nil, fmt.Errorf("%w: a progress summary exceeds the limits, with %d regions and %d idle partitions", ErrProtocol, len(m.Declared), len(m.Idle))
 	}
 	s.Generation = crdt.GenerationID(m.Generation)
 	if m.Moves == nil || len(m.Frontier) > 0 {
@@ -127,7 +127,7 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	for _, b := range m.Idle {
 		src, err := crdt.DecodeSource(b)
 		if err != nil {
-			return nil, fmt.Errorf("%w: an idle source can't be decoded", ErrProtocol)
+			return nil, fmt.Errorf("%w: the id of an idle partition can't be decoded", ErrProtocol)
 		}
 		s.Idle = append(s.Idle, src)
 	}
@@ -170,7 +170,7 @@ func (b *peerSummaries) takeTips(encoded []byte, index uint64, head tableHead) e
 	}
 	m, err := table.DecodeTips(encoded)
 	if err != nil || min(head.floor, head.swept) < 0 || max(head.floor, head.swept) > maxMillis {
-		return errors.Join(fmt.Errorf("%w: tips of tables, floor %d", ErrProtocol, head.floor), err)
+		return errors.Join(fmt.Errorf("%w: its table replication positions are malformed or out of range (retention boundary %d)", ErrProtocol, head.floor), err)
 	}
 	b.tips, b.tipsAt, b.tables = m, index, head
 	return nil
@@ -207,7 +207,7 @@ func (b *peerSummaries) take(list []*peerv1.Standing, index uint64) error {
 		}
 		b.told[s.Generation] = s
 		if len(b.told) > maxGenerations || s.Points.Len() > maxSources {
-			return fmt.Errorf("%w: %d generations, %d sources in one", ErrProtocol, len(b.told), s.Points.Len())
+			return fmt.Errorf("%w: its progress summaries exceed the limits, with %d job generations and %d partitions in one job", ErrProtocol, len(b.told), s.Points.Len())
 		}
 	}
 	return nil

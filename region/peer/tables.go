@@ -195,14 +195,14 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 	defer cancel()
 	stream, err := peerv1.NewPeerServiceClient(conn).Tables(ctx, &peerv1.TablesRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard)})
 	if err != nil {
-		return fmt.Errorf("ask for the tables' state: %w", err)
+		return fmt.Errorf("request the table state from the other region: %w", err)
 	}
 	first, err := receiveWithin(conn, stream, cancel, p.timing.Silence)
 	if err != nil {
-		return fmt.Errorf("ask for the tables' state: %w", err)
+		return fmt.Errorf("request the table state from the other region: %w", err)
 	}
 	if first.Head == nil || first.Head.Floor < 0 || first.Head.Floor > maxMillis {
-		return fmt.Errorf("%w: a state of tables without a head", ErrProtocol)
+		return fmt.Errorf("%w: the table state transfer has no valid header", ErrProtocol)
 	}
 	adopt := &tables.Adopt{Floor: first.Head.Floor}
 	adopt.Tips, err = table.DecodeTips(first.Head.Marks)
@@ -221,7 +221,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 	for {
 		m, err := receiveWithin(conn, stream, cancel, p.timing.Silence)
 		if err != nil {
-			return fmt.Errorf("take the tables' state: %w", err)
+			return fmt.Errorf("apply the table state from the other region: %w", err)
 		}
 		if m.End {
 			break
@@ -229,7 +229,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 		decoded, err := shard.Decode(m.Chunk)
 		chunk, ok := decoded.(*tables.Chunk)
 		if err != nil || !ok {
-			return errors.Join(fmt.Errorf("%w: not a valid chunk of tables", ErrProtocol), err)
+			return errors.Join(fmt.Errorf("%w: a chunk of the table state transfer is malformed", ErrProtocol), err)
 		}
 		chunk.Copy, chunk.Number = c.Number, c.Chunks
 		if err := p.addChunk(ctx, c, chunk, len(m.Chunk)); err != nil {

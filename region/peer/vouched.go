@@ -69,13 +69,13 @@ func (s *Shard) Timely(c shard.Command) error {
 		return nil
 	}
 	if err := s.withdrawIdleFlags(g); err != nil {
-		return fmt.Errorf("%w: withdraw the idle flags of a silent region: %w", group.ErrUnavailable, err)
+		return fmt.Errorf("%w: clear the idle status of an unresponsive region's partitions: %w", group.ErrUnavailable, err)
 	}
 	own := func(at crdt.Source) bool { return at.Region == s.o.Self }
 	if time.Now().UnixNano() < s.vouched.holds.Load() || !slices.ContainsFunc(g.Idle(), own) {
 		return nil
 	}
-	return fmt.Errorf("%w: which of this region's sources are idle is to be looked at first", group.ErrUnavailable)
+	return fmt.Errorf("%w: the idle status of this region's partitions must be rechecked first; this is temporary", group.ErrUnavailable)
 }
 
 // withdrawIdleFlags removes a generation's idle flags for the regions that are silent. Waiting for region/upkeep to do so would let

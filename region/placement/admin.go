@@ -19,11 +19,11 @@ var (
 	// ErrTaken says that another node has an id or an address.
 	ErrTaken = errors.New("is taken")
 	// ErrLeaving says that a node is being removed.
-	ErrLeaving = errors.New("is being removed from the region: wait until that is done")
+	ErrLeaving = errors.New("is being removed from the region: wait until the removal has finished")
 	// ErrNode says that a node's description is invalid.
 	ErrNode = errors.New("not a node")
 	// ErrMajority says that a group would be without a majority.
-	ErrMajority = errors.New("no majority without it")
+	ErrMajority = errors.New("a Raft group would lose its quorum without this node")
 	// ErrReplication says that a region can't have that number of replicas.
 	ErrReplication = errors.New("invalid number of replicas")
 	// ErrFewer says that a region has more replicas than were asked for.
@@ -45,7 +45,7 @@ func (t *Table) Add(n Node, o Observed) (*Table, error) {
 		return nil, err
 	}
 	if len(t.Nodes) == MaxNodes {
-		return nil, fmt.Errorf("%w: the region has had %d nodes, which is the limit", ErrNode, MaxNodes)
+		return nil, fmt.Errorf("%w: the region has reached the limit of %d node ids, including removed nodes", ErrNode, MaxNodes)
 	}
 	c := t.Clone()
 	c.Nodes = append(c.Nodes, n)
@@ -114,7 +114,7 @@ func (t *Table) Replicate(replication int) (*Table, error) {
 	case replication == t.Replication:
 		return t, nil
 	case replication < t.Replication:
-		return nil, fmt.Errorf("%w: each shard has %d", ErrFewer, t.Replication)
+		return nil, fmt.Errorf("%w: each shard already has %d replicas", ErrFewer, t.Replication)
 	}
 	if active := lists.Count(t.Nodes, func(n Node) bool { return n.State == Active }); active < replication {
 		return nil, fmt.Errorf("%w: %d replicas need as many active nodes, and there are %d; add nodes first", ErrTooFew, replication, active)

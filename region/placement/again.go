@@ -19,7 +19,7 @@ func (t *Table) addAgain(i int, n Node, o Observed) (*Table, error) {
 	case old.Leave:
 		return nil, fmt.Errorf("node %s %w", n.ID, ErrLeaving)
 	case !n.SameAddresses(old) && o.Up[n.ID]:
-		return nil, fmt.Errorf("node id %s %w: it is at %s, and responds there. To move it, stop it first", n.ID, ErrTaken, old.GRPC)
+		return nil, fmt.Errorf("node id %s %w by a running node at %s. To move that node, stop it first", n.ID, ErrTaken, old.GRPC)
 	case old.State == Draining:
 		n.State = Joining
 	}
@@ -62,7 +62,7 @@ func (t *Table) Announce(n Node) (*Table, error) {
 		return t, nil
 	}
 	if !n.SameAddresses(old) {
-		return nil, fmt.Errorf("node id %s %w: it is at %s. If it has moved, run: watershed node add %s --raft %s --grpc %s --http %s",
+		return nil, fmt.Errorf("node id %s %w by a node at %s. If that node has moved, run: watershed node add %s --raft %s --grpc %s --http %s",
 			n.ID, ErrTaken, old.GRPC, n.ID, n.Raft, n.GRPC, n.HTTP)
 	}
 	old.Zone = cmp.Or(n.Zone, old.Zone)

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrTooFew says that fewer nodes are left than a shard has replicas.
-var ErrTooFew = errors.New("too few nodes")
+var ErrTooFew = errors.New("too few nodes in the region")
 
 // layout is an assignment in progress.
 type layout struct {
@@ -32,7 +32,7 @@ func (t *Table) assign() error {
 		}
 	}
 	if len(l.nodes) < t.Replication {
-		return fmt.Errorf("%w: %d active nodes are left for %d replicas of every shard", ErrTooFew, len(l.nodes), t.Replication)
+		return fmt.Errorf("%w: only %d active nodes would remain, and each shard needs %d replicas; add a node first", ErrTooFew, len(l.nodes), t.Replication)
 	}
 	l.perZone = l.share(zones)
 	for i, voters := range t.Shards {

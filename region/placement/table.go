@@ -26,7 +26,7 @@ const (
 
 var (
 	// ErrTable reports bytes that are not a Table, or an inconsistent one.
-	ErrTable = errors.New("malformed placement table")
+	ErrTable = errors.New("malformed shard placement table")
 	// ErrNewer reports a Table that a newer version of watershed has written.
 	ErrNewer = errors.New("the placement table was written by a newer version of watershed")
 )
@@ -71,7 +71,7 @@ func (t *Table) Encode() ([]byte, error) {
 	t.Version = Version
 	b, err := json.Marshal(t)
 	if err == nil && len(b) > MaxTable {
-		err = fmt.Errorf("%w: %d bytes, at most %d are kept", ErrTable, len(b), MaxTable)
+		err = fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrTable, len(b), MaxTable)
 	}
 	return b, err
 }
@@ -142,14 +142,14 @@ func (n Node) check() error {
 		return fmt.Errorf("node %q is %q", n.ID, n.State)
 	}
 	if n.ID == "" || len(n.ID) > maxName || len(n.Zone) > maxName {
-		return fmt.Errorf("node %q in zone %q: a name has 1 to %d bytes", n.ID, n.Zone, maxName)
+		return fmt.Errorf("node %q in zone %q: a node id must not be empty, and ids and zones can have at most %d bytes", n.ID, n.Zone, maxName)
 	}
 	if n.Weight < 1 || n.Weight > MaxWeight {
-		return fmt.Errorf("node %s has weight %d, want 1 to %d", n.ID, n.Weight, MaxWeight)
+		return fmt.Errorf("node %s has weight %d; expected 1 to %d", n.ID, n.Weight, MaxWeight)
 	}
 	for _, a := range [...]string{n.Raft, n.GRPC, n.HTTP} {
 		if a == "" || len(a) > maxReach {
-			return fmt.Errorf("node %s has an address of %d bytes, want 1 to %d", n.ID, len(a), maxReach)
+			return fmt.Errorf("node %s has an address of %d bytes; expected 1 to %d", n.ID, len(a), maxReach)
 		}
 	}
 	return nil

@@ -30,7 +30,7 @@ func TestADiskReportDecodesToItselfAndADamagedOneIsRefused(t *testing.T) {
 		}
 	}
 	raw[len(roomMagic)] = DiskReportVersion + 1
-	text := fmt.Sprintf("%d, this build reads %d", DiskReportVersion+1, DiskReportVersion)
+	text := fmt.Sprintf("%d, and this build supports %d", DiskReportVersion+1, DiskReportVersion)
 	if _, err := DecodeDiskReport(raw); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), text) {
 		t.Errorf("a newer version gives %v", err)
 	}

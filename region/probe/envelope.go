@@ -37,7 +37,7 @@ const (
 )
 
 // errUnsigned says that a datagram lacks the signature of the node that it names, as far as that node's key is known.
-var errUnsigned = errors.New("not signed by the node that it names")
+var errUnsigned = errors.New("the health probe lacks a valid signature of the node that it claims to come from")
 
 func newKey() []byte {
 	key := make([]byte, KeySize)
@@ -68,7 +68,7 @@ func parseSigned(raw []byte) (datagram, mac []byte, err error) {
 	case len(raw) < envelopeHeader:
 		return nil, nil, ErrPacket
 	case raw[len(envelopeMagic)] != EnvelopeVersion:
-		return nil, nil, fmt.Errorf("%w: an envelope of %d, this build reads %d", ErrVersion, raw[len(envelopeMagic)], EnvelopeVersion)
+		return nil, nil, fmt.Errorf("%w: the signed envelope has version %d, and this build supports %d", ErrVersion, raw[len(envelopeMagic)], EnvelopeVersion)
 	}
 	return raw[envelopeHeader:], raw[envelopeHeader-macSize : envelopeHeader], nil
 }

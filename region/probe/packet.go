@@ -77,9 +77,9 @@ const (
 
 var (
 	// ErrPacket says that the bytes are not a packet.
-	ErrPacket = errors.New("not a valid probe")
+	ErrPacket = errors.New("malformed health probe packet")
 	// ErrVersion says that a packet is of a version that this build does not read.
-	ErrVersion = errors.New("probe of another version")
+	ErrVersion = errors.New("unsupported version of a health probe packet")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -151,7 +151,7 @@ func Decode(raw []byte) (Packet, error) {
 		return Packet{}, ErrPacket
 	}
 	if v := raw[len(magic)]; v != Version {
-		return Packet{}, fmt.Errorf("%w: %d, this build reads %d", ErrVersion, v, Version)
+		return Packet{}, fmt.Errorf("%w: it has version %d, and this build supports %d", ErrVersion, v, Version)
 	}
 	body, sum := raw[:len(raw)-4], binary.BigEndian.Uint32(raw[len(raw)-4:])
 	if crc32.Checksum(body, castagnoli) != sum {

@@ -54,7 +54,7 @@ func TestNewerIsRefused(t *testing.T) {
 	p := sample()
 	raw := p.Append(nil)
 	raw[len(magic)] = Version + 1
-	want := fmt.Sprintf("%d, this build reads %d", Version+1, Version)
+	want := fmt.Sprintf("%d, and this build supports %d", Version+1, Version)
 	if _, err := Decode(raw); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), want) {
 		t.Errorf("a newer version gives %v", err)
 	}

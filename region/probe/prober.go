@@ -88,7 +88,7 @@ func Open(o Options) (*Prober, error) {
 	if p.conn == nil {
 		conn, err := net.ListenPacket("udp", o.Listen)
 		if err != nil {
-			return nil, fmt.Errorf("listen for probes: %w", err)
+			return nil, fmt.Errorf("listen for health probes from other nodes: %w", err)
 		}
 		p.conn = conn
 	}
@@ -223,7 +223,7 @@ func (p *Prober) read(ctx context.Context) {
 	}
 }
 
-var errStranger = errors.New("not of this region")
+var errStranger = errors.New("the health probe comes from a node that is not in this region")
 
 // take handles a datagram of any kind.
 func (p *Prober) take(ctx context.Context, raw []byte) error {

@@ -173,7 +173,7 @@ func (r *Replica) AwaitReady(ctx context.Context) error {
 	const look = 20 * time.Millisecond
 	for !r.Ready() {
 		if !clock.Sleep(ctx, look) {
-			return fmt.Errorf("shard %d: not caught up: %w", r.id, context.Cause(ctx))
+			return fmt.Errorf("the replica of shard %d did not catch up with its leader in time: %w", r.id, context.Cause(ctx))
 		}
 	}
 	return nil

@@ -17,7 +17,7 @@ const entriesAtOnce = math.MaxInt64
 // called or their contexts end. It fails when ctx ends.
 func (r *Replica) HoldRegistry(ctx context.Context) (release func(), err error) {
 	if err := r.entries.Acquire(ctx, entriesAtOnce); err != nil {
-		return nil, fmt.Errorf("hold the registry: %w", err)
+		return nil, fmt.Errorf("block catalog changes during a change of owner: %w", err)
 	}
 	return func() { r.entries.Release(entriesAtOnce) }, nil
 }
@@ -47,7 +47,7 @@ func (r *Replica) guardEntry(ctx context.Context, c shard.Command, raw []byte) (
 		}
 	}
 	if err := r.entries.Acquire(ctx, 1); err != nil {
-		return nil, nil, fmt.Errorf("shard %d: %w: the registry is being handed over: %w", r.id, group.ErrUnavailable, err)
+		return nil, nil, fmt.Errorf("shard %d: %w: ownership of the catalog is moving to another region: %w", r.id, group.ErrUnavailable, err)
 	}
 	if guard != nil {
 		command.Raise((*guard).EntryEpoch())

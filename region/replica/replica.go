@@ -295,7 +295,7 @@ func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error)
 	}
 	index, hash, err := r.instance.Load().machine.Copy(dir)
 	if err != nil {
-		return 0, nil, fmt.Errorf("checkpoint of shard %d: %w", r.id, err)
+		return 0, nil, fmt.Errorf("create a checkpoint of shard %d: %w", r.id, err)
 	}
 	return index, hash[:], nil
 }

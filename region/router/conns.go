@@ -92,7 +92,7 @@ func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
 		return conn, nil
 	}
 	if c.mu.closed {
-		return nil, errors.New("connections are closed")
+		return nil, errors.New("the connections to other nodes are closed: this node is stopping")
 	}
 	options := c.options
 	if c.securing != nil {

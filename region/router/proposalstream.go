@@ -26,7 +26,7 @@ const (
 )
 
 // errStreamEnded says that a stream has ended without an answer. The command may have arrived.
-var errStreamEnded = errors.New("the stream of proposals has ended")
+var errStreamEnded = errors.New("the stream to the shard's leader ended before it responded: the command may or may not have been applied")
 
 // proposalStreams are a router's streams of proposals, one to each node. The commands of a clock.Burst travel in one message, which costs
 // far less than a call for each.
@@ -143,7 +143,7 @@ func (l *proposalStream) propose(ctx context.Context, burst *clock.Burst, shard 
 		}
 		failed := new(spb.Status)
 		if proto.Unmarshal(a.GetStatus(), failed) != nil || failed.GetCode() == int32(codes.OK) {
-			return nil, status.Error(codes.Internal, "the answer to a proposal has neither a result nor an error")
+			return nil, status.Error(codes.Internal, "internal error: the leader's response to a Raft proposal has neither a result nor an error")
 		}
 		return nil, status.ErrorProto(failed)
 	case <-l.ended:

@@ -178,7 +178,7 @@ func (r *Router) Points(ctx context.Context, id keyspace.ShardID, generation crd
 			return err
 		}
 		if at, err = toProgress(answer); err != nil {
-			return fmt.Errorf("points of shard %d: %w", id, err)
+			return fmt.Errorf("read the partition offsets of shard %d: %w", id, err)
 		}
 		return nil
 	})
@@ -206,7 +206,7 @@ func toSources(list [][]byte) (out []crdt.Source, err error) {
 	for _, b := range list {
 		source, err := crdt.DecodeSource(b)
 		if err != nil {
-			return nil, errors.New("not a valid source")
+			return nil, errors.New("another node sent a partition id that can't be decoded")
 		}
 		out = append(out, source)
 	}
@@ -236,7 +236,7 @@ func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID,
 	call func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error,
 ) error {
 	if int(id) >= r.Shards() {
-		return fmt.Errorf("%w: there is no shard %d of %d", shard.ErrInvalid, id, r.Shards())
+		return fmt.Errorf("%w: there is no shard %d: the deployment has %d, numbered from 0", shard.ErrInvalid, id, r.Shards())
 	}
 	ctx, cancel := context.WithTimeout(ctx, bound)
 	defer cancel()
@@ -278,7 +278,7 @@ func (r *Router) try(ctx context.Context, local *replica.Replica, leader group.M
 	}
 	address := r.Address(leader.ID)
 	if address == "" {
-		return fmt.Errorf("%w: no leader is known", group.ErrUnavailable)
+		return fmt.Errorf("%w: the shard's Raft leader is not known yet; try again", group.ErrUnavailable)
 	}
 	conn, err := r.o.Conns.To(address)
 	if err != nil {

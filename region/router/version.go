@@ -31,7 +31,7 @@ func CheckVersion(ctx context.Context, method string) error {
 	for _, said := range incoming.Get(versionKey) {
 		v, err := strconv.ParseUint(said, 10, 32)
 		if err != nil {
-			return status.Error(codes.InvalidArgument, "the version of a call between nodes is not a number")
+			return status.Error(codes.InvalidArgument, "the protocol version in the metadata of a call between nodes is not a number")
 		}
 		if v > Version {
 			return status.Error(codes.FailedPrecondition,

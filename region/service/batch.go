@@ -46,7 +46,7 @@ func (s jobService) batchOf(files []*sqljob.File) batch {
 // batchOfRequest returns the batch of files that a client has translated.
 func (s *Server) batchOfRequest(name string, files []*watershedv1.JobFile) (batch, error) {
 	if len(files) > sqljob.MaxResults {
-		return batch{}, status.Errorf(codes.InvalidArgument, "the field together has %d files; expected at most %d", len(files), sqljob.MaxResults)
+		return batch{}, status.Errorf(codes.InvalidArgument, "the request's field `together` has %d files; expected at most %d", len(files), sqljob.MaxResults)
 	}
 	return batch{s, lists.Map(files, func(f *watershedv1.JobFile) *batchMember {
 		return &batchMember{
@@ -156,7 +156,7 @@ func (b batch) apply(ctx context.Context) (*watershedv1.ApplyJobResponse, error)
 // admit checks all members, also for what the registry would refuse.
 func (b batch) admit(ctx context.Context) error {
 	if slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.service.replay }) {
-		return status.Error(codes.InvalidArgument, "only Validate takes a file with replay: call Replay")
+		return status.Error(codes.InvalidArgument, "the field `replay` is supported only by Validate: to start a replay, call Replay")
 	}
 	if err := b.reads.SyncRegistry(ctx, "which jobs there are"); err != nil {
 		return err

@@ -42,7 +42,7 @@ func (s *Server) copiesToStart(j *plan.Plan, before ...*plan.Plan) (list []copyi
 		} else if !p.Scope.Covers(j.Scope) {
 			_, unedited := copying{in, p.Scope}.pipe()
 			if !bytes.Equal(p.File, unedited) {
-				return nil, fmt.Errorf("pipe %s copies topic %s only in %s: give it the job's regions first", p.Name, in.CopyOf, p.Scope.Where())
+				return nil, fmt.Errorf("pipe %s copies topic %s only in %s: first extend the pipe to all regions of the job", p.Name, in.CopyOf, p.Scope.Where())
 			}
 			list = append(list, copying{in, p.Scope.Widened(j.Scope)})
 		}

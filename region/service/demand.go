@@ -67,7 +67,7 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 		return nil, err
 	}
 	if n := len(in.GetReads()); n > router.MaxAsked {
-		return nil, status.Errorf(codes.InvalidArgument, "a request names %d reads, the limit is %d", n, router.MaxAsked)
+		return nil, status.Errorf(codes.InvalidArgument, "the request names %d reads, and the limit is %d", n, router.MaxAsked)
 	}
 	if in.GetFollowed() && !slices.ContainsFunc(in.GetReads(), (*regionv1.UnflushedRequest_Read).GetWatch) { // an older build names no job
 		s.o.Router.DemandHere(ctx, flush.Demand{Shard: flush.AllShards, Watch: true})
@@ -100,7 +100,7 @@ func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Dem
 		return d, err
 	}
 	if n := len(one.GetSources()); len(d.Keys) > read.MaxKeys || n > read.MaxSeen || n != len(one.GetOffsets()) || int64(one.GetShard()) >= int64(s.o.Router.Shards()) {
-		return d, status.Errorf(codes.InvalidArgument, "%d keys, and %d sources with %d offsets, are read at shard %d", len(d.Keys), n, len(one.GetOffsets()), one.GetShard())
+		return d, status.Errorf(codes.InvalidArgument, "invalid read request: %d keys, %d partitions and %d offsets for shard %d; a count or the shard number is out of range, or the offsets do not match the partitions", len(d.Keys), n, len(one.GetOffsets()), one.GetShard())
 	}
 	if d.Watch && one.GetAllShards() {
 		d.Shard = flush.AllShards
@@ -108,7 +108,7 @@ func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Dem
 	for i, raw := range one.GetSources() {
 		source, err := crdt.DecodeSource(raw)
 		if err != nil {
-			return d, status.Errorf(codes.InvalidArgument, "wanted source %d is malformed", i)
+			return d, status.Errorf(codes.InvalidArgument, "invalid read request: the partition id at index %d is malformed", i)
 		}
 		d.Below[source] = one.GetOffsets()[i]
 	}

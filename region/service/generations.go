@@ -98,7 +98,7 @@ func (s jobService) deleteGeneration(ctx context.Context, name string, force boo
 		case only == nil:
 			return status.Errorf(codes.Aborted, "%s has become the name of a job in the meantime: choose another name", name)
 		case only.ID == l.Serving().ID:
-			return status.Errorf(codes.FailedPrecondition, "%s serves job %s: switch to another generation first, or delete the job by its name", name, l.Job)
+			return status.Errorf(codes.FailedPrecondition, "generation %s is currently serving job %s: switch to another generation first, or delete the whole job by its name", name, l.Job)
 		case !force:
 			if err := s.Workflows.CheckSent(ctx, *l, *only); err != nil {
 				return err

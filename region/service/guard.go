@@ -43,7 +43,7 @@ func (s *Server) checkSender(ctx context.Context, message any) error {
 		return s.o.Guard.Claims(ctx, "", m.GetWorker())
 	case *healthv1.HealthCheckRequest: // a watch keeps it
 		if proto.Size(m) > maxHealthMessage {
-			return status.Error(codes.InvalidArgument, "the health check is too long")
+			return status.Error(codes.InvalidArgument, "the health check request exceeds the size limit")
 		}
 	case *emptypb.Empty: // another region's request that forwardStream forwards; each has its Hello in the same field
 		var head peerv1.NodesRequest

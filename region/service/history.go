@@ -35,9 +35,9 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 		var err error
 		switch {
 		case !st.Missed(origin):
-			err = errors.New("a log there was sealed")
+			err = errors.New("a partition of that region was sealed")
 		case c.Workflows.CommonFormat(ctx) < format.History:
-			err = fmt.Errorf("reading a copy needs format %d", format.History)
+			err = fmt.Errorf("reading another region's records from a copy of its topic needs format %d: run watershed upgrade", format.History)
 		default:
 			some, err = c.o.Coordinator.Borrow(ctx, j, serving, origin)
 		}

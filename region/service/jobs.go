@@ -93,7 +93,7 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.P
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if needs := j.Review.SinkFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: what the job sends (emit.sinks, side_outputs, or the window's every or count) needs format %d, which is not in force in every region: run watershed upgrade", name, needs)}
+		return nil, tooNew{fmt.Errorf("%s: the job's output configuration (emit.sinks, side_outputs, or the window's every or count) needs format %d, which is not in force in every region: run watershed upgrade", name, needs)}
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
 		return nil, tooNew{fmt.Errorf("%s: YAML aliases, expressions beyond %d bytes, scope, or retention: forever need format %d, which is not in force in every region: run watershed upgrade", name, job.MaxExpressionBytes, needs)}
@@ -109,13 +109,13 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.P
 		pins = s.withUniqueRows(pins, j, format)
 	}
 	if s.pipes && !job.PinsAPipe(pins) {
-		return nil, tooNew{fmt.Errorf("%s: pipes need the newest format in force in every region (watershed upgrade)", name)}
+		return nil, tooNew{fmt.Errorf("%s: pipes need the newest format, which is not in force in every region: run watershed upgrade", name)}
 	}
 	pinned, err := s.loadWithLayout(ctx, name, j, pins)
 	if err == nil {
 		return pinned, s.checkFile(ctx, pinned)
 	}
-	err = fmt.Errorf("%s: %s with these the file is wrong:\n%w", name, why, err)
+	err = fmt.Errorf("%s: %s with those versions the job file is invalid:\n%w", name, why, err)
 	if runs && !s.replay {
 		return nil, needsReplay{err, sqljob.LacksDelivery(live.Pinned)}
 	}
@@ -224,7 +224,7 @@ func (s jobService) entered(j *plan.Plan, before registry.Entry, result shard.Re
 	case shard.Refused:
 		return nil, s.refused(j, result)
 	default:
-		return nil, status.Errorf(codes.Internal, "the catalog returned %v: %s", result.Code, result.Reason)
+		return nil, status.Errorf(codes.Internal, "the catalog did not accept the job: %v: %s", result.Code, result.Reason)
 	}
 	// SQL that is only laid out anew is stored, so that messages point into it, but it changes no job.
 	onlySQL := before.Generation == result.Generation && !slices.Equal(before.File, j.File) && sourcemap.Same(before.File, j.File)

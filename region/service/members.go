@@ -74,7 +74,7 @@ func (s clusterService) AddNode(ctx context.Context, in *watershedv1.AddNodeRequ
 	}
 	for _, a := range [...]string{n.Raft, n.GRPC, n.HTTP} {
 		if host, port, err := net.SplitHostPort(a); a != "" && (err != nil || host == "" || port == "") {
-			return nil, s.nodeError(fmt.Errorf("%w: its address is %q, want HOST:PORT", placement.ErrNode, a))
+			return nil, s.nodeError(fmt.Errorf("%w: the address %q is invalid; expected HOST:PORT", placement.ErrNode, a))
 		}
 	}
 	return changeNodes(ctx, s, in, watershedv1.ClusterServiceClient.AddNode,

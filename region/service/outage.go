@@ -57,7 +57,7 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 	}
 	holders := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
 	if !slices.Contains(holders, in.GetRegion()) {
-		return nil, status.Errorf(codes.InvalidArgument, "there is no region %.64q with data; expected one of %s",
+		return nil, status.Errorf(codes.InvalidArgument, "there is no region %.64q that stores data; expected one of %s",
 			in.GetRegion(), strings.Join(holders, ", "))
 	}
 	first, region := s.o.Router.State(0), crdt.RegionID(in.GetRegion())

@@ -51,7 +51,7 @@ func newOverviewService(s *Server) *overviewService {
 // Overview implements the service.
 func (s *overviewService) Overview(ctx context.Context, in *watershedv1.OverviewRequest) (*watershedv1.OverviewResponse, error) {
 	if n := len(in.GetJobs()); n > summary.MaxJobs {
-		return nil, status.Errorf(codes.InvalidArgument, "jobs: the request names %d, and the limit is %d", n, summary.MaxJobs)
+		return nil, status.Errorf(codes.InvalidArgument, "the request names %d jobs, and the limit is %d", n, summary.MaxJobs)
 	}
 	all, err := s.summary(ctx)
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *overviewService) Events(ctx context.Context, in *watershedv1.EventsRequ
 		return nil, err
 	}
 	if in.GetLimit() > history.MaxEvents {
-		return nil, status.Errorf(codes.InvalidArgument, "limit: %d, at most %d are allowed", in.GetLimit(), history.MaxEvents)
+		return nil, status.Errorf(codes.InvalidArgument, "the request asks for %d events, and the limit is %d", in.GetLimit(), history.MaxEvents)
 	}
 	ask := &watershedv1.EventsRequest{
 		BeforeMs: in.GetBeforeMs(), Kinds: kinds, Job: summary.Clip(in.GetJob()), Limit: cmp.Or(in.GetLimit(), defaultEvents),

@@ -64,7 +64,7 @@ func (s peerService) OwnState(in *peerv1.OwnStateRequest, stream peerv1.PeerServ
 	}
 	here := s.o.Owners.Shard(id)
 	if here == nil {
-		return status.Errorf(codes.Unavailable, "this node no longer holds shard %d", id)
+		return status.Errorf(codes.Unavailable, "this node no longer has a replica of shard %d: try again", id)
 	}
 	at := election.EntryID{Epoch: election.Epoch(in.GetEpoch()), Position: election.Position(in.GetPosition())}
 	err = here.State(ctx, at, func(digest ownedtable.Digest, rows []byte) error {
@@ -102,7 +102,7 @@ const maxConflicts = 1000
 func (s *Server) Ledger(ctx context.Context, id keyspace.ShardID, in *watershedv1.ConflictsRequest) (out *watershedv1.ConflictsResponse, err error) {
 	r := s.o.Router.Replica(id)
 	if r == nil {
-		return nil, status.Errorf(codes.Unavailable, "this node no longer holds shard %d", id)
+		return nil, status.Errorf(codes.Unavailable, "this node no longer has a replica of shard %d: try again", id)
 	}
 	if err := r.Linearizable(ctx); err != nil { // a new leader may not have applied all of its log yet
 		return nil, err
@@ -173,7 +173,7 @@ func (s *Server) toConflict(id keyspace.ShardID, c ownedtable.Conflict, whole bo
 	}
 	key, rest, err := crdt.CutKey(c.Op.Key)
 	if err != nil || len(rest) > 0 {
-		return nil, fmt.Errorf("ledger entry %s: %x is not a valid key", out.Id, c.Op.Key)
+		return nil, fmt.Errorf("conflict ledger entry %s has the malformed key %x", out.Id, c.Op.Key)
 	}
 	out.Key = apivalue.Of(key)
 	if whole {

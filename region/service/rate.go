@@ -18,7 +18,7 @@ func (s lifecycleService) SetRate(ctx context.Context, in *watershedv1.SetRateRe
 	rate := int64(registry.Unlimited)
 	if in.Rate != nil {
 		if rate = in.GetRate(); rate < 0 {
-			return nil, status.Errorf(codes.InvalidArgument, "the rate is %d; expected 0 for a pause, or more", rate)
+			return nil, status.Errorf(codes.InvalidArgument, "invalid rate %d: expected a positive number of records per second, or 0 to pause", rate)
 		}
 	}
 	out := &watershedv1.SetRateResponse{}

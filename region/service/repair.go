@@ -106,7 +106,7 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 	regions = lists.Strings(st.Members(first.Config()))
 	for _, region := range in.GetWithout() {
 		if region == s.o.Region || !slices.Contains(regions, region) {
-			return nil, nil, status.Errorf(codes.InvalidArgument, "can't repair without %.64q: name another region than %s, out of %s",
+			return nil, nil, status.Errorf(codes.InvalidArgument, "--without %.64q is invalid: name a region other than this node's (%s), out of %s",
 				region, s.o.Region, strings.Join(regions, ", "))
 		}
 	}
@@ -128,7 +128,7 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 	}
 	switch slices.Sort(all); {
 	case len(all) == 0:
-		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s has no sinks, or is a fold, whose rows are not stored", ref.name())
+		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s can't be repaired: it has no sinks, or has a fold (stateful UDF), whose rows are not stored", ref.name())
 	case len(orders) == 0:
 		return nil, nil, status.Errorf(codes.InvalidArgument, "job %s has no sink %.64q, only %q", ref.name(), in.GetSink(), slices.Compact(all))
 	}

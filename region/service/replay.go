@@ -27,7 +27,7 @@ import (
 )
 
 // errNoEdit ends an edit of a Lineage that has nothing to enter.
-var errNoEdit = errors.New("the job stays as it is")
+var errNoEdit = errors.New("the job needs no change (not a failure)")
 
 // replayCall is one call of Replay.
 type replayCall struct {
@@ -233,7 +233,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 		return nil, plan, found.refusal(codes.InvalidArgument)
 	}
 	if a.job.Name != l.Job {
-		return nil, plan, status.Errorf(codes.InvalidArgument, "%s names job %s, not %s", c.fileName(), a.job.Name, l.Job)
+		return nil, plan, status.Errorf(codes.InvalidArgument, "the file %s defines job %s, but the replay is for job %s", c.fileName(), a.job.Name, l.Job)
 	}
 	if a.checkStartups() != nil { // an earlier translation lacks the startups of its SQL
 		a.anew = sqljob.Retranslate(ctx, a.serving.Plan)

@@ -41,10 +41,10 @@ func (p replayPlan) begins() bool { return p.replay.ID == crdt.GenerationID{} }
 // plan decides a request for a job with a Lineage.
 func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Last().Window.Kind == keyspace.Global && a.job.Needs().Queries {
-		return p, fmt.Errorf("job %s has a global window, whose rows would lack the earlier records: give its file a start instead of --from", l.Job)
+		return p, fmt.Errorf("--from can't be used for job %s, since the rows of its global window would lack the earlier records: set start in its job file instead", l.Job)
 	}
 	if a.job.Needs().Owner != a.serving.Plan.Needs().Owner {
-		return p, fmt.Errorf("only one of job %s and the file has a fold, so no switch could follow: apply the file under another name", l.Job)
+		return p, fmt.Errorf("a replay can't add or remove the fold (stateful UDF) of job %s: apply the file under another name", l.Job)
 	}
 	if err := a.checkStartups(); err != nil {
 		return p, err
@@ -63,7 +63,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 		return p, fmt.Errorf("job %s has %d generations, which is the limit: delete the oldest with watershed job delete %s", l.Job, len(l.Generations), l.Generations[0].Label())
 	}
 	if a.job.Needs().Processor && !a.in.GetRepeatCalls() && !a.in.GetDryRun() {
-		return p, fmt.Errorf("job %s has a fold: a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)
+		return p, fmt.Errorf("job %s has a fold (stateful UDF): a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)
 	}
 	p.replay = a.withRate(registry.Generation{Rate: registry.Unlimited, Start: a.start(l)})
 	if _, has := a.job.Review.Uses[plan.StartupPin]; has {
@@ -86,7 +86,7 @@ func (a replayAsk) checkStartups() error {
 		ofTopic := lists.Filter(before, func(old plan.Input) bool { return old.Topic == in.Topic })
 		unchanged := slices.ContainsFunc(ofTopic, func(old plan.Input) bool { return old.Startup == in.Startup })
 		if in.Startup.Transient() && len(ofTopic) > 0 && !unchanged {
-			return fmt.Errorf("a replay can't change the startup of topic %s to the latest offsets or to a group's, since it would begin where job %s did: "+
+			return fmt.Errorf("a replay can't change the startup mode of topic %s to the latest offsets or a consumer group's offsets, since it starts where job %s did: "+
 				"choose the earliest offset or a timestamp, or apply the file under another name", in.Topic, a.job.Name)
 		}
 	}

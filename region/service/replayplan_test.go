@@ -153,13 +153,13 @@ func TestAReplayBeginsOneRetentionBackAndNotBeforeItsFile(t *testing.T) {
 
 func TestAReplayThatWouldMisleadOrCallAgainIsRefused(t *testing.T) {
 	global := faresJob(t, "fares", "count()", "window: {global: true}")
-	newReplayWorld(t, global).refuses(global, &watershedv1.ReplayRequest{FromMs: new(int64)}, "give its file a start")
+	newReplayWorld(t, global).refuses(global, &watershedv1.ReplayRequest{FromMs: new(int64)}, "set start in its job file")
 
 	fold := *faresJob(t, "fares", "count()", hourly)
 	fold.First().Body = &plan.Fold{}
 	fold = *plan.New(fold)
 	w := newReplayWorld(t, &fold)
-	w.refuses(global, &watershedv1.ReplayRequest{RepeatCalls: true}, "only one of job fares and the file has a fold")
+	w.refuses(global, &watershedv1.ReplayRequest{RepeatCalls: true}, "can't add or remove the fold (stateful UDF) of job fares")
 	w.refuses(&fold, &watershedv1.ReplayRequest{}, "give --yes")
 }
 
@@ -244,7 +244,7 @@ func TestAReplayIsRefusedAStartupThatItWouldIgnore(t *testing.T) {
 		w := newReplayWorld(t, load(c.serving))
 		l, _ := w.reg.Lineage("j")
 		_, err := replayAsk{in: &watershedv1.ReplayRequest{}, job: load(c.replay), serving: w.serving, anew: c.anew, reg: w.reg}.plan(l)
-		if (err != nil) != c.refused || (c.refused && !strings.Contains(err.Error(), "startup of topic in")) {
+		if (err != nil) != c.refused || (c.refused && !strings.Contains(err.Error(), "startup mode of topic in")) {
 			t.Errorf("from %q to %q: %v", c.serving, c.replay, err)
 		}
 	}

@@ -71,10 +71,10 @@ func (s *Server) AtRegion(ctx context.Context, region string, call func(ctx cont
 	if err != nil {
 		return err
 	}
-	err = fmt.Errorf("no node of %s is known", r.Name)
+	err = fmt.Errorf("no node address is known for region %s", r.Name)
 	addresses := s.addressesOf(r)
 	if len(addresses) > 0 {
-		err = fmt.Errorf("no node of %s has responded", r.Name)
+		err = fmt.Errorf("no node of region %s has responded", r.Name)
 	}
 	for i, address := range addresses {
 		if ctx.Err() != nil {

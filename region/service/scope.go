@@ -44,7 +44,7 @@ func (s jobService) checkScope(j *plan.Plan, common uint32, regions []*watershed
 	holders := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
 	for _, region := range j.Scope.Regions {
 		if !slices.Contains(holders, string(region)) {
-			return fmt.Errorf("regions has %s, which is not a region with data; expected some of %s", region, strings.Join(holders, ", "))
+			return fmt.Errorf("the job's regions include %s, which is not a region that stores data; expected some of %s", region, strings.Join(holders, ", "))
 		}
 	}
 	for _, r := range regions { // one that has not answered refuses to read, later
@@ -91,7 +91,7 @@ func (s jobService) checkMove(live, j *plan.Plan) error {
 	switch {
 	case live == nil:
 	case live.Scope.Regional != j.Scope.Regional:
-		return fmt.Errorf("%s %s runs with another scope, which never changes: delete it first, or apply the file under another name", j.Kind(), j.Name)
+		return fmt.Errorf("%s %s is running with a different scope, and the scope can't be changed: delete it first, or apply the file under another name", j.Kind(), j.Name)
 	case slices.Equal(live.Scope.Regions, j.Scope.Regions):
 	case s.replay:
 		return fmt.Errorf("a replay runs in the same regions as its job, %s: change the regions in a separate step", live.Scope.Where())
@@ -109,10 +109,10 @@ func checkEnvelope(reader, writer *plan.Plan) error {
 			continue
 		}
 		if in.RegionalRows {
-			return fmt.Errorf("job %s would count rows of the global job %s once for each region that sends them: give it the envelope rows",
+			return fmt.Errorf("job %s would count the rows of the global job %s once per region that emits them: set envelope: rows on that source",
 				reader.Name, writer.Name)
 		}
-		return fmt.Errorf("in job %s, one region's rows of the regional job %s would replace another's: give it the envelope regional-rows",
+		return fmt.Errorf("in job %s, one region's rows of the regional job %s would overwrite another region's: set envelope: regional-rows on that source",
 			reader.Name, writer.Name)
 	}
 	return nil

@@ -31,7 +31,7 @@ func (s *Server) replica(deployment string, id uint32) (*replica.Replica, error)
 		return nil, fmt.Errorf("%w: this is %s", router.ErrDeployment, s.o.Deployment)
 	}
 	if int64(id) >= int64(s.o.Router.Shards()) {
-		return nil, status.Errorf(codes.InvalidArgument, "there is no shard %d of %d", id, s.o.Router.Shards())
+		return nil, status.Errorf(codes.InvalidArgument, "there is no shard %d: the deployment has %d, numbered from 0", id, s.o.Router.Shards())
 	}
 	r := s.o.Router.Replica(keyspace.ShardID(id))
 	if r == nil {
@@ -123,7 +123,7 @@ func (s shardService) Propose(ctx context.Context, in *regionv1.ProposeRequest) 
 	}
 	if k := shard.KindOf(in.GetCommand()); slices.Contains(foreign, k) {
 		s.refusals.note(k.String(), "a command that is not taken from outside")
-		return nil, status.Errorf(codes.InvalidArgument, "a command %s is not taken from outside", k)
+		return nil, status.Errorf(codes.InvalidArgument, "the shard command %s is internal, and can't be proposed through this RPC", k)
 	}
 	result, err := r.ProposeEncoded(ctx, in.GetCommand())
 	if err != nil {

@@ -55,7 +55,7 @@ func (s *Server) survey(ctx context.Context, in *peerv1.SurveyRequest) (*peerv1.
 	reg := s.o.Router.State(0).Registry()
 	l, ok := reg.Lineage(in.GetJob())
 	if !ok || !bytes.Equal(l.At[:], in.GetLineage()) {
-		return nil, status.Error(codes.Unavailable, "it has not heard of the job's last change")
+		return nil, status.Error(codes.Unavailable, "the region has not yet received the latest change to the job: try again")
 	}
 	out, shards := &peerv1.SurveyResponse{}, keyspace.Shards(s.o.Router.Shards())
 	for _, g := range l.Generations {
@@ -66,7 +66,7 @@ func (s *Server) survey(ctx context.Context, in *peerv1.SurveyRequest) (*peerv1.
 			// One state gives both the lineage and the extent. So even a deposed leader tells the truth: under a hold no watermark moves.
 			stand := stands[id]
 			if stand.GetExtent() == nil || !bytes.Equal(stand.GetLineage(), l.At[:]) {
-				return nil, status.Errorf(codes.Unavailable, "shard %d has no leader, or has not heard of the job's last change", id)
+				return nil, status.Errorf(codes.Unavailable, "shard %d has no leader, or has not yet received the latest change to the job: try again", id)
 			}
 			all = all.Merge(workflow.DecodeExtent(stand.GetExtent()))
 		}

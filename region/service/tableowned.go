@@ -106,13 +106,13 @@ func toOwnedOp(e registry.Entry, key []byte, in *watershedv1.WriteRequest) (op o
 			op.Expect = ownedtable.Expect{Kind: ownedtable.Absent}
 		}
 		if op.Expect.Kind == ownedtable.Anything || op.Expect.Kind == ownedtable.Absent && !x.CompareAndSet.GetAbsent() {
-			return op, status.Error(codes.InvalidArgument, "the compare-and-set expects nothing: give an expected version, an expected value, or absent")
+			return op, status.Error(codes.InvalidArgument, "the compare-and-set has no condition: give an expected version, an expected value, or absent")
 		}
 	default:
 		return op, status.Error(codes.InvalidArgument, "an owned table supports only put, compare-and-set and delete")
 	}
 	if n := max(len(op.Value), len(op.Expect.Value)); n > e.Table.MaxBytes {
-		return op, status.Errorf(codes.FailedPrecondition, "table %s: a value of %d bytes, %d are allowed", e.Name, n, e.Table.MaxBytes)
+		return op, status.Errorf(codes.FailedPrecondition, "table %s: the value has %d bytes, and the limit is %d", e.Name, n, e.Table.MaxBytes)
 	}
 	if id.Session.Born < 0 || id.Session.Born > ownedtable.MaxMillis {
 		return op, status.Error(codes.InvalidArgument, "the client session has no valid start time")
@@ -144,7 +144,7 @@ func (s *Server) ownedResponse(name string, b []byte) (*watershedv1.WriteRespons
 	case ownedtable.Forgotten, ownedtable.Expired:
 		return nil, router.WithReason(codes.Aborted, reasonExpired, "table %s: the session's operation is %v", name, r.Code)
 	}
-	return nil, status.Errorf(codes.InvalidArgument, "table %s: the operation is %v", name, r.Code)
+	return nil, status.Errorf(codes.InvalidArgument, "table %s: the write was rejected as %v", name, r.Code)
 }
 
 // readOwnedHere reads an owned table from this node's replica. Unless a local read is enough, this node must own the shard.

@@ -18,7 +18,7 @@ import (
 // setPage returns a page of a set with parts, or nil if the set is empty. A page's number is that of its first part.
 func setPage(view tables.View, id table.ID, of crdttable.Type, key []byte, page uint32) (*watershedv1.TableValue, error) {
 	if page >= table.MaxParts {
-		return nil, status.Errorf(codes.InvalidArgument, "page %d: want 0, or the next_page of a response", page)
+		return nil, status.Errorf(codes.InvalidArgument, "invalid page %d: expected 0, or the next_page of a previous response", page)
 	}
 	elements, next, err := view.Elements(id, of, key, uint16(page), answer.PageBytes)
 	if err != nil || len(elements) == 0 && page == 0 {

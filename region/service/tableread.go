@@ -68,7 +68,7 @@ func (s shardService) ReadTable(ctx context.Context, in *regionv1.ReadTableReque
 	}
 	d, ok := r.State().Told().Get(table.ID(in.GetTable()))
 	if !ok {
-		return nil, status.Errorf(codes.Unavailable, "shard %d does not know the table", in.GetShard())
+		return nil, status.Errorf(codes.Unavailable, "shard %d has not received the table's definition yet, or the table was dropped", in.GetShard())
 	}
 	out, err := s.readTableHere(ctx, r, d, in)
 	return out, s.ownerError(err)
@@ -156,7 +156,7 @@ func (s *Server) readTableHere(ctx context.Context, r *replica.Replica, d table.
 }
 
 // errPageFull ends the reading of a page.
-var errPageFull = errors.New("the page is full")
+var errPageFull = errors.New("table scan stopped early: the page is full (not a failure)")
 
 // readKey fills in what an answer says of one key.
 func readKey(view tables.View, d table.Def, in *regionv1.ReadTableRequest, answer *watershedv1.GetValueResponse) (err error) {
@@ -262,7 +262,7 @@ func (s *Server) fill(ctx context.Context, d table.Def, c *tableCursor) (more bo
 			return false, s.o.Router.Status(err)
 		}
 		if len(c.page.GetKeys()) != len(c.page.GetValues()) {
-			return false, status.Error(codes.Internal, "a node of this region sent values without keys")
+			return false, status.Error(codes.Internal, "internal error: another node's table scan response has different numbers of keys and values")
 		}
 		if err := s.o.Readers.Cores.Spend(ctx, time.Duration(len(c.page.GetKeys()))*valueWork); err != nil {
 			return false, err

@@ -60,7 +60,7 @@ func tableKey(v *watershedv1.Value) ([]byte, error) {
 	}
 	b := key.AppendKey(nil)
 	if len(b) > table.MaxKey {
-		return nil, status.Errorf(codes.InvalidArgument, "a key of %d bytes, at most %d are allowed", len(b), table.MaxKey)
+		return nil, status.Errorf(codes.InvalidArgument, "the table key has %d bytes, and the limit is %d", len(b), table.MaxKey)
 	}
 	return b, nil
 }
@@ -102,7 +102,7 @@ func (s stateService) Write(ctx context.Context, in *watershedv1.WriteRequest) (
 	case result.Code == shard.Refused:
 		return nil, refusedWrite(e.Table, result)
 	}
-	return nil, status.Errorf(codes.Internal, "the shard returned %v: %s", result.Code, result.Reason)
+	return nil, status.Errorf(codes.Internal, "the shard did not apply the table write: %v: %s", result.Code, result.Reason)
 }
 
 // refusedWrite says why a shard refused an operation, which had no effect.
@@ -157,7 +157,7 @@ func toOp(in *watershedv1.WriteRequest, of crdttable.Type) (op crdttable.Op, err
 	case *watershedv1.WriteRequest_CompareAndSet:
 		return op, status.Errorf(codes.InvalidArgument, "a %s does not support compare-and-set, only an owned table does", of)
 	default:
-		return op, status.Error(codes.InvalidArgument, "a write without an operation")
+		return op, status.Error(codes.InvalidArgument, "the write request specifies no operation")
 	}
 	if register || of == crdttable.TypeLWWSet {
 		op.Time = crdttable.Time(in.GetTime())
@@ -180,7 +180,7 @@ func toOp(in *watershedv1.WriteRequest, of crdttable.Type) (op crdttable.Op, err
 func toID(s *watershedv1.WriteSession, sequence uint64) (crdttable.ID, error) {
 	id := crdttable.ID{Session: crdttable.SessionID{Born: s.GetBornMs(), Nonce: s.GetNonce()}, Sequence: sequence}
 	if s == nil || sequence == 0 {
-		return id, status.Error(codes.InvalidArgument, "an operation without a session, or without a sequence from 1")
+		return id, status.Error(codes.InvalidArgument, "the write request needs a client session and a sequence number of 1 or more")
 	}
 	return id, nil
 }
@@ -195,7 +195,7 @@ func fromID(id crdttable.ID) *watershedv1.OperationID {
 func keyValue(key []byte) (*watershedv1.Value, error) {
 	v, rest, err := crdt.CutKey(key)
 	if err == nil && len(rest) > 0 {
-		err = fmt.Errorf("%d bytes left over", len(rest))
+		err = fmt.Errorf("malformed table key: %d unexpected bytes follow its value", len(rest))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("key %x: %w", key, err)

@@ -76,16 +76,16 @@ func TestWrongWritesAreRefused(t *testing.T) {
 		code codes.Code
 		says string
 	}{
-		{owned(putOf("abcde")), codes.FailedPrecondition, "5 bytes, 4 are allowed"},
-		{owned(swapOf(&watershedv1.CompareAndSet{})), codes.InvalidArgument, "expects nothing"},
-		{owned(swapOf(&watershedv1.CompareAndSet{Expect: &watershedv1.CompareAndSet_Absent{}})), codes.InvalidArgument, "expects nothing"},
+		{owned(putOf("abcde")), codes.FailedPrecondition, "5 bytes, and the limit is 4"},
+		{owned(swapOf(&watershedv1.CompareAndSet{})), codes.InvalidArgument, "has no condition"},
+		{owned(swapOf(&watershedv1.CompareAndSet{Expect: &watershedv1.CompareAndSet_Absent{}})), codes.InvalidArgument, "has no condition"},
 		{owned(incrementOf(1)), codes.InvalidArgument, "put, compare-and-set and delete"},
 		{owned(unborn), codes.InvalidArgument, "no valid start time"},
 		{counter(incrementOf(1)), codes.OK, ""},
 		{counter(putOf("a")), codes.InvalidArgument, ""},
-		{counter(unnumbered), codes.InvalidArgument, "sequence from 1"},
+		{counter(unnumbered), codes.InvalidArgument, "sequence number of 1 or more"},
 		{counter(swapOf(&watershedv1.CompareAndSet{})), codes.InvalidArgument, "only an owned table"},
-		{counter(numbered(&watershedv1.WriteRequest{})), codes.InvalidArgument, "without an operation"},
+		{counter(numbered(&watershedv1.WriteRequest{})), codes.InvalidArgument, "specifies no operation"},
 	} {
 		if s := status.Convert(c.err); s.Code() != c.code || !strings.Contains(s.Message(), c.says) {
 			t.Errorf("got %v, want %v that says %q", c.err, c.code, c.says)

@@ -23,7 +23,7 @@ func (s *Server) TryOutlet(ctx context.Context, o stepdown.Outlet) error {
 	g := st.Generation(o.Generation)
 	ref, ok := lists.Find(refsOf(st.Registry(), true), func(ref jobRef) bool { return ref.generation.ID == o.Generation })
 	if !ok || g == nil || g.Regional() || s.o.TrySink == nil || len(g.Plan.Emit.SinksOf(o.Name)) == 0 {
-		return errors.New("the node does not know the sink")
+		return errors.New("can't test the sink: this node does not know the job or its sink")
 	}
 	for _, sink := range g.Plan.Emit.SinksOf(o.Name) {
 		spec := s.trialSpec(ref, g.Plan, sink)
@@ -41,7 +41,7 @@ func (s peerService) TrySinks(ctx context.Context, in *peerv1.TrySinksRequest) (
 		return nil, err
 	}
 	if slices.ContainsFunc(in.GetOutlets(), malformedTrial) {
-		return nil, status.Error(codes.InvalidArgument, "the request has a malformed generation")
+		return nil, status.Error(codes.InvalidArgument, "the request to test sinks has a malformed job generation id")
 	}
 	// Only known outlets are tried, and each once, so a request can't flood a target.
 	var outlets []stepdown.Outlet

@@ -46,11 +46,11 @@ type Config struct {
 func (c *Config) Check() error {
 	switch {
 	case c.Self.Validate() != nil || !slices.Contains(c.Regions, c.Self):
-		return fmt.Errorf("shard configuration: Self %q is none of Regions %q", c.Self, c.Regions)
+		return fmt.Errorf("invalid shard configuration: the local region %q is not a valid member of the regions %q", c.Self, c.Regions)
 	case !slices.IsSorted(c.Regions) || len(slices.Compact(slices.Clone(c.Regions))) != len(c.Regions):
-		return fmt.Errorf("shard configuration: Regions %q are not sorted, each once", c.Regions)
+		return fmt.Errorf("invalid shard configuration: the regions %q must be sorted and unique", c.Regions)
 	case c.Shards < 1 || int(c.Shard) >= c.Shards:
-		return fmt.Errorf("shard configuration: Shard %d of %d", c.Shard, c.Shards)
+		return fmt.Errorf("invalid shard configuration: shard number %d is out of range for %d shards", c.Shard, c.Shards)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (s *Snapshot) ChangedKeys(g *StageView, after uint64, n int, each func(keys
 	for _, c := range g.copies() {
 		it, failed := s.view.Iter(c, crdt.MaxTime, crdt.MaxTime)
 		if failed != nil {
-			return fmt.Errorf("find the changed rows of %s: %w", g.Name, failed)
+			return fmt.Errorf("find the changed rows of job %s: %w", g.Name, failed)
 		}
 		defer func() { err = errors.Join(err, it.Close()) }()
 		streams = append(streams, changedSlots{it, after, sweeps})

@@ -18,7 +18,7 @@ import (
 const comparedKeys = 256
 
 // errEnough ends a walk whose reader wants no more.
-var errEnough = errors.New("no more is wanted")
+var errEnough = errors.New("scan stopped early: the reader needs no more rows (not a failure)")
 
 // Marks calls each with pages of what has changed since an outlet's last batch, in the windows up to an end; see outbox.Pages.
 func (s *Snapshot) Marks(g *OutletView, upTo int64, each func([]rows.ChangeMark) error) error {
@@ -142,7 +142,7 @@ func (s *Snapshot) markedRows(g *StageView, marks []rows.ChangeMark, each func(*
 	for _, m := range marks {
 		key, start, ok := outbox.DirtyRow{Key: m.Key}.Session()
 		if !ok {
-			return fmt.Errorf("%w: the mark %x names no session", ErrInvalid, m.Key)
+			return fmt.Errorf("%w: the change marker %x does not identify a session window", ErrInvalid, m.Key)
 		}
 		err := s.SessionOver(g, key, end, rows.Span{}, func(row *rows.Row) error {
 			if row.Start != start || row.End != end { // its present bounds have a mark of their own

@@ -47,10 +47,10 @@ func Decode(b []byte) (Command, error) {
 	r := readerOf(b[commandHead:])
 	c.ReadBody(r)
 	if err := r.Done(); err != nil {
-		return nil, fmt.Errorf("command of kind %d: %w", b[0], err)
+		return nil, fmt.Errorf("decode a shard command of kind %d: %w", b[0], err)
 	}
 	if want := commandFormat(c); b[1] != want {
-		return nil, fmt.Errorf("%w: a command of kind %d of format %d, not %d", ErrCommand, b[0], b[1], want)
+		return nil, fmt.Errorf("%w: a command of kind %d is marked as format %d, expected format %d", ErrCommand, b[0], b[1], want)
 	}
 	return c, nil
 }

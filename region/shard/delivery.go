@@ -122,7 +122,7 @@ func (a *applier) rowsBefore(g *StageView) outbox.RowsBefore {
 		for _, c := range g.copies() {
 			it, err := view.Iter(c, from, to)
 			if err != nil {
-				return fmt.Errorf("read rows of %s: %w", g.Name, err)
+				return fmt.Errorf("read the rows of job %s: %w", g.Name, err)
 			}
 			open = append(open, it)
 			streams = append(streams, g.keyStream(it, keysOf(marks), from, to))

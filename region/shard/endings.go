@@ -87,7 +87,7 @@ func (s *Snapshot) endingKeys(g *StageView, span job.Span) (keys [][]byte, ok bo
 	next := calendar{since: s.Index, copies: g.copies(), from: span.From, to: g.Spec.Window.LastCell(span.To) - 1}
 	walked, err := next.fill(s, g)
 	if err != nil {
-		return nil, false, fmt.Errorf("find the sessions of %s that end next: %w", g.Name, err)
+		return nil, false, fmt.Errorf("find the session windows of job %s that end next: %w", g.Name, err)
 	}
 	e.renew(c, next, walked)
 	keys, ok = e.keys(c, s, g, span)

@@ -87,7 +87,7 @@ func readMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
 		}
 	}
 	if r.Err != nil {
-		return fmt.Errorf("%w: a row of marks: %w", registry.ErrState, r.Err)
+		return fmt.Errorf("%w: decode a record of partition offsets and hashes: %w", registry.ErrState, r.Err)
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func (s *Snapshot) keptEras(g *Generation, region crdt.RegionID) (list []uint64)
 func (s *Snapshot) beginning(id crdt.GenerationID, region crdt.RegionID, era uint64) (map[crdt.Source]crdt.Mark, error) {
 	row, found, err := s.view.Get(eraKey(id, region, era))
 	if err == nil && !found {
-		err = fmt.Errorf("%w: era %d of origin %s is missing", registry.ErrState, era, region)
+		err = fmt.Errorf("%w: the record of starting offsets number %d for the partitions of region %s is missing", registry.ErrState, era, region)
 	}
 	marks := map[crdt.Source]crdt.Mark{}
 	return marks, cmp.Or(err, readMarkRow(row, func(s crdt.Source, m crdt.Mark) { marks[s] = m }))

@@ -183,7 +183,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 		a.end(Refused, "%v", err)
 		p.cursor = FeedCursor{Index: c.After.Index, Chunk: anyChunk} // nobody accounts for that, so the next Feed replaces all
 	case err != nil:
-		a.Fail(fmt.Errorf("read the slots that a Feed changes: %w", err))
+		a.Fail(fmt.Errorf("read the state entries that a batch from the upstream stage changes: %w", err))
 	case c.More:
 		p.progress = p.least(l.after(c, p.horizon)) // a Feed that goes Back removes rows from its first chunk on
 		p.fed = p.fed && !(c.Torn && len(replaced)+len(added) > 0)

@@ -30,7 +30,7 @@ func (s *Snapshot) Cells(g *StageView, from, to int64, each func(slot crdt.Slot,
 	for _, c := range g.copies() {
 		it, failed := s.view.Iter(c, from, to)
 		if failed != nil {
-			return fmt.Errorf("read slots of %s: %w", g.Name, failed)
+			return fmt.Errorf("read the state entries of job %s: %w", g.Name, failed)
 		}
 		defer func() { err = errors.Join(err, it.Close()) }()
 		streams = append(streams, it)

@@ -77,7 +77,7 @@ func delivers(c Command) bool {
 // checkPins refuses pins of a format that is not in force.
 func (s *State) checkPins(name string, pins []job.Pinned) error {
 	if f := registry.FormatOf(pins); f > s.Format {
-		return fmt.Errorf("%w: job %s uses what format %d brings, in force is %d (watershed upgrade)", ErrInvalid, name, f, s.Format)
+		return fmt.Errorf("%w: job %s uses features of format %d, but format %d is in force: run watershed upgrade", ErrInvalid, name, f, s.Format)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func readFormat(record []byte, known bool) (uint32, error) {
 	r.RecordVersion()
 	format := r.Uint32()
 	if err := r.Done(); err != nil {
-		return 0, fmt.Errorf("%w: format in force: %w", registry.ErrState, err)
+		return 0, fmt.Errorf("%w: decode the shard's format version: %w", registry.ErrState, err)
 	}
 	if format > Format {
 		return 0, fmt.Errorf("%w: %w", registry.ErrState, newerFormat("the shard", uint64(format)))

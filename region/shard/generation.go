@@ -140,7 +140,7 @@ func records(cell []byte) uint64 {
 // generation unknown here passes: applying the command says so.
 func (c *Config) Validate(s *State, cmd Command) error {
 	if f := uint32(commandFormat(cmd)); f > s.Format {
-		return fmt.Errorf("%w: a command of format %d, in force is %d", ErrInvalid, f, s.Format)
+		return fmt.Errorf("%w: the command needs format %d, but format %d is in force", ErrInvalid, f, s.Format)
 	}
 	switch cmd := cmd.(type) {
 	case *Raise:
@@ -160,7 +160,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 				return fmt.Errorf("%w: %w", ErrInvalid, err)
 			}
 			if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
-				return fmt.Errorf("%w: job %s has a tag, which format 2 brings, in force is %d", ErrInvalid, e.Name, s.Format)
+				return fmt.Errorf("%w: job %s has a tag, which needs format 2, but format %d is in force", ErrInvalid, e.Name, s.Format)
 			}
 		}
 	case *Advance:
@@ -173,7 +173,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 		g := s.generations[cmd.Generation]
 		for _, sp := range cmd.Sources {
 			if g != nil && int(sp.Source.Input) >= len(g.Plan.Sources()) {
-				return fmt.Errorf("%w: source %v of input %d", ErrInvalid, sp.Source, sp.Source.Input)
+				return fmt.Errorf("%w: partition %v refers to source number %d, which the job does not have", ErrInvalid, sp.Source, sp.Source.Input)
 			}
 		}
 	default:
@@ -199,7 +199,7 @@ func (c *Config) validateDeltas(s *State, x *crdt.Advance) error {
 		}
 	}
 	if named < len(x.Deltas) {
-		return fmt.Errorf("%w: %d deltas are of no stage", ErrInvalid, len(x.Deltas)-named)
+		return fmt.Errorf("%w: %d state updates belong to no stage of the job", ErrInvalid, len(x.Deltas)-named)
 	}
 	return nil
 }
@@ -213,10 +213,10 @@ func (c *Config) validateSlots(stage *plan.Stage, x *crdt.Advance) error {
 	for i, d := range x.Deltas {
 		belongs := isSweep(stage, d.Slot) || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) == c.Shard
 		if len(stage.Prefix)+len(d.Slot.Key) > keyspace.MaxUserKey || !belongs {
-			return fmt.Errorf("%w: delta %d: its key is not of shard %d", ErrInvalid, i, c.Shard)
+			return fmt.Errorf("%w: the key of state update %d is too long, or does not belong to shard %d", ErrInvalid, i, c.Shard)
 		}
 		if first, last := stage.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
-			return fmt.Errorf("%w: delta %d: class %d serves no window", ErrInvalid, i, d.Slot.Class)
+			return fmt.Errorf("%w: state update %d belongs to no window (window class %d)", ErrInvalid, i, d.Slot.Class)
 		}
 	}
 	return nil

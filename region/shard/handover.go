@@ -36,11 +36,11 @@ type SinkRead struct {
 // Check fails if the handover contradicts itself or is too big for an Inherit.
 func (a *Handover) Check() error {
 	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
-		return fmt.Errorf("%w: cursors %d and %d, %d sources, %d changes", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
+		return fmt.Errorf("%w: the sink handover is inconsistent or too large (sink cursors %d and %d, %d partitions, %d changed rows)", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
 	for _, m := range a.Dirty {
 		if len(m.Key) > outbox.MaxDirtyKey {
-			return fmt.Errorf("%w: a key of %d bytes", ErrInvalid, len(m.Key))
+			return fmt.Errorf("%w: the sink handover has a key of %d bytes, which exceeds the limit", ErrInvalid, len(m.Key))
 		}
 	}
 	return nil
@@ -48,9 +48,9 @@ func (a *Handover) Check() error {
 
 var (
 	// ErrHandoverLater means that a region can't report yet what it has sent.
-	ErrHandoverLater = errors.New("what was sent can't be told yet")
+	ErrHandoverLater = errors.New("the previous owner region can't report yet which rows it wrote to the sink")
 	// ErrNoHandover means that a region will never be able to report what it has sent.
-	ErrNoHandover = errors.New("what was sent is not known")
+	ErrNoHandover = errors.New("the previous owner region has no record of which rows it wrote to the sink")
 )
 
 // Handover returns what this region sent through an outlet before the owner of an epoch took over, as of the given points or
@@ -61,13 +61,13 @@ func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, a
 	case s.Generation(id).Regional():
 		return nil, fmt.Errorf("%w: %w", ErrNoHandover, ErrRegional)
 	case s.Epoch() < next:
-		return nil, fmt.Errorf("%w: the region has not heard of epoch %v", ErrHandoverLater, next)
+		return nil, fmt.Errorf("%w: it has not yet learned of ownership epoch %v", ErrHandoverLater, next)
 	case g == nil || g.Outbox.Until != next:
-		return nil, fmt.Errorf("%w: epoch %v is not the one that took over here", ErrNoHandover, next)
+		return nil, fmt.Errorf("%w: epoch %v is not the one that directly followed its ownership", ErrNoHandover, next)
 	case g.Outbox.Open != nil:
-		return nil, fmt.Errorf("%w: batch %d is under way", ErrHandoverLater, g.Outbox.Last)
+		return nil, fmt.Errorf("%w: batch %d is still being written", ErrHandoverLater, g.Outbox.Last)
 	case !g.Reached(at):
-		return nil, fmt.Errorf("%w: the region is behind", ErrHandoverLater)
+		return nil, fmt.Errorf("%w: it has not caught up with the new owner's offsets", ErrHandoverLater)
 	}
 	a := &Handover{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
 		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away, Theirs: &g.Outbox.Theirs}

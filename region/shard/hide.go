@@ -96,7 +96,7 @@ func (a *applier) hide(c *Hide) {
 	}
 	events, err := a.hideStretch(g, &walk)
 	if err != nil {
-		a.Fail(fmt.Errorf("find the events to hide: %w", err))
+		a.Fail(fmt.Errorf("find the expired events to remove from results: %w", err))
 		return
 	}
 	g = a.edit(g.ID)

@@ -20,7 +20,7 @@ import (
 
 // ErrDiverged marks a replica whose state differs from that of a Check's proposer after the same commands. The replica
 // stops.
-var ErrDiverged = errors.New("replica has diverged")
+var ErrDiverged = errors.New("the replica's state has diverged from the other replicas")
 
 // Options says what a Machine runs on.
 type Options struct {
@@ -80,7 +80,7 @@ func Open(o Options) (*Machine, error) {
 		return nil, err
 	}
 	if o.Store == nil || o.Fatal == nil {
-		return nil, errors.New("shard options: Store and Fatal are needed")
+		return nil, errors.New("internal error: a shard was opened without the required options Store and Fatal")
 	}
 	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters)}
 	m.mu.changed = make(chan struct{})
@@ -127,7 +127,7 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 	}
 	res, change, err := m.apply(index, command)
 	if err != nil {
-		m.failed = fmt.Errorf("shard %d: apply command %d: %w", m.o.Shard, index, err)
+		m.failed = fmt.Errorf("shard %d: apply the command at Raft index %d: %w", m.o.Shard, index, err)
 		m.o.Fatal(m.failed)
 		return m.failed
 	}
@@ -140,7 +140,7 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	st := m.state.Load()
 	if index <= st.Index {
-		return Result{}, Change{}, fmt.Errorf("%w: the state is at %d", keyspace.ErrStale, st.Index)
+		return Result{}, Change{}, fmt.Errorf("%w: the shard has already applied Raft index %d", keyspace.ErrStale, st.Index)
 	}
 	began := m.beginWork()
 	c, err := Decode(raw)
@@ -150,7 +150,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	defer m.countWork(st, c, began)
 	if check, ok := c.(*Check); ok {
 		if own, ok := m.chains.at(check.Index); ok && own != check.Chain {
-			return Result{}, Change{}, fmt.Errorf("%w: chain %x at index %d, %x elsewhere", ErrDiverged, own, check.Index, check.Chain)
+			return Result{}, Change{}, fmt.Errorf("%w: its state hash is %x at Raft index %d, and another replica's is %x", ErrDiverged, own, check.Index, check.Chain)
 		}
 	}
 	if raise, ok := c.(*Raise); ok {
@@ -202,7 +202,7 @@ type storedRows struct {
 func (r *storedRows) Get(key []byte) ([]byte, bool) {
 	value, ok, err := r.store.Get(key)
 	if err != nil {
-		r.Fail(fmt.Errorf("read what the command depends on: %w", err))
+		r.Fail(fmt.Errorf("read the state that a shard command depends on: %w", err))
 	}
 	return value, ok && err == nil
 }
@@ -256,7 +256,7 @@ func (m *Machine) Busy() bool {
 }
 
 // ErrClosed says that a Machine was closed.
-var ErrClosed = errors.New("the replica was closed")
+var ErrClosed = errors.New("the shard replica was closed")
 
 // Snapshot returns state and slots at one applied index. It must be closed. It fails with ErrClosed.
 func (m *Machine) Snapshot() (*Snapshot, error) {
@@ -268,11 +268,11 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 // snapshot is Snapshot while m.mu is held.
 func (m *Machine) snapshot() (*Snapshot, error) {
 	if m.mu.closed {
-		return nil, fmt.Errorf("snapshot of shard %d: %w", m.o.Shard, ErrClosed)
+		return nil, fmt.Errorf("take a snapshot of shard %d: %w", m.o.Shard, ErrClosed)
 	}
 	v, err := m.o.Store.View()
 	if err != nil {
-		return nil, fmt.Errorf("snapshot of shard %d: %w", m.o.Shard, err)
+		return nil, fmt.Errorf("take a snapshot of shard %d: %w", m.o.Shard, err)
 	}
 	m.reading.Add(1)
 	leave := m.totals.Open(v.Index())
@@ -348,7 +348,7 @@ func (m *Machine) restore(dir string) error {
 		return err
 	}
 	if err := m.reload(); err != nil {
-		m.failed = fmt.Errorf("shard %d: restored state: %w", m.o.Shard, err)
+		m.failed = fmt.Errorf("shard %d: load the state restored from a snapshot: %w", m.o.Shard, err)
 		m.o.Fatal(m.failed)
 		return m.failed
 	}

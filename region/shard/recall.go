@@ -194,7 +194,7 @@ func (a *applier) recall(c *Recall) {
 		adds, err = lacked(view, g, c)
 	}
 	if err != nil {
-		a.Fail(fmt.Errorf("find the deletes to recall: %w", err))
+		a.Fail(fmt.Errorf("find the deletes to apply from another region: %w", err))
 		return
 	}
 	if len(adds) == 0 {

@@ -84,7 +84,7 @@ func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 	for _, c := range g.copies() {
 		it, err := s.view.Iter(c, from, to)
 		if err != nil {
-			return fmt.Errorf("read rows of %s: %w", g.Name, err)
+			return fmt.Errorf("read the rows of job %s: %w", g.Name, err)
 		}
 		defer func() { err = errors.Join(err, it.Close()) }()
 		streams = append(streams, stream(it, from, to))

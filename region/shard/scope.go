@@ -7,7 +7,7 @@ import (
 )
 
 // ErrRegional refuses another region whatever it asks about a regional job's state.
-var ErrRegional = errors.New("the job has scope: region, so its state stays where it is")
+var ErrRegional = errors.New("the job has `scope: region`, so its state is not shared with other regions")
 
 // Regional reports whether nothing of the generation may leave this region. g may be nil.
 func (g *Generation) Regional() bool { return g != nil && g.Plan != nil && g.Plan.Scope.Regional }

@@ -19,7 +19,7 @@ func (s *Snapshot) slicedRows(g *StageView, span job.Span, each func(*job.Row) e
 	for _, c := range g.copies() {
 		it, failed := s.view.Iter(c, from, to)
 		if failed != nil {
-			return fmt.Errorf("read rows of %s: %w", g.Name, failed)
+			return fmt.Errorf("read the rows of job %s: %w", g.Name, failed)
 		}
 		defer func() { err = cmp.Or(err, it.Close()) }()
 		origins = append(origins, it)

@@ -22,7 +22,7 @@ func (s *Snapshot) openSweeps(g *StageView) (open []*keyspace.Iter, _ error) {
 	for _, c := range g.copies() {
 		it, err := s.view.Iter(c, rows.SweepsTime, rows.SweepsTime)
 		if err != nil {
-			return open, fmt.Errorf("read the sweeps of %s: %w", g.Name, err)
+			return open, fmt.Errorf("read the pending cleanups of outdated rows of job %s: %w", g.Name, err)
 		}
 		open = append(open, it)
 	}

@@ -53,7 +53,7 @@ func (a *applier) trim(c *Trim) {
 	}
 	obsolete, err := a.obsoleteVersions(g.Current(c.Origin), c.Keys, oldest)
 	if err != nil {
-		a.Fail(fmt.Errorf("find the versions to trim: %w", err))
+		a.Fail(fmt.Errorf("find the old row versions to remove: %w", err))
 	} else if len(obsolete) > 0 {
 		a.Replaces = append(a.Replaces, Replace{g.ID, c.Origin, g.Copy(c.Origin), obsolete})
 		a.end(Applied, "")

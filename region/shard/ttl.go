@@ -54,7 +54,7 @@ func (a *applier) expire(c *Expire) {
 	}
 	gone, deleteTimes, err := a.deleteExpired(g, c.Slots)
 	if err != nil {
-		a.Fail(fmt.Errorf("find the slots that have expired: %w", err))
+		a.Fail(fmt.Errorf("find the expired state entries: %w", err))
 		return
 	}
 	if len(gone) == 0 {

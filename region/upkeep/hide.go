@@ -59,7 +59,7 @@ func (h *hider) hide(ctx context.Context, id crdt.GenerationID, upTo int64) erro
 		_, err := h.replica.Propose(within, &shard.Hide{Generation: id, UpTo: upTo})
 		cancel()
 		if err != nil {
-			return fmt.Errorf("hide the expired events of %s: %w", g.Name, err)
+			return fmt.Errorf("remove the expired events of job %s from its results: %w", g.Name, err)
 		}
 	}
 	return nil

@@ -43,7 +43,7 @@ func ParseConflictID(text string, shards int) (c ConflictID, err error) {
 	c.EntryID = election.EntryID{Epoch: election.EpochOf(counter, election.MemberID(member)), Position: election.Position(position)}
 	c.Shard = keyspace.ShardID(id)
 	if err != nil || id >= uint64(shards) || member >= 1<<16 || c.String() != text {
-		return c, status.Errorf(codes.InvalidArgument, "%.64q is not the id of a ledger entry; `watershed conflicts list` shows the ids", text)
+		return c, status.Errorf(codes.InvalidArgument, "%.64q is not the id of a conflict ledger entry; `watershed conflicts list` shows the ids", text)
 	}
 	return c, nil
 }
@@ -149,7 +149,7 @@ func (w *Runner) DiscardConflict(ctx context.Context, in *watershedv1.DiscardCon
 	case err != nil:
 		return nil, err
 	case strings.TrimSpace(in.GetReason()) == "" || len(in.GetReason()) > ownedtable.MaxReason:
-		return nil, status.Errorf(codes.InvalidArgument, "a reason is needed, of at most %d bytes", ownedtable.MaxReason)
+		return nil, status.Errorf(codes.InvalidArgument, "discarding a conflict requires a reason, of at most %d bytes", ownedtable.MaxReason)
 	case in.GetRegion() == w.Region:
 		return w.discard(ctx, in)
 	}
@@ -174,9 +174,9 @@ func (w *Runner) DiscardConflict(ctx context.Context, in *watershedv1.DiscardCon
 
 func (w *Runner) noConflict(id string, missing []string) error {
 	if len(missing) > 0 {
-		return status.Errorf(codes.Unavailable, "no reachable region's ledger has %s; regions %s did not respond", id, strings.Join(missing, ", "))
+		return status.Errorf(codes.Unavailable, "conflict %s was not found in any reachable region; regions %s did not respond", id, strings.Join(missing, ", "))
 	}
-	return status.Errorf(codes.NotFound, "no ledger holds %s any more", id)
+	return status.Errorf(codes.NotFound, "conflict %s is no longer in any region's ledger", id)
 }
 
 // discard settles an entry of this region's ledger.
@@ -216,9 +216,9 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 	op, err := ownedtable.DecodeOp(c.GetPayload())
 	switch {
 	case c.GetOperation() == "state":
-		return nil, status.Errorf(codes.FailedPrecondition, "%s is a whole state, not a single write", in.GetId())
+		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: it records a whole state, not a single write", in.GetId())
 	case c.GetSettled():
-		return nil, status.Errorf(codes.FailedPrecondition, "%s was discarded: watershed conflicts show %[1]s gives the reason", in.GetId())
+		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s was already discarded: watershed conflicts show %[1]s gives the reason", in.GetId())
 	case err != nil:
 		return nil, err
 	}
@@ -243,7 +243,7 @@ func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.Repl
 	}
 	write := func(ctx context.Context, here Owner, in *watershedv1.ReplayConflictRequest) (*watershedv1.ReplayConflictResponse, error) {
 		if st := w.Router.State(id.Shard); st != nil && st.Told().Dropped(table.ID(op.Table)) {
-			return nil, status.Errorf(codes.FailedPrecondition, "the table of %s was dropped", in.GetId())
+			return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: its table was dropped", in.GetId())
 		}
 		if err := w.Calls.Room(id.Shard, &op); err != nil {
 			return nil, err
@@ -261,7 +261,7 @@ func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.Repl
 // replayAway asks another region to replay a write from the ledger of this region, which was removed. This region never
 // hears that the write was applied, so it settles the entry itself.
 func (w *Runner) replayAway(ctx context.Context, in *watershedv1.ReplayConflictRequest) (out *watershedv1.ReplayConflictResponse, err error) {
-	err = status.Error(codes.Unavailable, "no remaining region is known")
+	err = status.Error(codes.Unavailable, "can't replay the write: this region was removed, and knows no remaining region to send it to")
 	for _, r := range w.Holders() {
 		if r.Name == w.Region {
 			continue

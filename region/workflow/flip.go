@@ -50,7 +50,7 @@ func (w *Runner) mayOwn(region string) error {
 	case !ok:
 		return status.Errorf(codes.FailedPrecondition, "there is no region %.64q", region)
 	case r.Witness:
-		return status.Errorf(codes.FailedPrecondition, "region %s is a witness: it holds no data and can own nothing", region)
+		return status.Errorf(codes.FailedPrecondition, "region %s is a witness: it stores no data and can't own shards", region)
 	}
 	if stage, _ := w.registry().Region(crdt.RegionID(region)); stage > registry.Member {
 		return status.Errorf(codes.FailedPrecondition, "region %s is %v", region, stage)
@@ -109,7 +109,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 		v := here.View()
 		if v.Last.Epoch > note.Epoch {
 			if v.Owner != crdt.RegionID(in.GetTo()) {
-				return nil, status.Errorf(codes.Aborted, "shard %d was given up, and region %s owns it now: %s did not take it in time. Try again",
+				return nil, status.Errorf(codes.Aborted, "the flip released shard %d, but region %s owns it now: the target region %s did not take over in time. Try again",
 					in.GetShard(), v.Owner, in.GetTo())
 			}
 			out.Epoch, out.PauseUs = uint64(v.Epoch), time.Since(note.Since).Microseconds()
@@ -118,7 +118,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 			return out, nil
 		}
 		if !clock.Sleep(ctx, lookEvery) {
-			return nil, status.Errorf(codes.DeadlineExceeded, "shard %d was given up, and region %s has not been heard of since", in.GetShard(), in.GetTo())
+			return nil, status.Errorf(codes.DeadlineExceeded, "the flip released shard %d, but the target region %s has not confirmed that it took over: check watershed owner show", in.GetShard(), in.GetTo())
 		}
 	}
 }
@@ -157,7 +157,7 @@ func (w *Runner) force(ctx context.Context, here Owner, in *watershedv1.ForceReq
 			break
 		}
 		if !clock.Sleep(ctx, lookEvery) {
-			return nil, status.Error(codes.DeadlineExceeded, "the region has claimed the shard, and does not own it yet")
+			return nil, status.Error(codes.DeadlineExceeded, "the region has claimed the shard, but did not become its owner in time: check watershed owner show")
 		}
 	}
 	return out, nil
@@ -242,7 +242,7 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 	}
 }
 
-var errNoTurn = errors.New("the entry is not among the last ones of its kind")
+var errNoTurn = errors.New("the log entry of this ownership change is no longer among the recent ones that the shard retains")
 
 func stateAt(here Owner, at election.EntryID) (*watershedv1.HeldState, error) {
 	turns, err := here.Turns()

@@ -65,10 +65,10 @@ func readInitialFormat(st *shard.State) (b initialFormat, revision uint64, err e
 		return b, 0, nil
 	}
 	if err := json.Unmarshal(kept.Value, &b); err != nil {
-		return initialFormat{}, 0, fmt.Errorf("the note on the format that the region began with: %w", err)
+		return initialFormat{}, 0, fmt.Errorf("decode the record of the region's initial format: %w", err)
 	}
 	if b.Version > BeginningVersion {
-		return initialFormat{}, 0, fmt.Errorf("%w: the note on the format that the region began with has version %d, this build knows up to %d",
+		return initialFormat{}, 0, fmt.Errorf("%w: the record of the region's initial format has version %d, and this build supports up to %d",
 			registry.ErrNewer, b.Version, BeginningVersion)
 	}
 	return b, kept.Revision, nil

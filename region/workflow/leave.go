@@ -53,7 +53,7 @@ func (w *Runner) regionToRemove(name string) (config.Region, error) {
 	case !ok:
 		return config.Region{}, status.Errorf(codes.NotFound, "there is no region %.64q", name)
 	case name == w.Region || w.Witness():
-		return config.Region{}, status.Errorf(codes.FailedPrecondition, "connect to a node of a region that has data and is not being removed")
+		return config.Region{}, status.Errorf(codes.FailedPrecondition, "this node can't remove the region: connect to a node of a region that stores data and is not being removed")
 	}
 	return r, nil
 }

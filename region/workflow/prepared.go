@@ -17,7 +17,7 @@ import (
 // Where a file is no registry.JobBatch, each new job is prepared, and then either started or taken back. Both swap the Lineage with which it
 // began, so of two callers only one succeeds: a job that has read a record is never taken back.
 
-var errOvertaken = status.Error(codes.Aborted, "another caller has changed it meanwhile")
+var errOvertaken = status.Error(codes.Aborted, "another client changed the job while it was being applied: try again")
 
 // Prepare is Apply, except that a new job reads nothing until Start. It needs format.Undo.
 func (w *Runner) Prepare(ctx context.Context, j *plan.Plan) (shard.Result, error) {

@@ -18,7 +18,7 @@ import (
 func (w *Runner) Raise(ctx context.Context, in *watershedv1.RaiseRequest) (*watershedv1.RaiseResponse, error) {
 	format := in.GetFormat()
 	if format == 0 {
-		return nil, status.Error(codes.InvalidArgument, "the request names no format")
+		return nil, status.Error(codes.InvalidArgument, "the upgrade request does not specify a format version")
 	}
 	without := in.GetWithout()
 	if err := w.checkWithout(without); err != nil {
@@ -85,9 +85,9 @@ func checkAnnounced(format uint32, regions []*watershedv1.Region, without []stri
 		for _, n := range r.GetNodes() {
 			switch {
 			case !n.GetUp():
-				return status.Errorf(codes.FailedPrecondition, "node %s of %s does not respond: all nodes of all regions must confirm that they support format %d", n.GetId(), r.GetName(), format)
+				return status.Errorf(codes.FailedPrecondition, "node %s of region %s does not respond: all nodes of all regions must confirm that they support format %d", n.GetId(), r.GetName(), format)
 			case n.GetFormat() < format:
-				return status.Errorf(codes.FailedPrecondition, "node %s of %s knows formats up to %d, not %d", n.GetId(), r.GetName(),
+				return status.Errorf(codes.FailedPrecondition, "node %s of %s knows formats up to %d, not %d: upgrade that node first", n.GetId(), r.GetName(),
 					n.GetFormat(), format)
 			}
 		}

@@ -20,7 +20,7 @@ func TestAFormatIsRaisedWhenAllKnowIt(t *testing.T) {
 	}{
 		"all know it":       {other: &watershedv1.Region{Name: "b", Nodes: []*watershedv1.Node{node("b-1", true, 2)}}},
 		"one is older":      {other: &watershedv1.Region{Name: "b", Nodes: []*watershedv1.Node{node("b-1", true, 2), node("b-2", true, 1)}}, refused: "node b-2 of b knows formats up to 1, not 2"},
-		"one is down":       {other: &watershedv1.Region{Name: "b", Nodes: []*watershedv1.Node{node("b-1", false, 0)}}, refused: "node b-1 of b does not respond"},
+		"one is down":       {other: &watershedv1.Region{Name: "b", Nodes: []*watershedv1.Node{node("b-1", false, 0)}}, refused: "node b-1 of region b does not respond"},
 		"a region is gone":  {other: &watershedv1.Region{Name: "b", Note: "cannot be reached: timeout"}, refused: "region b cannot be reached: timeout"},
 		"it is not asked":   {other: &watershedv1.Region{Name: "b", Note: "cannot be reached: timeout"}, without: []string{"b"}},
 		"another isn't":     {other: &watershedv1.Region{Name: "b", Note: "cannot be reached: timeout"}, without: []string{"c"}, refused: "region b"},

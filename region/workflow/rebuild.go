@@ -33,14 +33,14 @@ const (
 func (w *Runner) Rebuild(ctx context.Context, r Replica, whole bool) error {
 	id := r.Shard()
 	if r.Damage() == nil && !whole {
-		return status.Errorf(codes.FailedPrecondition, "node %s's replica of shard %d is not damaged", w.Node, id)
+		return status.Errorf(codes.FailedPrecondition, "node %s's replica of shard %d is not damaged, so it needs no rebuild", w.Node, id)
 	}
 	r.StepDown()
 	looking, cancel := context.WithTimeout(ctx, ledWithin)
 	defer cancel()
 	for !w.Calls.LedElsewhere(looking, id) {
 		if !clock.Sleep(looking, ledEvery) {
-			return status.Errorf(codes.FailedPrecondition, "no other node leads shard %d: there is no leader to copy the replica from", id)
+			return status.Errorf(codes.FailedPrecondition, "no other node leads shard %d, so the replica can't be rebuilt: there is no leader to copy it from", id)
 		}
 	}
 	w.Logger.Info("rebuilding a replica", "shard", id)

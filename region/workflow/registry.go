@@ -67,7 +67,7 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command registry.Co
 		return w.Enter(ctx, command)
 	}
 	if _, ok := w.Member(owner); !ok {
-		return result, status.Errorf(codes.Unavailable, "it is not known which region owns the registry")
+		return result, status.Errorf(codes.Unavailable, "it is not known yet which region owns the catalog: try again")
 	}
 	err = w.Calls.AtRegion(ctx, owner, func(ctx context.Context, there grpc.ClientConnInterface) error {
 		answer, err := peerv1.NewPeerServiceClient(there).Submit(ctx, &peerv1.SubmitRequest{Hello: w.hello(), Command: shard.Encode(command)})
@@ -76,13 +76,13 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command registry.Co
 		}
 		var m regionv1.Result
 		if err := proto.Unmarshal(answer.GetResult(), &m); err != nil {
-			return fmt.Errorf("result of a registry command: %w", err)
+			return fmt.Errorf("decode the result of a catalog command: %w", err)
 		}
 		result, err = router.DecodeResult(&m)
 		return err
 	})
 	if router.Temporary(err) {
-		return result, status.Errorf(codes.Unavailable, "region %s, which owns the registry, cannot be reached: %s", owner,
+		return result, status.Errorf(codes.Unavailable, "region %s, which owns the catalog, cannot be reached: %s", owner,
 			status.Convert(err).Message())
 	}
 	return result, err
@@ -96,7 +96,7 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	}
 	sent, ok := command.(registry.Command)
 	if !ok {
-		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is not a registry command", command)
+		return shard.Result{}, status.Errorf(codes.InvalidArgument, "internal error: a %T is not a catalog command", command)
 	}
 	state := w.Router.State(0)
 	epoch := state.Registry().EpochFor(uint64(state.Epoch()))
@@ -148,7 +148,7 @@ func (w *Runner) Delete(ctx context.Context, command registry.Command, op regist
 		return false, nil, err
 	}
 	if result.Code != shard.Applied {
-		return false, nil, status.Errorf(codes.Internal, "the catalog returned %v: %s", result.Code, result.Reason)
+		return false, nil, status.Errorf(codes.Internal, "the catalog did not accept the deletion: %v: %s", result.Code, result.Reason)
 	}
 	_, missing = w.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		e, _ := lists.Find(r.After(0), func(e registry.Entry) bool { return e.Op == op && e.Generation == result.Generation })

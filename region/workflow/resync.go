@@ -22,7 +22,7 @@ const resyncAtOnce = 16
 // It changes nothing unless some shard waits for such a proof.
 func (w *Runner) ResyncRegion(ctx context.Context, in *watershedv1.ResyncRegionRequest) (*watershedv1.ResyncRegionResponse, error) {
 	if !slices.ContainsFunc(w.Holders(), func(r config.Region) bool { return r.Name == in.GetRegion() }) {
-		return nil, status.Errorf(codes.NotFound, "no region %q holds data; `watershed region list` lists the regions", in.GetRegion())
+		return nil, status.Errorf(codes.NotFound, "there is no region %q that stores data; `watershed region list` lists the regions", in.GetRegion())
 	}
 	return AtRegion(ctx, w, in.GetRegion(), in, watershedv1.ClusterServiceClient.ResyncRegion, w.resync)
 }

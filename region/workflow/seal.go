@@ -35,8 +35,8 @@ func roomForSeal(all []registry.Seal) error {
 		size += len(s.AppendTo(nil))
 	}
 	if size >= maxSealBytes || len(all) >= registry.MaxSources-sealAtOnce {
-		return status.Errorf(codes.ResourceExhausted, "the deployment has %d seals of %d bytes, and the limit is %d seals or %d MiB: "+
-			"delete the jobs that read the log, and apply them anew", len(all), size, registry.MaxSources-sealAtOnce, maxSealBytes>>20)
+		return status.Errorf(codes.ResourceExhausted, "the deployment has %d sealed partitions (%d bytes of records), and the limit is %d or %d MiB: "+
+			"delete the jobs that read the partition, and apply them again", len(all), size, registry.MaxSources-sealAtOnce, maxSealBytes>>20)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (w *Runner) logsOf(text string) (logs []crdt.Source, err error) {
 	log, reg := crdt.Source{Region: crdt.RegionID(parts[0]), Topic: parts[1]}, w.registry()
 	if len(parts) == 2 {
 		if logs = w.partitionsOf(log); len(logs) == 0 {
-			return nil, status.Errorf(codes.NotFound, "no job reads topic %.200s of %s", log.Topic, log.Region)
+			return nil, status.Errorf(codes.NotFound, "no job reads topic %.200s in region %s", log.Topic, log.Region)
 		}
 		return logs, nil
 	}
@@ -68,7 +68,7 @@ func (w *Runner) logsOf(text string) (logs []crdt.Source, err error) {
 	if given {
 		n, err := strconv.ParseUint(incarnation, 10, 32)
 		if err != nil || uint32(n) > log.Incarnation {
-			return nil, status.Errorf(codes.FailedPrecondition, "incarnation %d of %s stands", log.Incarnation, name)
+			return nil, status.Errorf(codes.FailedPrecondition, "the current incarnation is %d for partition %s: give that number after @, or omit it", log.Incarnation, name)
 		}
 		log.Incarnation = uint32(n)
 	}
@@ -104,7 +104,7 @@ func (w *Runner) SealSource(ctx context.Context, in *watershedv1.SealSourceReque
 	}
 	topic := strings.Count(in.GetSource(), "/") == 1
 	if topic && in.From != nil {
-		return nil, status.Error(codes.InvalidArgument, "every partition has its own offsets: seal them one by one to give each its own --from")
+		return nil, status.Error(codes.InvalidArgument, "--from can't be used for a whole topic, since each partition has its own offsets: seal the partitions one by one")
 	}
 	sealed := Each(logs, sealAtOnce, func(log crdt.Source) (*registry.Seal, error) { return w.seal(ctx, log, in) })
 	out := &watershedv1.SealSourceResponse{}
@@ -194,7 +194,7 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 		return nil, status.Errorf(codes.FailedPrecondition, "%s reads the partition again, but a seal was started, and %s accepts no more of its records until the seal is "+
 			"finished: give --lost to stop %[1]s as well, then give --from with the offset at which to resume", log.Region, w.Region)
 	case err != nil && in.From != nil:
-		return nil, status.Errorf(codes.InvalidArgument, "region %s says where its log goes on, when it answers", log.Region)
+		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: seal without it, and that region sets the offset when it responds again", log.Region)
 	}
 	if err := roomForSeal(reg.Seals()); err != nil { // before any shard promises what only a seal ends
 		return nil, err
@@ -247,7 +247,7 @@ func shareOfTimeout(ctx context.Context, n int) (context.Context, context.Cancel
 func begins(seal *registry.Seal, now *peerv1.HoldLogResponse, from *int64) (int64, error) {
 	if from != nil {
 		if *from < now.GetStart() {
-			return 0, status.Errorf(codes.InvalidArgument, "the log begins at %d", now.GetStart())
+			return 0, status.Errorf(codes.InvalidArgument, "--from is before the partition's earliest offset, %d", now.GetStart())
 		}
 		return *from, nil
 	}
@@ -304,7 +304,7 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 		}
 	}
 	if !ballot.HasMajority(len(regions)) && (!witnessed || len(answered) < len(answering)) {
-		return nil, status.Errorf(codes.FailedPrecondition, "%d of %d regions agree, but a majority is required: %s do not respond (%v)", len(answered),
+		return nil, status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions agree, but a majority is required: %s do not respond (%v)", len(answered),
 			len(regions), joined(seal.Silent), failed)
 	}
 	if err := w.checkOwnWord(log, regions, lists.Filter(regions, func(r config.Region) bool { return answered[r.Name] })); err != nil {
@@ -325,13 +325,13 @@ func (w *Runner) checkWitnessed(ctx context.Context, log crdt.Source, regions, a
 	all := w.Present()
 	witnesses := lists.Filter(all, func(r config.Region) bool { return r.Witness })
 	if len(witnesses) == 0 || has(log.Region) || len(answering) < len(regions)-1 {
-		return status.Errorf(codes.FailedPrecondition, "%d of %d regions respond, but a majority must agree", len(answering), len(regions))
+		return status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions respond, but a majority must agree", len(answering), len(regions))
 	}
 	if n := len(answering) + len(w.answering(ctx, witnesses)); 2*n <= len(all) {
-		return status.Errorf(codes.FailedPrecondition, "%d of %d regions and witnesses respond, but a majority must agree", n, len(all))
+		return status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions and witnesses respond, but a majority must agree", n, len(all))
 	}
 	if owner, _ := w.Router.State(0).Owner(); !has(owner) {
-		return status.Errorf(codes.FailedPrecondition, "%s still owns the registry, so it may only be cut off from here: "+
+		return status.Errorf(codes.FailedPrecondition, "region %s still owns the catalog, so it may be running and only unreachable from here: "+
 			"try again after the takeover (watershed owner show)", log.Region)
 	}
 	return nil
@@ -369,7 +369,7 @@ func (w *Runner) enterSeal(ctx context.Context, seal *registry.Seal) (*registry.
 		stands = r.Seal(seal.Log)
 		return stands != nil
 	}) {
-		return nil, status.Errorf(codes.FailedPrecondition, "the catalog returned %v: %s", result.Code, result.Reason)
+		return nil, status.Errorf(codes.FailedPrecondition, "the catalog did not accept the seal: %v: %s", result.Code, result.Reason)
 	}
 	return stands, nil
 }

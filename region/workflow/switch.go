@@ -115,7 +115,7 @@ func (w *Runner) unheld(ctx context.Context, name string) (l registry.Lineage, e
 		return l, ctx.Err()
 	case !ended:
 		owner, _ := w.Router.State(0).Owner()
-		return l, status.Errorf(codes.Aborted, "a switch of job %s is being decided by region %s, which owns the registry, and %s has not received "+
+		return l, status.Errorf(codes.Aborted, "a switch of job %s is being decided by region %s, which owns the catalog, and %s has not received "+
 			"the outcome: watershed job show %[1]s shows it once they are connected", name, owner, w.Region)
 	}
 	return l, nil
@@ -146,7 +146,7 @@ func (w *Runner) holdFor(l registry.Lineage, in *watershedv1.SwitchRequest) (h r
 	case w.Router.State(0).Format < format.Lineages:
 		return h, refuse("a switch needs format %d, which is not in force: run watershed upgrade", format.Lineages)
 	case !in.GetUndo() && !known:
-		return h, status.Errorf(codes.NotFound, "job %s has no generation %.128q, only %v: watershed job replay %[1]s begins one", l.Job, in.GetTo(),
+		return h, status.Errorf(codes.NotFound, "job %s has no generation %.128q, only %v: watershed job replay %[1]s starts a new one", l.Job, in.GetTo(),
 			lists.Map(l.Generations, registry.Generation.Label))
 	case !in.GetUndo():
 		h.To = to.ID

@@ -79,11 +79,11 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 	answering := w.answering(ctx, regions)
 	for _, r := range regions {
 		if !slices.ContainsFunc(answering, func(x config.Region) bool { return x.Name == r.Name }) {
-			return fmt.Errorf("every region has to agree, and %s does not answer", r.Name)
+			return fmt.Errorf("every region must agree to skip a record that crashes the UDF process, and region %s does not respond", r.Name)
 		}
 	}
 	if w.CommonFormat(ctx) < format.Verdicts {
-		return fmt.Errorf("that needs format %d in every region (watershed upgrade)", format.Verdicts)
+		return fmt.Errorf("skipping a record that crashes the UDF process needs format %d in every region: run watershed upgrade", format.Verdicts)
 	}
 	_, err := w.enterVerdict(ctx, v)
 	return err
@@ -110,7 +110,7 @@ func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 		return decodeStands(answer.GetEnds())
 	}) {
 		if a.Err != nil {
-			return fmt.Errorf("every region has to agree, and %s has not: %s", regions[i].Name, status.Convert(a.Err).Message())
+			return fmt.Errorf("every region must agree to skip a record that crashes the UDF process, and region %s has not: %s", regions[i].Name, status.Convert(a.Err).Message())
 		}
 		for _, s := range a.Value {
 			points = append(points, s.Point)
@@ -129,7 +129,7 @@ func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 // shards stand in the record's source.
 func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peerv1.HoldLogResponse, error) {
 	if len(id) != len(crdt.GenerationID{}) {
-		return nil, status.Error(codes.InvalidArgument, "the id of no entry")
+		return nil, status.Error(codes.InvalidArgument, "the request to agree on skipping a record has a malformed catalog entry id")
 	}
 	var tell *registry.TellVerdicts
 	if !w.awaitRegistry(ctx, func(r *registry.Registry) bool {
@@ -137,11 +137,11 @@ func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peer
 		tell.Fill(r, r.ChangedAt(registry.VerdictEntered))
 		return r.Holds(binary.BigEndian.Uint64(id), binary.BigEndian.Uint64(id[8:]))
 	}) {
-		return nil, status.Error(codes.Unavailable, "the case has not arrived")
+		return nil, status.Error(codes.Unavailable, "this region has not yet received the proposal to skip a record that crashes the UDF process")
 	}
 	i := slices.IndexFunc(tell.Verdicts, func(v registry.Verdict) bool { return v.Case == crdt.GenerationID(id) })
 	if i < 0 {
-		return nil, status.Error(codes.NotFound, "its job is gone")
+		return nil, status.Error(codes.NotFound, "the job of the record that crashes the UDF process no longer exists")
 	}
 	v := tell.Verdicts[i]
 	return w.stopShards(ctx, from, tell, func(id keyspace.ShardID) ([]registry.ShardPoint, error) {
