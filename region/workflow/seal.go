@@ -35,7 +35,7 @@ func roomForSeal(all []registry.Seal) error {
 		size += len(s.AppendTo(nil))
 	}
 	if size >= maxSealBytes || len(all) >= registry.MaxSources-sealAtOnce {
-		return status.Errorf(codes.ResourceExhausted, "the deployment has %d sealed partitions (%d bytes of records), and the limit is %d or %d MiB: "+
+		return status.Errorf(codes.ResourceExhausted, "the deployment has %d sealed partitions (%d bytes of metadata), and the limit is %d seals or %d MiB: "+
 			"delete the jobs that read the partition, and apply them again", len(all), size, registry.MaxSources-sealAtOnce, maxSealBytes>>20)
 	}
 	return nil
@@ -194,7 +194,7 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 		return nil, status.Errorf(codes.FailedPrecondition, "%s reads the partition again, but a seal was started, and %s accepts no more of its records until the seal is "+
 			"finished: give --lost to stop %[1]s as well, then give --from with the offset at which to resume", log.Region, w.Region)
 	case err != nil && in.From != nil:
-		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: seal without it, and that region sets the offset when it responds again", log.Region)
+		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: omit --from, and that region sets the offset when it responds again", log.Region)
 	}
 	if err := roomForSeal(reg.Seals()); err != nil { // before any shard promises what only a seal ends
 		return nil, err
