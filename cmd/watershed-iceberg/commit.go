@@ -97,7 +97,7 @@ func (o *commitFlags) check() error {
 		if name, _, ok := strings.Cut(p, "="); !ok || name == "" {
 			return errors.New("--property must be NAME=VALUE")
 		} else if secretName.MatchString(name) {
-			return fmt.Errorf("other users can read a command line: give --secret %s=file:PATH", name)
+			return fmt.Errorf("--property must not carry a secret, because other users can read the command line: give --secret %s=file:PATH", name)
 		}
 	}
 	for _, s := range o.secrets {
@@ -119,7 +119,7 @@ func (o *commitFlags) run(ctx context.Context, stderr io.Writer) error {
 	logger := hclog.New(&hclog.LoggerOptions{Name: "iceberg", JSONFormat: o.logFormat == "json", Output: stderr}).With("table", o.table)
 	p, err := place.Open(ctx, cmp.Or(o.files, o.archive))
 	if err != nil {
-		return fmt.Errorf("the files' place: %w", err)
+		return fmt.Errorf("open the location given by --files or --archive: %w", err)
 	}
 	defer p.Close()
 	options := source.Options{Place: p, Limit: o.maxFiles, SkipMissing: o.skipMissing, Logger: logger}

@@ -30,7 +30,7 @@ func (c *connection) open(ctx context.Context, properties map[string]string) err
 	cat, err := catalog.Load(life, "watershed", maps.Clone(properties))
 	if err != nil {
 		cancel()
-		return fmt.Errorf("reach the catalog at %s: %w", properties["uri"], cmp.Or(ctx.Err(), err))
+		return fmt.Errorf("connect to the Iceberg catalog at %s: %w", properties["uri"], cmp.Or(ctx.Err(), err))
 	}
 	*c = connection{cat, properties, cancel}
 	return nil

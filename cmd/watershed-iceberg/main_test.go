@@ -33,11 +33,11 @@ func TestWrongCommandLinesAreExplainedWithoutTheirSecrets(t *testing.T) {
 
 func TestAPathThatIsNoSinkOfParquetIsRefused(t *testing.T) {
 	w := newWorld(t, "--files", t.TempDir())
-	w.refuses("the folder must exist", "--files", filepath.Join(w.url, "unmounted"))
-	w.refuses("not all readers", "--files", filepath.Join(w.url, "100%"))
+	w.refuses("--files or --archive must exist", "--files", filepath.Join(w.url, "unmounted"))
+	w.refuses("parse as URL syntax", "--files", filepath.Join(w.url, "100%"))
 	w.refuses("no files sink has written")
 	w.put("_watershed/schema.json", []byte(`{"version":1,"format":"jsonl"}`))
-	w.refuses("a table needs parquet")
+	w.refuses("table needs parquet")
 }
 
 // The unit, the manifest and the page name flags, which no other test gives to the program.

@@ -138,7 +138,7 @@ func TestACommitterOutlastsACatalogThatIsDownAndSaysSo(t *testing.T) {
 	for n := range 50 {
 		w.send("0-a", 2+2*n)
 	}
-	awaitPage(t, address, "/healthz", "files wait: reach the catalog")
+	awaitPage(t, address, "/healthz", "files wait: connect to the Iceberg catalog")
 	awaitPage(t, address, "/metrics", `(?s)watershed_iceberg_behind_seconds{table="\w+.rows"} .*watershed_iceberg_failures_total\S+ [1-9]`)
 
 	w.setFault(func(rw http.ResponseWriter, r *http.Request, catalog http.Handler) {
@@ -189,7 +189,7 @@ func TestTheCursorOutlivesItsSnapshot(t *testing.T) {
 	cursor := w.table().Properties()[commit.CursorProperty]
 	w.change(func(tx *table.Transaction) error { return tx.RemoveProperties([]string{commit.CursorProperty}) })
 	w.bringBack("0-a-000006.json")
-	w.refuses("the table has data, but no property watershed.cursor")
+	w.refuses("table has data, but no property watershed.cursor")
 	w.set(commit.CursorProperty, `{"version":2}`)
 	w.refuses("has version 2")
 	w.set(commit.CursorProperty, cursor)

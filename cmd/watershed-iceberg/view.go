@@ -38,7 +38,7 @@ func newView() *cobra.Command {
 func printView(ctx context.Context, w io.Writer, files, table string) error {
 	p, err := place.Open(ctx, files)
 	if err != nil {
-		return fmt.Errorf("the files' place: %w", err)
+		return fmt.Errorf("open the location given by --files: %w", err)
 	}
 	defer p.Close()
 	l, err := source.ReadLayout(ctx, p)
@@ -46,7 +46,7 @@ func printView(ctx context.Context, w io.Writer, files, table string) error {
 		return err
 	}
 	if l.Keys == nil {
-		return fmt.Errorf("%s does not say which columns are the key: adapt a query of docs/guides/files.md, or give the sink a new path", p.URL(""))
+		return fmt.Errorf("the sink's metadata in %s does not list the key columns, so no view can be generated: adapt a query from docs/guides/files.md, or give the sink a new path", p.URL(""))
 	}
 	_, err = io.WriteString(w, view(l, table))
 	return err

@@ -157,13 +157,13 @@ func (a *auditJSON) verdict() error {
 	}
 	switch {
 	case differences > 0:
-		return fmt.Errorf("copies of %s differ; the runbook says what to do, under \"Regions differ\"", a.Job)
+		return fmt.Errorf("copies of %s differ between regions or replicas; see \"Regions differ\" in the runbook", a.Job)
 	case last.Cells > 0:
 		return nil
 	case len(last.Gaps) > 0:
 		return fmt.Errorf("nothing was compared: %s", output.Printable(last.Gaps[0].Reason))
 	}
-	return errors.New("nothing was compared: the job has no state in these windows")
+	return errors.New("nothing was compared: the job has no state in the audited windows")
 }
 
 func (a *auditJSON) print(w io.Writer, f output.Format) error {

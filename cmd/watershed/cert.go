@@ -121,7 +121,7 @@ func (o *issueFlags) command(cmd *cobra.Command) *cobra.Command {
 func (o *issueFlags) run(cmd *cobra.Command) error {
 	a, err := secure.LoadAuthority(o.authority)
 	if err != nil {
-		return fmt.Errorf("--authority: %w; `watershed cert authority` creates one", err)
+		return fmt.Errorf("--authority: %w; `watershed cert authority` creates a certificate authority", err)
 	}
 	o.name.Trust = a.Trust
 	if err := o.name.Validate(); err != nil {

@@ -38,5 +38,5 @@ func printChecks(cmd *cobra.Command, file string, outcomes []parts.Outcome) erro
 	if err := output.Text(cmd.OutOrStdout(), lines...); err != nil || len(failed) == 0 {
 		return err
 	}
-	return fmt.Errorf("%s fails the check of %s", file, listed(failed))
+	return fmt.Errorf("the configuration file %s failed these checks: %s", file, listed(failed))
 }

@@ -147,7 +147,7 @@ func newConflictsShow() *cobra.Command {
 			return fmt.Errorf("conflicts show: %w", err)
 		}
 		if len(answer.GetConflicts()) == 0 {
-			return fmt.Errorf("conflicts show: %s is not in the ledger of any reachable region; `watershed conflicts list` shows the ids", args[0])
+			return fmt.Errorf("conflicts show: %s is not in the ledger of lost writes of any reachable region; `watershed conflicts list` shows the ids", args[0])
 		}
 		x := answer.GetConflicts()[0]
 		out := shownConflictJSON{conflictJSON: newConflictJSON(x)}
@@ -181,7 +181,7 @@ func newConflictsReplay() *cobra.Command {
 			return fmt.Errorf("conflicts replay: %w", err)
 		}
 		if !answer.GetApplied() {
-			return fmt.Errorf("conflicts replay: region %s: %s", answer.GetOwner(), answer.GetVerdict())
+			return fmt.Errorf("conflicts replay: the write was not applied by region %s: %s", answer.GetOwner(), answer.GetVerdict())
 		}
 		return nil
 	})

@@ -24,7 +24,7 @@ import (
 )
 
 // errDrill says that a drill's expectation was not met. The report is on standard output.
-var errDrill = errors.New("the drill failed")
+var errDrill = errors.New("the drill failed: an expectation was not met; see its report")
 
 func newDrill() *cobra.Command {
 	return group(&cobra.Command{

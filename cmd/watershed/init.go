@@ -85,7 +85,7 @@ func checkRollout(ctx context.Context, plan *setup.Plan, endpoints []string) err
 	defer c.Close()
 	impact, err := rollout.Check(ctx, c, plan.Configs...)
 	if err != nil {
-		return fmt.Errorf("--check: it is not known which jobs would stop: %w", err)
+		return fmt.Errorf("--check: can't determine which jobs the new configuration would stop: %w", err)
 	}
 	plan.Notes = append(plan.Notes, impact.Notes...)
 	return impact.Err()

@@ -281,7 +281,7 @@ func errCounted(found []validation) error {
 	if problems == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d %s in %d of %d files", problems, plural(problems, "problem"), len(wrong), len(files))
+	return fmt.Errorf("validation found %d %s in %d of %d files", problems, plural(problems, "problem"), len(wrong), len(files))
 }
 
 func plural(n int, noun string) string {

@@ -86,7 +86,7 @@ func (o *initOptions) init(cmd *cobra.Command, sample string) error {
 		_, err = f.ParseEither()
 	}
 	if err != nil {
-		return fmt.Errorf("the job would not be valid: %w", err)
+		return fmt.Errorf("the job generated from the sample would not be valid: %w", err)
 	}
 	if o.path == "-" {
 		_, err = cmd.OutOrStdout().Write(j.Text)

@@ -89,7 +89,7 @@ func (r *repairJSON) verdict() error {
 		case "failed":
 			return errors.New(sink.Line())
 		case "waiting":
-			return fmt.Errorf("can't read %s; if that region is lost, add --without REGION", output.Printable(sink.Detail))
+			return fmt.Errorf("can't read %s; if that region is permanently lost, add --without REGION", output.Printable(sink.Detail))
 		}
 		differences += sink.Differences()
 		compared = compared || sink.State == "done"
@@ -100,7 +100,7 @@ func (r *repairJSON) verdict() error {
 	case r.DryRun && differences > 0:
 		return fmt.Errorf("the sinks differ from the job in %d %s; `watershed job repair %s` corrects them", differences, plural(int(differences), "row"), r.Job)
 	case r.DryRun && !compared:
-		return errors.New("nothing was compared: no sink can be read back")
+		return errors.New("nothing was compared: the job has no sink that can be read back")
 	}
 	return nil
 }

@@ -262,9 +262,9 @@ func (o *replaceOptions) stopped(ctx context.Context, cmd *cobra.Command, c *cli
 			standing = append(standing, r)
 		} else if failed := o.switchBack(ctx, cmd, c, r); failed != nil {
 			standing = append(standing, r)
-			err = fmt.Errorf("%w\n%s is not switched back: %w", err, r.Replay.Job, failed)
+			err = fmt.Errorf("%w\njob %s is not switched back to its previous version: %w", err, r.Replay.Job, failed)
 		} else {
-			err = fmt.Errorf("%w\n%s is switched back", err, r.Replay.Job)
+			err = fmt.Errorf("%w\njob %s is switched back to its previous version", err, r.Replay.Job)
 		}
 	}
 	return stoppedAmong(ctx, cmd, b, standing, err)
@@ -278,7 +278,7 @@ func (o *replaceOptions) switchBack(ctx context.Context, cmd *cobra.Command, c *
 		return err
 	}
 	if !bytes.Equal(shown.GetJob().GetGeneration(), r.generation.GetId()) {
-		return errors.New("another client has switched the job in the meantime")
+		return errors.New("another client has switched the job to a different version in the meantime")
 	}
 	back, err := switchJob(ctx, cmd, c, &watershedv1.SwitchRequest{Name: r.Replay.Job, Undo: true, Without: o.switchTo.GetWithout()}, true)
 	warn(cmd, r.Replay.Job, back.Warnings)
@@ -301,7 +301,7 @@ func stoppedAmong(ctx context.Context, cmd *cobra.Command, b batch, all []*repla
 	if len(b) == 1 || (switched == nil && replaying == nil) {
 		return err
 	}
-	return fmt.Errorf("%w\nreplaced: %s; replaying: %s. Run the command again to complete it", err,
+	return fmt.Errorf("%w\njobs replaced: %s; replaying: %s. Run the command again to replace the remaining jobs", err,
 		cmp.Or(strings.Join(switched, ", "), "none"), cmp.Or(strings.Join(replaying, ", "), "none"))
 }
 

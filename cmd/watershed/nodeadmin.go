@@ -50,7 +50,7 @@ func (a *nodeAdmin) await(ctx context.Context, cmd *cobra.Command, c *client.Cli
 	for {
 		t, err := c.Topology(waiting)
 		if err != nil && waiting.Err() == nil {
-			return nil, fmt.Errorf("%s and continues, but no node is reachable to report its progress: %w", said, err)
+			return nil, fmt.Errorf("the membership change continues in the background (last status: %s), but no node is reachable to report its progress: %w", said, err)
 		}
 		out := nodeOf(t, id)
 		state, p := out.GetNode().GetState(), out.GetPlacement()

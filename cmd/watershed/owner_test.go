@@ -75,7 +75,7 @@ func TestForceOfAllShardsSkipsLiveOwnersAndGoesOnAfterAFailure(t *testing.T) {
 		says   string
 	}{
 		{nil, 1, false, "the owner of each shard responds"},
-		{[]uint32{0, 1}, 1, true, "not forced: shards 0"},
+		{[]uint32{0, 1}, 1, true, "not forced for shards 0"},
 		{[]uint32{5, 1}, 0, true, "shard 0: us-east owns it"},
 	} {
 		stdout, stderr, code := watershed(t, "owner", "force", "--to", "ap-south", "--all", "--yes", "--endpoint", (&fakeNode{lost: x.lost}).serve(t))

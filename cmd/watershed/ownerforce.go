@@ -138,7 +138,7 @@ func (x *forceRun) force(ctx context.Context, w io.Writer, f output.Format, shar
 		}
 	}
 	if len(x.left) > 0 {
-		return fmt.Errorf("not forced: shards %s", strings.Join(x.left, ", "))
+		return fmt.Errorf("ownership was not forced for shards %s; see the errors above", strings.Join(x.left, ", "))
 	}
 	if len(shards) == 0 && !x.owns {
 		return errOwnersAnswer
@@ -147,10 +147,10 @@ func (x *forceRun) force(ctx context.Context, w io.Writer, f output.Format, shar
 }
 
 // errOwnersAnswer says that --all found no shard without an owner.
-var errOwnersAnswer = errors.New("nothing was forced, because the owner of each shard responds; use `owner flip` for a planned failover")
+var errOwnersAnswer = errors.New("no failover was forced, because the owner of each shard responds; use `owner flip` for a planned failover")
 
 // errNotConfirmed says that the operator did not type the region's name.
-var errNotConfirmed = errors.New("not confirmed: nothing was done")
+var errNotConfirmed = errors.New("not confirmed: nothing was done, because the name that the prompt asks for was not entered")
 
 // confirm asks the operator to type the region's name.
 func confirm(in io.Reader, w io.Writer, to string) error {

@@ -87,7 +87,7 @@ func TestProduceSpreadsLinesOverPartitionsInTurn(t *testing.T) {
 		"no such file":         {[]string{"orders", lines + "x", "--data", dir}, 1, "no such file"},
 		"no such region":       {[]string{"ap-south/orders", lines, "--data", dir}, 1, "there is no region ap-south"},
 		"the witness":          {[]string{"tie/orders", lines, "--data", dir}, 1, "region tie has no Kafka"},
-		"no deployment":        {[]string{"orders", lines, "--data", t.TempDir()}, 1, "--data names the directory"},
+		"no deployment":        {[]string{"orders", lines, "--data", t.TempDir()}, 1, "give --data with the directory"},
 		"no topic in the name": {[]string{"us-east/", lines}, 2, "want TOPIC or REGION/TOPIC"},
 		"two ways to say it":   {[]string{"us-east/orders", lines, "--kafka", address}, 2, "give only one of them"},
 		"less than nothing":    {[]string{"orders", lines, "--skip", "-1"}, 2, "want 0 or more"},

@@ -75,7 +75,7 @@ func warnOfCuts(stderr io.Writer, printed rowquery.Printed, strict bool) error {
 		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(cut))
 	}
 	if strict && len(cuts) > 0 {
-		return errors.New("--strict: a limit has truncated the result")
+		return errors.New("--strict: a limit has truncated the result; see the warning above")
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func newRegionReady() *cobra.Command {
 	return calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, names []string) error {
 		answer, err := c.Readiness(ctx)
 		if status.Code(err) == codes.Unimplemented {
-			return errors.New("region ready: this node runs an older build without this check: connect to an upgraded node")
+			return errors.New("region ready: this node runs an older build that has no readiness check: connect to an upgraded node")
 		} else if err != nil {
 			return fmt.Errorf("region ready: %w", err)
 		}
@@ -116,7 +116,7 @@ func checkReady(ctx context.Context, cmd *cobra.Command, c *client.Client, to st
 		warn(cmd, to, []string{"it is not known whether it is ready: " + status.Convert(err).Message()})
 	}
 	if why := client.FlipObstacles(answer, to); len(why) > 0 {
-		return fmt.Errorf("owner flip: nothing was flipped, since rows would wait. %s Fix that, pause the job, or give --skip-check", strings.Join(why, " "))
+		return fmt.Errorf("owner flip: the failover was not started, because sink output would stall in the new region. %s Fix that, pause the job, or give --skip-check", strings.Join(why, " "))
 	}
 	for _, r := range answer.GetRegions() {
 		for _, o := range r.GetObstacles() {

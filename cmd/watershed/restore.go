@@ -34,7 +34,7 @@ func newCheckpointRestore() *cobra.Command {
 				return err
 			}
 			if c.Checkpoints.URL == "" {
-				return fmt.Errorf("%s lacks checkpoints.url: there is no place to restore from", file.name)
+				return fmt.Errorf("%s lacks checkpoints.url: set it to the location of the checkpoints to restore from", file.name)
 			}
 			c.Checkpoints.Restore, c.Checkpoints.Split, c.Checkpoints.From = args[0], cmp.Or(split, c.Checkpoints.Split), cmp.Or(from, c.Checkpoints.From)
 			return restore(cmd, c, replace)
@@ -79,7 +79,7 @@ func restore(cmd *cobra.Command, c config.Config, replace bool) error {
 		err = backup.Replace(cmd.Context(), c, logger)
 	}
 	if errors.Is(err, backup.ErrNotEmpty) {
-		return fmt.Errorf("%w; --replace moves it aside", err)
+		return fmt.Errorf("%w; give --replace to move the existing data aside and restore anyway", err)
 	}
 	return err
 }

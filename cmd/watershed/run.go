@@ -147,7 +147,7 @@ func (o *runOptions) runFile(ctx context.Context, file *sqljob.File, cfg bounded
 	}
 	r, err := bounded.New(cfg)
 	if errors.Is(err, bounded.ErrNoFunctions) {
-		return fmt.Errorf("%w; start it with --processor FILE.py", err)
+		return fmt.Errorf("%w; give the UDF's program with --processor FILE.py", err)
 	}
 	if err != nil {
 		return inLanguageOf(cfg.Job, err)
@@ -190,17 +190,17 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 		return err
 	}
 	if n := stats.Late + stats.Implausible + stats.Invalid; o.strict && n > 0 {
-		return fmt.Errorf("--strict: %d of %d events are not in the rows", n, stats.Events)
+		return fmt.Errorf("--strict: %d of %d events are not in the rows, because they are late, invalid or have an implausible timestamp", n, stats.Events)
 	}
 	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); o.strict && i >= 0 {
-		return fmt.Errorf("--strict: %s has dropped rows", left[i].Stage)
+		return fmt.Errorf("--strict: stage %s has dropped rows", left[i].Stage)
 	}
 	if why := r.Lacks(); o.strict && why != "" {
 		return fmt.Errorf("--strict: %s", why)
 	}
 	// In YAML that null is what derive promises, and scripts rely on it.
 	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); o.strict && ok && sqljob.IsSQL(o.job) {
-		return fmt.Errorf("--strict: an expression fails in %s", l.Stage)
+		return fmt.Errorf("--strict: an expression failed to evaluate in stage %s", l.Stage)
 	}
 	return nil
 }
@@ -268,7 +268,7 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 	if !cfg.Job.Needs().Shards {
 		cfg.Job = cfg.Job.OverFiles()
 		if cfg.Job == nil {
-			return nil, fmt.Errorf("%s: run supports a pipe only if it has select; try this one with watershed dev --pipe", o.job)
+			return nil, fmt.Errorf("%s: `watershed run` supports a pipe (a topic-to-topic job) only if it has select; run this one with watershed dev --pipe", o.job)
 		}
 		flat = lists.Map(cfg.Job.ValueColumns(), func(c job.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
 	}
@@ -376,7 +376,7 @@ func (o *runOptions) checkStats() error {
 		err = fs.ErrNotExist
 	}
 	if f, e := os.Stat(o.stats); err == nil && e == nil && f.IsDir() {
-		err = errors.New("it is a directory")
+		err = errors.New("the path is a directory, not a file")
 	}
 	if err != nil {
 		return fmt.Errorf("stats file %s: %w", o.stats, err)

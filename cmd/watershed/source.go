@@ -82,7 +82,7 @@ func newSourceShow() *cobra.Command {
 		}
 		if len(args) > 0 {
 			if list = only(list, args[0]); len(list) == 0 {
-				return fmt.Errorf("no job reads %s; source show lists what they read", args[0])
+				return fmt.Errorf("no job reads %s; `watershed source show` lists the partitions that jobs read", args[0])
 			}
 		}
 		return output.List(cmd.OutOrStdout(), f, list, []string{"SOURCE", "JOB", "IN", "OFFSET", "BEHIND", "WATERMARK", "WORKER", "STATE"}, regionProgressJSON.cells)

@@ -18,7 +18,7 @@ import (
 )
 
 // errNoValue says that a key has no value: it gives one line and status 1.
-var errNoValue = errors.New("there is no value")
+var errNoValue = errors.New("the key has no value")
 
 // tableWrite is a command that writes one key of a table and prints nothing.
 type tableWrite struct {
@@ -131,7 +131,7 @@ func newTableCAS() *cobra.Command {
 		case errors.Is(err, client.ErrCompare) && stands == nil:
 			return fmt.Errorf("%w: the key has no value", err)
 		case errors.Is(err, client.ErrCompare):
-			return fmt.Errorf("%w: its version is %s", err, output.Version(stands))
+			return fmt.Errorf("%w: the key's current version is %s", err, output.Version(stands))
 		}
 		return err
 	}
@@ -200,7 +200,7 @@ func count(v *watershedv1.Value) string {
 func getElement(ctx context.Context, t *client.Table, key, element string) (*watershedv1.TableValue, error) {
 	in, err := t.Contains(ctx, key, []byte(element))
 	if err == nil && !in {
-		err = fmt.Errorf("there is no element %q", element)
+		err = fmt.Errorf("the set has no element %q", element)
 	}
 	return &watershedv1.TableValue{
 		Key:  &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: key}},

@@ -52,13 +52,13 @@ func (o *clusterFlags) locate(target string) (topic string, at regionLog, err er
 	}
 	r, err := dev.RegionOf(o.data, region)
 	if err != nil {
-		return "", at, fmt.Errorf("%w; --data names the directory of a running `watershed dev`, --kafka the brokers of another cluster", err)
+		return "", at, fmt.Errorf("%w; give --data with the directory of a running `watershed dev`, or --kafka with the brokers of another cluster", err)
 	}
 	if p := r.Pulsar; p != nil {
 		return topic, regionLog{pulsar: &config.Pulsar{URL: p.URL, AdminURL: p.AdminURL}}, nil
 	}
 	if len(r.Kafka) == 0 {
-		return "", at, fmt.Errorf("region %s has no Kafka: it is a witness", region)
+		return "", at, fmt.Errorf("region %s has no Kafka: it is a witness, which only votes in failovers; choose a region with data", region)
 	}
 	return topic, regionLog{kafka: config.Kafka{Brokers: r.Kafka}}, nil
 }

@@ -52,7 +52,7 @@ func created() time.Time {
 
 func build(out, program, version string, created time.Time, binaries []string) error {
 	if version == "" || len(binaries) == 0 {
-		return errors.New("a version and a binary are needed, see --help")
+		return errors.New("building the image needs --version and at least one binary; see --help")
 	}
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, b := range binaries {

@@ -25,7 +25,7 @@ import (
 const CursorProperty = "watershed.cursor"
 
 // ErrConflict says that someone else changed the table first. Nothing was added, and the next try starts from what is there now.
-var ErrConflict = errors.New("another commit came first")
+var ErrConflict = errors.New("another writer committed to the Iceberg table first")
 
 // Committer commits one source to one table.
 type Committer struct {
@@ -57,7 +57,7 @@ func (c Committer) Commit(ctx context.Context, cat catalog.Catalog, now time.Tim
 		}
 	}
 	if err != nil {
-		return Result{}, fmt.Errorf("load the table: %w", err)
+		return Result{}, fmt.Errorf("load the Iceberg table: %w", err)
 	}
 	cursor, err := cursorOf(t)
 	if err != nil {
@@ -146,7 +146,7 @@ func (c Committer) create(ctx context.Context, cat catalog.Catalog, now time.Tim
 	if errors.Is(err, rest.ErrBadRequest) && c.Location == "" { // some catalogs, such as Glue, choose no location
 		namespace, _ := cat.LoadNamespaceProperties(ctx, catalog.NamespaceFromIdent(c.Table)) // the first error says more
 		if namespace["location"] == "" {
-			return nil, fmt.Errorf("create the table: %w (if the catalog needs a location, give --location)", err)
+			return nil, fmt.Errorf("create the Iceberg table: %w (if the catalog needs a location, give --location)", err)
 		}
 		location := strings.TrimSuffix(namespace["location"], "/") + "/" + c.Table[len(c.Table)-1]
 		t, err = cat.CreateTable(ctx, c.Table, schema, append(options, catalog.WithLocation(location))...)
@@ -155,7 +155,7 @@ func (c Committer) create(ctx context.Context, cat catalog.Catalog, now time.Tim
 		return nil, ErrConflict
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create the table: %w", err)
+		return nil, fmt.Errorf("create the Iceberg table: %w", err)
 	}
 	return t, nil
 }
@@ -167,11 +167,11 @@ func cursorOf(t *table.Table) (source.Cursor, error) {
 		return source.Cursor{}, nil
 	}
 	if !ok {
-		return source.Cursor{}, fmt.Errorf("the table has data, but no property %s: name a new table, or restore the property from the last metadata file that has it", CursorProperty)
+		return source.Cursor{}, fmt.Errorf("the Iceberg table has data, but no property %s, which records the files already added: name a new table, or restore the property from the last metadata file that has it", CursorProperty)
 	}
 	c, err := source.ParseCursor(text)
 	if err != nil {
-		return c, fmt.Errorf("the table's property %s %w", CursorProperty, err)
+		return c, fmt.Errorf("the Iceberg table's property %s %w", CursorProperty, err)
 	}
 	return c, nil
 }

@@ -16,7 +16,7 @@ import (
 // dataFiles describes files as a table's manifests do. It changes their footers.
 func dataFiles(t *table.Table, files []source.File) ([]iceberg.DataFile, error) {
 	if v := t.Metadata().Version(); v > 2 {
-		return nil, fmt.Errorf("the table has the format version %d, and this build writes 1 and 2: name a new table", v)
+		return nil, fmt.Errorf("the table has Iceberg format version %d, and this build writes only versions 1 and 2: name a new table", v)
 	}
 	var all []iceberg.DataFile
 	var schema *iceberg.Schema

@@ -37,7 +37,7 @@ func partitionOf(t *table.Table, schema *iceberg.Schema, f source.File) (iceberg
 			return spec, values, nil
 		}
 	}
-	return iceberg.PartitionSpec{}, nil, errors.New("the files don't fit the table's partitioning: a sink's table may have the year, month, day or hour of window_start, " +
+	return iceberg.PartitionSpec{}, nil, errors.New("the files don't fit the Iceberg table's partitioning: a sink's table may be partitioned by the year, month, day or hour of window_start, " +
 		"and an archive's must have region, topic, topic_id and partition")
 }
 

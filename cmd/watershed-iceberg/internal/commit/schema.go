@@ -15,7 +15,7 @@ import (
 func schemaOf(f source.File) (*iceberg.Schema, error) {
 	for i := range f.Footer.Schema.NumColumns() {
 		if c := f.Footer.Schema.Column(i); c.LogicalType().Equals(parquet.JSONLogicalType{}) {
-			return nil, fmt.Errorf("the column %q is of type json, which Iceberg lacks: declare another one in the sink's types, such as text, and give the sink a new path", c.Name())
+			return nil, fmt.Errorf("the column %q is of type json, which Iceberg lacks: declare another type for it in the sink's types, such as text, and give the sink a new path", c.Name())
 		}
 	}
 	arrow, err := pqarrow.FromParquet(f.Footer.Schema, nil, nil)
@@ -59,9 +59,9 @@ func fit(t *table.Table, file *iceberg.Schema) (*iceberg.Schema, error) {
 		}
 		switch {
 		case !found:
-			return nil, fmt.Errorf("the files have the column %q of type %s, and the table lacks it: add it, also to the property %s", own.Name, own.Type, table.DefaultNameMappingKey)
+			return nil, fmt.Errorf("the files have the column %q of type %s, and the Iceberg table lacks it: add it to the table's schema and to the name mapping in the property %s", own.Name, own.Type, table.DefaultNameMappingKey)
 		case !theirs.Type.Equals(own.Type):
-			return nil, fmt.Errorf("the table's column %q is of type %s, and the files have %s: drop it, and add it with that type", theirs.Name, theirs.Type, own.Type)
+			return nil, fmt.Errorf("the table's column %q is of type %s, and the files have %s: drop the column from the Iceberg table, and add it with the files' type", theirs.Name, theirs.Type, own.Type)
 		case theirs.Required && !own.Required:
 			return nil, fmt.Errorf("the table's column %q is required, and the files may have nulls: make it optional", theirs.Name)
 		}

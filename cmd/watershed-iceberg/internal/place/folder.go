@@ -24,7 +24,7 @@ func (f folder) explain(key string, err error) error {
 		return err
 	}
 	if _, err := os.Stat(string(f)); err != nil {
-		return fmt.Errorf("the folder must exist: %w", err)
+		return fmt.Errorf("the directory given by --files or --archive must exist: %w", err)
 	}
 	return fmt.Errorf("%s: %w", f.path(key), objects.ErrNotFound)
 }
@@ -78,7 +78,7 @@ func (f folder) list(prefix, after string, each func(string) bool) (more bool, e
 func (f folder) Read(ctx context.Context, key string, max int) ([]byte, error) {
 	content, size, err := f.ReadEnd(ctx, key, max)
 	if size > int64(max) {
-		return nil, fmt.Errorf("%s: %w: %d bytes, at most %d are taken", f.path(key), objects.ErrTooBig, size, max)
+		return nil, fmt.Errorf("%s: %w: %d bytes, and the limit is %d", f.path(key), objects.ErrTooBig, size, max)
 	}
 	return content, err
 }

@@ -56,7 +56,7 @@ func Open(ctx context.Context, url string) (Place, error) {
 // plain refuses a path that readers of a table would take for different ones: some parse it as a URL, and others don't.
 func plain(path string) error {
 	if strings.ContainsAny(path, "%?#") {
-		return fmt.Errorf("the path %q has %%, ? or #, so not all readers of a table would find its files", path)
+		return fmt.Errorf("the path %q contains %%, ? or #, which some Iceberg readers parse as URL syntax: use a path without these characters", path)
 	}
 	return nil
 }

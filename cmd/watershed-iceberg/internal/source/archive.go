@@ -44,7 +44,7 @@ func (a Archive) Next(ctx context.Context, c Cursor, _ time.Time) (Batch, error)
 		return b, err
 	}
 	if len(partitions) == 0 {
-		return b, fmt.Errorf("%s has no archive yet, or none of these topics: name the url that is in the mirror's file", a.Place.URL(""))
+		return b, fmt.Errorf("%s has no archive yet, or none of the selected topics: set --archive to the archive URL in the mirror's configuration file", a.Place.URL(""))
 	}
 	chains, errs := make([]chain, len(partitions)), make([]error, len(partitions))
 	var g errgroup.Group
@@ -159,11 +159,11 @@ func (c *chain) add(f File) error {
 	text := f.Footer.KeyValueMetadata().FindValue("watershed.archive")
 	switch {
 	case text == nil || json.Unmarshal([]byte(*text), &summary) != nil:
-		return fmt.Errorf("%s %w: its footer has no summary", f.URL, objects.ErrDamaged)
+		return fmt.Errorf("%s %w: its Parquet footer has no valid watershed.archive metadata", f.URL, objects.ErrDamaged)
 	case summary.Version < millisVersion || summary.Version > archiveVersion:
-		return fmt.Errorf("%s has version %d, and this build knows %d", f.URL, summary.Version, archiveVersion)
+		return fmt.Errorf("%s has version %d of the archive format, and this build supports up to version %d: upgrade watershed-iceberg", f.URL, summary.Version, archiveVersion)
 	case summary.Log != c.partition+"/" || summary.From != c.next || summary.Next <= summary.From:
-		return fmt.Errorf("%s %w: it was written for offsets %d to %d of %.300q", f.URL, objects.ErrDamaged, summary.From, summary.Next-1, summary.Log)
+		return fmt.Errorf("%s %w: its footer describes offsets %d to %d of %.300q, which does not match the file's path", f.URL, objects.ErrDamaged, summary.From, summary.Next-1, summary.Log)
 	}
 	c.next = summary.Next
 	if f.Footer.NumRows > 0 {

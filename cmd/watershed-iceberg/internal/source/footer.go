@@ -47,11 +47,11 @@ func footerSize(end []byte) int {
 func parseFooter(end []byte) (footer *metadata.FileMetaData, err error) {
 	n := footerSize(end)
 	if n == 0 || n+trailer > len(end) {
-		return nil, errors.New("it is cut short, or is not Parquet")
+		return nil, errors.New("the file is truncated, or is not Parquet")
 	}
 	defer func() {
 		if r := recover(); r != nil { // the library trusts the numbers in a schema
-			footer, err = nil, fmt.Errorf("its footer can't be read: %v", r)
+			footer, err = nil, fmt.Errorf("the Parquet footer can't be read: %v", r)
 		}
 	}()
 	return metadata.NewFileMetaData(end[len(end)-trailer-n:len(end)-trailer], nil)

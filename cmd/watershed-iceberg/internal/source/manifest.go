@@ -53,12 +53,12 @@ func parseManifest(text []byte) ([]listedFile, error) {
 		return nil, fmt.Errorf("%w: %w", objects.ErrDamaged, err)
 	}
 	if m.Version != sinkVersion {
-		return nil, fmt.Errorf("has version %d, and this build knows %d", m.Version, sinkVersion)
+		return nil, fmt.Errorf("is a manifest that has version %d, and this build supports only version %d: upgrade watershed-iceberg", m.Version, sinkVersion)
 	}
 	for i, f := range m.Files {
 		hour, err := time.Parse("window_day=2006-01-02/window_hour=15", path.Dir(f.Path))
 		if !fs.ValidPath(f.Path) || err != nil && path.Dir(f.Path) != "." {
-			return nil, fmt.Errorf("%w: no sink writes a file %.200q", objects.ErrDamaged, f.Path)
+			return nil, fmt.Errorf("%w: the manifest lists %.200q, which is not a path that a files sink writes", objects.ErrDamaged, f.Path)
 		}
 		if err == nil {
 			m.Files[i].hour = &hour
@@ -83,7 +83,7 @@ type Layout struct {
 func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
 	text, err := p.Read(ctx, layoutKey, maxManifest)
 	if errors.Is(err, objects.ErrNotFound) {
-		return l, fmt.Errorf("no files sink has written to %s yet: name the target's url followed by the sink's path, which is the job's name by default", p.URL(""))
+		return l, fmt.Errorf("no files sink has written to %s yet: set --files to the target's url followed by the sink's path, which is the job's name by default", p.URL(""))
 	}
 	if err != nil {
 		return l, err
@@ -92,9 +92,9 @@ func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
 	case err != nil || l.Keys != nil && (*l.Keys < 0 || *l.Keys > len(l.Columns)):
 		return l, fmt.Errorf("%s %w", p.URL(layoutKey), objects.ErrDamaged)
 	case l.Version != sinkVersion:
-		return l, fmt.Errorf("%s has version %d, and this build knows %d", p.URL(layoutKey), l.Version, sinkVersion)
+		return l, fmt.Errorf("%s has version %d of the files sink's format, and this build supports only version %d: upgrade watershed-iceberg", p.URL(layoutKey), l.Version, sinkVersion)
 	case l.Format != "parquet":
-		return l, fmt.Errorf("%s has the format %.20q, and a table needs parquet: give the job such a sink, with another path", p.URL(""), l.Format)
+		return l, fmt.Errorf("the files in %s have the format %.20q, and an Iceberg table needs parquet: give the job a Parquet files sink with another path", p.URL(""), l.Format)
 	}
 	return l, nil
 }

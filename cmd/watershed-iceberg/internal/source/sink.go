@@ -174,7 +174,7 @@ func (s Sink) files(ctx context.Context, key string) (files []File, skipped int,
 			skipped++
 			err = s.missing(s.Place.URL(l.Path))
 		case err == nil && (f.Size != l.Bytes || f.Footer.NumRows != l.Rows):
-			err = fmt.Errorf("%s has %d rows in %d bytes, and its manifest says %d in %d: bring the original back", f.URL, f.Footer.NumRows, f.Size, l.Rows, l.Bytes)
+			err = fmt.Errorf("%s has %d rows in %d bytes, but its manifest lists %d rows in %d bytes: restore the original file", f.URL, f.Footer.NumRows, f.Size, l.Rows, l.Bytes)
 		case err == nil:
 			f.Hour = l.hour
 			files = append(files, f)
@@ -187,7 +187,7 @@ func (s Sink) files(ctx context.Context, key string) (files []File, skipped int,
 }
 
 // ErrOvertaken says that a manifest was gone after it was listed, as when another committer was faster.
-var ErrOvertaken = errors.New("another program has moved it")
+var ErrOvertaken = errors.New("the manifest was moved after it was listed, probably by another watershed-iceberg process")
 
 // Release implements Source. It moves manifests out of the way, so that listings stay short and the cursor can forget their writers.
 func (s Sink) Release(ctx context.Context, c Cursor) error {
@@ -242,11 +242,11 @@ func (s Sink) Claim(ctx context.Context, c Cursor, name, uuid string) error {
 		return fmt.Errorf("%s %w: %w", s.Place.URL(claimKey), objects.ErrDamaged, err)
 	}
 	if there.UUID != uuid {
-		return fmt.Errorf("%w: %.200q with the UUID %.40s. To fill a new table, stop all committers, move the files of %s to %s, and delete %s",
+		return fmt.Errorf("%w: %.200q with the UUID %.40s. To fill a new table, stop all watershed-iceberg processes, move the files of %s to %s, and delete %s",
 			ErrClaimed, there.Table, there.UUID, s.Place.URL(committed), manifests, claimKey)
 	}
 	return nil
 }
 
 // ErrClaimed says that a source's files go to another table.
-var ErrClaimed = errors.New("the files belong to another table, or to one that was dropped")
+var ErrClaimed = errors.New("the files belong to another table in Iceberg, or to one that was dropped")

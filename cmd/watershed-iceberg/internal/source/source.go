@@ -69,7 +69,7 @@ const atOnce = 8
 // missing returns the error of a file that is gone, or logs that it is skipped.
 func (o Options) missing(what string) error {
 	if !o.SkipMissing {
-		return fmt.Errorf("%s is missing: bring it back, or go on without its rows with --skip-missing", what)
+		return fmt.Errorf("%s is missing: restore it, or give --skip-missing to continue without its rows", what)
 	}
 	o.Logger.Warn("skipping what is missing", "what", what)
 	return nil

@@ -66,10 +66,10 @@ func (d *Decoder) framed(ctx context.Context, b []byte) (json.RawMessage, error)
 	case t == nil || t.Kind == schema.Map && s.Format == schema.Protobuf:
 		t = written
 	case written != nil && written != t:
-		return nil, Undecodable{fmt.Errorf("the record's header can mean message %s or %s of schema %d, because clients number the messages after a map field differently", written, t, id)}
+		return nil, Undecodable{fmt.Errorf("the record's header is ambiguous: it can mean Protobuf message %s or %s of schema %d, because clients number the messages after a map field differently", written, t, id)}
 	}
 	if t == nil {
-		return nil, Undecodable{fmt.Errorf("the record's header refers to a message that schema %d does not have", id)}
+		return nil, Undecodable{fmt.Errorf("the record's header refers to a Protobuf message that schema %d does not have", id)}
 	}
 	text, err := decode.ToJSON(s.Format, t, body)
 	if err != nil {

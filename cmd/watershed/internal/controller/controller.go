@@ -62,13 +62,13 @@ type Controller struct {
 func New(o Options, nodes *client.Client, logger hclog.Logger) (*Controller, error) {
 	cluster, err := newKubernetes(o)
 	if err != nil {
-		return nil, fmt.Errorf("the service account: %w", err)
+		return nil, fmt.Errorf("load the pod's Kubernetes service account: %w", err)
 	}
 	dial := router.DialOptions()
 	if o.Access != "" {
 		securing, err := secure.Folder(o.Access).DialOptions()
 		if err != nil {
-			return nil, fmt.Errorf("the nodes' certificate: %w", err)
+			return nil, fmt.Errorf("load the TLS credentials for connecting to the nodes: %w", err)
 		}
 		dial = append(dial, securing...)
 	}
@@ -181,7 +181,7 @@ func (c *Controller) region(ctx context.Context) (*watershedv1.Region, error) {
 	}
 	own, _ := lists.Find(t.GetRegions(), func(r *watershedv1.Region) bool { return r.GetName() == t.GetRegion() })
 	if own.GetPlacement().GetPlan() == 0 {
-		return nil, fmt.Errorf("the node of %s knows no placement", t.GetRegion())
+		return nil, fmt.Errorf("the node that responded for region %s has no replica placement yet", t.GetRegion())
 	}
 	return own, nil
 }

@@ -76,7 +76,7 @@ func TestOnlyChangedRulesNeedTheJobs(t *testing.T) {
 	c := &Controller{cluster: &kubernetes{url: api.URL, token: "env:TOKEN", web: api.Client()}, nodes: nodes}
 
 	other := &watershedv1.Region{Name: "eu"}
-	if err := c.checkResidency(t.Context(), other); err == nil || !strings.Contains(err.Error(), "not known which jobs would stop") {
+	if err := c.checkResidency(t.Context(), other); err == nil || !strings.Contains(err.Error(), "which jobs the new configuration would stop") {
 		t.Errorf("new rules pass without the jobs: %v", err)
 	}
 	same := &watershedv1.Region{Name: "eu", ResidentTopics: []string{"orders"}, TargetRegions: []*watershedv1.TargetRegion{{Target: "files:lake", Region: "eu"}}}

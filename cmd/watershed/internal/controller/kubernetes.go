@@ -80,7 +80,7 @@ func newKubernetes(o Options) (*kubernetes, error) {
 	return &kubernetes{strings.TrimSuffix(o.API, "/"), o.Namespace, log.Secret("file:" + filepath.Join(o.ServiceAccount, "token")), web}, nil
 }
 
-var errNotFound = errors.New("it does not exist")
+var errNotFound = errors.New("the Kubernetes resource does not exist")
 
 // call sends in and decodes the response into out. Either may be nil.
 func (k *kubernetes) call(ctx context.Context, method, group, path string, in, out any) error {

@@ -87,7 +87,7 @@ func Run(ctx context.Context, o Options) (v *Report, err error) {
 	o.Rate = cmp.Or(o.Rate, 1000)
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	ctx, cancel := context.WithDeadlineCause(ctx, started.Add(o.Duration+atMost),
-		errors.New("the demo's time is over"))
+		errors.New("the demo did not finish within its time limit"))
 	defer cancel()
 	dir, err := os.MkdirTemp("", "watershed-demo-")
 	if err != nil {
@@ -166,7 +166,7 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	r.screen.event("starting the regions")
 	file := filepath.Join(dir, "surge.yaml")
 	if err := os.WriteFile(file, surgeJob, 0o644); err != nil {
-		return fmt.Errorf("write the job: %w", err)
+		return fmt.Errorf("write the demo's job file: %w", err)
 	}
 	r.deployment, err = dev.Start(ctx, dev.Options{
 		Data: filepath.Join(dir, "data"), Regions: []string{"us-east", "eu-west"}, Witness: witness, Shards: shards, Partitions: partitions,

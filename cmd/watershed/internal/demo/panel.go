@@ -89,13 +89,13 @@ func (p *panel) press(ctx context.Context, button string) error {
 	to, flips := strings.CutPrefix(button, "flip-to-")
 	switch {
 	case !p.open.Load():
-		return errors.New("the buttons work after the drill, with --keep")
+		return errors.New("the demo's buttons work only after its failover drill has finished, and only if it was started with --keep")
 	case button == "cut" || button == "heal":
 		return p.setLink(ctx, button)
 	case flips && slices.Contains(p.regions, to):
 		return p.flip(ctx, to)
 	}
-	return fmt.Errorf("there is no button %.40q", button)
+	return fmt.Errorf("the demo has no button %.40q", button)
 }
 
 // setLink carries out the order cut or heal.

@@ -28,7 +28,7 @@ func versionOf(rec *kgo.Record) (versions.Version, error) {
 	header, _ := lists.Find(rec.Headers, func(h kgo.RecordHeader) bool { return h.Key == "epoch" })
 	epoch, err := strconv.ParseUint(string(header.Value), 10, 64)
 	if err != nil {
-		return versions.Version{}, fmt.Errorf("epoch of row %s: %w", rec.Value, err)
+		return versions.Version{}, fmt.Errorf("parse the epoch header of sink row %s: %w", rec.Value, err)
 	}
 	return versions.Parse(rec.Value, "", epoch)
 }

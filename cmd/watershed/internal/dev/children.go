@@ -185,7 +185,7 @@ func (d *Deployment) await(ctx context.Context, p *process, ready func(context.C
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-p.done:
-			return fmt.Errorf("%s has ended: %s: %s (see %s)", p.name, p.exitReason(), p.lastLogLine(), p.log)
+			return fmt.Errorf("process %s has ended: %s: %s (see %s)", p.name, p.exitReason(), p.lastLogLine(), p.log)
 		case <-late.C:
 			return fmt.Errorf("%s is not ready within %s: %w; the last line of %s: %s", p.name, d.options.ReadyWithin, lacks, p.log, p.lastLogLine())
 		case <-tick.C:
@@ -257,7 +257,7 @@ func (d *Deployment) runner(name string) (func(context.Context) error, error) {
 		}
 		known = append(known, mirrorName(pair))
 	}
-	return nil, fmt.Errorf("no node %q; there are %s", name, strings.Join(known, ", "))
+	return nil, fmt.Errorf("no node %q in this deployment; the processes are %s", name, strings.Join(known, ", "))
 }
 
 func (d *Deployment) process(name string) *process {

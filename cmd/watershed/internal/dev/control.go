@@ -39,7 +39,7 @@ type controlServer struct {
 func serveControl(d *Deployment) (*controlServer, error) {
 	l, err := net.Listen("tcp", local(0))
 	if err != nil {
-		return nil, fmt.Errorf("listen for orders: %w", err)
+		return nil, fmt.Errorf("open the control port of `watershed dev`: %w", err)
 	}
 	file := controlFile{Address: l.Addr().String(), Token: rand.Text()}
 	text, err := json.Marshal(file)
@@ -49,7 +49,7 @@ func serveControl(d *Deployment) (*controlServer, error) {
 	c := &controlServer{done: make(chan struct{}), name: controlName(d.options.Data)}
 	if err := writeWhole(c.name, text, 0o600); err != nil {
 		_ = l.Close()
-		return nil, fmt.Errorf("listen for orders: %w", err)
+		return nil, fmt.Errorf("write the control file of `watershed dev`: %w", err)
 	}
 	c.server = &http.Server{Handler: file.guard(controlMux(d)), ReadHeaderTimeout: 5 * time.Second}
 	go func() {
@@ -100,15 +100,15 @@ func ask(ctx context.Context, dir, order string, to []string) (string, error) {
 		return "", fmt.Errorf("%s: %w", dir, ErrNotRunning)
 	}
 	if err != nil {
-		return "", fmt.Errorf("reach the running dev: %w", err)
+		return "", fmt.Errorf("read the control file of `watershed dev`: %w", err)
 	}
 	var file controlFile
 	if err := json.Unmarshal(text, &file); err != nil {
-		return "", fmt.Errorf("reach the running dev: %s: %w", controlName(dir), err)
+		return "", fmt.Errorf("parse the control file of `watershed dev`, %s: %w", controlName(dir), err)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+file.Address+"/"+order+"?"+url.Values{"to": to}.Encode(), nil)
 	if err != nil {
-		return "", fmt.Errorf("reach the running dev: %w", err)
+		return "", fmt.Errorf("build the request to the running `watershed dev`: %w", err)
 	}
 	req.Header.Set("Authorization", "Bearer "+file.Token)
 	answer, err := http.DefaultClient.Do(req)
@@ -116,7 +116,7 @@ func ask(ctx context.Context, dir, order string, to []string) (string, error) {
 		return "", fmt.Errorf("%s: %w", dir, ErrNotRunning) // the dev was killed and left the file
 	}
 	if err != nil {
-		return "", fmt.Errorf("reach the running dev: %w", err)
+		return "", fmt.Errorf("connect to the running `watershed dev`: %w", err)
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(answer.Body, 1<<16))

@@ -81,7 +81,7 @@ func Start(ctx context.Context, o Options) (*Deployment, error) {
 func (d *Deployment) start(ctx context.Context) (err error) {
 	// An earlier run's file says nothing about this one.
 	if err := os.Remove(endpointsFile(d.options.Data)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove old endpoints: %w", err)
+		return fmt.Errorf("remove the previous run's endpoints file: %w", err)
 	}
 	d.layout, err = openLayout(d.options)
 	if err != nil {
@@ -164,7 +164,7 @@ func (d *Deployment) openLinks() error {
 	for _, l := range d.layout.Links {
 		to := d.region(l.To)
 		if to == nil || len(to.Nodes) != len(l.Ports) {
-			return fmt.Errorf("the deployment's ports are damaged: link from %s to %s", l.From, l.To)
+			return fmt.Errorf("the deployment's saved port layout is damaged: the link from %s to %s does not match the regions' nodes; use another directory with --data", l.From, l.To)
 		}
 		for i, port := range l.Ports {
 			listener, err := listen(fmt.Sprintf("link from %s to %s", l.From, to.Nodes[i].ID), port)
@@ -210,7 +210,7 @@ func (d *Deployment) Heal(a, b string) error { return d.setCut(a, b, false) }
 func (d *Deployment) setCut(a, b string, cut bool) error {
 	there, back := d.proxies[[2]string{a, b}], d.proxies[[2]string{b, a}]
 	if there == nil || back == nil {
-		return fmt.Errorf("no link between %q and %q; the regions are %s", a, b, strings.Join(d.layout.names(), ", "))
+		return fmt.Errorf("no link between %q and %q: name two different regions among %s", a, b, strings.Join(d.layout.names(), ", "))
 	}
 	for _, p := range append(slices.Clone(there), back...) {
 		p.setCut(cut)

@@ -40,7 +40,7 @@ func ReadEndpoints(dir string) (Endpoints, error) {
 		err = json.Unmarshal(text, &e)
 	}
 	if err == nil && e.Version > endpointsVersion {
-		err = fmt.Errorf("the file has version %d, this watershed reads up to %d", e.Version, endpointsVersion)
+		err = fmt.Errorf("the endpoints file has version %d, and this build reads up to version %d: upgrade watershed", e.Version, endpointsVersion)
 	}
 	if err != nil {
 		return e, fmt.Errorf("read endpoints: %w", err)

@@ -19,7 +19,7 @@ func TestNewerIsRefused(t *testing.T) {
 		"dev endpoints": endpoints, "dev layout": (&layout{Version: layoutVersion + 1}).check("layout.json"),
 	} {
 		version := Formats()[name]
-		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("version %d, this watershed reads up to %d", version+1, version)) {
+		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("version %d, and this build reads up to version %d", version+1, version)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -155,7 +155,7 @@ func readLayout(dir string) (*layout, error) {
 	name := layoutFile(dir)
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return nil, fmt.Errorf("read the deployment's ports: %w", err)
+		return nil, fmt.Errorf("read the deployment's saved port layout: %w", err)
 	}
 	l := &layout{}
 	if err := json.Unmarshal(text, l); err != nil {
@@ -167,7 +167,7 @@ func readLayout(dir string) (*layout, error) {
 // check refuses a layout that has another version, or lacks regions or shards.
 func (l *layout) check(name string) error {
 	if l.Version != layoutVersion {
-		return fmt.Errorf("%s has version %d, this watershed reads up to %d", name, l.Version, layoutVersion)
+		return fmt.Errorf("%s has version %d, and this build reads up to version %d: use the build that wrote it, or another directory with --data", name, l.Version, layoutVersion)
 	}
 	if len(l.Regions) == 0 || l.Shards == 0 {
 		return fmt.Errorf("%s is damaged: it names no regions or no shards", name)

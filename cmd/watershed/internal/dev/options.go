@@ -89,7 +89,7 @@ func (o Options) withDefaults() (Options, error) {
 	if len(o.Command) == 0 {
 		self, err := os.Executable()
 		if err != nil {
-			return o, fmt.Errorf("find this executable: %w", err)
+			return o, fmt.Errorf("find the path of the watershed executable: %w", err)
 		}
 		o.Command = []string{self}
 	}
@@ -123,7 +123,7 @@ func (o Options) validate() error {
 		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}
 	if len(o.Regions) > MaxRegions {
-		return fmt.Errorf("%w: %d regions; at most %d fit on one machine", ErrOptions, len(o.Regions), MaxRegions)
+		return fmt.Errorf("%w: %d regions; watershed dev supports at most %d", ErrOptions, len(o.Regions), MaxRegions)
 	}
 	for i, r := range o.Regions {
 		if err := crdt.RegionID(r).Validate(); err != nil {
@@ -138,7 +138,7 @@ func (o Options) validate() error {
 			return fmt.Errorf("%w: witness %q: %w", ErrOptions, o.Witness, err)
 		}
 		if len(o.Regions) == 1 || slices.Contains(o.Regions, o.Witness) {
-			return fmt.Errorf("%w: witness %s: a witness needs a name of its own, and two or more regions with data", ErrOptions, o.Witness)
+			return fmt.Errorf("%w: witness %s: a witness needs a name that no other region has, and two or more regions with data", ErrOptions, o.Witness)
 		}
 	}
 	if o.Nodes < 0 || o.Nodes > config.MaxNodes || o.Nodes == 2 || o.Nodes == 4 {

@@ -17,7 +17,7 @@ func (d *Deployment) Do(ctx context.Context, order string, to ...string) error {
 		want = 2
 	}
 	if len(to) != want {
-		return fmt.Errorf("%s: %d names were given, not %d", order, len(to), want)
+		return fmt.Errorf("dev %s: got %d node or region names, want %d", order, len(to), want)
 	}
 	switch order {
 	case "restart":

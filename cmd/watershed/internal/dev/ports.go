@@ -42,7 +42,7 @@ func freePorts(n int) ([]int, error) {
 			return ports, nil
 		}
 	}
-	return nil, fmt.Errorf("found %d free ports from %d to %d, not %d", len(ports), lowestPort, highestPort, n)
+	return nil, fmt.Errorf("found only %d free TCP ports from %d to %d, and the deployment needs %d", len(ports), lowestPort, highestPort, n)
 }
 
 // holdBlocks listens on the first port of each block that has one of the ports. It skips ports in use.
@@ -77,7 +77,7 @@ func listen(what string, port int) (net.Listener, error) {
 	l, err := net.Listen("tcp", local(port))
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("%s: %s: %w; a deployment keeps its ports: stop the process that listens there, or use another data directory",
+		return nil, fmt.Errorf("%s: %s: %w; a deployment reuses its ports at every start: stop the process that listens there, or use another data directory",
 			what, local(port), ErrPortInUse)
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", what, err)

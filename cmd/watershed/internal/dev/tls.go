@@ -46,7 +46,7 @@ func (d *Deployment) openAuthority() (err error) {
 		err = secure.AddAuthorities(d.Access(), d.authority.PEM())
 	}
 	if err != nil {
-		return fmt.Errorf("the deployment's authority: %w", err)
+		return fmt.Errorf("set up the deployment's certificate authority: %w", err)
 	}
 	file := filepath.Join(d.Access(), secure.TokenFile)
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +55,7 @@ func (d *Deployment) openAuthority() (err error) {
 	token, sum := access.NewToken()
 	entry := config.Token{Name: "dev", Role: secure.Operator, Until: config.Time{Time: time.Now().Add(lifetime)}, SHA256: sum}
 	if err := access.AddToken(d.tokensFile(), entry); err != nil {
-		return fmt.Errorf("the deployment's token: %w", err)
+		return fmt.Errorf("create the deployment's access token: %w", err)
 	}
 	return secure.WriteFile(file, []byte(token+"\n"))
 }

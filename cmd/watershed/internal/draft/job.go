@@ -33,9 +33,9 @@ type Job struct {
 func (s *Sample) Draft(o Options) (*Job, error) {
 	switch {
 	case s.records == 0 && s.problem != nil:
-		return nil, fmt.Errorf("no record is valid %s: %w; --format names another format", s.Format, s.problem)
+		return nil, fmt.Errorf("no record of the sample is valid %s: %w; use --format to choose another format", s.Format, s.problem)
 	case s.records == 0 && s.Cut:
-		return nil, fmt.Errorf("the first %d MiB contain no complete record", MaxBytes>>20)
+		return nil, fmt.Errorf("the first %d MiB of the sample contain no complete record", MaxBytes>>20)
 	case s.records == 0:
 		return nil, errors.New("the sample has no records")
 	}

@@ -56,7 +56,7 @@ func (s *Sample) findNumbers(decimal string) error {
 		}
 	}
 	if best == nil {
-		return fmt.Errorf("--csv-decimal %q: want . or ,", decimal)
+		return fmt.Errorf("--csv-decimal %q: want \".\" or \",\"", decimal)
 	}
 	// Between commas a point is a decimal one, and between semicolons a comma is.
 	usual := map[byte]notation{',': {'.', 0}, ';': {',', 0}}[s.csv.dialect.Separator]

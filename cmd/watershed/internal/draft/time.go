@@ -205,7 +205,7 @@ func (s *Sample) searchTime(o Options) (reading, error) {
 	}
 	switch {
 	case sure == nil:
-		return reading{}, fmt.Errorf("no field has a time in most records: name one of %s with --time, and %s", namesOf(s.fields), howToRead)
+		return reading{}, fmt.Errorf("no field of the sample has a timestamp in most records: name one of %s with --time, and %s", namesOf(s.fields), howToRead)
 	case !lists.All(sure, func(all []reading) bool { return slices.Equal(all[0].times, sure[0][0].times) }):
 		return reading{}, errors.New("several fields have times: " + namesOf(lists.Map(sure, func(all []reading) *field { return all[0].field })) +
 			"; name the one that says when the event happened with --time")

@@ -208,7 +208,7 @@ func tryNode(ctx context.Context, id *secure.Identity, region, address string) e
 	if errors.As(err, new(secure.Refusal)) {
 		return err
 	} else if err != nil {
-		return note{fmt.Errorf("it does not respond: %w", err)}
+		return note{fmt.Errorf("the node does not respond: %w", err)}
 	}
 	_ = conn.Close() // it has answered
 	return nil

@@ -27,7 +27,7 @@ import (
 )
 
 // errUnconnected says that no broker has accepted this node since it started.
-var errUnconnected = errors.New("no broker of the region's Kafka has answered yet")
+var errUnconnected = errors.New("no broker of the region's Kafka has responded since this node started; the node keeps retrying")
 
 // loginEvery is how often a node retries a refused login.
 const loginEvery = 5 * time.Second
@@ -235,7 +235,7 @@ func (k *cluster) now() (client, error) {
 	case k.lastErr != nil:
 		return nil, k.lastErr
 	case k.pulsar != nil:
-		return nil, errors.New("no broker of the region's Pulsar has answered yet")
+		return nil, errors.New("no broker of the region's Pulsar has responded since this node started; the node keeps retrying")
 	}
 	return nil, errUnconnected
 }

@@ -130,7 +130,7 @@ func environment(p config.Processor) []string {
 func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 	r := n.router.Load()
 	if r == nil {
-		return nil, errors.New("the node does not run yet")
+		return nil, errors.New("the node is still starting")
 	}
 	reg := r.State(0).Registry()
 	for _, e := range reg.Jobs() {
@@ -142,5 +142,5 @@ func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 			return j.From(reg.Generation(id).Start), nil
 		}
 	}
-	return nil, fmt.Errorf("generation %x is not live", id)
+	return nil, fmt.Errorf("no running job has generation %x", id)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 )
 
-var errNeedsKafka = errors.New("this needs Kafka, and the region uses Pulsar")
+var errNeedsKafka = errors.New("this feature is available only with Kafka, and the region uses Pulsar")
 
 var _ coordinator.ReadOnly = (*cluster)(nil)
 

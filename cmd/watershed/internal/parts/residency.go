@@ -22,7 +22,7 @@ func tryResidency(ctx context.Context, c config.Config, guard *access.Guard) err
 	impact, err := askForImpact(ctx, c, guard)
 	switch {
 	case err != nil:
-		return note{fmt.Errorf("it is not known which jobs it would stop: %w", err)}
+		return note{fmt.Errorf("can't determine which jobs the residency rules of this configuration would stop: %w", err)}
 	case impact.Stopped == nil && impact.Notes != nil:
 		return note{errors.New(strings.Join(impact.Notes, "; "))}
 	}
@@ -41,7 +41,7 @@ func askForImpact(ctx context.Context, c config.Config, guard *access.Guard) (ro
 	})
 	listening = lists.Filter(listening, func(address string) bool { return address != "" })
 	if len(listening) == 0 {
-		return rollout.Impact{}, fmt.Errorf("no node of %s runs", c.Region)
+		return rollout.Impact{}, fmt.Errorf("no node of region %s is running", c.Region)
 	}
 	nodes, err := api.New(listening[:min(len(listening), maxAsked)], api.WithAccess(""), api.WithDialOptions(guard.DialOptions(c.Region)...))
 	if err != nil {

@@ -37,7 +37,7 @@ func (k *cluster) TrySource(ctx context.Context, topic string) error {
 	}
 	found, err := k.Describe(ctx, topic)
 	if err == nil && found[topic].Partitions == 0 {
-		return cmp.Or(found[topic].Refused, errors.New("it does not exist"))
+		return cmp.Or(found[topic].Refused, errors.New("the topic does not exist"))
 	}
 	return err
 }

@@ -99,7 +99,7 @@ func (p *Player) eachShard(ctx context.Context, ok func(views []*watershedv1.Sha
 func isOwned(owner, by string) error {
 	switch {
 	case owner == "":
-		return errors.New("no region answers as its owner")
+		return errors.New("no region reports that it owns the shard")
 	case by != "" && by != owner:
 		return fmt.Errorf("%s owns it", owner)
 	}
@@ -114,17 +114,17 @@ func joined(views []*watershedv1.ShardOwnership, owner string, regions []string)
 	for _, region := range regions {
 		i := slices.IndexFunc(views, func(v *watershedv1.ShardOwnership) bool { return v.GetRegion() == region })
 		if i < 0 || views[i].GetNote() != "" {
-			return fmt.Errorf("%s does not report its view", region)
+			return fmt.Errorf("region %s does not report who owns the shard", region)
 		}
 		if views[i].GetOwner() != owner {
-			return fmt.Errorf("%s takes %q for its owner, not %s", region, views[i].GetOwner(), owner)
+			return fmt.Errorf("region %s considers %q the shard's owner, expected %s", region, views[i].GetOwner(), owner)
 		}
 		for _, member := range regions {
 			full := slices.ContainsFunc(views[i].GetMembers(), func(m *watershedv1.OwnershipMember) bool {
 				return m.GetRegion() == member && !m.GetJoining() && !m.GetBehind() && !m.GetWitness()
 			})
 			if !full {
-				return fmt.Errorf("%s is not a full member in the view of %s", member, region)
+				return fmt.Errorf("region %s is not yet a caught-up voting member of the shard, according to region %s", member, region)
 			}
 		}
 	}
@@ -172,7 +172,7 @@ func (p *Player) agreed(ctx context.Context, goal map[string]map[workload.Source
 				return false, fmt.Errorf("%s: %w", region, err)
 			}
 			if !v.Reaches(offsets) {
-				return false, fmt.Errorf("%s lacks records of %s", region, job)
+				return false, fmt.Errorf("region %s has not yet processed all input records of job %s", region, job)
 			}
 		}
 	}

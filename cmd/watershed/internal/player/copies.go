@@ -53,7 +53,7 @@ func (s *stream) findCopies(ctx context.Context) error {
 		for {
 			records, next, err := cluster.Admin.Fetch(ctx, log.Partition{Topic: s.name}, s.copies.read[region], fetchBytes)
 			if err != nil {
-				return fmt.Errorf("the Kafka of %s: %w", region, err)
+				return fmt.Errorf("read the drill's topic from Kafka in region %s: %w", region, err)
 			}
 			if next <= s.copies.read[region] {
 				break

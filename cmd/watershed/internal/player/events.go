@@ -68,7 +68,7 @@ func (l *load) openStream(ctx context.Context) (err error) {
 	regions := p.target.Place.Data()
 	for _, region := range regions {
 		if err := s.createTopics(ctx, p.target, region); err != nil {
-			return fmt.Errorf("the Kafka of %s: %w; the credentials in --config must be allowed to create, write and read the topics drill-*", region, err)
+			return fmt.Errorf("create the drill's topics in the Kafka of %s: %w; the credentials in --config must be allowed to create, write and read the topics drill-*", region, err)
 		}
 	}
 	c, err := p.any()
@@ -152,7 +152,7 @@ func (s *stream) close() {
 func (s *stream) closeWindows(ctx context.Context) error {
 	for region := range s.logs {
 		if err := s.writer(region, -1)(ctx, 0); err != nil {
-			return fmt.Errorf("the Kafka of %s: %w", region, err)
+			return fmt.Errorf("produce the drill's final events to Kafka in region %s: %w", region, err)
 		}
 	}
 	return nil
@@ -184,7 +184,7 @@ func (s *stream) read(ctx context.Context, c *client.Client) (map[int]drill.Tota
 		}
 		writer, err := strconv.Atoi(row.GetKey()[0].GetText())
 		if err != nil {
-			return fmt.Errorf("a row of the drill's job: %w", err)
+			return fmt.Errorf("parse the key of a result row of the drill's job: %w", err)
 		}
 		t := out[writer]
 		t.All += int(row.GetValues()[0].GetInt())

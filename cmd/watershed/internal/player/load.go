@@ -106,7 +106,7 @@ func (l *load) prepare(ctx context.Context) (err error) {
 			return fmt.Errorf("make a table: %w", err)
 		}
 		if len(out.GetMissing()) > 0 {
-			return fmt.Errorf("make a table: %s did not get it", strings.Join(out.GetMissing(), ", "))
+			return fmt.Errorf("create the drill's table: it did not reach these regions: %s", strings.Join(out.GetMissing(), ", "))
 		}
 	}
 	if l.wants.Events {
@@ -249,11 +249,11 @@ func (l *load) after() func() (bool, error) {
 	return func() (bool, error) {
 		for _, w := range l.writers {
 			if w.latest.Load() < now && !w.ended.Load() && !l.player.needsOneOf(w, l.player.withoutKafka()) {
-				why := errors.New("there is no answer")
+				why := errors.New("no response has arrived yet")
 				if last := w.lastErr.Load(); last != nil {
 					why = *last
 				}
-				return false, fmt.Errorf("a writer of %s in %s waits for an acknowledgement: %w", w.kind, w.region, why)
+				return false, fmt.Errorf("the drill's %s writer in region %s is still waiting for a write to be acknowledged: %w", w.kind, w.region, why)
 			}
 		}
 		return true, nil

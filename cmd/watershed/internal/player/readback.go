@@ -204,10 +204,10 @@ func (l *load) readLedgers(ctx context.Context, table string, keys map[string]bo
 	for {
 		list, err := c.Conflicts(ctx, &watershedv1.ConflictsRequest{})
 		if err != nil {
-			return fmt.Errorf("read the ledgers: %w", err)
+			return fmt.Errorf("list the writes lost in failovers (conflicts): %w", err)
 		}
 		if len(list.GetMissing()) > 0 {
-			return fmt.Errorf("read the ledgers: %s did not answer", strings.Join(list.GetMissing(), ", "))
+			return fmt.Errorf("list the writes lost in failovers (conflicts): no response from %s", strings.Join(list.GetMissing(), ", "))
 		}
 		settled := 0
 		for _, x := range list.GetConflicts() {
@@ -216,7 +216,7 @@ func (l *load) readLedgers(ctx context.Context, table string, keys map[string]bo
 			}
 			keys[x.GetKey().GetText()] = true
 			if _, err := c.DiscardConflict(ctx, x.GetId(), "written by a drill"); err != nil {
-				return fmt.Errorf("settle a drill's own entry in the ledgers: %w", err)
+				return fmt.Errorf("discard a lost write (conflict) that the drill itself caused: %w", err)
 			}
 			settled++
 		}

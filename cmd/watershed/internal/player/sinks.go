@@ -59,11 +59,11 @@ func equalRows(answer *watershedv1.RepairResponse) (rows uint64, err error) {
 	if unchecked := answer.GetUnchecked(); len(unchecked) > 0 {
 		return 0, errors.New("not compared: " + unchecked[0])
 	}
-	err = errors.New("no sink can be read back")
+	err = errors.New("the job has no sink that can be read back for comparison")
 	for _, s := range answer.GetSinks() {
 		switch {
 		case s.GetMissing()+s.GetDifferent()+s.GetExtra() > 0:
-			return 0, fmt.Errorf("%s in %s: %d rows missing, %d different, %d extra", s.GetSink(), s.GetRegion(), s.GetMissing(), s.GetDifferent(), s.GetExtra())
+			return 0, fmt.Errorf("sink %s in region %s differs from the job's results: %d rows missing, %d different, %d extra", s.GetSink(), s.GetRegion(), s.GetMissing(), s.GetDifferent(), s.GetExtra())
 		case s.GetState() == "done" || s.GetState() == "open":
 			rows += s.GetEqual()
 			err = nil

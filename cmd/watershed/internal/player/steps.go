@@ -22,7 +22,7 @@ func (p *Player) do(ctx context.Context, s drill.Step) (note string, err error) 
 			clock.Sleep(ctx, s.For)
 			return "", ctx.Err()
 		}
-		ctx, cancel := context.WithTimeoutCause(ctx, s.Within, fmt.Errorf("the step did not complete within %v", s.Within))
+		ctx, cancel := context.WithTimeoutCause(ctx, s.Within, fmt.Errorf("the drill step did not complete within %v", s.Within))
 		defer cancel()
 		return "", p.await(ctx, s)
 	case drill.Begin:
@@ -74,7 +74,7 @@ func (p *Player) nodes(ctx context.Context, s drill.Step) (nodes []string, rolli
 		return all, true, nil
 	}
 	if len(in) == 0 {
-		return nil, false, fmt.Errorf("%s has no suitable node for this step", s.Target)
+		return nil, false, fmt.Errorf("the drill step's target %s matches no suitable node", s.Target)
 	}
 	return in, false, nil
 }

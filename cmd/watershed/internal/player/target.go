@@ -166,7 +166,7 @@ func (t *Target) shell(commands map[drill.Verb]string) FaultInjector {
 		}
 		cmd.WaitDelay = callWithin
 		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("the command for %s: %w: %s", order, err, lastLine(out))
+			return fmt.Errorf("the fault injection command for %s failed: %w: %s", order, err, lastLine(out))
 		}
 		return nil
 	}

@@ -47,7 +47,7 @@ func TestTheWaitEndsWhenTheReplayHasCaughtUpOrNeverCan(t *testing.T) {
 	for want, edit := range map[string]func(*watershedv1.Job){
 		"true <nil>":                           func(j *watershedv1.Job) { j.Progress.CaughtUp = true },
 		"another replay now has the same name": func(j *watershedv1.Job) { j.Generation, j.Progress.CaughtUp = []byte{3}, true },
-		"was switched into service":            func(j *watershedv1.Job) { j.State, j.Progress.CaughtUp = "replaced", true },
+		"replaced or retired while":            func(j *watershedv1.Job) { j.State, j.Progress.CaughtUp = "replaced", true },
 		"watershed job resume fares-v2":        func(j *watershedv1.Job) { j.State = "paused" },
 	} {
 		j := behind(5)

@@ -34,7 +34,7 @@ func (i *Impact) Err() error {
 	if i.Stopped == nil {
 		return nil
 	}
-	return fmt.Errorf("%s; change, pause or delete such jobs first", strings.Join(i.Stopped, "; "))
+	return fmt.Errorf("%s; change, pause or delete these jobs before you apply the configuration", strings.Join(i.Stopped, "; "))
 }
 
 // Check compares the jobs of a deployment with the files of some of its nodes.
@@ -84,7 +84,7 @@ func CheckChange(ctx context.Context, d Deployment, file config.Config, inForce 
 	}
 	impact, err := Check(ctx, d, file)
 	if err != nil {
-		return fmt.Errorf("it is not known which jobs would stop: %w", err)
+		return fmt.Errorf("can't determine which jobs the new configuration would stop: %w", err)
 	}
 	return impact.Err()
 }

@@ -54,14 +54,14 @@ func Generations(ctx context.Context, c *client.Client, in Request) (*Diff, erro
 		return nil, err
 	}
 	if bytes.Equal(d.Old.timeline, d.New.timeline) {
-		return nil, fmt.Errorf("%s and %s are the same generation", in.Old, in.New)
+		return nil, fmt.Errorf("%s and %s are the same generation (version) of the job, so there is nothing to compare", in.Old, in.New)
 	}
 	d.Nothing = d.incomparable()
 	if d.Nothing != "" {
 		return d, nil
 	}
 	if err := d.compare(ctx, c, in); errors.Is(err, ErrOrder) {
-		return nil, fmt.Errorf("earlier windows of the job have another key: name one generation, or give --from: %w", err)
+		return nil, fmt.Errorf("earlier windows of the job have different key columns: name one generation (version) of the job, or give --from to skip them: %w", err)
 	} else if err != nil {
 		return nil, err
 	}

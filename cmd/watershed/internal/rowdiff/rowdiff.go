@@ -60,7 +60,7 @@ type Result struct {
 }
 
 // ErrOrder says that a scan's keys are not in the order of its columns.
-var ErrOrder = errors.New("the rows are not in the order of their keys")
+var ErrOrder = errors.New("the rows to compare are not sorted by key")
 
 // Compare reads both scans to the end of the windows, and keeps up to samples rows of each kind. Their keys must have the same members.
 func Compare(old, next Scan, w Windows, samples int) (*Result, error) {
@@ -175,7 +175,7 @@ func (c *cursor) next() (err error) {
 
 func read(list []*watershedv1.Value, columns int) (values []crdt.Value, err error) {
 	if len(list) != columns {
-		return nil, fmt.Errorf("a row has %d members for %d columns", len(list), columns)
+		return nil, fmt.Errorf("a row to compare has %d values for %d columns", len(list), columns)
 	}
 	values = make([]crdt.Value, columns)
 	for i, v := range list {

@@ -30,7 +30,7 @@ type reader struct {
 }
 
 // errDiscarded is returned for a line at which the user gives up a statement.
-var errDiscarded = errors.New("the statement is discarded")
+var errDiscarded = errors.New("the statement was canceled at the prompt")
 
 // newScript returns a reader of the statements of a text.
 func newScript(r io.Reader) *reader {
