@@ -59,7 +59,7 @@ func EachEvent(cell []byte, each func(Event)) error {
 		}
 	}
 	if err := r.Done(); err != nil {
-		return fmt.Errorf("cell of events: %w", err)
+		return fmt.Errorf("decode the events stored in a state entry: %w", err)
 	}
 	return nil
 }

@@ -234,7 +234,7 @@ func joinThousands(s string, separator rune) (string, bool) {
 }
 
 // ErrNotation is returned by ParseNotation.
-var ErrNotation = errors.New("the decimal character and the separator of thousands must differ and be no digits, signs or letters")
+var ErrNotation = errors.New("the decimal separator and the thousands separator must differ, and must not be digits, signs or letters")
 
 // ParseNotation validates the notation that a file declares.
 func ParseNotation(decimal, thousands string) (Notation, error) {

@@ -97,7 +97,7 @@ func (c *Cell) mergePart(part int, of []Parts) (found bool, err error) {
 			found, err = true, c.MergeEncoded(b)
 		}
 		if err != nil {
-			return false, fmt.Errorf("part %d of a set: %w", part, err)
+			return false, fmt.Errorf("merge part %d of a stored set: %w", part, err)
 		}
 	}
 	return found, nil

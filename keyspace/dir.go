@@ -31,11 +31,11 @@ func dataName(number uint64) string { return fmt.Sprintf("%s%06d", dataPrefix, n
 func dataNumber(name string) (uint64, error) {
 	digits, ok := strings.CutPrefix(name, dataPrefix)
 	if !ok {
-		return 0, fmt.Errorf("%w: %q is no data directory", ErrCorrupt, name)
+		return 0, fmt.Errorf("%w: %q is not a valid name for a data directory", ErrCorrupt, name)
 	}
 	n, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil || dataName(n) != name {
-		return 0, fmt.Errorf("%w: %q is no data directory", ErrCorrupt, name)
+		return 0, fmt.Errorf("%w: %q is not a valid name for a data directory", ErrCorrupt, name)
 	}
 	return n, nil
 }
@@ -43,7 +43,7 @@ func dataNumber(name string) (uint64, error) {
 // lockDir makes a store's directory and locks it against other processes.
 func lockDir(fsys vfs.FS, dir string) (io.Closer, error) {
 	if err := makeDir(fsys, dir); err != nil {
-		return nil, fmt.Errorf("make store directory: %w", err)
+		return nil, fmt.Errorf("create the state store's directory: %w", err)
 	}
 	lock, err := fsys.Lock(fsys.PathJoin(dir, lockFile))
 	if err != nil {

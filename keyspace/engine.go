@@ -39,7 +39,7 @@ const baseFileBytes = 8 << 20
 const manifestBytes = 64 << 10
 
 // ErrFormat marks a store written by a newer version of Watershed than this one.
-var ErrFormat = errors.New("store of a newer format")
+var ErrFormat = errors.New("the state store was written in a newer format")
 
 var (
 	keyFormat  = []byte{rowSystem, 'f'} // formatVersion (4)
@@ -145,10 +145,10 @@ func checkFormat(db *pebble.DB) error {
 	case err != nil:
 		return err
 	case len(b) != 4:
-		return fmt.Errorf("%w: no format version", ErrCorrupt)
+		return fmt.Errorf("%w: the format version is missing or malformed", ErrCorrupt)
 	}
 	if v := binary.BigEndian.Uint32(b); v > formatVersion {
-		return fmt.Errorf("%w: version %d, this program reads up to %d", ErrFormat, v, formatVersion)
+		return fmt.Errorf("%w: version %d, and this build reads up to %d; upgrade watershed", ErrFormat, v, formatVersion)
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func readPosition(r snapshot) (p position, err error) {
 		return p, err
 	}
 	if len(b) != 8+len(p.chain) {
-		return p, fmt.Errorf("%w: applied index of %d bytes", ErrCorrupt, len(b))
+		return p, fmt.Errorf("%w: the record of the applied Raft index has an invalid length of %d bytes", ErrCorrupt, len(b))
 	}
 	return position{binary.BigEndian.Uint64(b), crdt.Hash(b[8:])}, nil
 }
@@ -220,16 +220,16 @@ func (e *engine) write(tables []*memtable) error {
 	b := dbOf(e).NewBatchWithSize(int(min(size, 1<<26)))
 	for _, t := range tables {
 		if err := errors.Join(appendDeletions(b, t), appendSlots(e, b, t)); err != nil {
-			return errors.Join(fmt.Errorf("gather batch up to index %d: %w", t.last, err), b.Close())
+			return errors.Join(fmt.Errorf("build the state store's write batch up to Raft index %d: %w", t.last, err), b.Close())
 		}
 	}
 	last := tables[len(tables)-1]
 	if err := errors.Join(appendMeta(b, sumOfAllMeta(tables)), b.Set(keyApplied, last.position(), nil)); err != nil {
-		return errors.Join(fmt.Errorf("gather batch up to index %d: %w", last.last, err), b.Close())
+		return errors.Join(fmt.Errorf("build the state store's write batch up to Raft index %d: %w", last.last, err), b.Close())
 	}
 	e.unflushed.add(tables)
 	if err := b.Commit(pebble.NoSync); err != nil {
-		return fmt.Errorf("write batch up to index %d: %w", last.last, err)
+		return fmt.Errorf("commit the state store's write batch up to Raft index %d: %w", last.last, err)
 	}
 	return b.Close() // the next batch reuses its memory
 }

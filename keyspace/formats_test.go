@@ -25,7 +25,7 @@ func TestDataOfANewerVersionIsRefusedWithBothVersions(t *testing.T) {
 	_, operand := decodeOperand([]byte{operandVersion + 1, 1, 0})
 	for name, got := range map[string]error{"store": store, "store operand": operand} {
 		version := Formats()[name]
-		if !errors.Is(got, ErrFormat) || !strings.Contains(got.Error(), fmt.Sprintf("version %d, this program reads up to %d", version+1, version)) {
+		if !errors.Is(got, ErrFormat) || !strings.Contains(got.Error(), fmt.Sprintf("version %d, and this build reads up to %d", version+1, version)) {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

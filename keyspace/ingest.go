@@ -85,7 +85,7 @@ func (e *engine) ingest(t *memtable) error {
 		err = dbOf(e).Ingest(context.Background(), f.paths)
 	}
 	if err != nil {
-		return fmt.Errorf("ingest up to index %d: %w", t.last, err) // the store fails, and the next Open removes the files
+		return fmt.Errorf("ingest SST files into the state store up to Raft index %d: %w", t.last, err) // the store fails, and the next Open removes the files
 	}
 	return nil
 }

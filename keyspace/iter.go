@@ -60,7 +60,7 @@ func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
 	lower := appendTime(bytes.Clone(prefix), low)
 	iter, err := newIterator(v.snap, lower, copyEnd(c, to))
 	if err != nil {
-		return nil, fmt.Errorf("read slots of %s: %w", c, err)
+		return nil, fmt.Errorf("read the state entries of %s: %w", c, err)
 	}
 	it.db = dbCursor{iter: iter, prefix: prefix, lower: lower}
 	return it, nil
@@ -305,7 +305,7 @@ func (c *dbCursor) readKey(ok bool) {
 	}
 	rest := c.iter.Key()[len(c.prefix):]
 	if len(rest) < timeSize+classSize {
-		c.err = fmt.Errorf("%w: %x is no key of a slot", ErrCorrupt, c.iter.Key())
+		c.err = fmt.Errorf("%w: the key %x is too short for a state entry", ErrCorrupt, c.iter.Key())
 		return
 	}
 	c.time, c.tail = readTime(rest), rest[timeSize:]

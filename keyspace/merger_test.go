@@ -159,7 +159,7 @@ func TestAMergeWaitsForRoomOnTheDisk(t *testing.T) {
 	s := aged(t, ingesting(t, vfs.NewMem()), func() int64 { return spare })
 	defer func() { check(t, s.Close()) }()
 	err := s.mergePass(t.Context())
-	if n := len(slotFiles(t, s)); err == nil || !strings.Contains(err.Error(), "1024 are to spare") || n != agedWindows || s.opts.Merges.Postponed() != 1 {
+	if n := len(slotFiles(t, s)); err == nil || !strings.Contains(err.Error(), "1024 are available") || n != agedWindows || s.opts.Merges.Postponed() != 1 {
 		t.Errorf("without room: %v, %d files, %d merges postponed", err, n, s.opts.Merges.Postponed())
 	}
 	writeWindow(t, s, agedWindows)

@@ -20,9 +20,9 @@ import (
 
 var (
 	// ErrClosed is what calls on a closed Store return.
-	ErrClosed = errors.New("store is closed")
+	ErrClosed = errors.New("the state store is closed")
 	// ErrStale marks a command at or below the index that the store has applied already.
-	ErrStale = errors.New("command is applied already")
+	ErrStale = errors.New("the Raft command has already been applied")
 	// ErrNoSpace marks a failure for lack of disk space.
 	ErrNoSpace = errors.New("disk is full")
 )
@@ -50,10 +50,10 @@ type Options struct {
 
 func (o Options) withDefaults() (Options, error) {
 	if o.Dir == "" || o.Fatal == nil {
-		return o, errors.New("store options: Dir and Fatal are needed")
+		return o, errors.New("internal error: the state store's options Dir and Fatal must be set")
 	}
 	if o.TableBytes < 0 || o.MaxAge < 0 {
-		return o, fmt.Errorf("store options: TableBytes %d or MaxAge %s is negative", o.TableBytes, o.MaxAge)
+		return o, fmt.Errorf("internal error: the state store's options TableBytes (%d) and MaxAge (%s) must not be negative", o.TableBytes, o.MaxAge)
 	}
 	if o.FS == nil {
 		o.FS = vfs.Default
@@ -229,7 +229,7 @@ func (s *Store) Apply(w *Writes) error {
 		return err
 	}
 	if w.Index <= s.mu.applied.index {
-		return fmt.Errorf("apply index %d at %d: %w", w.Index, s.mu.applied.index, ErrStale)
+		return fmt.Errorf("apply Raft index %d to a state store at index %d: %w", w.Index, s.mu.applied.index, ErrStale)
 	}
 	s.mu.active.apply(w)
 	s.notePurgedLocked(w)
@@ -245,7 +245,7 @@ func (s *Store) Apply(w *Writes) error {
 // is none. Unlike a View it freezes nothing: it is for commands that depend on what is stored.
 func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 	if !isMeta(key) {
-		return nil, false, fmt.Errorf("%w: %x is not for small values", ErrKey, key)
+		return nil, false, fmt.Errorf("%w: %x is not a metadata key", ErrKey, key)
 	}
 	s.mu.Lock()
 	if err := s.usableLocked(); err != nil {

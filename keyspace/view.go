@@ -70,7 +70,7 @@ func (s *Store) View() (*View, error) {
 		v.tables = append(v.tables, frozen[i])
 	}
 	if n := len(v.tables); n > 0 && v.tables[n-1].first <= written {
-		err := fmt.Errorf("%w: database at index %d, table from %d", ErrCorrupt, written, v.tables[n-1].first)
+		err := fmt.Errorf("%w: the database is at Raft index %d, but an unflushed memtable starts at index %d", ErrCorrupt, written, v.tables[n-1].first)
 		return nil, errors.Join(err, v.Close())
 	}
 	return v, nil
@@ -129,7 +129,7 @@ func (v *View) Chain() crdt.Hash { return v.at.chain }
 // Get returns a copy of the small value under a MetaKey or a PeerEntryKey, nil and false if there is none.
 func (v *View) Get(key []byte) (value []byte, ok bool, err error) {
 	if !isMeta(key) {
-		return nil, false, fmt.Errorf("%w: %x is not for small values", ErrKey, key)
+		return nil, false, fmt.Errorf("%w: %x is not a metadata key", ErrKey, key)
 	}
 	for _, t := range v.tables {
 		if value, ok, known := t.meta.search(key); known {
@@ -144,14 +144,14 @@ func (v *View) Get(key []byte) (value []byte, ok bool, err error) {
 // Both bounds are of one kind, MetaKey or PeerEntryKey. The arguments are valid during the call, and must not be changed.
 func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err error) {
 	if !isMeta(from) || bytes.Compare(to, []byte{from[0] + 1}) > 0 {
-		return fmt.Errorf("%w: %x..%x is no range of small values", ErrKey, from, to)
+		return fmt.Errorf("%w: %x..%x is not a range of metadata keys", ErrKey, from, to)
 	}
 	tables := slices.Clone(v.tables)
 	slices.Reverse(tables)
 	over := sumOfMeta(tables, from, to)
 	it, err := newIterator(v.snap, from, to)
 	if err != nil {
-		return fmt.Errorf("scan small values: %w", err)
+		return fmt.Errorf("scan the state store's metadata: %w", err)
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok, ops := it.First(), over.inOrder(); ok || len(ops) > 0; {
@@ -168,7 +168,7 @@ func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err err
 		if len(over.cuts) == 0 || !over.hides(string(it.Key())) {
 			value, err := it.ValueAndErr()
 			if err != nil {
-				return fmt.Errorf("scan small values: %w", err)
+				return fmt.Errorf("scan the state store's metadata: %w", err)
 			}
 			if !each(it.Key(), value) {
 				return nil
@@ -253,7 +253,7 @@ func (s *layerSum) result() (cell []byte, ok bool, err error) {
 	}
 	for i, newer := range s.parts[:len(s.parts)-1] {
 		if older := s.parts[i+1]; newer.lo <= older.hi {
-			return nil, false, fmt.Errorf("%w: sums of indexes %d..%d and %d..%d overlap", ErrCorrupt,
+			return nil, false, fmt.Errorf("%w: two partial aggregates of one state entry cover the overlapping Raft index ranges %d..%d and %d..%d", ErrCorrupt,
 				older.lo, older.hi, newer.lo, newer.hi)
 		}
 	}

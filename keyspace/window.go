@@ -89,30 +89,30 @@ func (w Window) Validate() error {
 	switch w.Kind {
 	case Tumbling, Session:
 		if w.Size <= 0 || w.Every != 0 {
-			return fmt.Errorf("%w: %s of size %d ms, every %d ms: only a positive size", ErrWindow, w.Kind, w.Size, w.Every)
+			return fmt.Errorf("%w: a %s window needs a positive size and no slide, but has size %d ms and slide %d ms", ErrWindow, w.Kind, w.Size, w.Every)
 		}
 	case Hopping, Cumulative:
 		if w.Every <= 0 || w.Size < w.Every || w.Kind == Cumulative && w.Size%w.Every != 0 {
-			return fmt.Errorf("%w: %s of size %d ms does not fit every %d ms", ErrWindow, w.Kind, w.Size, w.Every)
+			return fmt.Errorf("%w: a %s window of size %d ms can't advance every %d ms: the step must be positive and at most the size, and must divide a cumulative window's size", ErrWindow, w.Kind, w.Size, w.Every)
 		}
 		if w.slices() > MaxSlices {
-			return fmt.Errorf("%w: %s of %d slices, at most %d", ErrWindow, w.Kind, w.slices(), MaxSlices)
+			return fmt.Errorf("%w: the %s window consists of %d slices (panes), and the limit is %d: use a larger step or a smaller size", ErrWindow, w.Kind, w.slices(), MaxSlices)
 		}
 	case Global:
 		if w.Size != 0 || w.Every != 0 {
-			return fmt.Errorf("%w: global of size %d ms, every %d ms: it has neither", ErrWindow, w.Size, w.Every)
+			return fmt.Errorf("%w: a global window has no size or slide, but got size %d ms and slide %d ms", ErrWindow, w.Size, w.Every)
 		}
 	default:
 		return fmt.Errorf("%w: %s", ErrWindow, w.Kind)
 	}
 	if w.Offset < 0 || w.Offset > 0 && w.Offset >= w.Period() {
-		return fmt.Errorf("%w: %s with an offset of %d ms", ErrWindow, w.Kind, w.Offset)
+		return fmt.Errorf("%w: the %s window's offset of %d ms must be at least 0 and less than the interval between window starts", ErrWindow, w.Kind, w.Offset)
 	}
 	if w.Zone != nil && (w.Period() == 0 || w.Period()%Day != 0 || w.Size%Day != 0) {
-		return fmt.Errorf("%w: %s with a zone is not of whole days", ErrWindow, w.Kind)
+		return fmt.Errorf("%w: a %s window with a time zone must have a size and step of whole days", ErrWindow, w.Kind)
 	}
 	if w.Months && (w.Period() == 0 || w.Period()%Month != 0 || w.Size%Month != 0 || w.Offset%Month >= ShortestMonth) {
-		return fmt.Errorf("%w: %s is not of whole months, from a day that each of them has", ErrWindow, w.Kind)
+		return fmt.Errorf("%w: a %s window in calendar months must span whole months, and start on a day that every month has", ErrWindow, w.Kind)
 	}
 	return nil
 }

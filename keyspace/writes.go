@@ -120,20 +120,20 @@ func (w *Writes) check() error {
 		switch op.kind {
 		case writeAdd, writeReplace, writeCut:
 			if len(op.copy.Origin) > maxOrigin {
-				return fmt.Errorf("%w: origin of %d bytes", ErrKey, len(op.copy.Origin))
+				return fmt.Errorf("%w: the region name is too long (%d bytes)", ErrKey, len(op.copy.Origin))
 			}
 			for j := range op.deltas {
 				if n := len(op.deltas[j].Slot.Key); n > MaxUserKey {
-					return fmt.Errorf("%w: user key of %d bytes, at most %d", ErrKey, n, MaxUserKey)
+					return fmt.Errorf("%w: the record's key has %d bytes, and the limit is %d", ErrKey, n, MaxUserKey)
 				}
 			}
 		case writePut, writeOverwrite, writeDelete:
 			if !isMeta(op.key) {
-				return fmt.Errorf("%w: %x is not for small values", ErrKey, op.key)
+				return fmt.Errorf("%w: %x is not a metadata key", ErrKey, op.key)
 			}
 		case writeDeleteRange:
 			if !isMeta(op.key) || bytes.Compare(op.value, []byte{op.key[0] + 1}) > 0 {
-				return fmt.Errorf("%w: %x..%x is no range of small values", ErrKey, op.key, op.value)
+				return fmt.Errorf("%w: %x..%x is not a range of metadata keys", ErrKey, op.key, op.value)
 			}
 		}
 	}

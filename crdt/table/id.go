@@ -11,14 +11,14 @@ var (
 	// ErrOperation marks an operation that no copy will ever accept: its table has another type, or it is out of bounds.
 	ErrOperation = errors.New("operation refused")
 	// ErrAhead marks a time too far ahead of the local clock.
-	ErrAhead = errors.New("time too far ahead")
+	ErrAhead = errors.New("the write's timestamp is too far ahead")
 	// ErrExpired marks an operation of a session that has ended. It is no longer known whether it was applied while the
 	// session lived.
 	ErrExpired = errors.New("session expired")
 	// ErrFull marks an operation of a new session while too many are open.
-	ErrFull = errors.New("too many sessions")
+	ErrFull = errors.New("too many open client sessions for table writes")
 	// ErrGaps marks an operation of a session that has too many operations beyond a missing one.
-	ErrGaps = errors.New("too many gaps")
+	ErrGaps = errors.New("the client session has too many out-of-order writes")
 )
 
 // maxMillis is the latest time that a session or a stamp may have, in the year 10889.

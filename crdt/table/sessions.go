@@ -76,11 +76,11 @@ func (s *Sessions) Load(b []byte) error {
 	}
 	n := len(s.ids.sessions)
 	if one.Floor() > 0 || one.Len() != 1 {
-		return fmt.Errorf("sessions: %w: not one session", crdt.ErrEncoding)
+		return fmt.Errorf("load client sessions: %w: a stored entry does not hold exactly one session", crdt.ErrEncoding)
 	}
 	p := one.ids.sessions[0]
 	if p.key.Born < s.ids.floor || n > 0 && s.ids.sessions[n-1].key.Compare(p.key) >= 0 {
-		return fmt.Errorf("sessions: %w: session %s out of order", crdt.ErrEncoding, p.key)
+		return fmt.Errorf("load client sessions: %w: session %s is out of order", crdt.ErrEncoding, p.key)
 	}
 	s.ids.sessions = append(s.ids.sessions, p)
 	if p.key.Born >= s.closed {
@@ -110,21 +110,21 @@ func (s *Sessions) Admit(id ID, now int64, l Limits) (held bool, err error) {
 	born := id.Session.Born
 	switch {
 	case !id.valid():
-		return false, fmt.Errorf("%w: no operation is named %s", ErrOperation, id)
+		return false, fmt.Errorf("%w: %s is not a valid operation id (client session and sequence number)", ErrOperation, id)
 	case born >= s.ids.floor && s.ids.has(id):
 		return true, nil
 	case born < s.closed:
-		return false, fmt.Errorf("%w: %s was born %d ms before those that live", ErrExpired, id.Session, s.closed-born)
+		return false, fmt.Errorf("%w: client session %s started %d ms before the expiry cutoff; open a new session", ErrExpired, id.Session, s.closed-born)
 	}
 	if err := checkAhead(born, now, l.MaxAhead); err != nil {
 		return false, fmt.Errorf("session %s: %w", id.Session, err)
 	}
 	r, known := s.ids.sessions.get(id.Session)
 	if !known && s.open >= l.Open {
-		return false, fmt.Errorf("%w: %d sessions are open", ErrFull, s.open)
+		return false, fmt.Errorf("%w: %d are open; reuse sessions, or retry after some have expired", ErrFull, s.open)
 	}
 	if id.Sequence != r.prefix+1 && len(r.above) >= l.Gaps {
-		return false, fmt.Errorf("%w: %s misses operation %d and holds %d beyond", ErrGaps, id.Session, r.prefix+1, len(r.above))
+		return false, fmt.Errorf("%w: session %s is missing operation %d, and %d later ones have arrived; resend the missing one", ErrGaps, id.Session, r.prefix+1, len(r.above))
 	}
 	return false, nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrActor marks an actor that has already written. Its number can't be reused for another history.
-var ErrActor = errors.New("actor has a history")
+var ErrActor = errors.New("the writer id has already been used for table writes and can't be reused")
 
 // Actor is the author of a history, which is everything that one leader of the shard takes from its region's clients. Its
 // lowest 16 bits are the region's member number; the others are random, drawn by the leader. So no two histories have one
@@ -46,7 +46,7 @@ type Tips map[Actor]Tip
 // ErrActor if the actor has a tip already.
 func (m Tips) Begin(a Actor, floor int64) (Tip, error) {
 	if _, used := m[a]; used {
-		return Tip{}, fmt.Errorf("begin as actor %d: %w", a, ErrActor)
+		return Tip{}, fmt.Errorf("start writing to tables with writer id %d: %w", a, ErrActor)
 	}
 	return m.Take(a, floor, 0), nil
 }

@@ -24,7 +24,7 @@ func (r *Report) Page(w io.Writer) error {
 		*Report
 		Picture picture
 	}{r, draw(r)}); err != nil {
-		return fmt.Errorf("write the page: %w", err)
+		return fmt.Errorf("write the drill's HTML report: %w", err)
 	}
 	return nil
 }

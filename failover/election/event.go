@@ -71,31 +71,31 @@ func (Distrust) event() {}
 // Reasons why an event was rejected.
 var (
 	// ErrFlipping says that a planned flip is in progress.
-	ErrFlipping = errors.New("ownership is being handed over")
+	ErrFlipping = errors.New("the shard's ownership is being handed over to another region; retry shortly")
 	// ErrChecking says that the owner waits for the voters; see Anew and Renew.
-	ErrChecking = errors.New("a majority of the regions has yet to confirm that this one still owns the shard")
+	ErrChecking = errors.New("a majority of the regions has yet to confirm that this region still owns the shard; retry shortly")
 	// ErrFull says that too many entries wait to be confirmed.
-	ErrFull = errors.New("too many entries wait for other regions")
+	ErrFull = errors.New("too many writes to the shard are waiting for acknowledgement by other regions; retry later")
 	// ErrBusy says that a change of members, or the epoch itself, isn't recorded yet.
-	ErrBusy = errors.New("a change of members is under way")
+	ErrBusy = errors.New("a change of the shard's owner or member regions is still in progress; retry shortly")
 	// ErrNoMember says that the named member does not exist, or that its role doesn't allow this.
-	ErrNoMember = errors.New("no such member")
+	ErrNoMember = errors.New("the region is not a member of the shard, or its role does not allow this operation")
 	// ErrIsOwner says that the member named owns the shard.
-	ErrIsOwner = errors.New("the member owns the shard")
+	ErrIsOwner = errors.New("the region owns the shard, so it can't be removed or be the target of a failover")
 	// ErrBehind says that the named member is too far behind.
-	ErrBehind = errors.New("the member is behind")
+	ErrBehind = errors.New("the region is too far behind the shard's owner; retry when it has caught up")
 	// ErrUnreachable says that the named member has been silent lately.
-	ErrUnreachable = errors.New("the member was not heard of lately")
+	ErrUnreachable = errors.New("the shard's owner has not heard from the region recently; check that it is up and reachable")
 	// ErrOwnerLives says that the owner's lease may still be in force. If the owner is lost, the lease runs out.
-	ErrOwnerLives = errors.New("the owner may be alive")
+	ErrOwnerLives = errors.New("the owner may be alive: its lease on the shard may not have expired yet")
 	// ErrOut says that this member takes no part.
-	ErrOut = errors.New("this member takes no part")
+	ErrOut = errors.New("this region does not take part in electing the shard's owner")
 	// ErrLastCopy says that no copy would be left.
-	ErrLastCopy = errors.New("no copy would be left")
+	ErrLastCopy = errors.New("no region would be left with a copy of the shard's data")
 	// ErrNotAlone says that another member may own the shard.
-	ErrNotAlone = errors.New("another member may own the shard")
+	ErrNotAlone = errors.New("another region may own the shard, so this region can't raise the ownership epoch on its own")
 	// errFew is ErrBusy for as long as it lasts.
-	errFew = fmt.Errorf("%w: without the member too few of the others answer", ErrBusy)
+	errFew = fmt.Errorf("%w: without the region to be removed, too few regions respond to form a majority", ErrBusy)
 )
 
 // NotOwnerError says that only the owner can do it, and who that is.

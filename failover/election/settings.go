@@ -52,18 +52,18 @@ func (s Settings) Validate() error {
 	}{{"Lease", s.Lease}, {"Margin", s.Margin}, {"ClaimAfter", s.ClaimAfter}, {"Stagger", s.Stagger}, {"Alone", s.Alone},
 		{"Flip", s.Flip}, {"Resend", s.Resend}} {
 		if d.d <= 0 {
-			return fmt.Errorf("settings: %s is %v, and must be above 0", d.name, d.d)
+			return fmt.Errorf("owner election settings: %s is %v, and must be above 0", d.name, d.d)
 		}
 	}
 	switch {
 	case s.Margin >= s.Lease:
-		return fmt.Errorf("settings: Margin is %v, and must be below Lease, %v", s.Margin, s.Lease)
+		return fmt.Errorf("owner election settings: Margin is %v, and must be below Lease (%v)", s.Margin, s.Lease)
 	case s.Longest < s.Lease || s.Longest > MaxLease:
-		return fmt.Errorf("settings: Longest is %v, and must be between Lease, %v, and %v", s.Longest, s.Lease, MaxLease)
+		return fmt.Errorf("owner election settings: Longest is %v, and must be between Lease (%v) and %v", s.Longest, s.Lease, MaxLease)
 	case s.Batch == 0 || s.Unconfirmed == 0 || s.Lag == 0:
-		return fmt.Errorf("settings: Batch, Unconfirmed and Lag must be above 0")
+		return fmt.Errorf("owner election settings: Batch, Unconfirmed and Lag must be above 0")
 	case s.Span <= s.Unconfirmed:
-		return fmt.Errorf("settings: Span is %d, and must be above Unconfirmed, %d", s.Span, s.Unconfirmed)
+		return fmt.Errorf("owner election settings: Span is %d, and must be above Unconfirmed (%d)", s.Span, s.Unconfirmed)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const Version = 1
 var ErrEncoding = wire.ErrEncoding
 
 // ErrVersion says that bytes are of a version that this build does not read.
-var ErrVersion = errors.New("encoding of another version")
+var ErrVersion = errors.New("owner election or owned table data has an unsupported encoding version")
 
 // AppendEntryID appends the encoding of an entry id.
 func AppendEntryID(b []byte, m EntryID) []byte {
@@ -125,12 +125,12 @@ func (w Write) check() error {
 	last := w.Prev
 	if n := len(w.Control); n > 0 {
 		if w.Control[0].EntryID.Epoch < w.Prev.Epoch {
-			return errors.New("entries of an epoch below that of the entry before")
+			return errors.New("invalid log append from the shard's owner: its first entry has a lower epoch than the preceding entry")
 		}
 		last = w.Control[n-1].EntryID
 	}
 	if last.Position > w.Last || last.Epoch > w.Epoch {
-		return fmt.Errorf("entries up to %d of epoch %v hold %v", w.Last, w.Epoch, last)
+		return fmt.Errorf("invalid log append from the shard's owner: it ends at position %d in epoch %v, but includes the later entry %v", w.Last, w.Epoch, last)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ type Division struct {
 // that was kept aside has keys of all parts.
 func (r *Reader) Divide(parts int, spread func(t TableID, key []byte, row Row, keep func(part int, row Row)) error) (*Division, error) {
 	if n := r.local.unsettled; n > 0 {
-		return nil, fmt.Errorf("its ledger lists lost writes (%d): replay or discard them (watershed conflicts list)", n)
+		return nil, fmt.Errorf("the shard can't be split while it has unresolved lost writes (%d): replay or discard them (watershed conflicts list)", n)
 	}
 	d := &Division{r: r, spread: spread}
 	for range parts {
@@ -37,7 +37,7 @@ func (d *Division) Take(key, value []byte, put func(part int, key, value []byte)
 			})
 		}
 	default:
-		return fmt.Errorf("%w: a value of an unknown kind, %.40q", ErrState, key)
+		return fmt.Errorf("%w: key %.40q is of an unknown kind", ErrState, key)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func (d *Division) takeState(key string, value []byte, put func(part int, key st
 			}
 		})
 	default:
-		return fmt.Errorf("%w: a value of an unknown kind in the state, %.40q", ErrState, key)
+		return fmt.Errorf("%w: state key %.40q is of an unknown kind", ErrState, key)
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func (r *Reader) Sweep(now, closed int64) (op Op, more bool, err error) {
 		return true
 	})
 	if e := cmp.Or(bad, err); e != nil {
-		return Op{}, false, fmt.Errorf("look for expired rows: %w", e)
+		return Op{}, false, fmt.Errorf("scan owned tables for expired rows: %w", e)
 	}
 	last := binary.BigEndian.AppendUint64([]byte(prefix+string(keySession)), uint64(op.Closed))
 	err = r.rows.Scan([]byte(prefix+string(keySession)), last, func(key, value []byte) bool {
@@ -162,7 +162,7 @@ func (r *Reader) Sweep(now, closed int64) (op Op, more bool, err error) {
 		return true
 	})
 	if e := cmp.Or(bad, err); e != nil {
-		return Op{}, false, fmt.Errorf("look for ended sessions: %w", e)
+		return Op{}, false, fmt.Errorf("scan owned tables for expired client sessions: %w", e)
 	}
 	return op, more, nil
 }
@@ -200,7 +200,7 @@ func (r *Reader) TableRows(t TableID) ([]RowID, error) {
 		return len(list) < sweepRows && size < sweepBytes && keys < sweepKeys
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list rows of a table: %w", err)
+		return nil, fmt.Errorf("list the rows of an owned table: %w", err)
 	}
 	return list, nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrState says that what is stored contradicts itself, or what is asked of it. That means a bug or corruption.
-var ErrState = errors.New("owned rows contradict themselves")
+var ErrState = errors.New("internal error: the stored state of the shard's owned tables is inconsistent")
 
 // Getter reads stored values by key, nil for none. The key is valid during the call. What it returns is not changed, and need not last
 // beyond the command.
@@ -120,7 +120,7 @@ func (l *Log) get(key string) []byte {
 	l.key = append(l.key[:0], key...)
 	v, err := l.rows.Get(l.key)
 	if err != nil {
-		l.fail(fmt.Errorf("read owned row: %w", err))
+		l.fail(fmt.Errorf("read a row of an owned table from the state store: %w", err))
 	}
 	return v
 }
@@ -211,7 +211,7 @@ func decodeLogged(b []byte) (logged, error) {
 	e := logged{control: d.flags(flagControl) != 0, epoch: d.epoch(), size: d.Uvarint()}
 	e.payload = d.Rest()
 	if d.Err != nil {
-		return logged{}, fmt.Errorf("entry of the owned log: %w", d.Err)
+		return logged{}, fmt.Errorf("decode an entry of the owned tables' replication log: %w", d.Err)
 	}
 	return e, nil
 }

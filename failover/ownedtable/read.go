@@ -31,7 +31,7 @@ func Read(rows Rows) (*Reader, error) {
 	r := &Reader{rows: rows}
 	b, err := rows.Get([]byte{keyLocal})
 	if err != nil {
-		return nil, fmt.Errorf("read owned rows: %w", err)
+		return nil, fmt.Errorf("read the owned tables' metadata from the state store: %w", err)
 	}
 	r.local, err = decodeLocal(b)
 	if err != nil {
@@ -47,7 +47,7 @@ func Read(rows Rows) (*Reader, error) {
 func (r *Reader) get(key string) ([]byte, error) {
 	b, err := r.rows.Get([]byte(copyKey(r.local.copy) + key))
 	if err != nil {
-		return nil, fmt.Errorf("read owned rows: %w", err)
+		return nil, fmt.Errorf("read owned table data from the state store: %w", err)
 	}
 	return b, nil
 }
@@ -94,7 +94,7 @@ func (r *Reader) entry(p election.Position) (logged, error) {
 		return logged{}, fmt.Errorf("read entry %d: %w", p, err)
 	}
 	if b == nil {
-		return logged{}, fmt.Errorf("%w: entry %d is missing", ErrState, p)
+		return logged{}, fmt.Errorf("%w: replication log entry %d is missing", ErrState, p)
 	}
 	return decodeLogged(b)
 }
@@ -102,7 +102,7 @@ func (r *Reader) entry(p election.Position) (logged, error) {
 func (r *Reader) undoRecord(p election.Position) (undoRecord, error) {
 	b, err := r.rows.Get([]byte(beforeKey(p)))
 	if err != nil {
-		return undoRecord{}, fmt.Errorf("read before-images of entry %d: %w", p, err)
+		return undoRecord{}, fmt.Errorf("read the undo record of replication log entry %d: %w", p, err)
 	}
 	return decodeUndoRecord(b)
 }
@@ -133,7 +133,7 @@ func (r *Reader) Payloads(from, to election.Position, size int) ([][]byte, error
 // HeadAt returns the head of the state at a position, from the log's base to Held.
 func (r *Reader) HeadAt(at election.Position) (Head, error) {
 	if at < r.local.dropped || at > r.local.last {
-		return Head{}, fmt.Errorf("%w: no state at %d is known, from %d to %d", ErrState, at, r.local.dropped, r.local.last)
+		return Head{}, fmt.Errorf("%w: log position %d is outside the retained range %d to %d", ErrState, at, r.local.dropped, r.local.last)
 	}
 	for p := at + 1; p <= r.local.last; p++ {
 		i, err := r.undoRecord(p)
@@ -196,7 +196,7 @@ func (v *View) resolve(key string, b []byte) (Row, bool, error) {
 		}
 		c, found := lists.Find(i.changes, func(c change) bool { return c.key == key })
 		if !found {
-			return Row{}, false, fmt.Errorf("%w: entry %d has no before-image of %q", ErrState, p, key)
+			return Row{}, false, fmt.Errorf("%w: the undo record of log entry %d has no previous value for key %q", ErrState, p, key)
 		}
 		b = c.value
 	}

@@ -169,7 +169,7 @@ func decodeHead(b []byte) (Head, error) {
 	h := Head{Time: d.millis(), Closed: d.millis(), Rows: d.Uvarint(), Bytes: d.Uvarint(), Sessions: d.Uvarint()}
 	h.sum = [2]uint64{d.Fixed64(), d.Fixed64()}
 	if err := d.Done(); err != nil {
-		return Head{}, fmt.Errorf("head of the state: %w", err)
+		return Head{}, fmt.Errorf("decode the header of the owned tables' state: %w", err)
 	}
 	return h, nil
 }

@@ -158,7 +158,7 @@ func decodeChunk(b []byte) ([]change, error) {
 		list = append(list, c)
 	}
 	if err := d.Done(); err != nil {
-		return nil, fmt.Errorf("chunk of a state: %w", err)
+		return nil, fmt.Errorf("decode a chunk of an owned table snapshot: %w", err)
 	}
 	return list, nil
 }
@@ -167,11 +167,11 @@ func checkPair(key string, value []byte) (err error) {
 	size := map[byte]int{keySession: 1 + 16, keyResult: 1 + 24, keyHead: 1}
 	switch {
 	case key == "" || value == nil:
-		return fmt.Errorf("pair %q is empty", key)
+		return fmt.Errorf("corrupt owned table snapshot: entry %q has an empty key or no value", key)
 	case key[0] == keyRow:
 		var r Row
 		if r, err = decodeRow(value); err == nil && (r.deleted || len(key) < 1+len(TableID{})) {
-			err = fmt.Errorf("%q is not a valid row", key)
+			err = fmt.Errorf("corrupt owned table snapshot: entry %q is a tombstone, or its key is too short", key)
 		}
 		return err
 	case size[key[0]] != len(key):

@@ -99,17 +99,17 @@ type Def struct {
 func (d Def) Check() error {
 	switch {
 	case !strict.IsName(d.Name):
-		return fmt.Errorf("a table is named %q", d.Name)
+		return fmt.Errorf("invalid table name %q", d.Name)
 	case !d.Type.Valid():
 		return fmt.Errorf("table %s: type %d", d.Name, d.Type)
 	case d.Type == Owned && d.Durability.String() == "", d.Type != Owned && d.Durability != 0:
-		return fmt.Errorf("table %s: durability %d of type %s", d.Name, d.Durability, d.Type)
+		return fmt.Errorf("table %s: durability %d is not valid for a table of type %s", d.Name, d.Durability, d.Type)
 	case d.TTL != 0 && (d.Type != Owned || d.TTL < minTTL || d.TTL > maxTTL):
-		return fmt.Errorf("table %s: a ttl of %d ms in type %s", d.Name, d.TTL, d.Type)
+		return fmt.Errorf("table %s: a ttl of %d ms is out of range, or not supported for type %s", d.Name, d.TTL, d.Type)
 	case d.MaxBytes < 1 || d.MaxBytes > MaxValueBytes:
-		return fmt.Errorf("table %s: values of %d bytes", d.Name, d.MaxBytes)
+		return fmt.Errorf("table %s: a maximum value size of %d bytes is out of range (1 byte to 256 KiB)", d.Name, d.MaxBytes)
 	case d.Parts != 0 && (!d.Type.set() || d.Parts < 2 || d.Parts > MaxParts):
-		return fmt.Errorf("table %s: %d parts in type %s", d.Name, d.Parts, d.Type)
+		return fmt.Errorf("table %s: parts = %d is out of range, or not supported for type %s", d.Name, d.Parts, d.Type)
 	}
 	return nil
 }
