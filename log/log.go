@@ -36,10 +36,10 @@ var (
 	// ErrDenied: the cluster does not let this client use the topic.
 	ErrDenied = errors.New("access denied")
 	// ErrNoRecord: the log covers the offset, but has no committed record there.
-	ErrNoRecord = errors.New("no record at this offset")
+	ErrNoRecord = errors.New("the partition has no committed record at this offset")
 	// ErrDoubtful: the log may not be the one that was read so far. The reader should restart at its position, which checks
 	// the log.
-	ErrDoubtful = errors.New("the log may have changed")
+	ErrDoubtful = errors.New("the partition may have been truncated or recreated since it was last read")
 )
 
 // unfit are the errors for which a source stops.

@@ -21,7 +21,7 @@ func (s Secret) Validate() error {
 	scheme, name, ok := strings.Cut(string(s), ":")
 	switch {
 	case s == "":
-		return errors.New("is missing: want env:NAME or file:PATH")
+		return errors.New("is missing: want a reference to a secret, env:NAME or file:PATH")
 	case !ok || (scheme != "env" && scheme != "file"):
 		return errors.New("must be the name of a secret, env:NAME or file:PATH, not the secret itself")
 	case name == "":

@@ -127,7 +127,7 @@ func parseSummary(text string) (s summary, err error) {
 	err = json.Unmarshal([]byte(text), &s) // it continues behind a field of another type
 	switch {
 	case s.Version > FormatVersion:
-		return summary{}, fmt.Errorf("it has version %d, and this build reads version %d: upgrade it", s.Version, FormatVersion)
+		return summary{}, fmt.Errorf("the archive file has format version %d, and this build reads up to version %d: upgrade watershed", s.Version, FormatVersion)
 	case err != nil, s.Version < millisVersion, s.From < 0, s.Next <= s.From, s.Next > maxOffset, s.Before.After > s.From, s.Last.After > s.Next,
 		s.Rows < 0, s.Rows > maxRows, s.Lost && s.Rows > 0, s.PagesEnd < len(magic):
 		return summary{}, fmt.Errorf("%w: its summary is impossible", errDamaged)

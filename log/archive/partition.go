@@ -152,10 +152,10 @@ func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
 			return err
 		}
 		if next <= at {
-			return fmt.Errorf("%w: it ends at %d, and ended at %d before", log.ErrDoubtful, at, span.End)
+			return fmt.Errorf("%w: the partition now ends at offset %d, but ended at offset %d before", log.ErrDoubtful, at, span.End)
 		}
 		if len(records) > 0 && records[0].Offset < d.Next {
-			return fmt.Errorf("%w: it has a record at %d, where it had none", log.ErrRewritten, records[0].Offset)
+			return fmt.Errorf("%w: the partition now has a record at offset %d, where it had none before", log.ErrRewritten, records[0].Offset)
 		}
 		n := 0
 		for ; n < len(records); n++ {
@@ -164,7 +164,7 @@ func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
 				break
 			}
 			if size > maxWeight {
-				return fmt.Errorf("the record at %d has about %d bytes, and a file holds at most %d", records[n].Offset, size, maxWeight)
+				return fmt.Errorf("the record at offset %d is too large to archive: it has about %d bytes, and an archive file holds at most %d", records[n].Offset, size, maxWeight)
 			}
 			total, d.Latest = total+size, max(d.Latest, records[n].Timestamp)
 		}

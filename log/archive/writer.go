@@ -108,7 +108,7 @@ func spansOf(ctx context.Context, from log.Cluster, t log.Topic) (map[log.Partit
 	case t.Refused != nil:
 		return nil, t.Refused
 	case t.Compacted:
-		return nil, errors.New("the topic is compacted, so its earlier records change")
+		return nil, errors.New("the topic is compacted, so it can't be archived: compaction removes earlier records")
 	case t.ID == log.TopicID{}:
 		return nil, errors.New("the cluster does not report topic ids: Kafka 2.8 or later is required")
 	}

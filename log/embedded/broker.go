@@ -25,7 +25,7 @@ var (
 	// ErrPortInUse: something else listens on a port of the Config.
 	ErrPortInUse = errors.New("port is in use")
 	// ErrLocked: another broker runs on the data folder.
-	ErrLocked = errors.New("data folder is in use by another broker")
+	ErrLocked = errors.New("the data directory is in use by another embedded Kafka broker")
 )
 
 // Config says where a broker listens and keeps its data.
@@ -180,14 +180,14 @@ func portFree(port int) error {
 // lockDir creates the folder and locks it for this process.
 func lockDir(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("make data folder: %w", err)
+		return nil, fmt.Errorf("create the embedded Kafka's data directory: %w", err)
 	}
 	f, err := durable.Lock(filepath.Join(dir, "LOCK"), 0o644)
 	if errors.Is(err, durable.ErrLocked) {
 		return nil, fmt.Errorf("%s: %w", dir, ErrLocked)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("lock data folder %s: %w", dir, err)
+		return nil, fmt.Errorf("lock the embedded Kafka's data directory %s: %w", dir, err)
 	}
 	return f, nil
 }

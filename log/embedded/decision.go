@@ -80,7 +80,7 @@ func (d *decisions) write(content []byte) error {
 func (d *decisions) observe(in kmsg.Request) (kmsg.Response, error, bool) {
 	if d.outstanding {
 		if err := d.write(nil); err != nil {
-			return nil, fmt.Errorf("forget the last decision: %w", err), true
+			return nil, fmt.Errorf("clear the embedded Kafka's record of the last transaction commit: %w", err), true
 		}
 		d.outstanding = false
 	}

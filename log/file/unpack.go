@@ -63,7 +63,7 @@ func (f failed) Read([]byte) (int, error) { return 0, f.err }
 func unpack(path string, f io.Reader, window int) (io.Reader, io.Closer, error) {
 	magic, whole := peek(f)
 	if bytes.HasPrefix(magic, []byte("Obj\x01")) {
-		return nil, nil, fmt.Errorf("%w: an Avro file: give the source %w", ErrNotText, AsAvro)
+		return nil, nil, fmt.Errorf("%w: this is an Avro file: give the source %w", ErrNotText, AsAvro)
 	}
 	for _, x := range foreign {
 		if bytes.HasPrefix(magic, []byte(x.magic)) {
@@ -161,7 +161,7 @@ func (u unpacked) Read(p []byte) (int, error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return n, ErrTruncated
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return n, fmt.Errorf("unpack: %w: at most %d MiB are allowed; decompress the file first (zstd -d --long=31)", err, u.window>>20)
+		return n, fmt.Errorf("decompress the file: %w: at most %d MiB are allowed for the zstd window; decompress the file first (zstd -d --long=31)", err, u.window>>20)
 	}
 	return n, fmt.Errorf("unpack: %w", err)
 }

@@ -118,7 +118,7 @@ func applyConfig(t *log.Topic, key, value string) {
 func (c *Client) ClusterID(ctx context.Context) (string, error) {
 	found, err := c.adm.BrokerMetadata(ctx)
 	if err != nil {
-		return "", fmt.Errorf("ask for the cluster's id: %w", err)
+		return "", fmt.Errorf("fetch the Kafka cluster id: %w", err)
 	}
 	return found.Cluster, nil
 }
@@ -188,11 +188,11 @@ func (c *Client) spans(ctx context.Context, topics ...string) (map[log.Partition
 	}
 	starts, err := c.adm.ListStartOffsets(ctx, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("list starts of %s: %w", strings.Join(topics, ","), asLogError(err))
+		return nil, fmt.Errorf("list the start offsets of %s: %w", strings.Join(topics, ","), asLogError(err))
 	}
 	ends, err := c.adm.ListCommittedOffsets(ctx, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("list ends of %s: %w", strings.Join(topics, ","), err)
+		return nil, fmt.Errorf("list the end offsets of %s: %w", strings.Join(topics, ","), err)
 	}
 	out := make(map[log.Partition]log.Span)
 	var first error
@@ -274,11 +274,11 @@ func (c *Client) Names(ctx context.Context) ([]string, error) {
 func (c *Client) Settings(ctx context.Context, topic string) (map[string]string, error) {
 	configs, err := c.adm.DescribeTopicConfigs(ctx, topic)
 	if err != nil {
-		return nil, fmt.Errorf("settings of topic %s: %w", topic, err)
+		return nil, fmt.Errorf("describe the configuration of topic %s: %w", topic, err)
 	}
 	rc, err := configs.On(topic, nil)
 	if err = errors.Join(err, rc.Err); err != nil {
-		return nil, fmt.Errorf("settings of topic %s: %w", topic, asLogError(err))
+		return nil, fmt.Errorf("describe the configuration of topic %s: %w", topic, asLogError(err))
 	}
 	out := make(map[string]string, len(rc.Configs))
 	for _, kv := range rc.Configs {
@@ -299,7 +299,7 @@ func (c *Client) GrowTopic(ctx context.Context, topic string, partitions int32, 
 			err = resp.Error()
 		}
 		if err != nil {
-			return fmt.Errorf("give topic %s %d partitions: %w", topic, partitions, err)
+			return fmt.Errorf("increase topic %s to %d partitions: %w", topic, partitions, err)
 		}
 	}
 	if messageBytes == 0 {
@@ -318,7 +318,7 @@ func (c *Client) GrowTopic(ctx context.Context, topic string, partitions int32, 
 		err = errors.Join(err, r.Err)
 	}
 	if err != nil {
-		return fmt.Errorf("allow messages of %d bytes in topic %s: %w", messageBytes, topic, err)
+		return fmt.Errorf("raise max.message.bytes to %d for topic %s: %w", messageBytes, topic, err)
 	}
 	return nil
 }

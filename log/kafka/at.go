@@ -34,13 +34,13 @@ var (
 	// errEmptyFetch is an answer without a batch, though the log has more. It proves nothing: a quota may hold the broker back, or
 	// its remote storage may be slower than the broker waits. Like any consumer, the client asks again for as long as it
 	// takes.
-	errEmptyFetch = errors.New("the broker has not sent any of the log's records yet (a quota, or slow remote storage)")
+	errEmptyFetch = errors.New("the broker returned an empty fetch although the partition has more records (possibly a quota, or slow tiered storage); the fetch is retried")
 	// errUncommitted is a log that reaches the offset, but not yet with its committed end. That resolves itself when a
 	// transaction ends or a new leader has caught up.
-	errUncommitted = errors.New("the log's committed end is below the offset")
+	errUncommitted = errors.New("the partition's last stable offset has not reached the requested offset yet: a transaction is open, or a new leader is catching up")
 	// errInRange is an offset that the broker calls out of range, though it lies within the log: the leader does not know yet
 	// what its remote storage holds.
-	errInRange = errors.New("the broker does not find the offset, although the log includes it")
+	errInRange = errors.New("the broker reports the offset as out of range although the partition includes it: a new leader may still be loading its tiered storage metadata")
 	errUnasked = errors.New("the broker's response does not match the request")
 )
 

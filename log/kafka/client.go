@@ -27,7 +27,7 @@ const (
 
 // ErrRefused says that the cluster answers, but rejects this client: authentication or authorization failed. Retrying does not
 // help.
-var ErrRefused = errors.New("the cluster refuses this client")
+var ErrRefused = errors.New("the Kafka cluster denied access to this client")
 
 // Client is a Kafka cluster as a log.Cluster. It also makes topics. It is safe for concurrent use.
 type Client struct {

@@ -172,7 +172,7 @@ func (r *Consumer) Assign(ctx context.Context, positions ...log.Position) []erro
 			continue
 		}
 		if _, ok := r.parts[pos.Partition]; ok {
-			errs[i] = fmt.Errorf("assign %s: it is assigned already", pos.Partition)
+			errs[i] = fmt.Errorf("assign %s: the partition is already assigned to this consumer", pos.Partition)
 			continue
 		}
 		r.parts[pos.Partition] = &assigned{topicID: ids[i], next: begin[i]}
@@ -266,7 +266,7 @@ func (r *Consumer) checkUnknownTopic(ctx context.Context, p log.Partition, a *as
 	d, ok := details[p.Topic]
 	switch id := log.TopicID(d.ID); {
 	case ok && a.isOther(id):
-		r.stop(p, fmt.Errorf("%w: the topic's id is %s, it was %s", log.ErrDoubtful, id, a.topicID))
+		r.stop(p, fmt.Errorf("%w: the topic's id is now %s, but was %s", log.ErrDoubtful, id, a.topicID))
 	case ok:
 		a.missing = time.Time{}
 	case a.missing.IsZero():

@@ -33,7 +33,7 @@ func (c *Client) UseCursorTopic(ctx context.Context) error {
 	case t.Err != nil:
 		return fmt.Errorf("look up topic %s: %w", CursorTopic, t.Err)
 	case !may(kadm.OpRead, t.AuthorizedOperations):
-		return fmt.Errorf("%w: it may not read topic %s", ErrRefused, CursorTopic)
+		return fmt.Errorf("%w: grant Read on topic %s, against which sinks commit their positions", ErrRefused, CursorTopic)
 	}
 	c.usesCursorTopic.Store(true)
 	return nil
@@ -66,7 +66,7 @@ func (t *Transactor) readCursors(ctx context.Context) error {
 		if errors.Is(err, kerr.UnstableOffsetCommit) {
 			unstable = err
 			if err := t.commitHangingCursor(ctx); err != nil {
-				return fmt.Errorf("end a hanging transaction of %s: %w", t.id, asTransactorError(ctx, err))
+				return fmt.Errorf("end a hanging transaction of transactional id %s: %w", t.id, asTransactorError(ctx, err))
 			}
 		}
 		switch {
@@ -75,9 +75,9 @@ func (t *Transactor) readCursors(ctx context.Context) error {
 		case kerr.IsRetriable(err) && clock.Sleep(ctx, concurrentPause): // the transaction is not ended yet, or the coordinator moves
 			continue
 		case unstable != nil && ctx.Err() != nil:
-			return fmt.Errorf("read the cursor of %s: the cluster has not ended the previous transaction: %w", t.id, unstable)
+			return fmt.Errorf("read the sink's committed position for transactional id %s: the cluster has not ended the previous transaction: %w", t.id, unstable)
 		case err != nil:
-			return fmt.Errorf("read the cursor of %s: %w", t.id, asTransactorError(ctx, err))
+			return fmt.Errorf("read the sink's committed position for transactional id %s: %w", t.id, asTransactorError(ctx, err))
 		}
 		t.cursors = map[string]string{}
 		last := noCursor

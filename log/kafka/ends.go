@@ -41,7 +41,7 @@ func (c *Client) listEnds(ctx context.Context, topics []string) listedEnds {
 	}
 	committed, err := c.adm.ListCommittedOffsets(ctx, topics...) // an error may come with the answers of other brokers
 	if len(committed) == 0 && err != nil {
-		return listedEnds{err: fmt.Errorf("list committed ends: %w", err)}
+		return listedEnds{err: fmt.Errorf("list the partitions' last stable offsets: %w", err)}
 	}
 	written, err := c.adm.ListEndOffsets(ctx, topics...)
 	if len(written) == 0 && err != nil {

@@ -22,7 +22,7 @@ import (
 const unknownTries = 7
 
 // errReplaced says that a topic was deleted and made again. Records of the open transaction may have gone with it.
-var errReplaced = errors.New("the topic was deleted and created again")
+var errReplaced = errors.New("the topic was deleted and created again, so records of the open transaction may be lost")
 
 // flight is batches on their way, one for each partition. A Transactor has one flight at a time, so a partition gets its batches in order.
 type flight struct {
@@ -238,7 +238,7 @@ func (f *flight) deliver(waits, requests context.Context, broker int32, batches 
 	req, topics := f.request(batches)
 	leased, err := f.shared.poolOf(broker).Acquire(waits, topics)
 	if err != nil {
-		return batches, fmt.Errorf("produce to %s: earlier requests to broker %d are still under way: %w", topics, broker, err)
+		return batches, fmt.Errorf("produce to %s: earlier requests to broker %d are still in flight: %w", topics, broker, err)
 	}
 	defer func() { leased.Release(err != nil) }()
 	cl, err := f.shared.numbered(leased.Connection)
@@ -288,7 +288,7 @@ func (f *flight) unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (l
 		var why error
 		switch a := answers[b.Partition]; {
 		case a == nil:
-			why = errors.New("the broker's response omits the partition")
+			why = errors.New("the broker's produce response omits the partition")
 		case a.ErrorCode == 0 || a.ErrorCode == kerr.DuplicateSequenceNumber.Code:
 			if a.ErrorCode == 0 && a.BaseOffset >= 0 {
 				b.placed = widened(b.placed, log.Span{Start: a.BaseOffset, End: a.BaseOffset + int64(b.next.count)})
@@ -304,7 +304,7 @@ func (f *flight) unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (l
 				continue
 			}
 		case a.ErrorCode == kerr.UnsupportedCompressionType.Code:
-			why = fmt.Errorf("%w (set kafka.compression)", kerr.UnsupportedCompressionType)
+			why = fmt.Errorf("%w (set kafka.compression to a codec that the broker supports)", kerr.UnsupportedCompressionType)
 		case a.ErrorMessage != nil:
 			why = fmt.Errorf("%w (%s)", kerr.ErrorForCode(a.ErrorCode), *a.ErrorMessage)
 		default:

@@ -63,7 +63,7 @@ func (t *Transactor) EndHanging(ctx context.Context, topics ...string) error {
 				err = context.Cause(ctx)
 			}
 			if err != nil {
-				return fmt.Errorf("end a hanging transaction of %s: %w", t.id, err)
+				return fmt.Errorf("end a hanging transaction of transactional id %s: %w", t.id, err)
 			}
 		}
 	})

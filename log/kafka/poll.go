@@ -160,11 +160,11 @@ func (r *Consumer) accept(f *fetched) error {
 	}
 	switch {
 	case a.isOther(f.topicID):
-		return fmt.Errorf("%w: the topic's id is %s, it was %s", log.ErrDoubtful, f.topicID, a.topicID)
+		return fmt.Errorf("%w: the topic's id is now %s, but was %s", log.ErrDoubtful, f.topicID, a.topicID)
 	case first < a.next:
-		return fmt.Errorf("%w: offset %d came after %d", log.ErrDoubtful, first, a.next-1)
+		return fmt.Errorf("%w: the broker returned offset %d after offset %d", log.ErrDoubtful, first, a.next-1)
 	case first > a.next && f.LogStartOffset > a.next:
-		return fmt.Errorf("%w: it begins at %d, %d was next", log.ErrDoubtful, f.LogStartOffset, a.next)
+		return fmt.Errorf("%w: the partition now starts at offset %d, past the next offset to read, %d", log.ErrDoubtful, f.LogStartOffset, a.next)
 	}
 	return nil
 }

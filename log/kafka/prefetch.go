@@ -11,7 +11,7 @@ import (
 )
 
 // errCursorUnanswered says that a prefetched cursor got no response, so that the transaction can't be committed.
-var errCursorUnanswered = errors.New("the coordinator has not responded")
+var errCursorUnanswered = errors.New("the group coordinator has not responded to the transaction's offset commit")
 
 func isResponse(err error) bool {
 	_, ok := errors.AsType[*kerr.Error](err)
@@ -70,7 +70,7 @@ func (e *prefetchedCursor) unanswered() error {
 	select {
 	case <-e.done:
 		if errors.Is(e.err, errCursorUnanswered) {
-			return fmt.Errorf("send the cursor: %w", e.err)
+			return fmt.Errorf("add the sink's position to the transaction: %w", e.err)
 		}
 	default:
 	}

@@ -35,7 +35,7 @@ func (t *Transactor) rest() {
 		for {
 			t.untilReturn = t.client.config.connections.untilReturn()
 			if err := t.commitAgain(ctx); err != nil {
-				t.err = fmt.Errorf("end a hanging transaction of %s: %w", t.id, err)
+				t.err = fmt.Errorf("end a hanging transaction of transactional id %s: %w", t.id, err)
 				return
 			}
 			select {

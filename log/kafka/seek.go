@@ -21,7 +21,7 @@ func (c *Client) Seek(ctx context.Context, topic string, t int64) (map[log.Parti
 		err = found.Error()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("search topic %s by time: %w", topic, asLogError(err))
+		return nil, fmt.Errorf("look up the offsets of topic %s by timestamp: %w", topic, asLogError(err))
 	}
 	out := make(map[log.Partition]int64, len(spans))
 	for p, span := range spans {

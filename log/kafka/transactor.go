@@ -104,7 +104,7 @@ func newTransactor(ctx context.Context, client *Client, id string, fill, largest
 	t := &Transactor{identity: identity{id: id}, client: client, shared: client.shared(ctx), logger: logger, fill: fill, largest: largest,
 		routes: make(map[string]*route), placed: map[log.Partition]log.Span{}, committed: map[log.Partition]log.Span{}}
 	if err := t.initProducer(ctx); err != nil {
-		return nil, fmt.Errorf("begin to write as %s: %w", id, asTransactorError(ctx, err))
+		return nil, fmt.Errorf("initialize the producer with transactional id %s: %w", id, asTransactorError(ctx, err))
 	}
 	t.began, t.untilReturn = t.identity, client.config.connections.untilReturn()
 	return t, nil
@@ -138,7 +138,7 @@ func (t *Transactor) initProducer(ctx context.Context) (err error) {
 	})
 }
 
-var errStepTimeout = fmt.Errorf("no answer within %s: %w", stepTimeout, context.DeadlineExceeded)
+var errStepTimeout = fmt.Errorf("no response from Kafka within %s: %w", stepTimeout, context.DeadlineExceeded)
 
 func stepContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, stepTimeout, errStepTimeout)
@@ -185,7 +185,7 @@ func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
 		t.client.usesCursorTopic.Store(false) // somebody has deleted CursorTopic
 	}
 	if err != nil {
-		t.err = fmt.Errorf("commit the cursor of %s: %w", t.id, asTransactorError(ctx, err))
+		t.err = fmt.Errorf("commit the sink's position for transactional id %s: %w", t.id, asTransactorError(ctx, err))
 		return t.err
 	}
 	if err := t.commit(ctx); err != nil {
@@ -271,7 +271,7 @@ func (t *Transactor) end(ctx context.Context, commit bool) error {
 	return nil
 }
 
-var errClosed = errors.New("the writer is closed")
+var errClosed = errors.New("the transactional Kafka producer is closed")
 
 // Close aborts what is not committed, since consumers wait for open transactions. If that takes too long, the next Transactor of the id does
 // it. Close can be called twice.

@@ -27,7 +27,7 @@ const (
 )
 
 // errFull says that a response has taken its memory. The rest of it is fetched again.
-var errFull = errors.New("the fetch is full")
+var errFull = errors.New("the fetch response has reached its memory limit; the remaining records are fetched again")
 
 // sizer gives the library buffers to decompress into, of the size that the last batch suggests.
 type sizer struct{ percent atomic.Int64 }
@@ -162,7 +162,7 @@ func (u *unpacker) answer(ask cache.Ask, p *kmsg.FetchResponseTopicPartition, li
 	a.Stored, a.Plain = a.Stored+int64(len(p.RecordBatches)), a.Plain+u.size-before+int64(len(p.RecordBatches))
 	switch {
 	case a.Next > ask.Offset && first > ask.Offset && a.Start > ask.Offset:
-		return cache.Answer{Err: fmt.Errorf("%w: it begins at %d, %d was next", log.ErrDoubtful, a.Start, ask.Offset)}
+		return cache.Answer{Err: fmt.Errorf("%w: the partition now starts at offset %d, past the next offset to read, %d", log.ErrDoubtful, a.Start, ask.Offset)}
 	case a.Next == ask.Offset && err != nil && !u.full:
 		return cache.Answer{Err: err, Moved: errors.Is(err, bypass.ErrReleased)}
 	}

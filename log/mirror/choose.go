@@ -19,7 +19,7 @@ const (
 )
 
 // errSwitchFeed ends an attempt because the topic should be read from another cluster.
-var errSwitchFeed = errors.New("another cluster must be read")
+var errSwitchFeed = errors.New("the mirror is switching to another cluster to read the topic from")
 
 // relays reports whether another region's copy is being read.
 func (c *copier) relays() bool {
@@ -39,7 +39,7 @@ func (c *copier) choose(ctx context.Context) error {
 					return nil
 				}
 			}
-			return fmt.Errorf("region %s does not respond, and no other reachable copy has more records: %w", config.From.Region, err)
+			return fmt.Errorf("region %s does not respond, and no other reachable region has mirrored more of its records: %w", config.From.Region, err)
 		}
 	}
 	client, err := c.m.config.From.Client()

@@ -42,7 +42,7 @@ func permanent(err error) bool {
 }
 
 // errGrown starts a topic's copying again because the topic has more partitions.
-var errGrown = errors.New("the topic has more partitions")
+var errGrown = errors.New("the source topic has gained partitions, so mirroring of it restarts")
 
 // copier copies one topic, with all its partitions in common transactions. It is one goroutine.
 type copier struct {
@@ -146,7 +146,7 @@ func (c *copier) stop(i int32, err error) {
 	c.stopped[stop{c.upstream.region(), i}] = true
 	delete(c.encoders, i)
 	if c.relays() {
-		err = fmt.Errorf("the copy in %s does not continue where this copy ends: %w", c.upstream.region(), err)
+		err = fmt.Errorf("the mirrored copy in region %s does not continue where this region's copy ends: %w", c.upstream.region(), err)
 	}
 	c.logger.Error("partition has stopped", "partition", i, "error", err)
 	c.m.updateStatus(c.partition(i), func(s *Status) { s.State, s.Err, s.Via = Stopped, err, "" })
@@ -155,7 +155,7 @@ func (c *copier) stop(i int32, err error) {
 // noPartitions says that no partition is left to copy.
 func (c *copier) noPartitions() error {
 	if c.relays() {
-		return fmt.Errorf("the copy in %s continues none of the topic's partitions", c.upstream.region())
+		return fmt.Errorf("the mirrored copy in region %s can't be used to continue mirroring any of the topic's partitions", c.upstream.region())
 	}
 	return fmt.Errorf("%w: none of its partitions can be mirrored", errTopic)
 }
@@ -233,7 +233,7 @@ func (c *copier) prepare(ctx context.Context, settings map[string]string) error 
 		return err
 	}
 	if _, err := NewCopies(c.m.to, config.From.Region).reaches(ctx, c.topic); errors.Is(err, ErrForeign) {
-		return fmt.Errorf("%s is not written: %w", name, err)
+		return fmt.Errorf("the mirror will not write to topic %s: %w", name, err)
 	}
 	return c.m.to.grow(ctx, name, c.partitions, largest)
 }

@@ -32,7 +32,7 @@ const oneBatch = 1
 
 // ErrChanged says that the copy's own log was cut, deleted or truncated by retention while it was read. That says nothing
 // about the origin's log: start reading again, and see whether the copy still fits.
-var ErrChanged = errors.New("the copy has changed")
+var ErrChanged = errors.New("the mirrored topic was truncated or deleted while it was being read")
 
 // ofCopy marks an error of the copy's own log, so that it is not taken for one of the origin's.
 func ofCopy(err error) error {
@@ -243,7 +243,7 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 			return out, nil
 		}
 		if next <= from {
-			return entryRange{}, fmt.Errorf("search %s: it was committed up to %d, now only to %d", p, limit, from)
+			return entryRange{}, fmt.Errorf("search the mirrored partition %s: its committed end has gone back from offset %d to %d", p, limit, from)
 		}
 		from = next
 	}

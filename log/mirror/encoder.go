@@ -10,7 +10,7 @@ import (
 )
 
 // ErrCopy says that a topic is itself a copy. The mirror never copies copies, so that records can't go round in circles.
-var ErrCopy = errors.New("it is a copy itself")
+var ErrCopy = errors.New("the topic is itself a mirrored copy, and copies are not mirrored again")
 
 // encoder turns an origin's records into the entries of one partition's copy, in order. It is pure.
 type encoder struct {
@@ -39,7 +39,7 @@ func resumeEncoder(region crdt.RegionID, r Reach) *encoder {
 // record appends the entry for the origin's next record. The entry shares the record's bytes, and is valid until reset.
 func (t *encoder) record(to []log.Message, r *log.Record) ([]log.Message, error) {
 	if t.isCopy(r) {
-		return to, fmt.Errorf("%w: its record at %d comes from %.100s", ErrCopy, r.Offset, r.Headers[len(r.Headers)-2].Value)
+		return to, fmt.Errorf("%w: its record at offset %d comes from %.100s", ErrCopy, r.Offset, r.Headers[len(r.Headers)-2].Value)
 	}
 	if r.Offset < t.next {
 		return to, nil // reading began between the last record and next

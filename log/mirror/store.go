@@ -72,7 +72,7 @@ func (s pulsarStore) create(ctx context.Context, name string, partitions int32, 
 	}
 	found, err := s.Describe(ctx, name)
 	if why := found[name].Refused; why != nil {
-		err = fmt.Errorf("%s can't hold a copy: %w", name, why)
+		err = fmt.Errorf("the Pulsar topic %s can't hold a mirrored copy: %w", name, why)
 	}
 	return made, err
 }
@@ -110,7 +110,7 @@ func (b bundler) Produce(ctx context.Context, messages []log.Message) error {
 		first = i + 1
 	}
 	if first < len(messages) {
-		return fmt.Errorf("%d records of %s lack their mark", len(messages)-first, messages[first].Topic)
+		return fmt.Errorf("internal error: the last %d mirrored records for topic %s are not followed by a progress marker", len(messages)-first, messages[first].Topic)
 	}
 	return b.Flush(ctx)
 }

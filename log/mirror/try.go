@@ -20,10 +20,10 @@ func (c Copies) Try(ctx context.Context, topic string, partitions int32, now tim
 	for i := range partitions {
 		r, ok := reaches[i]
 		if !ok {
-			return true, fmt.Errorf("%w of partition %d: see the mirror's log", ErrNoCopy, i)
+			return true, fmt.Errorf("%w of partition %d has been mirrored to this region: see the log output of `watershed mirror`", ErrNoCopy, i)
 		}
 		if age := now.Sub(time.UnixMilli(r.Heard)); age > haltedAfter {
-			return true, fmt.Errorf("the mirror has reported no progress for partition %d for %v: start it, or see its log", i, age.Round(time.Second))
+			return true, fmt.Errorf("the mirror has reported no progress for partition %d for %v: start `watershed mirror`, or see its log output", i, age.Round(time.Second))
 		}
 	}
 	return true, nil

@@ -52,11 +52,11 @@ func (f *originUpstream) describe(ctx context.Context) (int32, map[string]string
 	topic, ok := found[f.topic]
 	switch {
 	case !ok:
-		return 0, nil, fmt.Errorf("%s has no topic %s", f.config.From.Region, f.topic)
+		return 0, nil, fmt.Errorf("region %s has no topic %s", f.config.From.Region, f.topic)
 	case topic.Refused != nil:
 		return 0, nil, fmt.Errorf("topic %s of %s: %w", f.topic, f.config.From.Region, topic.Refused)
 	case topic.Compacted:
-		return 0, nil, fmt.Errorf("%w: it is compacted, so its earlier records change", errTopic)
+		return 0, nil, fmt.Errorf("%w: it is compacted, and compaction removes earlier records", errTopic)
 	}
 	f.id = topic.ID
 	if err := f.refuseCopy(ctx); err != nil {
@@ -92,7 +92,7 @@ func (f *originUpstream) refuseCopy(ctx context.Context) error {
 			at = max(next, at+1)
 		}
 	}
-	return errors.New("it is empty, and may be a copy itself")
+	return errors.New("the topic is empty and is named like a mirrored copy; mirroring waits until a record shows that it is not one")
 }
 
 // find continues a copy only if the origin still holds what was copied.
@@ -105,7 +105,7 @@ func (f *originUpstream) find(ctx context.Context, p log.Partition, own *Reach) 
 	origin := Origin{Region: f.config.From.Region, Partition: p, TopicID: f.id}
 	if own != nil {
 		if f.config.Renewed[f.topic] != f.id {
-			return nil, at, fmt.Errorf("%w: its id is %s, but the copied topic's was %s", log.ErrTopicReplaced, f.id, own.TopicID)
+			return nil, at, fmt.Errorf("%w: its id is %s, but the id of the topic mirrored so far was %s", log.ErrTopicReplaced, f.id, own.TopicID)
 		}
 		origin.Life = own.Life + 1
 	}
@@ -125,12 +125,12 @@ func (f *originUpstream) unchanged(ctx context.Context, r *Reach) error {
 	case errors.Is(err, log.ErrRecordsGone):
 		return nil
 	case errors.Is(err, log.ErrNoRecord):
-		return fmt.Errorf("%w: no record stands at %d any more", log.ErrRewritten, r.Offset-1)
+		return fmt.Errorf("%w: the source partition no longer has the record that was mirrored from offset %d", log.ErrRewritten, r.Offset-1)
 	case err != nil:
 		return err
 	}
 	if rec.Hash(new(crdt.Hasher)) != r.Last {
-		return fmt.Errorf("%w: another record stands at %d than was copied", log.ErrRewritten, r.Offset-1)
+		return fmt.Errorf("%w: the source partition's record at offset %d differs from the one that was mirrored", log.ErrRewritten, r.Offset-1)
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ func (s *Source) held() (string, error) {
 	case s.failure != nil:
 		return "", s.failure
 	}
-	return "", fmt.Errorf("OAuth client: %s has given no token yet", s.client.TokenURL)
+	return "", fmt.Errorf("OAuth client: the token endpoint %s has not issued a token yet", s.client.TokenURL)
 }
 
 // renewIfDue never runs twice at once, and alone uses renew.
@@ -125,16 +125,16 @@ func (s *Source) request() (*oauth2.Token, error) {
 }
 
 // ErrRefused says that the provider rejects the client's id, secret or scopes.
-var ErrRefused = errors.New("refuses the client")
+var ErrRefused = errors.New("rejects the credentials or scopes of client")
 
 // describe leaves out the body of the provider's answer, which may repeat the request.
 func (s *Source) describe(err error) error {
 	answer, answered := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
 	case !answered:
-		return fmt.Errorf("OAuth client: no token: %v", err)
+		return fmt.Errorf("OAuth client: the token request failed: %v", err)
 	case answer.Response.StatusCode == http.StatusBadRequest || answer.Response.StatusCode == http.StatusUnauthorized:
 		return fmt.Errorf("OAuth client: %s %w %s: %.64q", s.client.TokenURL, ErrRefused, s.client.ID, answer.ErrorCode)
 	}
-	return fmt.Errorf("OAuth client: no token: %s answers with %s", s.client.TokenURL, answer.Response.Status)
+	return fmt.Errorf("OAuth client: the token request failed: %s responded with %s", s.client.TokenURL, answer.Response.Status)
 }

@@ -144,7 +144,7 @@ func (c *Client) readable(ctx context.Context, name string) (_ position, all boo
 		case err != nil || buffer.State == "Ready" || buffer.State == "NoSnapshot":
 			return buffer.MaxReadPosition, false, err
 		case !clock.Sleep(ctx, 50*time.Millisecond):
-			return earliest, false, fmt.Errorf("its transactions are in the state %q: %w", buffer.State, ctx.Err())
+			return earliest, false, fmt.Errorf("the Pulsar topic's transaction buffer is not ready (state %q): %w", buffer.State, ctx.Err())
 		}
 	}
 }
@@ -226,7 +226,7 @@ func (c *Client) Spans(ctx context.Context, topics ...string) (map[log.Partition
 	return each(partitions, func(p log.Partition) (log.Span, error) {
 		b, err := c.look(ctx, p)
 		if err != nil {
-			err = fmt.Errorf("the bounds of %s: %w", p, err)
+			err = fmt.Errorf("look up the start and end offsets of %s: %w", p, err)
 		}
 		return log.Span{Start: b.start, End: b.committed}, err
 	})

@@ -53,7 +53,7 @@ type producer interface {
 	close()
 }
 
-var errBroken = errors.New("the connection to the broker has ended")
+var errBroken = errors.New("the connection to the Pulsar broker was closed")
 
 // position names an entry. Ledgers are numbered across the cluster, and entries within their ledger.
 type position struct{ ledger, entry int64 }

@@ -80,7 +80,7 @@ func Dial(ctx context.Context, config Config, logger hclog.Logger) (*Client, err
 // Ping returns nil if a broker accepts this client. It asks about a topic, which takes no right that reading does not.
 func (c *Client) Ping(ctx context.Context) error {
 	if _, err := c.count(ctx, "watershed-ping"); err != nil && !errors.Is(err, log.ErrUnknownTopic) {
-		return fmt.Errorf("ask Pulsar at %s about namespace %s: %w", c.admin.admin, c.admin.namespace, err)
+		return fmt.Errorf("query the Pulsar admin API at %s for namespace %s: %w", c.admin.admin, c.admin.namespace, err)
 	}
 	return nil
 }

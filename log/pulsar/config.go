@@ -43,11 +43,11 @@ var namespacePattern = regexp.MustCompile(`^[-=:.\w]+/[-=:.\w]+$`)
 func (c Config) addresses() (endpoint, error) {
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Scheme != "pulsar" && u.Scheme != "pulsar+ssl" || u.Hostname() == "" || u.User != nil || u.RawQuery != "" {
-		return endpoint{}, errors.New("the URL is not pulsar://HOST:PORT/TENANT/NAMESPACE, or the same with pulsar+ssl")
+		return endpoint{}, errors.New("the Pulsar URL must be pulsar://HOST:PORT/TENANT/NAMESPACE, or the same with pulsar+ssl")
 	}
 	e := endpoint{service: u.Scheme + "://" + u.Host, namespace: cmp.Or(strings.Trim(u.Path, "/"), "public/default"), token: c.Token}
 	if !namespacePattern.MatchString(e.namespace) {
-		return endpoint{}, errors.New("the path of the URL is not /TENANT/NAMESPACE")
+		return endpoint{}, errors.New("the path of the Pulsar URL must be /TENANT/NAMESPACE")
 	}
 	scheme, port := "http", "8080"
 	if u.Scheme == "pulsar+ssl" {
@@ -57,7 +57,7 @@ func (c Config) addresses() (endpoint, error) {
 	}
 	e.admin = strings.TrimSuffix(cmp.Or(c.AdminURL, scheme+"://"+net.JoinHostPort(u.Hostname(), port)), "/")
 	if a, err := url.Parse(e.admin); err != nil || a.Scheme != scheme && a.Scheme != "https" || a.Host == "" || a.User != nil {
-		return endpoint{}, fmt.Errorf("the admin URL is not %s://HOST:PORT", scheme)
+		return endpoint{}, fmt.Errorf("the Pulsar admin URL must be %s://HOST:PORT", scheme)
 	}
 	return e, nil
 }
@@ -96,7 +96,7 @@ func (c Config) endpoint() (endpoint, error) {
 		}
 		e.tls.RootCAs = x509.NewCertPool()
 		if !e.tls.RootCAs.AppendCertsFromPEM([]byte(pem)) {
-			return e, fmt.Errorf("ca: %s holds no PEM certificate", c.CA)
+			return e, fmt.Errorf("ca: %s contains no PEM certificate", c.CA)
 		}
 	}
 	if c.Cert != "" || c.Key != "" {

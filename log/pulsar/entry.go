@@ -65,7 +65,7 @@ func (c *Client) extent(ctx context.Context, b *bounds, at position, first bool)
 		return extent{index, index}, err
 	}
 	if silent && m.size > 1 { // it is no chunk, and may be of a transaction
-		return extent{}, errors.New("the broker was too slow to show it")
+		return extent{}, errors.New("the Pulsar admin API did not return the entry in time, so its offsets can't be determined")
 	}
 	return extent{max(index-m.size+1, 0), index}, nil
 }
@@ -97,7 +97,7 @@ func (c *Client) search(ctx context.Context, name string, at position) (int64, e
 		}
 	}
 	if !hit {
-		return 0, errors.New("the broker neither shows it nor finds it by an index")
+		return 0, errors.New("can't determine the offset of a Pulsar entry: the admin API neither returns the entry nor finds it by message index")
 	}
 	return low, nil
 }
@@ -117,7 +117,7 @@ func (c *Client) empty(ctx context.Context, name string, d drop) (message, error
 			stamp.UnmarshalText([]byte(h.Get("X-Pulsar-Broker-Entry-METADATA-timestamp"))))
 	}
 	if err != nil {
-		return message{}, fmt.Errorf("entry %s can't be decoded: %w", at, err)
+		return message{}, fmt.Errorf("Pulsar entry %s can't be decoded: %w", at, err)
 	}
 	m := message{at: at, index: index, size: 1, replicated: h.Get("X-Pulsar-replicated-from") != "", version: d.frame.version, frame: d.frame}
 	m.Timestamp, m.Value, m.Headers = stamp.UnixMilli(), []byte{}, headersOf(properties)

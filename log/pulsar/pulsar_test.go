@@ -25,11 +25,11 @@ func TestAConfigurationGetsItsDefaultsOrIsRefusedWithoutItsText(t *testing.T) {
 		{URL: "pulsar://h:6650"}:                              "pulsar://h:6650 http://h:8080 public/default",
 		{URL: "pulsar+ssl://h:6651/a/b/"}:                     "pulsar+ssl://h:6651 https://h:8443 a/b",
 		{URL: "pulsar://h:6650", AdminURL: "https://x/"}:      "pulsar://h:6650 https://x public/default",
-		{URL: "http://h"}:                                     "the URL is not",
-		{URL: "pulsar://me:hush@h"}:                           "the URL is not",
-		{URL: "pulsar://h/hush"}:                              "the path of the URL",
+		{URL: "http://h"}:                                     "the Pulsar URL must be",
+		{URL: "pulsar://me:hush@h"}:                           "the Pulsar URL must be",
+		{URL: "pulsar://h/hush"}:                              "the path of the Pulsar URL",
 		{URL: "pulsar://h", CA: "file:ca"}:                    "TLS is configured",
-		{URL: "pulsar+ssl://h", AdminURL: "http://hush:8080"}: "the admin URL is not https",
+		{URL: "pulsar+ssl://h", AdminURL: "http://hush:8080"}: "admin URL must be https",
 	} {
 		e, err := config.addresses()
 		got := e.service + " " + e.admin + " " + e.namespace

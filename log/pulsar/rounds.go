@@ -32,7 +32,7 @@ func newRounds[K comparable, V any](ctx context.Context, ask func(context.Contex
 func (r *rounds[K, V]) get(ctx context.Context, key K) (answer V, err error) {
 	next := r.join(key)
 	if err := clock.Await(ctx, next.done); err != nil {
-		return answer, fmt.Errorf("the broker's HTTP API has not responded about %v: %w", key, err)
+		return answer, fmt.Errorf("the Pulsar admin API has not responded to a request for %v: %w", key, err)
 	}
 	return next.answer, next.err
 }

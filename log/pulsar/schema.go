@@ -74,7 +74,7 @@ func (s *stream) schemaOf(ctx context.Context, m *message) (schema, error) {
 	if status(err) == http.StatusNotFound { // it was deleted, which must not stop jobs that need none
 		found.value = []byte{}
 	} else if err != nil {
-		return found, fmt.Errorf("version %d of the topic's schema: %w", version, err)
+		return found, fmt.Errorf("fetch version %d of the topic's schema from Pulsar: %w", version, err)
 	}
 	if s.schemas == nil || len(s.schemas) == maxSchemas {
 		s.schemas = map[int64]schema{}

@@ -33,7 +33,7 @@ func (c *Client) count(ctx context.Context, topic string) (int32, error) {
 	var found struct{ Partitions int32 }
 	err := c.admin.get(ctx, c.admin.path(topic)+"/partitions", &found)
 	if err == nil && (found.Partitions < 0 || found.Partitions > 1<<16) {
-		err = fmt.Errorf("the broker reports %d partitions", found.Partitions)
+		err = fmt.Errorf("the Pulsar broker reports an invalid partition count of %d (want 0 to 65536)", found.Partitions)
 	}
 	if err != nil {
 		return 0, missing(err)
@@ -194,7 +194,7 @@ func (c *Client) GrowTopic(ctx context.Context, name string, partitions int32) e
 		_, _, err = c.admin.call(ctx, http.MethodPost, c.admin.path(name)+"/partitions?updateLocalTopicOnly=true", partitions)
 	}
 	if err != nil {
-		return fmt.Errorf("raise topic %s to %d partitions: %w", name, partitions, err)
+		return fmt.Errorf("increase topic %s to %d partitions: %w", name, partitions, err)
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func TestARowThatTheBrokerRefusesFailsTheCommit(t *testing.T) {
 
 func TestAWrongTargetIsToldWithoutItsURL(t *testing.T) {
 	err := opener(t, sinks.Target{"url": secret(t, "pulsar://user:hush@127.0.0.1")}).Check(specOf(t).Sinks[0])
-	if err == nil || !strings.Contains(err.Error(), "target bus: the URL is not pulsar://") || strings.Contains(err.Error(), "hush") {
+	if err == nil || !strings.Contains(err.Error(), "target bus: the Pulsar URL must be pulsar://") || strings.Contains(err.Error(), "hush") {
 		t.Errorf("the error is %v", err)
 	}
 }
