@@ -336,8 +336,8 @@ func TestTheRaftPortTakesItsOwnNodes(t *testing.T) {
 	}
 	s.awaitLines(1, "refused a connection", "the certificate is of another node")
 	for why, self := range map[string]secure.Name{
-		"of region b, not a":            nodeName("b", "n1"),
-		"of deployment other, not test": {Deployment: "other", Region: "a", Role: secure.Node},
+		"for region b, not a":            nodeName("b", "n1"),
+		"for deployment other, not test": {Deployment: "other", Region: "a", Role: secure.Node},
 	} {
 		if _, err := try(self, "n1"); !errors.As(err, new(secure.Refusal)) {
 			t.Fatalf("%v: %v", self, err)

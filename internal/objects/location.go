@@ -18,7 +18,7 @@ type Location struct {
 }
 
 // ErrLocation reports a string that is not a valid bucket location.
-var ErrLocation = errors.New("not s3://BUCKET/PREFIX?endpoint=http://HOST:PORT&region=NAME")
+var ErrLocation = errors.New("invalid S3 URL (want s3://BUCKET/PREFIX?endpoint=http://HOST:PORT&region=NAME)")
 
 const maxPrefix = 512
 
@@ -29,11 +29,11 @@ func ParseLocation(text string) (Location, error) {
 		return Location{}, ErrLocation // the text may hold a secret
 	}
 	if u.User != nil {
-		return Location{}, fmt.Errorf("%w: credentials do not belong into it", ErrLocation)
+		return Location{}, fmt.Errorf("%w: the URL must not contain credentials", ErrLocation)
 	}
 	l := Location{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/")}
 	if len(l.Prefix) > maxPrefix || strings.Contains(l.Prefix, "//") {
-		return Location{}, fmt.Errorf("%w: the prefix is not well formed", ErrLocation)
+		return Location{}, fmt.Errorf("%w: the prefix is too long, or contains //", ErrLocation)
 	}
 	if !utf8.ValidString(l.Prefix) || strings.ContainsFunc(l.Prefix, notInXML) {
 		return Location{}, fmt.Errorf("%w: the prefix has a control character, or is not UTF-8", ErrLocation)
@@ -44,7 +44,7 @@ func ParseLocation(text string) (Location, error) {
 	}
 	for name, values := range parameters {
 		if len(values) != 1 || values[0] == "" {
-			return Location{}, fmt.Errorf("%w: %q must be given only once", ErrLocation, name)
+			return Location{}, fmt.Errorf("%w: the parameter %q must be given only once, with a value", ErrLocation, name)
 		}
 		switch name {
 		case "endpoint":

@@ -111,7 +111,7 @@ func (m *Memory) Upload(ctx context.Context, key string, body io.ReaderAt, size 
 	}
 	whole := make([]byte, size)
 	if _, err := io.ReadFull(io.NewSectionReader(body, 0, size), whole); err != nil {
-		return fmt.Errorf("read what is to be %s: %w", key, err)
+		return fmt.Errorf("read the data to upload as %s: %w", key, err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -28,5 +28,5 @@ func (s *S3) Move(ctx context.Context, from, to string) error {
 	if _, err := s.Stat(ctx, from); err != nil {
 		return err
 	}
-	return fmt.Errorf("move %s in %s: the store has the object, and says that it has none to copy; it must support CopyObject", from, s.o.Location)
+	return fmt.Errorf("move %s in %s: the object exists, but CopyObject reports that it does not; use an object store that supports CopyObject", from, s.o.Location)
 }

@@ -40,7 +40,7 @@ func (s *S3) uploadParts(ctx context.Context, key string, body io.ReaderAt, size
 	for at := int64(0); at < size; at += part {
 		piece := buffer[:min(part, size-at)]
 		if _, err := io.ReadFull(io.NewSectionReader(body, at, int64(len(piece))), piece); err != nil {
-			return fmt.Errorf("read what is to be %s: %w", key, err)
+			return fmt.Errorf("read the data to upload as %s: %w", key, err)
 		}
 		p, err := s.uploadPart(ctx, begun, piece, int32(len(done)+1))
 		if err != nil {

@@ -88,14 +88,14 @@ func (s *S3) Get(ctx context.Context, key string, max int) ([]byte, Tag, error) 
 	}
 	defer out.Body.Close()
 	if size := aws.ToInt64(out.ContentLength); size > int64(max) {
-		return nil, "", fmt.Errorf("read %s: %w: %d bytes, at most %d are taken", key, ErrTooBig, size, max)
+		return nil, "", fmt.Errorf("read %s: %w: %d bytes, and the limit is %d", key, ErrTooBig, size, max)
 	}
 	body, err := io.ReadAll(io.LimitReader(out.Body, int64(max)+1))
 	if err != nil {
 		return nil, "", s.fail("read", key, err)
 	}
 	if len(body) > max {
-		return nil, "", fmt.Errorf("read %s: %w: at most %d bytes are taken", key, ErrTooBig, max)
+		return nil, "", fmt.Errorf("read %s: %w: the limit is %d bytes", key, ErrTooBig, max)
 	}
 	return body, Tag(aws.ToString(out.ETag)), nil
 }
@@ -119,7 +119,7 @@ func (s *S3) GetEnd(ctx context.Context, key string, n int) ([]byte, error) {
 		return nil, s.fail("read", key, err)
 	}
 	if len(end) > n {
-		return nil, fmt.Errorf("read %s in %s: the store must support ranges", key, s.o.Location)
+		return nil, fmt.Errorf("read %s in %s: the object store ignored the Range header; use one that supports range requests", key, s.o.Location)
 	}
 	return end, nil
 }
@@ -181,7 +181,7 @@ func (s *S3) Upload(ctx context.Context, key string, body io.ReaderAt, size int6
 	}
 	whole := make([]byte, size)
 	if _, err := io.ReadFull(io.NewSectionReader(body, 0, size), whole); err != nil {
-		return fmt.Errorf("read what is to be %s: %w", key, err)
+		return fmt.Errorf("read the data to upload as %s: %w", key, err)
 	}
 	_, err := s.put(ctx, key, whole, func(*s3.PutObjectInput) {})
 	return err
@@ -204,7 +204,7 @@ func (s *S3) Download(ctx context.Context, key string, w io.Writer) (int64, erro
 		return n, s.fail("read", key, err)
 	}
 	if want := aws.ToInt64(out.ContentLength); out.ContentLength != nil && n != want {
-		return n, fmt.Errorf("read %s: %w: %d of %d bytes", key, io.ErrUnexpectedEOF, n, want)
+		return n, fmt.Errorf("read %s: %w: received %d of %d bytes", key, io.ErrUnexpectedEOF, n, want)
 	}
 	return n, nil
 }
@@ -242,7 +242,7 @@ func (s *S3) List(ctx context.Context, prefix string, each func(Info) bool) erro
 // ListAfter is List for the keys that sort after a given one. It asks for them in pages of a given size.
 func (s *S3) ListAfter(ctx context.Context, prefix, after string, page int32, each func(Info) bool) error {
 	if strings.HasSuffix(s.o.Bucket, "--x-s3") { // AWS reserves the suffix
-		return fmt.Errorf("%s is a directory bucket, which lists its keys in no order: use a general purpose bucket", s.o.Bucket)
+		return fmt.Errorf("%s is an S3 directory bucket, which does not list its keys in sorted order: use a general purpose bucket", s.o.Bucket)
 	}
 	bucket, whole := s.bucketKey(prefix)
 	return s.list(ctx, prefix, &s3.ListObjectsV2Input{Bucket: bucket, Prefix: whole, StartAfter: aws.String(s.o.key(after)), MaxKeys: &page}, each)

@@ -13,19 +13,19 @@ var (
 	// ErrNotFound says that there is no such object.
 	ErrNotFound = errors.New("no such object")
 	// ErrExists says that the condition of a write does not hold: the object exists, or has changed since it was read.
-	ErrExists = errors.New("object is there already")
+	ErrExists = errors.New("the object already exists, or has changed since it was read")
 	// ErrCredentials says that there are no credentials, or wrong ones.
 	ErrCredentials = errors.New("no usable credentials for the object store")
 	// ErrRegion says that nothing names the AWS region of the bucket.
-	ErrRegion = errors.New("no AWS region is named: set AWS_REGION, or write ?region=NAME after the bucket")
+	ErrRegion = errors.New("no AWS region is configured for the bucket: set AWS_REGION, or add ?region=NAME to its URL")
 	// ErrDenied says that the credentials do not allow it.
 	ErrDenied = errors.New("the object store denies access")
 	// ErrBucket says that the bucket does not exist.
 	ErrBucket = errors.New("no such bucket")
 	// ErrClock says that this machine's clock is too far from the object store's.
-	ErrClock = errors.New("this machine's clock is too far from the object store's")
+	ErrClock = errors.New("this machine's clock is too far from the object store's: synchronize it, for example with NTP")
 	// ErrBusy says that the object store is throttling requests.
-	ErrBusy = errors.New("the object store is overloaded")
+	ErrBusy = errors.New("the object store is overloaded and is throttling requests")
 	// ErrDamaged says that an object is not what was written.
 	ErrDamaged = errors.New("is damaged")
 	// ErrTooBig says that an object has more bytes than its reader accepts.

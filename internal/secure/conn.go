@@ -92,9 +92,9 @@ func (c *conn) exchange(own error) error {
 	case own != nil:
 		return Refusal{own}
 	case err != nil:
-		return fmt.Errorf("tell each other whether they accept: %w", err)
+		return fmt.Errorf("confirm the TLS connection with the peer after the handshake: %w", err)
 	case other != "":
-		return Refusal{errors.New("the other end refuses this one: " + other)}
+		return Refusal{errors.New("the peer rejected this connection: " + other)}
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func readAnswer(r io.Reader) (string, error) {
 	}
 	n := binary.BigEndian.Uint16(size[:])
 	if n > maxAnswer {
-		return "", fmt.Errorf("an answer of %d bytes, at most %d are read", n, maxAnswer)
+		return "", fmt.Errorf("the peer's reply after the TLS handshake has %d bytes, and the limit is %d", n, maxAnswer)
 	}
 	text := make([]byte, n)
 	if _, err := io.ReadFull(r, text); err != nil {

@@ -61,7 +61,7 @@ func (id *Identity) introduce(c *conn, region string) error {
 	c.Conn = secured
 	state := secured.ConnectionState()
 	if state.NegotiatedProtocol != admission {
-		return Refusal{errors.New("the other end is not a node: does a proxy terminate TLS on the way?")}
+		return Refusal{errors.New("the TLS peer is not a node of Watershed: check the address, and that no proxy terminates TLS on the way")}
 	}
 	id.know(c, k, state.PeerCertificates, x509.ExtKeyUsageServerAuth)
 	if c.peer.Refused != nil {
@@ -103,7 +103,7 @@ func (d dialling) ClientHandshake(ctx context.Context, _ string, raw net.Conn) (
 }
 
 func (dialling) ServerHandshake(net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nil, nil, errors.New("these are a client's credentials")
+	return nil, nil, errors.New("internal error: client TLS credentials were used for a server handshake")
 }
 
 func (dialling) Info() credentials.ProtocolInfo {

@@ -53,7 +53,7 @@ func (f Folder) readToken() (string, error) {
 	b, err := f.optional(TokenFile)
 	token := strings.TrimSpace(string(b))
 	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", fmt.Errorf("%s holds more than a token", f.path(TokenFile))
+		return "", fmt.Errorf("%s must contain only the access token, but has inner whitespace or characters outside printable ASCII", f.path(TokenFile))
 	}
 	return token, err
 }
@@ -81,7 +81,7 @@ func (f Folder) read() (h holdings, err error) {
 	case err != nil || cert == nil && h.token != "":
 		return h, err
 	case cert == nil:
-		return h, fmt.Errorf("%s has neither %s nor %s", f, TokenFile, CertFile)
+		return h, fmt.Errorf("the credentials directory %s has neither %s nor %s", f, TokenFile, CertFile)
 	}
 	key, err := readFile(f.path(KeyFile))
 	if err == nil {
@@ -97,7 +97,7 @@ func (h holdings) isNode(chain []*x509.Certificate) error {
 	}
 	leaf := chain[0]
 	if len(leaf.URIs) != 1 {
-		return fmt.Errorf("the certificate %s has %d URIs; a node's has exactly one", describe(leaf), len(leaf.URIs))
+		return fmt.Errorf("the certificate %s has %d URI SANs; a node's certificate must have exactly one", describe(leaf), len(leaf.URIs))
 	}
 	uri := leaf.URIs[0].String()
 	listed := len(h.nodes) == 0
@@ -108,11 +108,11 @@ func (h holdings) isNode(chain []*x509.Certificate) error {
 		listed = listed || strings.HasSuffix(line, "/") && strings.HasPrefix(uri, line)
 	}
 	if !listed {
-		return fmt.Errorf("the certificate %s is not listed in the file %s", describe(leaf), NodesFile)
+		return fmt.Errorf("the certificate %s is not listed in the file %s, which names the trusted nodes", describe(leaf), NodesFile)
 	}
 	name, err := ParseName(uri)
 	if err != nil {
-		return fmt.Errorf("%w; if it is a node's, list it in the file %s", err, NodesFile)
+		return fmt.Errorf("%w; if this certificate belongs to a node, list its URI in the file %s", err, NodesFile)
 	}
 	return name.Is(Name{Role: Node})
 }

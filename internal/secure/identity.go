@@ -176,7 +176,7 @@ const refusedFor = 5 * time.Second
 func (id *Identity) stands(c *conn, k *keys, now time.Time, changed bool) error {
 	leaf := c.chain[0]
 	if c.peer.Name.Role != Node && now.After(leaf.NotAfter) {
-		return fmt.Errorf("the certificate %s ended at %s: renew it", describe(leaf), stamp(leaf.NotAfter))
+		return fmt.Errorf("the certificate %s expired at %s: renew it", describe(leaf), stamp(leaf.NotAfter))
 	}
 	if fresh := !c.looked.Swap(true); !changed && !fresh { // the files may have changed during a handshake
 		return nil
@@ -190,7 +190,7 @@ func (id *Identity) stands(c *conn, k *keys, now time.Time, changed bool) error 
 
 func (id *Identity) revoked(c *x509.Certificate) error {
 	if id.o.Revoked != nil && id.o.Revoked(c) {
-		return fmt.Errorf("the certificate %s is listed as refused", describe(c))
+		return fmt.Errorf("the certificate %s is revoked: it is listed as refused in the token file", describe(c))
 	}
 	return nil
 }

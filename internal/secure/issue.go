@@ -73,7 +73,7 @@ func LoadAuthority(dir string) (*Authority, error) {
 	}
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if c := chain[0]; !signs || !c.IsCA || len(c.URIs) != 1 || !isTrust(c.URIs[0].Host) {
-		return nil, fmt.Errorf("%s is not an authority with one URI spiffe://TRUST", certFile)
+		return nil, fmt.Errorf("%s is not a usable certificate authority: it must be a CA certificate with exactly one URI SAN, spiffe://TRUST_DOMAIN", certFile)
 	}
 	return &Authority{Trust: chain[0].URIs[0].Host, cert: chain[0], key: key}, nil
 }
@@ -82,7 +82,7 @@ func LoadAuthority(dir string) (*Authority, error) {
 func (a *Authority) Save(dir string) error {
 	keyFile := filepath.Join(dir, AuthorityKeyFile)
 	if _, err := os.Lstat(keyFile); err == nil {
-		return fmt.Errorf("%s: %w; a new authority needs a folder of its own", keyFile, fs.ErrExist)
+		return fmt.Errorf("%s: %w; create a new certificate authority in a directory of its own", keyFile, fs.ErrExist)
 	}
 	key, err := encodeKey(a.key)
 	if err != nil {
@@ -132,7 +132,7 @@ func (a *Authority) NewPair(name Name, hosts []string, v Validity) (Pair, error)
 		return Pair{}, err
 	}
 	if !a.cert.NotAfter.After(v.From) {
-		return Pair{}, fmt.Errorf("the authority ended at %s: make a new one", stamp(a.cert.NotAfter))
+		return Pair{}, fmt.Errorf("the certificate authority expired at %s: create a new one with `watershed cert authority`", stamp(a.cert.NotAfter))
 	}
 	if v.Until.After(a.cert.NotAfter) {
 		v.Until = a.cert.NotAfter

@@ -166,7 +166,7 @@ func (l *Listener) hand(c *conn) bool {
 }
 
 // errSilent is the error of a connection that sent nothing, like those of load balancers and port scanners.
-var errSilent = errors.New("nothing was sent")
+var errSilent = errors.New("the client connected but sent no data")
 
 func (l *Listener) handshake(c *conn) error {
 	first := make([]byte, 1)
@@ -213,7 +213,7 @@ func (l *Listener) refuse(c *conn, err error) {
 	err = cmp.Or(err, c.peer.Refused)
 	var failed *net.OpError
 	if errors.As(err, &failed) && failed.Op == "remote error" {
-		err = errors.New("the other end refuses this one's certificate, or its TLS: " + failed.Err.Error())
+		err = errors.New("the peer rejected this server's certificate or TLS settings: " + failed.Err.Error())
 	} else if failed != nil || errors.Is(err, errSilent) || errors.Is(err, io.EOF) { // it went away, which is not a refusal
 		return
 	}

@@ -65,7 +65,7 @@ func (n Name) Prefix() string { return "spiffe://" + n.Trust + "/" + kind + "/" 
 // ParseName reads a URI. What it returns is valid.
 func ParseName(uri string) (Name, error) {
 	refuse := func(what string, args ...any) (Name, error) {
-		return Name{}, fmt.Errorf("%.200q is not a Watershed name: %s; expected spiffe://TRUST/watershed/DEPLOYMENT/REGION/ROLE[/NAME]",
+		return Name{}, fmt.Errorf("the certificate URI %.200q is not a Watershed name: %s; expected spiffe://TRUST/watershed/DEPLOYMENT/REGION/ROLE[/NAME]",
 			uri, fmt.Sprintf(what, args...))
 	}
 	if len(uri) > maxURI {
@@ -106,9 +106,9 @@ func (n Name) Validate() error {
 	case !slices.Contains(Roles(), n.Role):
 		return fmt.Errorf("role %.64q: expected one of %s", string(n.Role), strings.Trim(fmt.Sprint(Roles()), "[]"))
 	case n.Role == Node && n.Region == NoRegion:
-		return fmt.Errorf("a node belongs to a region, not to %s", NoRegion)
+		return fmt.Errorf("a node's certificate must name a region, not %s", NoRegion)
 	case n.Role != Node && n.Region != NoRegion:
-		return fmt.Errorf("region %.64q: only nodes have one; expected %s for role %s", n.Region, NoRegion, n.Role)
+		return fmt.Errorf("region %.64q: only node certificates name a region; expected %s for role %s", n.Region, NoRegion, n.Role)
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (n Name) Is(want Name) error {
 		{"role", string(n.Role), string(want.Role)}, {"region", n.Region, want.Region}, {"name", n.Name, want.Name},
 	} {
 		if x.want != "" && x.is != x.want && (x.what != "name" || x.is != "") {
-			return fmt.Errorf("the certificate %s is of %s %s, not %s", n, x.what, x.is, x.want)
+			return fmt.Errorf("the certificate %s was issued for %s %s, not %s", n, x.what, x.is, x.want)
 		}
 	}
 	return nil
@@ -154,7 +154,7 @@ type Names struct {
 // depend on which one a program reads.
 func (s Names) Of(uris []*url.URL) (Name, error) {
 	if len(uris) != 1 {
-		return Name{}, fmt.Errorf("the certificate has %d URIs; expected exactly one", len(uris))
+		return Name{}, fmt.Errorf("the certificate has %d URI SANs; expected exactly one", len(uris))
 	}
 	uri := uris[0].String()
 	for _, r := range s.Rules {

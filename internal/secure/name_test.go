@@ -34,8 +34,8 @@ func TestOnlyWellFormedSPIFFENamesParseAndPrintBack(t *testing.T) {
 		"spiffe://t/watershed/d/r%2fx/node":                    "region",
 		"spiffe://t/watershed/d/r/node/n?x":                    "name",
 		"spiffe://t/watershed/d/r/king":                        "role",
-		"spiffe://t/watershed/d/_/node":                        "belongs to a region",
-		"spiffe://t/watershed/d/r/reader":                      "only nodes have one",
+		"spiffe://t/watershed/d/_/node":                        "must name a region",
+		"spiffe://t/watershed/d/r/reader":                      "only node certificates name",
 		"spiffe://t/watershed/d/r/" + strings.Repeat("x", 4e3): "at most",
 	} {
 		if n, err := ParseName(uri); err == nil || !strings.Contains(err.Error(), part) {
@@ -65,11 +65,11 @@ func TestACertificateMapsToOneNameOrIsRefusedWithTheReason(t *testing.T) {
 		t.Errorf("%+v, %v", n, err)
 	}
 	for part, list := range map[string][]string{
-		"has 0 URIs":   nil,
-		"has 2 URIs":   {"spiffe://t/watershed/d/r/node", sa},
-		"trust domain": {"spiffe://u/watershed/d/r/node"},
-		"deployment":   {"spiffe://t/watershed/e/r/node"},
-		"other parts":  {sa + "x"},
+		"has 0 URI SANs": nil,
+		"has 2 URI SANs": {"spiffe://t/watershed/d/r/node", sa},
+		"trust domain":   {"spiffe://u/watershed/d/r/node"},
+		"deployment":     {"spiffe://t/watershed/e/r/node"},
+		"other parts":    {sa + "x"},
 	} {
 		if n, err := names.Of(uris(t, list...)); err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%v: %+v, %v; want %q", list, n, err, part)

@@ -81,13 +81,13 @@ type made struct{}
 func (made) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	c, ok := conn.(Conn)
 	if !ok {
-		return nil, nil, errors.New("the connection came through no listener that knows its peer")
+		return nil, nil, errors.New("internal error: the connection was not accepted by a listener that identifies its peer")
 	}
 	return conn, c.Peer(), nil
 }
 
 func (made) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nil, nil, errors.New("these are a server's credentials")
+	return nil, nil, errors.New("internal error: server TLS credentials were used for a client handshake")
 }
 
 func (made) Info() credentials.ProtocolInfo { return credentials.ProtocolInfo{SecurityProtocol: "tls"} }

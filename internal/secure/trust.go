@@ -58,9 +58,9 @@ func parseCertificates(file string, text []byte) (list []*x509.Certificate, err 
 	}
 	switch {
 	case blocks != bytes.Count(text, []byte("-----BEGIN")) || bytes.HasPrefix(bytes.TrimSpace(rest), []byte("-")):
-		return nil, fmt.Errorf("%s is cut off or damaged: a PEM block has no end", file)
+		return nil, fmt.Errorf("%s is truncated or damaged: a PEM block has no END line", file)
 	case len(list) == 0:
-		return nil, fmt.Errorf("%s holds no certificate; expected PEM", file)
+		return nil, fmt.Errorf("%s contains no certificate; expected PEM", file)
 	}
 	return list, nil
 }
@@ -73,7 +73,7 @@ func parsePair(certFile, keyFile string, cert, key []byte) (*tls.Certificate, []
 	}
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s is not the key of %s: %w", keyFile, certFile, err)
+		return nil, nil, fmt.Errorf("%s is not the private key of the certificate %s: %w", keyFile, certFile, err)
 	}
 	return &pair, chain, nil
 }
@@ -84,9 +84,9 @@ func (a authorities) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, now
 	leaf := chain[0]
 	switch {
 	case leaf.NotBefore.After(now.Add(Leeway)):
-		return now, fmt.Errorf("the certificate %s begins only at %s: compare the clocks of the machines", describe(leaf), stamp(leaf.NotBefore))
+		return now, fmt.Errorf("the certificate %s is not valid before %s: compare the clocks of the machines", describe(leaf), stamp(leaf.NotBefore))
 	case leaf.NotAfter.Before(now.Add(-grace)):
-		return now, fmt.Errorf("the certificate %s ended at %s: renew it", describe(leaf), stamp(leaf.NotAfter))
+		return now, fmt.Errorf("the certificate %s expired at %s: renew it", describe(leaf), stamp(leaf.NotAfter))
 	}
 	times := []time.Time{now}
 	for _, c := range slices.Concat(chain[:min(len(chain), maxChain)], a.list) {
@@ -125,12 +125,12 @@ func (a authorities) verifyAt(chain []*x509.Certificate, use x509.ExtKeyUsage, a
 	case err == nil:
 		return nil
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("the certificate %s is signed by %.100q, which is not among the authorities of %s", describe(leaf), leaf.Issuer.CommonName, a.file)
+		return fmt.Errorf("the certificate %s is signed by %.100q, which is not among the authorities trusted in the CA file %s", describe(leaf), leaf.Issuer.CommonName, a.file)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Errorf("the authority %.100q of the certificate %s is valid only from %s to %s", invalid.Cert.Subject.CommonName, describe(leaf),
+		return fmt.Errorf("the certificate authority %.100q, which signed the certificate %s, is valid only from %s to %s", invalid.Cert.Subject.CommonName, describe(leaf),
 			stamp(invalid.Cert.NotBefore), stamp(invalid.Cert.NotAfter))
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
-		return fmt.Errorf("the certificate %s lacks a usage: clients need client auth, nodes and mirrors server auth too", describe(leaf))
+		return fmt.Errorf("the certificate %s lacks an extended key usage: clients need clientAuth; nodes and mirrors need serverAuth too", describe(leaf))
 	}
 	return fmt.Errorf("the certificate %s: %w", describe(leaf), err)
 }

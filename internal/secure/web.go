@@ -35,7 +35,7 @@ type webTransport struct{ dialer *Dialer }
 // RoundTrip implements http.RoundTripper.
 func (t webTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !IsPrivateURL(r.URL.String()) {
-		return nil, fmt.Errorf("%s is not reached over TLS", r.URL.Host)
+		return nil, fmt.Errorf("the request to %s was not sent, because it would not use TLS: use an https URL", r.URL.Host)
 	}
 	config, err := t.dialer.load()
 	if err != nil {

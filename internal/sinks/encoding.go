@@ -138,15 +138,15 @@ func ParseAvro(text string) (*schema.Schema, error) {
 // AvroColumns returns columns as a record of Avro has them: in its order, and with its types. It fails unless each field is one column.
 func AvroColumns(columns []FlatColumn, record *schema.Type) (fitted []FlatColumn, _ error) {
 	if record.Kind != schema.Record || len(record.Fields) != len(columns) {
-		return nil, fmt.Errorf("%s has %d fields for %d columns", record, len(record.Fields), len(columns))
+		return nil, fmt.Errorf("the Avro schema %s has %d fields, and the sink has %d columns: it must be a record with one field per column", record, len(record.Fields), len(columns))
 	}
 	for _, field := range record.Fields {
 		c, ok := lists.Find(columns, func(c FlatColumn) bool { return SchemaName(c.Name) == field.Name })
 		if !ok {
-			return nil, fmt.Errorf("the field %s is not a column", field.Name)
+			return nil, fmt.Errorf("the field %s of the Avro schema is not a column of the sink", field.Name)
 		}
 		if !c.fitAvro(field.Type) {
-			return nil, fmt.Errorf("the field %s is %s, and its column is %s", field.Name, field.Type, c)
+			return nil, fmt.Errorf("the field %s is %s, and its column is %s: the Avro schema must match the types of the sink's columns", field.Name, field.Type, c)
 		}
 		fitted = append(fitted, c)
 	}

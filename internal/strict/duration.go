@@ -22,7 +22,7 @@ func ParseDuration(s string) (int64, error) {
 	if before, after, ok := strings.Cut(s, "d"); ok {
 		n, err := strconv.ParseUint(before, 10, 32)
 		if err != nil {
-			return 0, fmt.Errorf("%q is no whole number of days", Shorten(before))
+			return 0, fmt.Errorf("%q is not a whole number of days", Shorten(before))
 		}
 		days, rest = int64(n), cmp.Or(after, "0")
 	}
@@ -35,7 +35,7 @@ func ParseDuration(s string) (int64, error) {
 	case d < 0:
 		return 0, fmt.Errorf("%q is negative", s)
 	case d%time.Millisecond != 0:
-		return 0, fmt.Errorf("%q is no whole number of milliseconds", s)
+		return 0, fmt.Errorf("%q is not a whole number of milliseconds", s)
 	case ms > maxDuration:
 		return 0, fmt.Errorf("%q is more than a hundred years", s)
 	}

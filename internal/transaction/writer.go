@@ -20,7 +20,7 @@ type Sink[T, C any] interface {
 }
 
 // ErrOrder says that a Writer was used before its Fence, or written to before its Resume.
-var ErrOrder = errors.New("the writer has not fenced its sink and read the cursor")
+var ErrOrder = errors.New("internal error: a sink writer was used before it had fenced earlier writers and read the sink's committed position")
 
 // Writer keeps a Sink to the protocol: Fence, Resume, and then any number of transactions. Every error closes it. The zero
 // value is closed. It is not safe for concurrent use.

@@ -333,7 +333,7 @@ printf 'name: visits\ntype: counter\n' > visits.yaml
 	logged(1, `method=TableService/Apply what="file_name=visits.yaml file=(27 bytes)" outcome=OK name=visits`)
 	x.refuses("WATERSHED_ACCESS=billing watershed table drop visits", "writer/billing has the role writer; TableService/Drop needs editor")
 	x.refuses("WATERSHED_ACCESS=authority watershed table list", "has neither token nor tls.crt")
-	x.refuses("watershed cert authority --out authority", "a new authority needs a folder of its own")
+	x.refuses("watershed cert authority --out authority", "in a directory of its own")
 	x.refuses("watershed token revoke bo --tokens tokens.yaml", "has no token with that name")
 
 	if _, err := x.try("script -qec true /dev/null"); err != nil {

@@ -228,18 +228,18 @@ func TestANodeWithBadFilesDoesNotStart(t *testing.T) {
 		must(t, secure.WriteFile(p.file(name), change(text)))
 	}
 	for want, spoil := range map[string]func(p *process){
-		"ended at":                  func(p *process) { p.issue(a, lasting(-9*day, -8*day)) },
-		"compare the clocks":        func(p *process) { p.issue(a, lasting(time.Hour, day)) },
-		"is of region a, not b":     func(p *process) { p.name.Region = "b" },
-		"is of name n, not m":       func(p *process) { p.name.Name = "m" },
-		"is of deployment d, not e": func(p *process) { p.name.Deployment = "e" },
-		"no such file":              func(p *process) { must(t, os.Remove(p.file("tls.key"))) },
-		"tls.crt is cut off":        func(p *process) { replace(p, "tls.crt", func(b []byte) []byte { return b[:len(b)/2] }) },
-		"ca.crt is cut off":         func(p *process) { replace(p, "ca.crt", func(b []byte) []byte { return append(b, b[:len(b)/2]...) }) },
-		"ca.crt holds no":           func(p *process) { replace(p, "ca.crt", func([]byte) []byte { return nil }) },
-		"not among the authorities": func(p *process) { replace(p, "ca.crt", func([]byte) []byte { return newAuthority(t).PEM() }) },
-		"tls.key is not the key of": func(p *process) { must(t, os.Rename(prepare(t, a, "a", good).file("tls.key"), p.file("tls.key"))) },
-		"tokens.yaml:1:":            func(p *process) { replace(p, "tokens.yaml", func([]byte) []byte { return []byte("tokens: 7") }) },
+		"expired at":                        func(p *process) { p.issue(a, lasting(-9*day, -8*day)) },
+		"compare the clocks":                func(p *process) { p.issue(a, lasting(time.Hour, day)) },
+		"issued for region a, not b":        func(p *process) { p.name.Region = "b" },
+		"issued for name n, not m":          func(p *process) { p.name.Name = "m" },
+		"issued for deployment d, not e":    func(p *process) { p.name.Deployment = "e" },
+		"no such file":                      func(p *process) { must(t, os.Remove(p.file("tls.key"))) },
+		"tls.crt is truncated":              func(p *process) { replace(p, "tls.crt", func(b []byte) []byte { return b[:len(b)/2] }) },
+		"ca.crt is truncated":               func(p *process) { replace(p, "ca.crt", func(b []byte) []byte { return append(b, b[:len(b)/2]...) }) },
+		"ca.crt contains no":                func(p *process) { replace(p, "ca.crt", func([]byte) []byte { return nil }) },
+		"not among the authorities":         func(p *process) { replace(p, "ca.crt", func([]byte) []byte { return newAuthority(t).PEM() }) },
+		"tls.key is not the private key of": func(p *process) { must(t, os.Rename(prepare(t, a, "a", good).file("tls.key"), p.file("tls.key"))) },
+		"tokens.yaml:1:":                    func(p *process) { replace(p, "tokens.yaml", func([]byte) []byte { return []byte("tokens: 7") }) },
 	} {
 		p := prepare(t, a, "a", good)
 		spoil(p)
@@ -261,7 +261,7 @@ func TestBadFilesLeaveTheOldOnesInForce(t *testing.T) {
 	p.start()
 	must(t, os.Truncate(p.file("tls.crt"), 100))
 	must(t, os.Truncate(p.file("tokens.yaml"), 40))
-	p.logs("the old ones stay in force", "tls.crt is cut off")
+	p.logs("the old ones stay in force", "tls.crt is truncated")
 	p.logs("the old one stays in force", "tokens.yaml:")
 	must(t, p.with(folder).list())
 	if !p.id.Broken() || !p.tokens.Broken() {
@@ -284,12 +284,12 @@ func TestAnExpiredNodeCertificateIsWarnedOfAndThenRefused(t *testing.T) {
 	must(t, standing.list())
 	a.logs("another node's certificate has ended", "d/b/node/n")
 	b.logs("the own certificate has ended")
-	must(t, says(b.with(folder).list(), "ended at"))
+	must(t, says(b.with(folder).list(), "expired at"))
 
 	a.ahead.Store(int64(13 * time.Hour))
-	must(t, says(b.to(a).list(), "ended at"))
-	a.logs("a connection was refused", "d/b/node/n", "ended at")
-	b.logs("a connection was refused", "the other end refuses this one", "ended at")
+	must(t, says(b.to(a).list(), "expired at"))
+	a.logs("a connection was refused", "d/b/node/n", "expired at")
+	b.logs("a connection was refused", "the peer rejected this", "expired at")
 	a.token(authority, "bo", day) // has what stands judged again
 	a.logs("a new file of tokens is in force")
 	must(t, standing.list())
@@ -323,7 +323,7 @@ func TestRemovingAnAuthorityEarlyLocksOutPeersUntilTheyAreReissued(t *testing.T)
 	a.logs("closed a connection", "not among the authorities")
 	eventually(t, func() error { return says(standing.list(), "not among the authorities") })
 	a.logs("a connection was refused", "d/b/node/n", "not among the authorities")
-	b.logs("a connection was refused", "the other end refuses this one", "not among the authorities")
+	b.logs("a connection was refused", "the peer rejected this", "not among the authorities")
 	b.issue(next, lasting(-day, day))
 	eventually(t, standing.list)
 }
@@ -332,9 +332,9 @@ func TestANodeOfAnotherRegionThanTheOneDialedIsRefused(t *testing.T) {
 	t.Parallel()
 	authority := newAuthority(t)
 	a, b := start(t, authority, "a"), start(t, authority, "b")
-	must(t, says(a.reached(b.DialOptions("c")).list(), "is of region a, not c"))
-	a.logs("a connection was refused", "is of region a, not c")
-	b.logs("a connection was refused", "is of region a, not c")
+	must(t, says(a.reached(b.DialOptions("c")).list(), "issued for region a, not c"))
+	a.logs("a connection was refused", "issued for region a, not c")
+	b.logs("a connection was refused", "issued for region a, not c")
 }
 
 func TestARemovedRegionIsOnlyToldSo(t *testing.T) {
@@ -389,7 +389,7 @@ func TestCertificatesOfPeopleEndAndAreRefused(t *testing.T) {
 	firstEnds, secondEnds := first.watch(), second.watch()
 	p.ahead.Store(int64(2 * time.Hour))
 	firstEnds()
-	eventually(t, func() error { return says(first.list(), "ended at") })
+	eventually(t, func() error { return says(first.list(), "expired at") })
 	must(t, second.list())
 	must(t, secure.WriteFile(p.file("tokens.yaml"), []byte("refused: ['"+strings.ToUpper(secure.Fingerprint(cert))+"']\n")))
 	secondEnds()
@@ -406,7 +406,7 @@ func TestAClientGivesItsTokenToNodesAlone(t *testing.T) {
 	mirror.name = ana
 	_, err := authority.Issue(mirror.dir, ana, []string{"localhost"}, lasting(-day, day))
 	must(t, err)
-	must(t, says(mirror.start().with(folder).list(), "is of role reader, not node"))
+	must(t, says(mirror.start().with(folder).list(), "issued for role reader, not node"))
 	must(t, says(start(t, newAuthority(t), "a").with(folder).list(), "not among the authorities"))
 	for nodes, want := range map[string]bool{"d/": true, "d/a/node/n": true, "e/": false, "d/a/node": false} {
 		must(t, secure.WriteFile(filepath.Join(folder, secure.NodesFile), []byte("spiffe://example.org/watershed/"+nodes+"\n")))

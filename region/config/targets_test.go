@@ -17,7 +17,7 @@ func TestSinkTargetsAreParsedAndInlineCredentialsRefused(t *testing.T) {
 		"files:lake=s3://b/p?region=r":      "{lake map[url:s3://b/p?region=r]}",
 		"webhook:other=https://h/p":         "{other map[url:https://h/p]}",
 		"postgres:db=postgres://u:hush@h/d": "its dsn is not the name of a secret",
-		"files:lake=s3://key:hush@b/p":      "credentials do not belong",
+		"files:lake=s3://key:hush@b/p":      "must not contain credentials",
 		"files:lake=gs://b":                 "its url is not a directory",
 		"webhook:other=https://u:hush@h/p":  "without a password",
 		"webhook:other=ftp://h/hush":        "its url is neither",
