@@ -23,9 +23,9 @@ func (s Secret) Validate() error {
 	case s == "":
 		return errors.New("is missing: want a reference to a secret, env:NAME or file:PATH")
 	case !ok || (scheme != "env" && scheme != "file"):
-		return errors.New("must be the name of a secret, env:NAME or file:PATH, not the secret itself")
+		return errors.New("must be a reference to a secret (env:NAME or file:PATH), not the secret itself")
 	case name == "":
-		return fmt.Errorf("has no name after the scheme %s", scheme)
+		return fmt.Errorf("is an incomplete secret reference: nothing follows the scheme %s; want env:NAME or file:PATH", scheme)
 	}
 	return nil
 }

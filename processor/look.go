@@ -258,7 +258,7 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	return v
 }
 
-var errNoCondition = errors.New("where is neither true nor false")
+var errNoCondition = errors.New("the where condition does not evaluate to a boolean")
 
 // where reports whether the looker's row passes the input's not_null and where. Null does not pass. An error makes the record invalid.
 func (k *looker) where() (passes bool, err error) {
@@ -324,7 +324,7 @@ func (k *looker) eventTime() (int64, error) {
 	switch {
 	case err == nil:
 	case k.row.States[f] == decode.Unusable:
-		err = fmt.Errorf("the time field %s holds %s", k.input.Fields[f].Name, k.row.Values[f].Text())
+		err = fmt.Errorf("the time field %s has the invalid value %s", k.input.Fields[f].Name, k.row.Values[f].Text())
 	default:
 		err = &TimeError{k.input.Fields[f].Name, v.Clone(), k.input.Time.Form()}
 	}

@@ -60,7 +60,7 @@ func TestFieldsComeFromKeysHeadersAndWrappedValues(t *testing.T) {
 		{"key_fields: {v: $key}, columns: {v: int}", "123", `{}`, "0 123"},
 		{"key_fields: {v: a.id}, columns: {v: {array: int}}", `{"a":{"id":[5]}}`, `{"v":1}`, "0 [5]"},
 		{"key_fields: {v: id}", `{}`, `{"v":1}`, "0 1"},
-		{"key_fields: {v: id}", `id`, `{}`, "invalid the record's key"},
+		{"key_fields: {v: id}", `id`, `{}`, "invalid decode the record's key"},
 		{"key_fields: {v: id}, framing: confluent", header + `{"id":5}`, header + `{}`, "0 5"},
 		{"framing: confluent, columns: {v: {array: int}}", "", header + `{"v":[1]}`, "0 [1]"},
 		{"whole: v", "", `no JSON`, `0 "no JSON"`},

@@ -51,7 +51,7 @@ func (n *notes) schema(in *plan.Input, text []byte) notedSchema {
 		s.root, _, err = parsed.Root("")
 	}
 	if err != nil {
-		s.err = fmt.Errorf("its schema in Pulsar can't be read: %w", err)
+		s.err = fmt.Errorf("the record's schema in Pulsar can't be read: %w", err)
 	} else if own := in.Encoding.Type; own != nil {
 		s.foreign = own.Written() != s.root.Written()
 	}

@@ -202,7 +202,7 @@ func TestATableFollowsDebeziumsChangesInEveryFormat(t *testing.T) {
 				of("d", `{"id":2,"n":null}`, `null`), log.Record{},
 				of("c", `null`, `{"id":3,"n":1}`), of("u", `{"id":3,"n":1}`, `{"id":4,"n":2}`), of("u", `{"id":4,"n":2}`, `{"id":4,"n":3}`),
 				of("t", `null`, `null`), of("m", `null`, `null`),
-			).want("0=7 1=130 2=- 3=- 4=3", "filtered", "invalid the table is truncated", "filtered")
+			).want("0=7 1=130 2=- 3=- 4=3", "filtered", "invalid the source table was truncated", "filtered")
 		})
 	}
 }
@@ -283,7 +283,7 @@ func TestAnUpsertNamesItsRowByTheRecordsKey(t *testing.T) {
 	v := &versions{t: t, job: tableOf(t, "format: json, envelope: upsert, where: 'id < 9', key: [id]")}
 	v.read("a", upsert(`{"id":1}`, `{"n":1}`), upsert(`{"id":1}`, `{"id":7,"n":2}`), upsert(`{"id":2}`, `{"n":1}`), upsert(`{"id":2}`, ""),
 		upsert(`{"schema":{},"payload":{"id":3}}`, `{"n":3}`), upsert("", `{"id":4,"n":4}`), upsert(`five`, `{"n":5}`), upsert("", ""),
-	).want("1=2 2=- 3=3 4=4", "invalid the record's key", "invalid the field id of the key is absent")
+	).want("1=2 2=- 3=3 4=4", "invalid decode the record's key", "invalid the field id of the key is absent")
 
 	v = &versions{t: t, job: tableOf(t, "format: json, envelope: upsert, key: {id: $key}")}
 	v.read("a", upsert("x", `{"n":1}`), upsert("y", `{"n":2}`), upsert("x", "")).want(`"x"=- "y"=2`)

@@ -123,7 +123,7 @@ func keyError(err error) error {
 	if errors.Is(err, decode.ErrNotLookedUp) {
 		return err
 	}
-	return fmt.Errorf("the record's key (see key_format): %w", err)
+	return fmt.Errorf("decode the record's key (check key_format): %w", err)
 }
 
 // complete reports whether a row has a value for each of the key's fields.

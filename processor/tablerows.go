@@ -35,10 +35,10 @@ const maxRevision = 1<<61 - 1
 const epochBits = 48
 
 var (
-	errSweep      = errors.New("the record is a sweep, and a row that it voids stays until it is retracted: a replay of this job follows sweeps")
-	errNoRevision = errors.New("the record has no revision, as a job's rows have")
-	errNoEpoch    = errors.New("the record's epoch is no whole number")
-	errNoRowKey   = errors.New("the record has no key, as a job's rows have")
+	errSweep      = errors.New("the record is a sweep (a marker that voids older rows), which this job ignores, so those rows stay until they are retracted: replay the job to apply sweeps")
+	errNoRevision = errors.New("the record has no revision field, so it is not a row from a job's sink")
+	errNoEpoch    = errors.New("the record's epoch field is not an integer")
+	errNoRowKey   = errors.New("the record has no key, so it is not a row from a job's sink")
 )
 
 // seeRank finds the identity and the rank of another job's row, and reports whether it is retracted.

@@ -305,7 +305,7 @@ func (v *view) unwrap(value []byte) error {
 	op := first.row.Values[first.ops[wrapped]]
 	v.op = op.Text()
 	if op.Kind() != crdt.KindText {
-		return errors.New("the record has no op, as Debezium's envelope has")
+		return errors.New("the record has no op field, so it is not a Debezium change event")
 	}
 	switch v.op {
 	case "c", "r", "u":
@@ -316,7 +316,7 @@ func (v *view) unwrap(value []byte) error {
 	case "t", "m": // a truncate, a message
 		return errNoRow
 	default:
-		return fmt.Errorf("the envelope's op is %.20q: want c, r, u, d, t or m", op.Text())
+		return fmt.Errorf("the Debezium envelope's op is %.20q: want c, r, u, d, t or m", op.Text())
 	}
 	if s := v.sides[wrapped][before]; s != first {
 		return v.read(s, value)

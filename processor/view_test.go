@@ -107,7 +107,7 @@ func TestDebeziumEnvelopesAreUnwrappedWithOrWithoutDeletes(t *testing.T) {
 		{`{"schema":{},"payload":{"op":"d","before":{"n":4},"ts_ms":5}}`, "filtered", "5 8"},
 		{`{"op":"t","ts_ms":5}`, "filtered", "filtered"},
 		{"", "filtered", "filtered"},
-		{`{"n":1,"ts_ms":5}`, "invalid the record has no op, as Debezium's envelope has", "invalid the record has no op, as Debezium's envelope has"},
+		{`{"n":1,"ts_ms":5}`, "invalid the record has no op field, so it is not a Debezium change event", "invalid the record has no op field, so it is not a Debezium change event"},
 	} {
 		r := log.Record{Value: append([]byte(nil), c[0]...)}
 		if one, two := seen(t, plain, r), seen(t, deletes, r); one != c[1] || two != c[2] {

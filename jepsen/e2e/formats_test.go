@@ -88,7 +88,7 @@ func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 		page.file("new.jsonl", `{"placed":"2024-03-05T10:30:00Z","country":"DE","total":`+c[1]+`}`)
 		shell(t, page.dir, page.env, "watershed produce orders new.jsonl --schema new.avsc --schema-registry $REGISTRY --data try")
 	}
-	if aside := fmt.Sprintf("%s", firstRecord(t, d.deployment, "orders-invalid").Headers); !strings.Contains(aside, "field total is string, and in the job's schema double") {
+	if aside := fmt.Sprintf("%s", firstRecord(t, d.deployment, "orders-invalid").Headers); !strings.Contains(aside, "field total has the type string, but the job's schema expects double") {
 		t.Errorf("the invalid record has the headers %s", aside)
 	}
 	runbook := readProcedure(t, "runbook.md", "Records are invalid", map[string]string{"E": d.Regions[east].GRPC[0], "NAME": "revenue"})

@@ -73,7 +73,7 @@ func Read(v *watershedv1.Value) (crdt.Value, error) {
 		return crdt.Int(k.Int), nil
 	case *watershedv1.Value_Float:
 		if math.IsNaN(k.Float) || math.IsInf(k.Float, 0) {
-			return crdt.Null(), fmt.Errorf("%v is not a valid value", k.Float)
+			return crdt.Null(), fmt.Errorf("the float %v is not a valid value: want a finite number", k.Float)
 		}
 		return crdt.Float(k.Float), nil
 	case *watershedv1.Value_Text:
@@ -98,7 +98,7 @@ func readList(list *watershedv1.List) (crdt.Value, error) {
 			return crdt.Null(), fmt.Errorf("a list can't hold %.20s, an integer beyond 64 bits", v.Text())
 		}
 		if list.GetObject() && i%2 == 0 && (v.Kind() != crdt.KindText || i == len(items)-1) {
-			return crdt.Null(), errors.New("the items of an object must be names and their values in turn")
+			return crdt.Null(), errors.New("the items of an object must alternate between field names and values")
 		}
 		items[i] = v
 	}

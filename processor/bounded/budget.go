@@ -22,7 +22,7 @@ var ErrMemory = errors.New("not enough memory")
 var ErrTempDir = spill.ErrDisk
 
 // errFull says that the heap is full. Whoever knows with what turns it into ErrMemory, or finds a way that takes less.
-var errFull = errors.New("the heap is full")
+var errFull = errors.New("the run has reached its memory limit")
 
 const (
 	// heapShares is into how many shares the heap is divided. A store takes one, and so do all batches, and the largest cell. Each is
@@ -121,7 +121,7 @@ func (r *Run) explain(stage *job.Job, err error) error {
 	case !errors.Is(err, errFull):
 		return err
 	case stage.Needs().Processor:
-		return fmt.Errorf("%w: a fold keeps the states and timers of all its keys in memory, and about %d events", ErrMemory, stepEvents)
+		return fmt.Errorf("%w: a fold (stateful UDF) keeps the state and timers of all its keys in memory, along with about %d events", ErrMemory, stepEvents)
 	}
 	return fmt.Errorf("%w: %sthe records that are being read, or the open windows of a single key, exceed the limit", ErrMemory, where)
 }

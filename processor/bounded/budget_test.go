@@ -176,7 +176,7 @@ func TestTheRowsOfAFoldAreSpilledAndItsStatesRefused(t *testing.T) {
 	if got, files, err := folded(8000, false); !reflect.DeepEqual(got, want) || files <= 0 || err != nil {
 		t.Errorf("%d other rows from %d files, %v", len(got), files, err)
 	}
-	if _, _, err := folded(8000, true); !errors.Is(err, ErrMemory) || !strings.Contains(err.Error(), "the states and timers") {
+	if _, _, err := folded(8000, true); !errors.Is(err, ErrMemory) || !strings.Contains(err.Error(), "the state and timers") {
 		t.Errorf("with a full heap: %v", err)
 	}
 }

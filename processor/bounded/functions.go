@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoFunctions is returned for a job with process where Config.Functions is missing.
-var ErrNoFunctions = errors.New("the job calls a function, and no processor is given")
+var ErrNoFunctions = errors.New("the job calls a user-defined function (UDF), but no UDF server (processor) is configured")
 
 func checkFunctions(cfg *Config) error {
 	for _, in := range cfg.Job.Sources() {

@@ -49,7 +49,7 @@ func (m *Memory) Apply(a *crdt.Advance) error {
 			own = crdt.FirstPoint(r.Source, 0)
 		}
 		if own.Mark() != r.From {
-			return fmt.Errorf("advance of %s from offset %d to a shard at %d", r.Source, r.From.Offset, own.Offset)
+			return fmt.Errorf("internal error: a batch of partition %s starts at offset %d, which does not match the shard's position at offset %d", r.Source, r.From.Offset, own.Offset)
 		}
 	}
 	for _, r := range a.Ranges {

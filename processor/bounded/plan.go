@@ -42,7 +42,7 @@ func ParseInput(s string) (Input, error) {
 		}
 	}
 	if in.Topic == "" || len(in.Topic) > crdt.MaxTopic {
-		return Input{}, fmt.Errorf("input %q: a topic has 1 to %d bytes", s, crdt.MaxTopic)
+		return Input{}, fmt.Errorf("input %q: the topic name must have 1 to %d bytes", s, crdt.MaxTopic)
 	}
 	return in, nil
 }
@@ -83,7 +83,7 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 				continue
 			}
 			if f := sources[i].Format; p.format != 0 && p.format != f {
-				return nil, fmt.Errorf("%w: topic %s is %s in one source and %s in another", ErrInputs, in.Topic, p.format, f)
+				return nil, fmt.Errorf("%w: topic %s has the format %s in one source and %s in another", ErrInputs, in.Topic, p.format, f)
 			}
 			if p.sources != nil && !sources[p.sources[0].Input].CSV.Equal(&sources[i].CSV) {
 				return nil, fmt.Errorf("%w: topic %s has two sources with different csv options", ErrInputs, in.Topic)

@@ -129,7 +129,7 @@ func (t *partitionFolder) readAll(ctx context.Context, f File, least int, size c
 }
 
 // errEnd follows a file's last chunk.
-var errEnd = errors.New("the file has ended")
+var errEnd = errors.New("end of the input file")
 
 // work is one goroutine of the pool.
 func (c *readerPool) work(ctx context.Context) {

@@ -295,7 +295,7 @@ func (r *Run) Rows(emit func(*job.Row) error) error { return r.RowsContext(conte
 // RowsContext is Rows, and fails when ctx ends between two rows of an earlier stage. emit gets none of those, so it can't stop them.
 func (r *Run) RowsContext(ctx context.Context, emit func(*job.Row) error) error {
 	if r.cfg.Job.Needs().Processor {
-		return errors.New("a function makes this job's rows: call Fold instead of Rows")
+		return errors.New("internal error: Rows was called for a job whose rows come from a stateful UDF; call Fold instead")
 	}
 	slots, err := r.fill(ctx)
 	if err != nil {

@@ -157,7 +157,7 @@ sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`)
 		"[][2]",
 		`2 invalid in stage pairs: k="a" in the window that ends at 1970-01-01T00:00:01Z: select.v: `,
 		`1 invalid in the last stage: k="d", row="`,
-		`1 crowded in stage pairs: k="hot" in the window that ends at 1970-01-01T00:00:01Z: the key has more than a million pairs`,
+		`1 crowded in stage pairs: k="hot" in the window that ends at 1970-01-01T00:00:01Z: the join key has more than a million matches`,
 	} {
 		if len(got) != 4 || !strings.HasPrefix(got[i], want) {
 			t.Fatalf("line %d does not begin with %s:\n%s", i, want, strings.Join(got, "\n"))

@@ -25,7 +25,7 @@ import (
 const maxKept = 256 << 20
 
 // ErrUnknown is wrapped by the error for an id that the registry says it does not have.
-var ErrUnknown = errors.New("has no such id")
+var ErrUnknown = errors.New("has no schema with this id")
 
 // Catalog is one schema registry, with what was looked up in it. It is safe for concurrent use.
 type Catalog struct {
@@ -97,7 +97,7 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 		return nil
 	}
 	if c.mu.bytes+size > maxKept {
-		return fmt.Errorf("the schemas that records have named in %s take more than %d bytes", c.name, maxKept)
+		return fmt.Errorf("the schemas fetched from %s exceed the schema cache's limit of %d bytes", c.name, maxKept)
 	}
 	c.mu.known[id], c.mu.bytes = r, c.mu.bytes+size
 	return nil
@@ -125,7 +125,7 @@ func (c *Catalog) fetch(ctx context.Context, id int32) (r schema.Registered, siz
 	// Another build may read what this one can't, so this decides nothing either.
 	r.Schema, err = schema.Parse(format, files)
 	if err != nil {
-		return r, 0, fmt.Errorf("what %s tells is no schema of %s: %.300s", c.name, format, err)
+		return r, 0, fmt.Errorf("%s returned a schema that is not valid %s: %.300s", c.name, format, err)
 	}
 	for _, f := range files {
 		size += len(f.Text)
@@ -140,12 +140,12 @@ func (c *Catalog) withReferences(ctx context.Context, files []schema.File, name 
 			continue
 		}
 		if seen[ref] = true; len(seen) >= schema.MaxReferences {
-			return nil, fmt.Errorf("in %s it refers to %d schemas or more", c.name, schema.MaxReferences)
+			return nil, fmt.Errorf("the schema in %s references too many other schemas (%d or more)", c.name, schema.MaxReferences)
 		}
 		// A soft-deleted version is still part of the schemas that refer to it.
 		other, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
 		if err != nil {
-			return nil, fmt.Errorf("it refers to version %d of %.100q, and %w", ref.Version, ref.Subject, c.failed(err))
+			return nil, fmt.Errorf("fetch version %d of subject %.100q, which the schema references: %w", ref.Version, ref.Subject, c.failed(err))
 		}
 		if files, err = c.withReferences(ctx, files, ref.Name, other.Schema, seen); err != nil {
 			return nil, err
@@ -160,7 +160,7 @@ func (c *Catalog) withReferences(ctx context.Context, files []schema.File, name 
 // Register returns the id of a schema in a subject, and adds it there if it is new. The schema must not refer to other files.
 func (c *Catalog) Register(ctx context.Context, subject string, s *schema.Schema) (int32, error) {
 	if len(s.Files) > 1 {
-		return 0, fmt.Errorf("%s refers to other files: register it with the registry's own tools", s.Files[len(s.Files)-1].Name)
+		return 0, fmt.Errorf("schema %s imports other files, so it can't be registered automatically: register it with the registry's own tools", s.Files[len(s.Files)-1].Name)
 	}
 	if known := c.RegisteredID(subject, s); known != 0 { // so rows go on while the registry is down
 		return known, nil
@@ -211,7 +211,7 @@ func textOf(s *schema.Schema) sr.Schema {
 }
 
 // ErrIncompatible is wrapped by the error for a schema that is incompatible with the subject's earlier ones.
-var ErrIncompatible = errors.New("the schema does not fit its earlier versions")
+var ErrIncompatible = errors.New("the schema is incompatible with earlier versions in the schema registry")
 
 func (c *Catalog) failed(err error) error {
 	if answer := new(sr.ResponseError); errors.As(err, &answer) {
@@ -224,7 +224,7 @@ func (c *Catalog) failed(err error) error {
 	if inner := new(url.Error); errors.As(err, &inner) {
 		err = inner.Err // what is around it only repeats the address
 	}
-	return fmt.Errorf("%s does not answer: %w", c.name, err)
+	return fmt.Errorf("%s does not respond: %w", c.name, err)
 }
 
 // ErrDenied says that the registry knows this client, and refuses its request.

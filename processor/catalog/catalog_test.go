@@ -34,12 +34,12 @@ func TestOnlyASchemaIsAnAnswer(t *testing.T) {
 		status     int
 		body, want string
 	}{
-		{404, `{"error_code":40403,"message":"Schema not found"}`, "has no such id"},
+		{404, `{"error_code":40403,"message":"Schema not found"}`, "has no schema with this id"},
 		{404, `<html>no such page</html>`, `answers 404 "<html>`},
 		{503, ``, "answers 503"},
 		{302, ``, "answers 302"},
-		{200, `<html>`, "does not answer"},
-		{200, `{}`, "is no schema of avro"},
+		{200, `<html>`, "does not respond"},
+		{200, `{}`, "is not valid avro"},
 		{200, `{"schema":"` + strings.Repeat(" ", 9<<20) + `"}`, "too large"},
 		{200, `{"schema":"\"int\""}`, ""},
 	}

@@ -41,9 +41,9 @@ func (c Config) Validate() error {
 	case u.User != nil:
 		return errors.New("the address of the schema registry contains a user: give user and password as separate settings")
 	case c.Token != "" && (c.User != "" || c.Password != ""):
-		return errors.New("the schema registry has a token and a user or password: want one of both")
+		return errors.New("the schema registry has both a token and a user or password: configure only one of them")
 	case c.Client != nil && (c.Token != "" || c.User != ""):
-		return errors.New("the schema registry has an OAuth client, and a token or a user: want one of them")
+		return errors.New("the schema registry has both an OAuth client and a token or user: configure only one of them")
 	case c.TLS != nil && u.Scheme != "https":
 		return errors.New("the schema registry has TLS settings, but its address is not https")
 	case c.Password != "" && c.User == "":

@@ -40,7 +40,7 @@ func (t *trial) ask(ctx context.Context, f *processorv1.Function, batches ...[]r
 		return nil, err
 	}
 	if len(responses) != len(requests) {
-		return nil, fmt.Errorf("%d answers to %d batches", len(responses), len(requests))
+		return nil, fmt.Errorf("the UDF server sent %d responses to %d batches; want one per batch", len(responses), len(requests))
 	}
 	var out []answer
 	for i, response := range responses {
@@ -103,7 +103,7 @@ func oneByOne(ctx context.Context, t *trial, f *processorv1.Function) (string, e
 	}
 	for i := range all {
 		if !alone[i].same(together[i]) {
-			return "", fmt.Errorf("%s gave %v in a batch and %v alone: a function must depend on nothing but its record", brief(all[i]), together[i], alone[i])
+			return "", fmt.Errorf("record %s returned %v in a batch and %v alone: a function must depend on nothing but its record", brief(all[i]), together[i], alone[i])
 		}
 	}
 	return "", nil
@@ -116,7 +116,7 @@ func largeBatches(ctx context.Context, t *trial, f *processorv1.Function) (strin
 	first, second := records(f, 8_000)[:4_000], records(f, 8_000)[4_000:]
 	got, err := t.ask(ctx, f, append(batches(f, first, 4_000), batches(f, second, 4_000)...)...)
 	if err == nil && len(got) != 8_000 {
-		err = fmt.Errorf("%d records were answered of 8,000", len(got))
+		err = fmt.Errorf("the UDF server returned results for %d of 8,000 records", len(got))
 	}
 	return "", err
 }
@@ -132,10 +132,10 @@ func (t *trial) refusal(ctx context.Context, f *processorv1.Function, want codes
 	spoil(bad)
 	got, err := p.exchange(ctx, bad)
 	if status.Code(err) != want {
-		return fmt.Errorf("%d answers and the status %v; want none and %v", len(got), status.Code(err), want)
+		return fmt.Errorf("an invalid request got %d responses and the status %v; want none and %v", len(got), status.Code(err), want)
 	}
 	if _, err := p.exchange(ctx, good); err != nil {
-		return fmt.Errorf("after it, a good request: %w", err)
+		return fmt.Errorf("a valid request failed after an invalid one: %w", err)
 	}
 	return nil
 }

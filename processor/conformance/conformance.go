@@ -37,7 +37,7 @@ func Run(ctx context.Context, command []string, tell func(Result)) error {
 	defer t.stop()
 	failed := 0
 	check := func(function, name string, run func(context.Context) (string, error)) {
-		ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("nothing came back for %v", patience))
+		ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("the UDF server did not respond for %v", patience))
 		defer cancel()
 		note, err := run(ctx)
 		if err != nil {
@@ -48,7 +48,7 @@ func Run(ctx context.Context, command []string, tell func(Result)) error {
 	}
 	check("", "it describes its functions", t.describe)
 	if failed > 0 {
-		return errors.New("the processor does not list its functions")
+		return errors.New("the UDF server does not list its functions, so no other check can run")
 	}
 	for _, f := range t.described.Functions {
 		for _, c := range checks {
@@ -120,22 +120,22 @@ func (t *trial) describe(ctx context.Context) (string, error) {
 	d := t.described
 	all := slices.Concat(d.Functions, d.Folds)
 	if d.Name == "" || len(all) == 0 {
-		return "", fmt.Errorf("it calls itself %q and has %d functions", d.Name, len(all))
+		return "", fmt.Errorf("the UDF server reports the name %q and %d functions; want a name and at least one function", d.Name, len(all))
 	}
 	seen := make(map[string]bool)
 	for _, f := range all {
 		switch {
 		case f.Name == "" || seen[f.Name]:
-			return "", fmt.Errorf("a function without a name, or two of the name %q", f.Name)
+			return "", fmt.Errorf("the UDF server lists a function with an empty or duplicate name: %q", f.Name)
 		case f.Version == 0 || f.Version > 65535:
-			return "", fmt.Errorf("%s has version %d; want 1 to 65535", f.Name, f.Version)
+			return "", fmt.Errorf("function %s has version %d; want 1 to 65535", f.Name, f.Version)
 		case len(f.Takes) == 0 || len(f.Gives) == 0:
-			return "", fmt.Errorf("%s takes %d fields and gives %d; want at least one of each", f.Name, len(f.Takes), len(f.Gives))
+			return "", fmt.Errorf("function %s has %d input fields and %d output fields; want at least one of each", f.Name, len(f.Takes), len(f.Gives))
 		}
 		seen[f.Name] = true
 		for _, field := range append(f.Takes[:len(f.Takes):len(f.Takes)], f.Gives...) {
 			if _, known := types[field.Type]; !known || field.Name == "" {
-				return "", fmt.Errorf("%s has the field %q of type %v", f.Name, field.Name, field.Type)
+				return "", fmt.Errorf("function %s declares the field %q of type %v; want a name and a supported type", f.Name, field.Name, field.Type)
 			}
 		}
 	}
@@ -149,7 +149,7 @@ func (t *trial) endOfInput(ctx context.Context) (string, error) {
 	}
 	p.input.Close()
 	if clock.Await(ctx, p.ended) != nil {
-		return "", errors.New("it keeps running after the node that started it is gone")
+		return "", errors.New("the UDF server keeps running after its standard input is closed; it must exit when the node that started it is gone")
 	}
 	return "", nil
 }

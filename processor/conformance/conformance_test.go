@@ -41,7 +41,7 @@ func TestAProgramThatDoesNotServeFailsWithItsStatusAndOutput(t *testing.T) {
 	err := conformance.Run(context.Background(), []string{"sh", "-c", "echo no such module; exit 3"}, func(r conformance.Result) {
 		failed = append(failed, r.Err.Error())
 	})
-	if err == nil || len(failed) != 1 || !strings.Contains(failed[0], "it does not serve") || !strings.Contains(failed[0], "exit status 3") ||
+	if err == nil || len(failed) != 1 || !strings.Contains(failed[0], "exited before it served a request") || !strings.Contains(failed[0], "exit status 3") ||
 		!strings.Contains(failed[0], "no such module") {
 		t.Errorf("%v: %q", err, failed)
 	}

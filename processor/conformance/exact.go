@@ -39,7 +39,7 @@ func (t *trial) function(name string) (*processorv1.Function, error) {
 			return f, nil
 		}
 	}
-	return nil, errors.New("there is no such function")
+	return nil, errors.New("the UDF server lacks the test function that this check calls")
 }
 
 // expect calls a function and compares each record's result.
@@ -101,14 +101,14 @@ func ends(on, named string) func(context.Context, *trial) error {
 		select {
 		case <-t.process.ended:
 		case <-ctx.Done():
-			return errors.New("the process goes on")
+			return errors.New("the UDF server is still running; want it to exit with status 75")
 		}
 		if status := t.process.cmd.ProcessState.ExitCode(); status != 75 {
-			return fmt.Errorf("the exit status is %d; want 75, which keeps pipes and folds from skipping the record", status)
+			return fmt.Errorf("the UDF server's exit status is %d; want 75, which keeps pipes and folds from skipping the record", status)
 		}
 		said := strings.TrimSpace(t.process.output.String())
 		if last := said[strings.LastIndex(said, "\n")+1:]; !strings.Contains(strings.ToLower(last), named) {
-			return fmt.Errorf("its last line does not name the error: %s", last)
+			return fmt.Errorf("the last line of the UDF server's output does not name the error: %s", last)
 		}
 		return nil
 	}
@@ -130,7 +130,7 @@ func certain(ctx context.Context, t *trial) error {
 		return errors.Join(errors.New("no answer"), err)
 	}
 	if x := responses[0].Refusals; len(x) != 3 || x[0].Certain || !x[1].Certain || !x[2].Certain {
-		return fmt.Errorf("the refusals are %v; want three, all but the first certain", x)
+		return fmt.Errorf("the UDF server rejected these records: %v; want three rejections, all but the first marked certain", x)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func noEnd(ctx context.Context, t *trial) error {
 	}
 	for !strings.Contains(p.printed(), "begun") {
 		if !clock.Sleep(ctx, 10*time.Millisecond) || p.over() {
-			return errors.New("the function did not begin")
+			return errors.New("the test function did not print that it has begun")
 		}
 	}
 	_, err = t.endOfInput(ctx)

@@ -38,11 +38,11 @@ func (t *trial) fold(ctx context.Context, r *processorv1.FoldRequest) (*processo
 	rows := 0
 	for i, k := range response.Keys {
 		if rows += int(k.Rows); i >= len(r.Keys) || k.Events > r.Keys[i].Events {
-			return nil, errors.New("it answers for more keys or events than it was given")
+			return nil, errors.New("the fold's response covers more keys or events than the request had")
 		}
 	}
 	if len(response.Keys) == 0 || len(response.Times.GetInts()) != rows {
-		return nil, fmt.Errorf("%d keys with %d rows, and %d times", len(response.Keys), rows, len(response.Times.GetInts()))
+		return nil, fmt.Errorf("the fold's response has %d keys, %d rows and %d row timestamps; want at least one key, and one timestamp per row", len(response.Keys), rows, len(response.Times.GetInts()))
 	}
 	return response, nil
 }
@@ -80,10 +80,10 @@ func (t *trial) refusedFold(ctx context.Context, f *processorv1.Function, want c
 	bad := proto.Clone(good).(*processorv1.FoldRequest)
 	spoil(bad)
 	if _, err := t.fold(ctx, bad); status.Code(err) != want {
-		return fmt.Errorf("the status %v; want %v", status.Code(err), want)
+		return fmt.Errorf("an invalid fold request got the status %v; want %v", status.Code(err), want)
 	}
 	if _, err := t.fold(ctx, good); err != nil {
-		return fmt.Errorf("after it, a good request: %w", err)
+		return fmt.Errorf("a valid fold request failed after an invalid one: %w", err)
 	}
 	return nil
 }
@@ -201,7 +201,7 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 		}
 		times := response.Times.GetInts()
 		if requests++; requests > 100 || len(response.Gives) != 2 || len(response.Gives[0].Texts) != len(times) || len(response.Gives[1].Floats) != len(times) {
-			return "", errors.New("the fold makes no progress, or its columns don't fit its rows")
+			return "", errors.New("the fold did not finish in 100 requests, or its response does not have two columns with one value per row")
 		}
 		for i, at := range times {
 			told = append(told, fmt.Sprint(at, " ", response.Gives[0].Texts[i], " ", response.Gives[1].Floats[i]))
@@ -229,7 +229,9 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 func (t *trial) exactFolds(check func(function, name string, run func(context.Context) (string, error))) {
 	i := slices.IndexFunc(t.described.Folds, func(f *processorv1.Function) bool { return f.Name == "script" })
 	if i < 0 {
-		check("script", "it is there", func(context.Context) (string, error) { return "", errors.New("there is no such fold") })
+		check("script", "it is there", func(context.Context) (string, error) {
+			return "", errors.New("the UDF server lacks the test fold named script")
+		})
 		return
 	}
 	f := t.described.Folds[i]
@@ -241,7 +243,7 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 		check(f.Name, s.name, func(ctx context.Context) (string, error) {
 			for _, most := range []int{len(s.orders), 1} {
 				if got, err := t.play(ctx, f, s.orders, most, overdue); err != nil || got != s.want {
-					return "", errors.Join(err, fmt.Errorf("with %d events in a request: %.300s; want %s", most, got, s.want))
+					return "", errors.Join(err, fmt.Errorf("with %d events per request, the fold returned %.300s; want %s", most, got, s.want))
 				}
 			}
 			return "", nil
@@ -253,11 +255,11 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 			return "", err
 		}
 		if sums := slow.Gives[1].GetFloats(); !slices.Equal(sums, []float64{1, 2}[:min(len(sums), 2)]) || len(slow.Keys) > 2 {
-			return "", fmt.Errorf("the sums %v of %d keys; want 1 and 2, and nothing after the event that took long", sums, len(slow.Keys))
+			return "", fmt.Errorf("the fold returned the sums %v for %d keys; want 1 and 2, and nothing after the slow event", sums, len(slow.Keys))
 		}
 		large, err := t.fold(ctx, scriptRequest(f, slices.Repeat([][]order{{{1, 0, "grow", 60_000}}}, 100)...))
 		if size := proto.Size(large); err == nil && size > 5<<20 {
-			err = fmt.Errorf("a response of %d bytes", size)
+			err = fmt.Errorf("the fold's response has %d bytes; want at most 5 MiB", size)
 		}
 		return "", err
 	})

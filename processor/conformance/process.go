@@ -80,7 +80,7 @@ func (p *process) describe(ctx context.Context) (*processorv1.DescribeResponse, 
 	defer cancel()
 	d, err := p.client.Describe(ctx, &processorv1.DescribeRequest{})
 	if err != nil && p.over() {
-		err = errors.New("it does not serve")
+		err = errors.New("the UDF server exited before it served a request")
 	}
 	return d, err
 }

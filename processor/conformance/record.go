@@ -105,7 +105,7 @@ func (a answer) String() string {
 // answers splits a response by record; it fails if the response does not fit the function or its request.
 func answers(f *processorv1.Function, request *processorv1.MapRequest, response *processorv1.MapResponse) ([]answer, error) {
 	if response.Count != request.Count || len(response.Gives) != len(f.Gives) {
-		return nil, fmt.Errorf("answered %d records with %d columns; want %d and %d", response.Count, len(response.Gives), request.Count, len(f.Gives))
+		return nil, fmt.Errorf("the UDF's response covers %d records and has %d columns; want %d and %d", response.Count, len(response.Gives), request.Count, len(f.Gives))
 	}
 	counts := response.Rows
 	if len(counts) == 0 {
@@ -116,17 +116,17 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 		total += int(n)
 	}
 	if len(counts) != int(request.Count) {
-		return nil, fmt.Errorf("said of %d records how many rows they gave; want %d", len(counts), request.Count)
+		return nil, fmt.Errorf("the UDF's response has row counts for %d records; want %d", len(counts), request.Count)
 	}
 	columns := make([][]any, len(f.Gives))
 	for i, field := range f.Gives {
 		columns[i] = types[field.Type].all(response.Gives[i])
 		if len(columns[i]) != total {
-			return nil, fmt.Errorf("gave %d values of %s, and %d rows", len(columns[i]), field.Name, total)
+			return nil, fmt.Errorf("the UDF's response has %d values in column %s, but %d rows", len(columns[i]), field.Name, total)
 		}
 		for j, null := range response.Gives[i].Nulls {
 			if int(null) >= total || j > 0 && null <= response.Gives[i].Nulls[j-1] {
-				return nil, fmt.Errorf("%s: a null at %d of %d rows, which is out of range or out of order", field.Name, null, total)
+				return nil, fmt.Errorf("column %s of the UDF's response marks row %d of %d as null: that index is out of range or out of order", field.Name, null, total)
 			}
 			columns[i][null] = nil
 		}
@@ -144,11 +144,11 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 	for i, refusal := range response.Refusals {
 		at := int(refusal.Record)
 		if at >= len(out) || i > 0 && refusal.Record <= response.Refusals[i-1].Record || out[at].count > 0 {
-			return nil, fmt.Errorf("refused record %d, which does not exist, is out of order or gave rows", at)
+			return nil, fmt.Errorf("the UDF's response rejects record %d, which does not exist, is out of order or also produced rows", at)
 		}
 		out[at].reason = refusal.Reason
 		if out[at].reason == "" {
-			return nil, fmt.Errorf("refused record %d without a reason", at)
+			return nil, fmt.Errorf("the UDF's response rejects record %d without a reason", at)
 		}
 	}
 	return out, nil

@@ -19,15 +19,15 @@ func TestMalformedAnswersAreRefusedWithTheReason(t *testing.T) {
 		t.Fatalf("%v, %v", got, err)
 	}
 	for what, spoil := range map[string]func(*processorv1.MapResponse){
-		"answered 2 records":         func(r *processorv1.MapResponse) { r.Count = 2 },
-		"with 0 columns":             func(r *processorv1.MapResponse) { r.Gives = nil },
-		"gave 2 values of n":         func(r *processorv1.MapResponse) { r.Rows[1] = 1 },
-		"said of 2 records":          func(r *processorv1.MapResponse) { r.Rows = r.Rows[:2] },
-		"gave 0 values of n":         func(r *processorv1.MapResponse) { r.Gives[0] = &processorv1.Column{Floats: []float64{1, 2}} },
-		"a null at 2":                func(r *processorv1.MapResponse) { r.Gives[0].Nulls[0] = 2 },
-		"refused record 0":           func(r *processorv1.MapResponse) { r.Refusals[0].Record = 0 },
-		"refused record 3":           func(r *processorv1.MapResponse) { r.Refusals[0].Record = 3 },
-		"refused record 2 without a": func(r *processorv1.MapResponse) { r.Refusals[0].Reason = "" },
+		"covers 2 records":           func(r *processorv1.MapResponse) { r.Count = 2 },
+		"has 0 columns":              func(r *processorv1.MapResponse) { r.Gives = nil },
+		"has 2 values in column n":   func(r *processorv1.MapResponse) { r.Rows[1] = 1 },
+		"row counts for 2 records":   func(r *processorv1.MapResponse) { r.Rows = r.Rows[:2] },
+		"has 0 values in column n":   func(r *processorv1.MapResponse) { r.Gives[0] = &processorv1.Column{Floats: []float64{1, 2}} },
+		"marks row 2":                func(r *processorv1.MapResponse) { r.Gives[0].Nulls[0] = 2 },
+		"rejects record 0":           func(r *processorv1.MapResponse) { r.Refusals[0].Record = 0 },
+		"rejects record 3":           func(r *processorv1.MapResponse) { r.Refusals[0].Record = 3 },
+		"rejects record 2 without a": func(r *processorv1.MapResponse) { r.Refusals[0].Reason = "" },
 	} {
 		bad := proto.Clone(good).(*processorv1.MapResponse)
 		spoil(bad)

@@ -193,7 +193,7 @@ func (s *scan) scalar(p *avroPlan, slot int) {
 		switch i := s.index(len(p.symbols)); {
 		case i < 0:
 		case p.symbols[i] == "":
-			s.fail(fmt.Errorf("field %s is %q, which the enum of the job's schema lacks", p.want.Path, p.writer.Symbols[i]))
+			s.fail(fmt.Errorf("field %s has the enum symbol %q, which the job's schema does not define", p.want.Path, p.writer.Symbols[i]))
 		default:
 			s.row.set(slot, crdt.Text(p.symbols[i]))
 		}

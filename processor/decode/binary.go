@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNotLookedUp is returned for a record whose schema nobody has looked up. It is not the record's fault, and decides nothing about it.
-var ErrNotLookedUp = errors.New("the record's schema has not been looked up")
+var ErrNotLookedUp = errors.New("internal error: a record was decoded before its schema was fetched from the schema registry")
 
 // Schemas says how the records of an Avro or Protobuf source are written and read.
 type Schemas struct {
@@ -109,7 +109,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	case !framed && isObject(record):
 		return fmt.Errorf("%w: it is JSON, not %s in Confluent's wire format (%w reads both)", ErrMalformed, d.Format, strict.Setting("unframed: json"))
 	case !framed:
-		return fmt.Errorf("%w: not in Confluent's wire format, which begins with a zero and a schema's id", ErrMalformed)
+		return fmt.Errorf("%w: not in Confluent's wire format, which begins with a zero byte and a schema id", ErrMalformed)
 	}
 	if err := d.lookUp(id); err != nil {
 		return err
@@ -117,9 +117,9 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	writer, other, body := d.typeOf(record)
 	switch {
 	case writer == nil:
-		return fmt.Errorf("%w: its header names no message of schema %d", ErrMalformed, id)
+		return fmt.Errorf("%w: the message index in its Confluent header matches no Protobuf message of schema %d", ErrMalformed, id)
 	case other != nil && d.Reader == nil:
-		return fmt.Errorf("%w: schema %d: its header names %s or %s, as clients count messages behind a map: give the source a schema and a message",
+		return fmt.Errorf("%w: schema %d: the message index in its header means %s or %s, depending on whether the producer counts map entry types: set schema and message in the source",
 			ErrMalformed, id, writer, other)
 	}
 	if err := d.read(writer, previous, record, len(record)-len(body), row); err != nil {
@@ -179,7 +179,7 @@ func (d *Binary) explain(err error, record []byte) error {
 	var broken *corruptError
 	if errors.As(err, &broken) {
 		if id, ok := schema.IDOf(record); ok && id < 1<<24 {
-			return fmt.Errorf("%w: %w; it begins as Confluent's wire format does, with id %d (%w reads that)",
+			return fmt.Errorf("%w: %w; the record looks like Confluent's wire format, with schema id %d (set %w to read that)",
 				ErrMalformed, err, id, strict.Setting("framing: confluent"))
 		}
 		if isObject(record) {
@@ -249,7 +249,7 @@ func misfit(w *schema.Want, writer, reader *schema.Type) error {
 	if w.Path == "" {
 		what = "the record"
 	}
-	return fmt.Errorf("%s is %s, and in the job's schema %s", what, writer, reader)
+	return fmt.Errorf("%s has the type %s, but the job's schema expects %s", what, writer, reader)
 }
 
 // scan is a pass over one record. After an error it stands at the record's end, and reads zeros.

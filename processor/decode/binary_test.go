@@ -151,13 +151,13 @@ var binaryCases = append([]binaryTrial{
 	{a(`["null","double","string"]`), a(`["null","double"]`), `{"a":1.5}`, "a", `f1.5`},
 
 	// Incompatible ones.
-	{a(`["null","double","string"]`), a(`["null","double"]`), `{"a":"free"}`, "a", `schema 7: field a is string, and in the job's schema null or double`},
-	{a(`[` + card + `,` + cash + `]`), a(card), `{"a":{"Cash":{"fee":1}}}`, "a.fee", `schema 7: field a is Cash, and in the job's schema Card`},
-	{a(`"long"`), a(`"int"`), `{"a":1}`, "a", `schema 7: field a is long, and in the job's schema int`},
+	{a(`["null","double","string"]`), a(`["null","double"]`), `{"a":"free"}`, "a", `schema 7: field a has the type string, but the job's schema expects null or double`},
+	{a(`[` + card + `,` + cash + `]`), a(card), `{"a":{"Cash":{"fee":1}}}`, "a.fee", `schema 7: field a has the type Cash, but the job's schema expects Card`},
+	{a(`"long"`), a(`"int"`), `{"a":1}`, "a", `schema 7: field a has the type long, but the job's schema expects int`},
 	{a(`"int"`), avroField("b", `"int"`), `{"a":1}`, "b", `schema 7: field b is missing, and has no default in the job's schema`},
-	{a(`"bytes"`), logical("bytes", `"decimal","precision":9,"scale":2`), `{"a":"x"}`, "a", `schema 7: field a is bytes, and in the job's schema decimal`},
+	{a(`"bytes"`), logical("bytes", `"decimal","precision":9,"scale":2`), `{"a":"x"}`, "a", `schema 7: field a has the type bytes, but the job's schema expects decimal`},
 	{a(`{"type":"enum","name":"E","symbols":["X","Y"]}`), a(`{"type":"enum","name":"E","symbols":["X"]}`), `{"a":"Y"}`, "a",
-		`schema 7: field a is "Y", which the enum of the job's schema lacks`},
+		`schema 7: field a has the enum symbol "Y", which the job's schema does not define`},
 
 	{`int32 a=1; sint64 b=2; fixed32 c=3; sfixed64 d=4; float e=5; bytes f=6;`, "", `{"a":-1,"b":-2,"c":4294967295,"d":-4,"e":0.5,"f":"aGk="}`, "a b c d e f",
 		`-1 -2 4294967295 -4 f0.5 "aGk="`},
@@ -170,9 +170,9 @@ var binaryCases = append([]binaryTrial{
 	{`repeated R a=1; int32 n=2;`, "", `{"a":[{"n":1},{}]}`, "a a..n", `[] 1 0`},
 	{`int64 renamed=1; string added=9;`, `int32 a=1; int32 gone=2;`, `{"renamed":"5000000000","added":"x"}`, "a gone", `5000000000 0`},
 	{`E a=1; enum E {NONE=0; NEW=1;}`, `E a=1; enum E {NONE=0;}`, `{"a":"NEW"}`, "a", `"NEW"`},
-	{`string a=1;`, `double a=1;`, `{"a":"x"}`, "a", `schema 7: field a is string, and in the job's schema double`},
-	{`sint32 a=1;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: field a is sint32, and in the job's schema int`},
-	{`int32 a=2;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: field a has the number 2, and in the job's schema 1`},
+	{`string a=1;`, `double a=1;`, `{"a":"x"}`, "a", `schema 7: field a has the type string, but the job's schema expects double`},
+	{`sint32 a=1;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: field a has the type sint32, but the job's schema expects int`},
+	{`int32 a=2;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: Protobuf field a has the number 2 in the record's schema, but 1 in the job's schema`},
 }, logicalCases...)
 
 type binaryTrial struct{ writer, reader, object, wanted, want string }
@@ -240,10 +240,10 @@ func TestRecordsThatDoNotFitTheirFramingAreRefused(t *testing.T) {
 		{framed, "\x00\x00\x00\x00\x02\x00", "schema 2 is protobuf, not avro"},
 		{framed, "\x00\x00\x00\x00\x03{}", "schema 3 is a JSON Schema"},
 		{framed, "\x00\x00\x00\x00\x04\xfe\xff\xff\xff\xff\xff\xff\x7f\x00", "too many values"},
-		{bare, "\x00\x00\x00\x00\x01\x02", "with id 1 (framing: confluent reads that)"},
+		{bare, "\x00\x00\x00\x00\x01\x02", "with schema id 1 (set framing: confluent to read that)"},
 		{bare, `{"a":1}`, "it is JSON, not avro"},
-		{messages, "\x00\x00\x00\x00\x02\x04\x00\x00", "schema 2: the record is R.In, and in the job's schema R"},
-		{messages, "\x00\x00\x00\x00\x02\x02\x02", "its header names no message of schema 2"},
+		{messages, "\x00\x00\x00\x00\x02\x04\x00\x00", "schema 2: the record has the type R.In, but the job's schema expects R"},
+		{messages, "\x00\x00\x00\x00\x02\x02\x02", "matches no Protobuf message of schema 2"},
 		{messages, "\x00\x00\x00\x00\x02\x00\x0a\x00", "field a is not of its type"},
 	} {
 		d, row := binaryOf(t, c.s, "a")

@@ -30,7 +30,7 @@ type Column struct {
 }
 
 // ErrColumns is wrapped by errors about columns that do not fit each other, a header or the wanted fields.
-var ErrColumns = errors.New("columns do not fit")
+var ErrColumns = errors.New("invalid CSV columns")
 
 // CSV decodes records of comma-separated fields with quotes as in RFC 4180. A record has as many fields as there are
 // columns and is valid UTF-8; a trailing line end is not part of it, and line breaks may occur only within quotes, where

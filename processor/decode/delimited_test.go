@@ -111,7 +111,7 @@ func TestAFilesHeaderAndSeparatorAreRecognized(t *testing.T) {
 		"another alphabet":          {"ВРЕМЯ;магазин;СУММА\n", Known{Wanted: []string{"время", "Сумма"}, Skip: -1}, "1 37 ';'"},
 		"accents in two parts":      {"Gro\u0308ße\n", Known{Wanted: []string{"Größe"}, Skip: -1}, "1 9 ','"},
 		"two that differ by case":   {"time,shop,Amount,amount\n", sales, "1 24 ','"},
-		"either of two by case":     {"time,shop,Amount,AMOUNT\n", sales, `"amount" could be column 3 ("Amount") or 4 ("AMOUNT")`},
+		"either of two by case":     {"time,shop,Amount,AMOUNT\n", sales, `"amount" is ambiguous: it matches column 3 ("Amount") and column 4 ("AMOUNT")`},
 		"a column less":             {"time,shop,amont\n", sales, `line 1, read as the header, has "time", "shop", "amont": there is no column "amount"`},
 		"a name over two lines":     {"time,shop,\"amount\n(CHF)\"\n", Known{Wanted: []string{"amount (CHF)"}, Skip: -1}, "1 25 ','"},
 		"empty":                     {" \n\r\n", sales, "the file is empty"},
@@ -119,7 +119,7 @@ func TestAFilesHeaderAndSeparatorAreRecognized(t *testing.T) {
 		"declared columns":          {"x\na , b,\n", Known{Wanted: []string{"a"}, Columns: columnsOf("a", "b"), Skip: -1}, "2 9 ','"},
 		"another order":             {"b,a\n", Known{Wanted: []string{"a"}, Columns: columnsOf("a", "b"), Skip: -1}, "1 4 ','"},
 		"a declared column less":    {"c,a\n", Known{Wanted: []string{"a"}, Columns: columnsOf("a", "b"), Skip: -1}, `has "c", "a": there is no column "b"`},
-		"not UTF-8":                 {"time,gr\xf6sse\n", sales, "line 1 is not UTF-8; declare csv: {encoding: windows-1252}"},
+		"not UTF-8":                 {"time,gr\xf6sse\n", sales, "line 1 is not UTF-8; declare the file's encoding, such as csv: {encoding: windows-1252}"},
 		"a quote that never closes": {"time,shop,\"amount\n1,2,3\n", sales, "a quoted field without end"},
 	} {
 		got := ""

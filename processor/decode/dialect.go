@@ -55,7 +55,7 @@ func Encoding(name string) (encoding.Encoding, error) {
 	}
 	e, err := htmlindex.Get(name)
 	if err != nil {
-		return nil, fmt.Errorf("no encoding is named %q", name)
+		return nil, fmt.Errorf("unknown character encoding %q", name)
 	}
 	if canonical, err := htmlindex.Name(e); err == nil && canonical == "utf-8" {
 		return nil, nil
@@ -64,7 +64,7 @@ func Encoding(name string) (encoding.Encoding, error) {
 }
 
 // ErrDecimals is wrapped by the error about a file whose numbers could mean two things.
-var ErrDecimals = errors.New("its numbers can be read in two ways")
+var ErrDecimals = errors.New("the file's decimal separator is ambiguous")
 
 // Decimals finds out which decimal character a file has, from the numbers that the job reads of it: it can't be both a
 // comma and a point, and 1.234 alone could be either number. It is not safe for concurrent use.

@@ -63,7 +63,7 @@ var logicalCases = []binaryTrial{
 	{logical("long", `"local-timestamp-millis"`), logical("long", `"local-timestamp-micros"`), `{"a":7}`, "a", `us:7000`},
 	{logical("int", `"time-millis"`), logical("long", `"time-micros"`), `{"a":7}`, "a", `7000`},
 	{logical("long", `"timestamp-micros"`), a(`"long"`), `{"a":7000}`, "a", `us:7000`},
-	{logical("long", `"time-micros"`), logical("long", `"timestamp-micros"`), `{"a":7}`, "a", `schema 7: field a is time-micros, and in the job's schema timestamp-micros`},
+	{logical("long", `"time-micros"`), logical("long", `"timestamp-micros"`), `{"a":7}`, "a", `schema 7: field a has the type time-micros, but the job's schema expects timestamp-micros`},
 	{logical("fixed", `"duration","name":"D","size":12`), "", `{"a":"\u0001\u0000\u0000\u0000\u0002\u0000\u0000\u0000\u00bc\u000b\u0000\u0000"}`, "a", `"P1M2DT3.004S"`},
 
 	// Types that Confluent's clients don't register.
@@ -181,7 +181,7 @@ func TestAMessageIndexBehindAMapIsResolvedOrReportedAsAmbiguous(t *testing.T) {
 	}{
 		{0, "", "3", false}, // as Java counts
 		{2, "", "4", false}, // as the others do
-		{1, "", "schema 7: its header names R.Y or R.X", false},
+		{1, "", "schema 7: the message index in its header means R.Y or R.X", false},
 		{1, "X", "3", true},
 		{1, "Y", "4", true},
 	} {

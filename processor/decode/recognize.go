@@ -71,7 +71,7 @@ func Recognize(beginning []byte, known Known) (*Shape, error) {
 			continue
 		}
 		if !utf8.Valid(line) {
-			return nil, fmt.Errorf("%w: line %d is not UTF-8; declare %w, or what it is", ErrMalformed, i, strict.Setting("csv: {encoding: windows-1252}"))
+			return nil, fmt.Errorf("%w: line %d is not UTF-8; declare the file's encoding, such as %w", ErrMalformed, i, strict.Setting("csv: {encoding: windows-1252}"))
 		}
 		for _, sep := range []byte(among) {
 			if c := known.try(i, at, line, sep); c.better(best) {
@@ -86,7 +86,7 @@ func Recognize(beginning []byte, known Known) (*Shape, error) {
 		return nil, fmt.Errorf("%w: there is no header line", ErrColumns)
 	}
 	if best.err != nil && looksLikeJSON(beginning) {
-		return nil, fmt.Errorf("%w: the file begins as JSON does; declare %w", ErrMalformed, strict.Setting("format: json"))
+		return nil, fmt.Errorf("%w: the file looks like JSON, not CSV; declare %w", ErrMalformed, strict.Setting("format: json"))
 	}
 	if best.err != nil {
 		return nil, best.err
@@ -192,7 +192,7 @@ func (c *candidate) find(name string) (int, error) {
 	case 1:
 		return fits[0], nil
 	}
-	return 0, fmt.Errorf("%q could be column %d (%q) or %d (%q)", name, fits[0]+1, c.columns[fits[0]].Name, fits[1]+1, c.columns[fits[1]].Name)
+	return 0, fmt.Errorf("the column name %q is ambiguous: it matches column %d (%q) and column %d (%q)", name, fits[0]+1, c.columns[fits[0]].Name, fits[1]+1, c.columns[fits[1]].Name)
 }
 
 // foldName normalises a name. It ignores letter case, spaces, _ and - between words, and the encoding of accents.

@@ -49,7 +49,7 @@ func (r *Reader) openContainer(in *bufio.Reader) error {
 	case "zstandard":
 		c.codec = ocf.MustZstdCodec(nil, nil)
 	default:
-		return fmt.Errorf("its codec is %.40q: want null, deflate, snappy or zstandard", name)
+		return fmt.Errorf("the Avro file has the unsupported codec %.40q: want null, deflate, snappy or zstandard", name)
 	}
 	c.writer = r.Schema.Types[0]
 	r.Writer, r.next = c.writer, c.next
@@ -83,7 +83,7 @@ func (c *container) header() (map[string]string, error) {
 		}
 		for ; count != 0; count-- {
 			if entries++; entries > maxMetadata {
-				return nil, fmt.Errorf("more than %d entries", maxMetadata)
+				return nil, fmt.Errorf("the Avro file's metadata has more than %d entries", maxMetadata)
 			}
 			key, err := c.sized(schema.MaxBytes)
 			if err != nil {
@@ -103,7 +103,7 @@ func (c *container) header() (map[string]string, error) {
 func (c *container) next(b []byte) (_ []byte, null bool, err error) {
 	for c.left == 0 {
 		if len(c.block) > 0 {
-			return b, false, errors.New("a block has bytes after its last record")
+			return b, false, errors.New("corrupt Avro file: a block has bytes after its last record")
 		}
 		if _, err := c.in.Peek(1); err != nil {
 			return b, false, err
@@ -134,16 +134,16 @@ func (c *container) nextBlock() (err error) {
 		return err
 	}
 	if !bytes.Equal(marker, c.marker) {
-		return errors.New("a block is damaged: the file's marker does not follow it")
+		return errors.New("corrupt Avro file: a block is not followed by the sync marker")
 	}
 	if codec, ok := c.codec.(ocf.BoundedDecompressor); ok {
 		c.block, err = codec.DecompressBounded(c.block, maxBlock)
 		if err != nil {
-			return fmt.Errorf("a block is damaged: %s", err.Error())
+			return fmt.Errorf("corrupt Avro file: a block can't be decompressed: %s", err.Error())
 		}
 	}
 	if c.left < 0 || c.left > int64(len(c.block)) {
-		return fmt.Errorf("a block of %d bytes claims %d records", len(c.block), c.left)
+		return fmt.Errorf("corrupt Avro file: a block of %d bytes claims %d records", len(c.block), c.left)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func Open(path string, format schema.Format, s *schema.Schema, t *schema.Type) (
 	r, in := &Reader{path: path, closer: f}, bufio.NewReaderSize(f, 1<<16)
 	switch begin, _ := in.Peek(len(containerMagic)); {
 	case string(begin) == containerMagic && format != schema.Avro:
-		err = errors.New("an Avro file, and the source's format is " + format.String())
+		err = errors.New("the file is an Avro file, but the source's format is " + format.String())
 	case string(begin) == containerMagic:
 		err = r.openContainer(in)
 	case bytes.HasPrefix(begin, []byte{0}), string(begin) == "\xff\xff\xff\xff":
@@ -76,11 +76,11 @@ func Open(path string, format schema.Format, s *schema.Schema, t *schema.Type) (
 // OpenJSON is Open for a file of JSON objects, whatever its name.
 func OpenJSON(path string, s *schema.Schema, t *schema.Type) (*Reader, error) {
 	if s == nil {
-		return nil, fmt.Errorf("%s holds JSON, and there is no schema to make records of it: give the source one", path)
+		return nil, fmt.Errorf("%s contains JSON, which can't be converted to the source's format without a schema: set schema in the source", path)
 	}
 	convert, err := encode.FromJSON(s, t)
 	if err != nil {
-		return nil, fmt.Errorf("%s holds JSON, and the schema can't make records of it: %w", path, err)
+		return nil, fmt.Errorf("%s contains JSON, which can't be converted with the source's schema: %w", path, err)
 	}
 	text, err := file.Open(path, file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord})
 	if err != nil {
@@ -93,7 +93,7 @@ func OpenJSON(path string, s *schema.Schema, t *schema.Type) (*Reader, error) {
 			return b, false, err
 		}
 		if b, err = convert(b, object.Value); err != nil {
-			return b, false, fmt.Errorf("line %d is no %s: %w", text.Line(), t, err)
+			return b, false, fmt.Errorf("line %d is not a valid %s: %w", text.Line(), t, err)
 		}
 		r.lines = append(r.lines, file.Lines{First: text.Line(), Last: text.Line()})
 		return b, false, nil
@@ -174,7 +174,7 @@ func readVarintPrefixed(in *bufio.Reader, b []byte) (_ []byte, null bool, err er
 // appendNext appends the next bytes. Memory grows with the bytes actually read, not with the length that the file claims.
 func appendNext(in io.Reader, b []byte, size, most uint64) ([]byte, error) {
 	if size > most {
-		return b, fmt.Errorf("a length of %d bytes, more than %d", size, most)
+		return b, fmt.Errorf("a length prefix in the file claims %d bytes, more than the limit of %d", size, most)
 	}
 	for size > 0 {
 		n := int(min(size, 1<<20))

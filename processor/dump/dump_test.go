@@ -62,12 +62,12 @@ func TestContainersAndLengthPrefixedFilesAreReadUpToAnyDamage(t *testing.T) {
 		plain: texts, containerOf(t, ocf.WithCodec(ocf.SnappyCodec())): texts, containerOf(t, ocf.WithCodec(ocf.DeflateCodec(5))): texts,
 		containerOf(t, ocf.WithCodec(ocf.MustZstdCodec(nil, nil))): texts,
 		plain[:len(plain)-3]:                "0261,00,read f: record 3: the file ends within a record",
-		plain[:len(plain)-2] + "no":         "0261,00,read f: record 3: a block is damaged",
+		plain[:len(plain)-2] + "no":         "0261,00,read f: record 3: corrupt Avro file: a block",
 		"\x01a\x00\x02bc":                   "61,,6263,",
 		packed.String():                     "61,",
 		"\x00\x00\x00\x01a\xff\xff\xff\xff": "61,,null,",
 		"\x01a\x05bc":                       "61,read f: record 2: the file ends within a record",
-		"\xff\xff\xff\x7f":                  "read f: record 1: a length of 268435455 bytes",
+		"\xff\xff\xff\x7f":                  "read f: record 1: a length prefix in the file claims 268435455 bytes",
 	} {
 		name := filepath.Join(t.TempDir(), "f")
 		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {

@@ -112,12 +112,12 @@ func decimal(t *schema.Type, v any) (any, error) {
 		return v, nil
 	}
 	if len(text) > maxDigits {
-		return nil, fmt.Errorf("a decimal of more than %d characters", maxDigits)
+		return nil, fmt.Errorf("the decimal value is longer than %d characters", maxDigits)
 	}
 	if !number.MatchString(text) {
 		printable := !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) && !number.MatchString(text)
 		if printable || t.Kind == schema.Record || strings.ContainsFunc(text, func(r rune) bool { return r > 0xff }) {
-			return nil, fmt.Errorf("%.40q is no decimal: want a number such as 9.90, with or without quotes", text)
+			return nil, fmt.Errorf("%.40q is not a decimal: want a number such as 9.90, with or without quotes", text)
 		}
 		var raw octets
 		for _, r := range text {

@@ -123,7 +123,7 @@ func Descriptor(s *schema.Schema, t *schema.Type) (protoreflect.MessageDescripto
 	}
 	d, ok := files[0].FindDescriptorByName(protoreflect.FullName(t.Name)).(protoreflect.MessageDescriptor)
 	if !ok {
-		return nil, errors.New("there is no message " + t.Name)
+		return nil, errors.New("the Protobuf schema has no message " + t.Name)
 	}
 	return d, nil
 }

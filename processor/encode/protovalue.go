@@ -93,7 +93,7 @@ func decimalMessage(d protoreflect.MessageDescriptor, text string) (map[string]a
 	v, ok := crdt.ParseDecimal(text)
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("%.40q is no decimal: want a number such as 9.90, with or without quotes", text)
+		return nil, fmt.Errorf("%.40q is not a decimal: want a number such as 9.90, with or without quotes", text)
 	case d.FullName() == googleDecimal:
 		return map[string]any{"value": text}, nil
 	}

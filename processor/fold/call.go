@@ -67,7 +67,7 @@ type Reply struct {
 // check validates a reply and sorts its timers. overdue says whether the job's version has overdue timers.
 func (r *Reply) check(p *Part, overdue bool) error {
 	if r.Taken < 0 || r.Taken > len(p.Events) || len(r.State) > MaxState || len(r.Timers) > MaxTimers {
-		return fmt.Errorf("%d of %d events taken, a state of %d bytes, %d timers", r.Taken, len(p.Events), len(r.State), len(r.Timers))
+		return fmt.Errorf("a count or size out of range: %d of %d events processed, a state of %d bytes, %d timers", r.Taken, len(p.Events), len(r.State), len(r.Timers))
 	}
 	begin := p.begin()
 	now, last := begin, p.End-1 // time has reached now, and can't have passed last
@@ -81,7 +81,7 @@ func (r *Reply) check(p *Part, overdue bool) error {
 	}
 	for _, row := range r.Rows {
 		if row.Time < begin || row.Time > last || len(row.Values) > maxValues {
-			return fmt.Errorf("a row of %d bytes at the time %d, which must be from %d to %d", len(row.Values), row.Time, begin, last)
+			return fmt.Errorf("a row that is too large or outside its time range: %d bytes at time %d, want a time from %d to %d", len(row.Values), row.Time, begin, last)
 		}
 		begin = row.Time
 	}
@@ -89,7 +89,7 @@ func (r *Reply) check(p *Part, overdue bool) error {
 	names := make(map[string]bool, len(r.Timers))
 	for _, t := range r.Timers {
 		if t.Name == "" || len(t.Name) > MaxName || names[t.Name] || t.At < now && !(overdue && touched == now) || t.At > LastTime {
-			return fmt.Errorf("the timer %.40q at %d, when it is %d", t.Name, t.At, now)
+			return fmt.Errorf("a timer with an invalid or duplicate name, or a time out of range: %.40q set for %d, at event time %d", t.Name, t.At, now)
 		}
 		names[t.Name] = true
 	}
@@ -100,15 +100,15 @@ func (r *Reply) check(p *Part, overdue bool) error {
 // checkReplies validates the answer to a call.
 func (f *Folder) checkReplies(parts []Part, replies []Reply) error {
 	if len(replies) == 0 || len(replies) > len(parts) {
-		return fmt.Errorf("%w: %d keys are answered of %d", ErrNoAnswer, len(replies), len(parts))
+		return fmt.Errorf("%w: the UDF's response covers %d keys, but the request had %d", ErrNoAnswer, len(replies), len(parts))
 	}
 	for i := range replies {
 		if err := replies[i].check(&parts[i], f.Job.Fold.Past > 0); err != nil {
-			return fmt.Errorf("%w: what came back has %w", ErrNoAnswer, err)
+			return fmt.Errorf("%w: the UDF's response has %w", ErrNoAnswer, err)
 		}
 	}
 	if replies[0].Taken == 0 && slices.Equal(replies[0].Timers, parts[0].Timers) {
-		return fmt.Errorf("%w: the processor took no event and fired no timer", ErrNoAnswer)
+		return fmt.Errorf("%w: the stateful UDF made no progress: it processed no event and fired no timer", ErrNoAnswer)
 	}
 	return nil
 }

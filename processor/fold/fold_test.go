@@ -445,7 +445,7 @@ func TestAJobOfTheFirstVersionHasNoOverdueTimers(t *testing.T) {
 	if err != nil || j.Fold.Past != 0 || testJob(t).Fold.Past != forgetAfter {
 		t.Fatalf("%+v, %v", j.Fold, err)
 	}
-	if _, err := foldOne(j, fold.Reply{Taken: 1, Timers: []fold.Timer{{"a", 99}}}, 1000); err == nil || !strings.Contains(err.Error(), `the timer "a" at 99`) {
+	if _, err := foldOne(j, fold.Reply{Taken: 1, Timers: []fold.Timer{{"a", 99}}}, 1000); err == nil || !strings.Contains(err.Error(), `"a" set for 99`) {
 		t.Error(err)
 	}
 }

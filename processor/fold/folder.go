@@ -21,7 +21,7 @@ const (
 )
 
 // ErrTooMany says that a step's rows exceed Folder.MaxBytes.
-var ErrTooMany = errors.New("gives too many rows in one step")
+var ErrTooMany = errors.New("emits too many rows in one step")
 
 // Work is one key's share of a step. Folding consumes Events and updates the other fields.
 type Work struct {
@@ -85,7 +85,7 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 				replies, err = f.try(ctx, work, Case{Suspect: parts[0], Failed: err}, end)
 			}
 			if err != nil {
-				return fmt.Errorf("%s, asked %d times about %s: %w", f.Job.Fold.Call(), s.failed, f.show(&parts[0]), err)
+				return fmt.Errorf("stateful UDF %s failed %d times on %s: %w", f.Job.Fold.Call(), s.failed, f.show(&parts[0]), err)
 			}
 		}
 		for i := range replies {
@@ -147,7 +147,7 @@ func (f *Folder) ask(ctx context.Context, parts []Part) ([]Reply, error) {
 		err = f.checkReplies(parts, replies)
 	}
 	if f.Unanswered != nil && errors.Is(err, ErrNoAnswer) {
-		f.Unanswered(fmt.Errorf("%s is asked again: %w", f.Job.Fold.Call(), err))
+		f.Unanswered(fmt.Errorf("the call to stateful UDF %s failed and is retried: %w", f.Job.Fold.Call(), err))
 	}
 	return replies, err
 }

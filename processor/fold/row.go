@@ -69,14 +69,14 @@ func (r *Row) Decode(j *plan.Plan) (job.Row, error) {
 func (r *Row) decode(f *plan.Fold, decodeKey func([]byte) ([]crdt.Value, error)) (job.Row, error) {
 	key, err := decodeKey(r.Key)
 	if err != nil {
-		return job.Row{}, fmt.Errorf("row of a fold: %w", err)
+		return job.Row{}, fmt.Errorf("decode the key of a stateful UDF's output row: %w", err)
 	}
 	values, err := crdt.DecodeValues(append(make([]crdt.Value, 0, 1+len(f.Gives)), crdt.Int(int64(r.Number))), r.Values)
 	if err == nil && len(values) != 1+len(f.Gives) {
 		err = fmt.Errorf("%w: %d values", crdt.ErrEncoding, len(values)-1)
 	}
 	if err != nil {
-		return job.Row{}, fmt.Errorf("row of a fold: %w", err)
+		return job.Row{}, fmt.Errorf("decode the values of a stateful UDF's output row: %w", err)
 	}
 	return job.Row{Start: r.Time, End: r.Time, Key: r.Key, KeyValues: key, Values: values, Revision: 1, Complete: true}, nil
 }

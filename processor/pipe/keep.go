@@ -20,7 +20,7 @@ func appendCopied(b []byte, keep []job.Kept, object []byte) ([]byte, error) {
 	}
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(bytes.TrimPrefix(object, []byte("\ufeff")), &members); err != nil {
-		return nil, fmt.Errorf("its fields can't be kept: %w", err)
+		return nil, fmt.Errorf("the fields listed in keep can't be copied from the record: %w", err)
 	}
 	for _, k := range keep {
 		value, ok := members[k.Name]
@@ -46,7 +46,7 @@ func appendDecoded(b []byte, keep []job.Kept, row *decode.Row) ([]byte, error) {
 	for _, k := range keep {
 		switch row.States[k.Field] {
 		case decode.Unusable:
-			return nil, fmt.Errorf("%s, which is to be kept, holds no value of its type", k.Name)
+			return nil, fmt.Errorf("field %s, which is listed in keep, has a value that does not match its type", k.Name)
 		case decode.Present:
 			b = append(row.Values[k.Field].AppendJSON(appendName(b, k.Name)), ',')
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrCursorLost says that Kafka does not know how far a source was written: it has no cursor, or its cursor has gone back.
-var ErrCursorLost = errors.New("the pipe's cursor is lost")
+var ErrCursorLost = errors.New("the pipe's cursor (its committed position in Kafka) is lost")
 
 // Writer writes the messages of one source in transactions. Each holds a cursor: the point below which everything is
 // written. An error closes it, and the next Writer finds out whether the transaction committed. It is not
@@ -80,7 +80,7 @@ func checkTopics(ctx context.Context, cluster log.Cluster, j *plan.Plan, partiti
 	for _, name := range names {
 		switch t := found[name]; {
 		case t.Partitions == 0 && t.Refused != nil:
-			return fmt.Errorf("topic %s can't be looked at: %w", name, t.Refused)
+			return fmt.Errorf("topic %s can't be described: %w", name, t.Refused)
 		case t.Partitions == 0:
 			return fmt.Errorf("topic %s does not exist", name)
 		case t.ReadOnly:
@@ -102,15 +102,15 @@ func begin(cursors []log.Cursor, s Start) (crdt.Point, error) {
 			p, err = crdt.DecodePoint(b)
 		}
 		if err != nil {
-			return at, fmt.Errorf("%w: what is stored beside topic %s is not a cursor: %w", ErrCursorLost, c.Topic, err)
+			return at, fmt.Errorf("%w: the cursor stored for topic %s can't be decoded: %w", ErrCursorLost, c.Topic, err)
 		}
 		if p.Offset > at.Offset {
 			at = p
 		}
 	}
 	if at.Offset < s.Known.Offset {
-		return at, fmt.Errorf("%w: it had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in its file it "+
-			"goes on from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
+		return at, fmt.Errorf("%w: it had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in the job file, it "+
+			"continues from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
 	}
 	return at, nil
 }

@@ -71,13 +71,13 @@ func (p *Plan) CheckResidency(region crdt.RegionID, stays func(topic string) boo
 		return nil
 	}
 	if !p.Scope.Regional {
-		return fmt.Errorf("topic %s must stay in %s (residency in its nodes' files), and is read there only with %s",
+		return fmt.Errorf("topic %s must stay in region %s (residency in its nodes' configuration), so a job can read it there only with %s",
 			topic, region, p.SourceMap().Either("scope: region", "scope = 'region'"))
 	}
 	// These get whole records, or their keys and headers.
 	for _, out := range p.Topics(Records, SetAside) {
 		if !stays(out) {
-			return fmt.Errorf("topic %s must stay in %s, and topic %s would get its records: add %[3]s to residency.topics there", topic, region, out)
+			return fmt.Errorf("topic %s must stay in region %s, but the job would write its records to topic %s: add %[3]s to residency.topics in that region", topic, region, out)
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ func launch(cfg *Config) (*child, error) {
 		c.folder, err = os.MkdirTemp("/tmp", "ws")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create a directory for the socket: %w", err)
+		return nil, fmt.Errorf("create a directory for the UDF server's socket: %w", err)
 	}
 	c.socket = filepath.Join(c.folder, "s")
 	c.cmd = exec.Command(program[0], program[1:]...)
@@ -76,7 +76,7 @@ func launch(cfg *Config) (*child, error) {
 	if cfg.Background {
 		if err := restrict(c.cmd.Process.Pid, cfg.Memory); err != nil {
 			c.kill()
-			return nil, fmt.Errorf("restrict the process: %w", err)
+			return nil, fmt.Errorf("set resource limits on the UDF process: %w", err)
 		}
 	}
 	return c, nil

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrFunction matches the errors which say that the function of a job is missing, or is not the one that the job describes.
-var ErrFunction = errors.New("not the function that the job calls")
+var ErrFunction = errors.New("the job's UDF is missing, or does not match the job's declaration of it")
 
 // mismatchError says why a processor does not serve a job.
 type mismatchError struct {

@@ -29,7 +29,7 @@ func (p *Processor) Try(ctx context.Context, j *plan.Plan, c fold.Case) (replies
 	}
 	proved, err := p.prove(ctx, f.Name, true, func(fresh *Processor) (ended bool, err error) {
 		if !slices.ContainsFunc(witnesses, func(r *processorv1.FoldRequest) bool { return fresh.answers(ctx, r) }) {
-			return false, fmt.Errorf("it does not answer other events either: %w", c.Failed)
+			return false, fmt.Errorf("the UDF server fails on other events too, so this event is not skipped: %w", c.Failed)
 		}
 		replies, err = fresh.fold(ctx, j, f, []fold.Part{c.Suspect})
 		return errors.Is(err, fold.ErrNoAnswer) && !resumable(err), err

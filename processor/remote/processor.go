@@ -60,10 +60,10 @@ const (
 )
 
 // ErrDown is returned when no process answers.
-var ErrDown = errors.New("the processor does not run")
+var ErrDown = errors.New("the UDF server is not running")
 
 // errUnasked says that a process exited while it had no batch.
-var errUnasked = errors.New("it exited while it had no request")
+var errUnasked = errors.New("the UDF process exited while idle")
 
 // Processor runs functions in processes that it keeps alive.
 type Processor struct {
@@ -271,7 +271,7 @@ func (p *Processor) runProcess(closing context.Context) (served bool, err error)
 	d, err := client.Describe(begin, &processorv1.DescribeRequest{}, grpc.WaitForReady(true))
 	done()
 	if err != nil {
-		return false, explain(fmt.Errorf("it does not serve: %w", err))
+		return false, explain(fmt.Errorf("the UDF process did not start serving: %w", err))
 	}
 	folded := p.folded.Load()
 	p.setDescription(d, nil)

@@ -63,7 +63,7 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 	lately := slices.DeleteFunc(p.passed[function], func(at time.Time) bool { return time.Since(at) > time.Hour })
 	p.passed[function] = lately
 	if recorded && len(lately) >= maxPassed {
-		return false, fmt.Errorf("%d others have ended it within an hour, so it is taken for broken", len(lately))
+		return false, fmt.Errorf("%d other records have crashed the UDF process within an hour, so the UDF is considered broken and no more are skipped", len(lately))
 	}
 	cfg := p.cfg
 	cfg.Processes = 1
@@ -110,9 +110,9 @@ func (q *invocation) trial(ctx context.Context, record *sheet.Sheet, witnesses [
 		}
 	}
 	if err == nil {
-		return nil, false, errors.New("it refuses other records, and does not answer this one")
+		return nil, false, errors.New("the UDF rejects the other records and does not respond to this one, so this record is not skipped")
 	}
-	return nil, false, fmt.Errorf("it does not answer other records either: %w", err)
+	return nil, false, fmt.Errorf("the UDF server fails on other records too, so this record is not skipped: %w", err)
 }
 
 // keepWitness remembers a record of a batch that the function has answered.

@@ -69,8 +69,8 @@ func TestOnlyAnEventThatCrashesHealthyProcessesIsSkipped(t *testing.T) {
 	for acts, want := range map[string]string{ // each event is of another key
 		"live die":   "1 refused",
 		"die live":   "1 refused",
-		"die":        "no other event to compare",
-		"die die":    "does not answer other events either",
+		"die":        "no other event with which to test",
+		"die die":    "fails on other events too",
 		"live later": "exit status 75",
 	} {
 		t.Run(acts, func(t *testing.T) {

@@ -19,7 +19,7 @@ type Printed struct {
 }
 
 // errMoreRows ends a scan at the first row beyond the limit.
-var errMoreRows = errors.New("there are more rows")
+var errMoreRows = errors.New("internal signal: the scan stops because the row limit is reached")
 
 // Print prints the rows of a request as they arrive.
 func (q *Query) Print(ctx context.Context, c *client.Client, request *watershedv1.ScanRequest, f output.Format, w io.Writer) (Printed, error) {

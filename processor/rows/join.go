@@ -20,7 +20,7 @@ const MaxPairs = 1_000_000
 const root = 1000
 
 // ErrCrowded is why such a key's rows are left out.
-var ErrCrowded = errors.New("the key has more than a million pairs in the window")
+var ErrCrowded = errors.New("the join key has more than a million matches in the window")
 
 // CrowdedAdvice says what would give them.
 const CrowdedAdvice = "a key with more members, or a shorter window or join.every"
@@ -186,7 +186,7 @@ func (r *JoinReader) RowsOf(keys [][]byte, span Span, emit func(*Row) error) err
 // fail notes an error in reading, if it is one and the first.
 func (r *JoinReader) fail(err error) {
 	if err != nil && r.err == nil {
-		r.err = fmt.Errorf("make the rows of a join: %w", err)
+		r.err = fmt.Errorf("compute the rows of a join: %w", err)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // errLongFrame is why a row is left out whose frame passes frame.MaxBytes.
-var errLongFrame = errors.New("the frame holds more than 32 MiB: shorten it, or aggregate short windows in a stage before")
+var errLongFrame = errors.New("the OVER window's frame exceeds 32 MiB: shorten it, or pre-aggregate short windows in an earlier stage")
 
 // overWalk takes the records of a JoinReader's present key in their order, and slides the frames of a plan.Over along them.
 type overWalk struct {

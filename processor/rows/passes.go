@@ -20,7 +20,7 @@ type holder interface {
 }
 
 // errNoRoom ends a pass that is too wide.
-var errNoRoom = errors.New("no room for the slices")
+var errNoRoom = errors.New("internal signal: the window slices of this scan exceed its memory budget")
 
 // HoldsSlices reports whether the rows are aggregates of hopping or cumulative windows.
 func (m *Maker) HoldsSlices() bool { return m.Window.Sliced() && (!m.Slots.Named || m.Slots.Grouped) }

@@ -23,7 +23,7 @@ type Stream interface {
 }
 
 // ErrOrder reports a stream that is not in slot order.
-var ErrOrder = errors.New("slots out of order")
+var ErrOrder = errors.New("internal error: state entries were not read in sorted order")
 
 // Span says which rows are wanted.
 type Span struct {
@@ -259,7 +259,7 @@ func (k *walk) firstWanted(time int64, class uint16) int64 {
 
 func (k *walk) fold(into *crdt.Cell, cell []byte) error {
 	if err := into.MergeEncoded(cell); err != nil {
-		return fmt.Errorf("make rows: read cell: %w", err)
+		return fmt.Errorf("compute result rows: decode a partial aggregate: %w", err)
 	}
 	return nil
 }
@@ -327,7 +327,7 @@ func cutKey(values []crdt.Value, key []byte) (err error) {
 		}
 	}
 	if len(key) > 0 {
-		return fmt.Errorf("read key: %w: more than %d values", crdt.ErrKey, len(values))
+		return fmt.Errorf("decode a row's key: %w: it has more than %d values", crdt.ErrKey, len(values))
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ const (
 )
 
 // ErrTime is returned for a value that is not a valid event time in a format.
-var ErrTime = errors.New("not a time of the declared format, in the years 1 to 9999")
+var ErrTime = errors.New("not a timestamp in the declared format, or outside the years 1 to 9999")
 
 // Format says how a field's value becomes an event time. The zero Format is RFC 3339. It is immutable and safe
 // for concurrent use.

@@ -120,7 +120,7 @@ func (t *task) points(ctx context.Context) ([]*Progress, error) {
 	for shard, err := range errs {
 		switch {
 		case out[shard] != nil && !out[shard].Known:
-			return nil, fmt.Errorf("shard %d does not know the job yet, or is copying its cells", shard)
+			return nil, fmt.Errorf("shard %d has not registered the job yet, or is still copying its state; this is retried", shard)
 		case out[shard] != nil:
 			answered++
 		case err != nil && t.only >= 0:
@@ -128,7 +128,7 @@ func (t *task) points(ctx context.Context) ([]*Progress, error) {
 		}
 	}
 	if answered == 0 {
-		return nil, fmt.Errorf("no shard answers: %w", errors.Join(errs...))
+		return nil, fmt.Errorf("no shard responds: %w", errors.Join(errs...))
 	}
 	for shard, err := range errs {
 		if err != nil && ctx.Err() == nil {

@@ -28,7 +28,7 @@ const (
 	maxAnswered, rowBytes, firstPoll = 32 << 20, 200, 256
 )
 
-var errNoFunctions = errors.New("this node has no processors (processors in its configuration)")
+var errNoFunctions = errors.New("the job calls a UDF, but this node has no UDF servers: add processors to its configuration")
 
 // caller asks an input's function about the records of each poll, before the task takes them. What waits for an answer was not taken: its
 // sources are not idle, and no point moves.

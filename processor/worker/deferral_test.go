@@ -135,7 +135,7 @@ func TestOnlyAMarkThatTheLogLeadsToIsVerified(t *testing.T) {
 	defer func(d time.Duration) { silentLog = d }(silentLog)
 	silentLog = 100 * time.Millisecond
 	_, err := VerifyMark(t.Context(), b.client, s.ID, end, crdt.Mark{Offset: 51}, hclog.NewNullLogger())
-	if err == nil || !strings.Contains(err.Error(), "has yielded no record") {
+	if err == nil || !strings.Contains(err.Error(), "has returned no record") {
 		t.Errorf("beyond the log's end: %v", err)
 	}
 }

@@ -177,7 +177,7 @@ func TestTheCursorOfExpiredRecordsDecodesBackAndStaysShort(t *testing.T) {
 		t.Errorf("%d characters hold %d shards", len(text), len(back))
 	}
 	newer := base64.RawStdEncoding.EncodeToString([]byte{ExpiredCursorVersion + 1})
-	if err := c.merge(newer); err == nil || !strings.Contains(err.Error(), "version 2, this build reads 1") {
+	if err := c.merge(newer); err == nil || !strings.Contains(err.Error(), "version 2, but this build reads only version 1") {
 		t.Errorf("a newer cursor: %v", err)
 	}
 }

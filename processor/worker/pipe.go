@@ -181,7 +181,7 @@ func (p *pipeTask) openWriter(ctx context.Context) (*pipe.Writer, error) {
 func (p *pipeTask) commit(ctx context.Context, w *pipe.Writer, messages int, to crdt.Point) error {
 	from := w.Point()
 	if err := w.Commit(ctx, to); err != nil {
-		return fmt.Errorf("its rows can't be written: %w", err)
+		return fmt.Errorf("the pipe can't commit its output rows: %w", err)
 	}
 	p.written = time.Now()
 	for o, n := range to.Counts {
@@ -248,7 +248,7 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 			messages += len(part)
 			return w.Write(ctx, part)
 		}); err != nil {
-			return fmt.Errorf("its rows can't be written: %w", err)
+			return fmt.Errorf("the pipe can't write its output rows: %w", err)
 		}
 		age := time.Since(p.written)
 		if behind && broken == nil && age < catchUpFor && !maker.Calls() {

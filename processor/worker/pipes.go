@@ -140,9 +140,9 @@ func (f *feeder) furthest(ctx context.Context, s crdt.Source) (crdt.Point, error
 		return furthest, nil
 	}
 	if err := errors.Join(errs...); err != nil {
-		return furthest, fmt.Errorf("no shard reports its progress: %w", err)
+		return furthest, fmt.Errorf("no shard reports the pipe's progress: %w", err)
 	}
-	return furthest, errors.New("no shard knows it yet")
+	return furthest, errors.New("no shard has registered the pipe's partition yet; this is retried")
 }
 
 // publishAll tells every shard once about the committed points of sources.

@@ -52,7 +52,7 @@ func (f *feeder) fits(ctx context.Context, c log.Cluster, s Source) error {
 		}
 		p, ok := progress.Points[s.ID]
 		if !ok {
-			return errors.New("not every shard knows the source")
+			return errors.New("the partition can't be checked yet: not every shard has registered it")
 		}
 		if shard == 0 || p.Offset > furthest.Offset {
 			furthest = p

@@ -99,7 +99,7 @@ func (c expiredCursor) encode() string {
 	return base64.RawStdEncoding.EncodeToString(b)
 }
 
-var errCursor = errors.New("not a cursor of expired records")
+var errCursor = errors.New("the stored cursor of the side output for expired records is malformed")
 
 func (c expiredCursor) merge(text string) error {
 	b, err := base64.RawStdEncoding.DecodeString(text)
@@ -107,7 +107,7 @@ func (c expiredCursor) merge(text string) error {
 	case err != nil || len(b) == 0 || len(b) > 2*maxCursor:
 		return errCursor
 	case b[0] != ExpiredCursorVersion:
-		return fmt.Errorf("it has version %d, this build reads %d", b[0], ExpiredCursorVersion)
+		return fmt.Errorf("the cursor of the side output for expired records has format version %d, but this build reads only version %d", b[0], ExpiredCursorVersion)
 	}
 	r, last := wire.Reader{B: b[1:]}, expiredUpTo{}
 	for len(r.B) > 0 {

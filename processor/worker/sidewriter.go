@@ -96,7 +96,7 @@ func (a *sideWriters) open(ctx context.Context, o *sideWriter, id string, of sid
 	return o.writer.Resume(ctx, nil, func(cursors []log.Cursor) error {
 		for _, c := range cursors {
 			if err := o.cursor.merge(c.Text); err != nil {
-				return fmt.Errorf("cursor beside topic %s: %w", c.Topic, err)
+				return fmt.Errorf("read the cursor stored for side output topic %s: %w", c.Topic, err)
 			}
 		}
 		return nil

@@ -253,7 +253,7 @@ type Worker struct {
 func New(config Config) (*Worker, error) {
 	c := config.withDefaults()
 	if c.Region.Link == nil || c.Cluster == nil || c.Shards <= 0 {
-		return nil, errors.New("worker: a region, a cluster and a number of shards are needed")
+		return nil, errors.New("internal error: a worker needs a region, a log cluster and a positive number of shards")
 	}
 	w := &Worker{config: c, region: c.Region.Link, logger: c.Logger.Named("worker"), metrics: c.Metrics}
 	w.sideWriters = newSideWriters(w)

@@ -300,10 +300,10 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 		}
 		found, ok := h.Regions[o.spec.Region]
 		if ok && found.Token != o.token {
-			return fmt.Errorf("%w: %s has another outlet's token", emit.ErrFenced, o.headKey())
+			return fmt.Errorf("%w: %s has another sink writer's fencing token", emit.ErrFenced, o.headKey())
 		}
 		if !ok || (found.cursor() != expected && found.cursor() != cursor) { // the answer to this very write may have been lost
-			return fmt.Errorf("%w: the cursor in %s has gone back", emit.ErrLost, o.headKey())
+			return fmt.Errorf("%w: the sink's cursor (its last committed position) in %s has moved backwards", emit.ErrLost, o.headKey())
 		}
 		h.Regions[o.spec.Region], h.Moves = writer{Token: o.token, Cursor: &cursor}, o.moves
 		return nil

@@ -22,7 +22,7 @@ import (
 const replaceWithin = 30 * time.Second
 
 // errOvertaken says that another writer has removed this one's draft.
-var errOvertaken = errors.New("other writers keep replacing it")
+var errOvertaken = errors.New("other writers keep replacing the file concurrently")
 
 // Replace implements store. No writer waits for another, since that one may be frozen.
 //

@@ -41,9 +41,9 @@ func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) err
 	named := func(c column) bool { return c.name == e.ColumnName || (c.inTable != "" && c.inTable == e.ColumnName) }
 	switch column := slices.IndexFunc(o.table.columns, named); {
 	case e.Code == notNull && (column == 0 || column == 1) && row.Global():
-		return fmt.Errorf("%w: a global window has no bounds; use UNIQUE NULLS NOT DISTINCT in place of a primary key or NOT NULL", e)
+		return fmt.Errorf("%w: rows of a global window have null window bounds; use UNIQUE NULLS NOT DISTINCT in place of a primary key or NOT NULL", e)
 	case e.Code == notNull && column >= o.table.identity && row.Hidden:
-		return fmt.Errorf("%w: a retraction has no values; drop NOT NULL", e)
+		return fmt.Errorf("%w: a retraction is written with null values; drop NOT NULL from the column", e)
 	case e.Code == notNull && e.DataTypeName == "":
 		guilty = column >= 2 && column < o.table.identity+o.table.values && e.Where == ""
 	case e.Code == checkViolated && e.DataTypeName == "":
@@ -58,7 +58,7 @@ func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) err
 	if guilty || err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: table %s is at fault, not a row's values; look at its other columns, defaults, constraints, partitions and triggers", e, o.table)
+	return fmt.Errorf("%w: the cause is the definition of table %s, not a row's values; check its other columns, defaults, constraints, partitions and triggers", e, o.table)
 }
 
 // varying lists the columns that differ from row to row.

@@ -55,7 +55,7 @@ func (o *outlet) fence(ctx context.Context, tx pgx.Tx) error {
 		ON CONFLICT (outlet, sink, region) DO UPDATE SET token = excluded.token RETURNING cursor`, o.key(o.token)...).Scan(&o.cursor)
 }
 
-var errToken = fmt.Errorf("%w: %s has another outlet's token", emit.ErrFenced, cursorsTable)
+var errToken = fmt.Errorf("%w: table %s has another sink writer's fencing token", emit.ErrFenced, cursorsTable)
 
 // querier is a transaction, or a pool.
 type querier interface {
@@ -82,7 +82,7 @@ func (o *outlet) checkFence(ctx context.Context, q querier, locking string) erro
 	case region != "" && token != o.token:
 		return errToken
 	case region == "" || !expected:
-		return fmt.Errorf("%w: the cursor in %s has gone back, as after a failover of the database", emit.ErrLost, cursorsTable)
+		return fmt.Errorf("%w: the sink's cursor (its last committed position) in table %s has moved backwards, as after a failover of the database", emit.ErrLost, cursorsTable)
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (p parameters) unsupported(c *pgconn.Config) error {
 	for _, name := range []string{"gssencmode", "replication", "requirepeer", "scram_client_key", "scram_server_key",
 		"oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"} {
 		if value := p.take(name); value != "" && !slices.Contains(harmless[name], value) {
-			return fmt.Errorf("has %s, which is not supported: remove it, and use TLS with a password or a certificate", name)
+			return fmt.Errorf("has the PostgreSQL connection parameter %s, which is not supported: remove it, and use TLS with a password or a certificate", name)
 		}
 	}
 	return nil
@@ -113,7 +113,7 @@ func (p parameters) route(hosts []host) error {
 			continue
 		}
 		if _, err := netip.ParseAddr(address); err != nil || len(addresses) != len(hosts) {
-			return errors.New("has a hostaddr that is not one IP address for each host")
+			return errors.New("has an invalid PostgreSQL hostaddr parameter: want one IP address for each host")
 		}
 		for _, way := range hosts[i] {
 			way.Host = address
@@ -135,7 +135,7 @@ func (p parameters) dial(c *pgconn.Config) error {
 		if text := strings.TrimSpace(p.take(name)); text != "" {
 			n, err := strconv.ParseInt(text, 10, 32)
 			if err != nil {
-				return fmt.Errorf("has a value for %s that is not a whole number", name)
+				return fmt.Errorf("has a PostgreSQL connection parameter %s that is not an integer", name)
 			}
 			given[name] = int(n)
 		}

@@ -99,8 +99,8 @@ func TestHostaddrSaysWhereToConnectAndHostWhomToExpect(t *testing.T) {
 		"postgres:///d?hostaddr=127.0.0.1,::1&sslmode=disable":         "127.0.0.1:5432 ::1:5432",
 		"host=a,b,c port=1,2,3 hostaddr=127.0.0.1,,::1 sslmode=prefer": "127.0.0.1:1=a 127.0.0.1:1 b:2=b b:2 ::1:3=c ::1:3",
 		"host=a,a hostaddr=127.0.0.1,::1 sslmode=verify-full":          "127.0.0.1:5432=a ::1:5432=a",
-		"host=a,b hostaddr=127.0.0.1":                                  "has a hostaddr that is not one IP address for each host",
-		"host=a hostaddr=b":                                            "has a hostaddr that is not one IP address for each host",
+		"host=a,b hostaddr=127.0.0.1":                                  "has an invalid PostgreSQL hostaddr parameter: want one IP address for each host",
+		"host=a hostaddr=b":                                            "has an invalid PostgreSQL hostaddr parameter: want one IP address for each host",
 	} {
 		c, err := parseDSN(dsn)
 		got := fmt.Sprint(err)

@@ -90,7 +90,7 @@ func (o *Opener) secret(sink job.PostgresSink) (log.Secret, error) {
 	case strings.HasPrefix(sink.DSN, "env:"), slices.ContainsFunc(slices.Collect(maps.Values(o.targets.Now())), listed):
 		return log.Secret(sink.DSN), nil
 	}
-	return "", fmt.Errorf("%s is not the dsn of any of targets.postgres in the node's configuration", log.Secret(sink.DSN))
+	return "", fmt.Errorf("the sink's dsn %s is not allowed: list it under targets.postgres in the node's configuration", log.Secret(sink.DSN))
 }
 
 // configure reads a sink's DSN again. Its errors never quote the DSN.

@@ -27,7 +27,7 @@ type pool struct {
 func (p *pool) lease(ctx context.Context, sink job.PostgresSink) (*lease.Lease, error) {
 	l, err := p.leases.Acquire(ctx, sink.Target())
 	if err != nil {
-		return nil, fmt.Errorf("wait for a free connection: %w", err)
+		return nil, fmt.Errorf("wait for a free PostgreSQL connection: %w", err)
 	}
 	return l, nil
 }

@@ -230,7 +230,7 @@ func holds(d *database) {
 	d.refused(d.send(spec, count("x", 1)), "make room")
 	d.query("DROP TRIGGER fill ON out; ALTER DATABASE postgres SET default_transaction_read_only = on")
 	d.refused(d.send(spec, count("x", 1)), "read-only", "name the primary")
-	d.refused(d.try(spec), "takes no writes")
+	d.refused(d.try(spec), "server is read-only")
 	d.query("ALTER DATABASE postgres RESET default_transaction_read_only")
 	d.want("SELECT count(cursor), (SELECT count(*) FROM watershed_rejected) FROM watershed_cursors", "0|0")
 	d.must(d.send(spec, count("x", 1)))
@@ -421,7 +421,7 @@ func TestAJobMayNameOnlyListedSecrets(t *testing.T) {
 	o := New(sinks.Targets{"db": {"dsn": "file:" + listed}}, nil)
 	for sink, want := range map[job.PostgresSink]string{
 		{Database: "db"}: "", {DSN: "env:A_DSN"}: "", {DSN: "file:" + listed}: "",
-		{Database: "bd"}: `has no "bd", only db`, {DSN: "file:" + other}: "is not the dsn of any", {DSN: "env:NOT_SET_AT_ALL"}: "is not set",
+		{Database: "bd"}: `has no "bd", only db`, {DSN: "file:" + other}: "is not allowed: list it under targets.postgres", {DSN: "env:NOT_SET_AT_ALL"}: "is not set",
 		{DSN: "env:A_PASSWORD"}: "does not contain a DSN", {DSN: "env:BROKEN"}: "does not contain a DSN",
 	} {
 		if err := o.Check(sink); (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret-")) {

@@ -30,7 +30,7 @@ func (o *outlet) sweep(ctx context.Context, sweep *job.Row) error {
 	}
 	err := o.tx.SendBatch(ctx, &b).Close()
 	if refusal := new(pgconn.PgError); errors.As(err, &refusal) && refusal.Code == notNull {
-		return fmt.Errorf("%w: a sweep has no key and no values; drop NOT NULL", err)
+		return fmt.Errorf("%w: the sink writes a sweep (a marker row that voids older rows) with null key and value columns; drop NOT NULL from them", err)
 	}
 	return err
 }

@@ -26,7 +26,7 @@ func TestASweepReachesAGlobalWindowAndIsNeverPutAside(t *testing.T) {
 	spec = emittest.Staged(t, "window: {global: true}", "sinks: [{postgres: {target: db, table: versions, mode: append}}]")
 	d.must(d.send(spec, global("new", 7)))
 	d.query("ALTER TABLE versions ALTER k SET NOT NULL")
-	d.refused(d.send(spec, sweep), "a sweep has no key", "drop NOT NULL")
+	d.refused(d.send(spec, sweep), "with null key and value columns", "drop NOT NULL")
 	d.query("ALTER TABLE versions ALTER k DROP NOT NULL")
 	d.must(d.send(spec, sweep))
 	d.want("SELECT extract(year FROM window_end AT TIME ZONE 'UTC') FROM versions WHERE sweep IS NOT NULL", "9999")

@@ -48,7 +48,7 @@ func (t *target) read(ctx context.Context, do func(pgx.Tx) error) error {
 	defer cancel()
 	leased, err := t.pool.leases.Acquire(step, "read "+t.sink.Target())
 	if err != nil {
-		return fmt.Errorf("wait for a free connection: %w", err)
+		return fmt.Errorf("wait for a free PostgreSQL connection: %w", err)
 	}
 	tx, err := t.pool.BeginTx(step, beginReading)
 	if err == nil {

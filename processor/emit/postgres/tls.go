@@ -55,12 +55,12 @@ func checkRevoked(chain []*x509.Certificate, file, folder string) error {
 		for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
 			list, err := x509.ParseRevocationList(block.Bytes)
 			if err != nil {
-				return fmt.Errorf("the revocation list %s: %w", name, err)
+				return fmt.Errorf("certificate revocation list %s: %w", name, err)
 			}
 			for _, c := range chain {
 				named := func(e x509.RevocationListEntry) bool { return e.SerialNumber.Cmp(c.SerialNumber) == 0 }
 				if bytes.Equal(list.RawIssuer, c.RawIssuer) && slices.ContainsFunc(list.RevokedCertificateEntries, named) {
-					return fmt.Errorf("the certificate of %s is revoked by %s", c.Subject, name)
+					return fmt.Errorf("the certificate of %s is revoked by the revocation list %s", c.Subject, name)
 				}
 			}
 		}

@@ -51,7 +51,7 @@ func (t *table) try(ctx context.Context, tx pgx.Tx, shared bool) error {
 		return err
 	}
 	if !writes {
-		return errors.New("the server takes no writes: " + advice[readOnly])
+		return errors.New("the PostgreSQL server is read-only: " + advice[readOnly])
 	}
 	upsert := []string{"SELECT", "INSERT", "UPDATE"}
 	rights := append(upsert, "DELETE") // a takeover may retract rows of any job

@@ -75,7 +75,7 @@ func (b *binaryRows) read(ctx context.Context, format schema.Format, r *log.Reco
 	}
 	reader := b.readers[format]
 	if err := reader.Decode(r.Value, b.fields); err != nil {
-		return false, stored.Unreadable(fmt.Errorf("the row at offset %d: %w", r.Offset, err), "is this the topic's schema registry?")
+		return false, stored.Unreadable(fmt.Errorf("decode the sink's row at offset %d: %w", r.Offset, err), "is this the topic's schema registry?")
 	}
 	v := b.fields.Values
 	stored.Reset(h)
@@ -110,7 +110,7 @@ func (b *binaryRows) read(ctx context.Context, format schema.Format, r *log.Reco
 
 func lookUp(ctx context.Context, registry *catalog.Catalog, id int32) error {
 	if registry == nil {
-		return stored.Unreadable(fmt.Errorf("a row has schema %d", id), "give the node schema_registries")
+		return stored.Unreadable(fmt.Errorf("a row in the sink's topic has schema id %d, and this node has no schema registry", id), "add schema_registries to the node's configuration")
 	}
 	err := registry.LookUp(ctx, id)
 	if errors.Is(err, catalog.ErrUnknown) || errors.Is(err, catalog.ErrDenied) {

@@ -63,14 +63,14 @@ func (k *Opener) rowsOf(stage *plan.Stage, s job.KafkaSink) (*encode.Rows, error
 }
 
 func noRegistry(topic string, format job.Format) error {
-	return fmt.Errorf("topic %s gets %s, and this node has no schema registry (schema_registries in its configuration)", topic, format)
+	return fmt.Errorf("topic %s is written as %s, which needs a schema registry: add schema_registries to this node's configuration", topic, format)
 }
 
 func subjectOf(s job.KafkaSink) string { return s.Topic + "-value" }
 
 func misfitIfIncompatible(err error) error {
 	if errors.Is(err, catalog.ErrIncompatible) {
-		return fmt.Errorf("%w: %w: name another topic", emit.ErrShape, err)
+		return fmt.Errorf("%w: %w: give the sink another topic", emit.ErrShape, err)
 	}
 	return err
 }
@@ -115,7 +115,7 @@ func (o *outlet) completeSent(ctx context.Context, format schema.Format, r *log.
 	f := &o.formats
 	if id, framed := schema.IDOf(r.Value); framed && f.shared {
 		if err := o.opener.Registry.LookUp(ctx, id); err != nil {
-			return row, fmt.Errorf("the schema of a row of the sink: %w", err)
+			return row, fmt.Errorf("look up the schema of a row in the sink's topic: %w", err)
 		}
 	}
 	if f.readers[format] == nil {
@@ -135,7 +135,7 @@ func (o *outlet) completeSent(ctx context.Context, format schema.Format, r *log.
 	}
 	fields := decode.NewRow(len(sentFields))
 	if err := f.readers[format].Decode(r.Value, fields); err != nil {
-		return row, fmt.Errorf("a row of the sink: %w", err)
+		return row, fmt.Errorf("decode a row in the sink's topic: %w", err)
 	}
 	v := fields.Values
 	row.Start, row.End = crdt.MinTime, crdt.MaxTime

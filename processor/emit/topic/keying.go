@@ -45,7 +45,7 @@ func keyingOf(r *log.Record) (keying, error) {
 	partitioner, styles, _ := strings.Cut(string(text), ",")
 	style, ok := sinks.ParseJSONStyle(styles)
 	if !ok || !slices.Contains(sinks.Partitioners, partitioner) {
-		return keying{}, fmt.Errorf("%w: a record has the unknown keying %.60q: upgrade the nodes, or name another topic", emit.ErrShape, text)
+		return keying{}, fmt.Errorf("%w: a record in the topic names the unknown partitioner or key style %.60q: upgrade the nodes, or name another topic", emit.ErrShape, text)
 	}
 	return keying{partitioner, style}, nil
 }
@@ -101,7 +101,7 @@ func (k *Opener) inheritSchema(ctx context.Context, f *flatRows, id int32) error
 	}
 	theirs, err := avroSchemaOf(ctx, k.Registry, id)
 	if err != nil {
-		return fmt.Errorf("the schema of the keys in topic %s: %w", f.sink.Topic, err)
+		return fmt.Errorf("look up the key schema of topic %s: %w", f.sink.Topic, err)
 	}
 	if theirs == nil {
 		return nil

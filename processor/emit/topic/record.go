@@ -158,7 +158,7 @@ func (o *outlet) parseSent(ctx context.Context, r *log.Record) (row emit.Sent, o
 		Retracted bool       `json:"retracted"`
 	}
 	if err := json.Unmarshal(r.Value, &value); err != nil {
-		return row, false, fmt.Errorf("a row of the sink: %w", err)
+		return row, false, fmt.Errorf("decode a row in the sink's topic: %w", err)
 	}
 	row.Start, row.End = crdt.MinTime, crdt.MaxTime
 	if value.Start != nil && value.End != nil {

@@ -53,7 +53,7 @@ func (o *outlet) prepareAside(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %s; to put such rows aside, create topic %s and let nodes write it: %w", emit.ErrShape, o.rejected.reason, rejectedTopic, err)
+		return fmt.Errorf("%w: %s; to send such rows to a dead-letter topic, create topic %s and let the nodes write to it: %w", emit.ErrShape, o.rejected.reason, rejectedTopic, err)
 	}
 	o.rejected.hasTopic = true
 	return nil

@@ -71,7 +71,7 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	for place, s := range spec.Sinks {
 		sink, ok := s.(job.KafkaSink)
 		if !ok {
-			return nil, fmt.Errorf("a %s sink is not a Kafka topic", s.Kind())
+			return nil, fmt.Errorf("internal error: the Kafka sink writer was given a %s sink", s.Kind())
 		}
 		o.sinks = append(o.sinks, sink)
 		if sink.Flat == nil {

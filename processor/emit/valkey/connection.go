@@ -98,7 +98,7 @@ func (c *connection) failed(err error) error {
 		return fmt.Errorf("%w: %s", err, advice[word])
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("the server does not answer: %w", err)
+		return fmt.Errorf("the Valkey server does not respond: %w", err)
 	}
 	return err
 }
@@ -118,7 +118,7 @@ func (c *connection) inspect(ctx context.Context) (evicted string, err error) {
 		return value
 	}
 	if field("cluster_enabled") == "1" {
-		return "", fmt.Errorf("%w: the server is a node of a cluster; name one without cluster mode", emit.ErrShape)
+		return "", fmt.Errorf("%w: the Valkey server runs in cluster mode, which is not supported; use one without cluster mode", emit.ErrShape)
 	}
 	if policy := field("maxmemory_policy"); policy != "noeviction" && field("maxmemory") != "0" {
 		return "", fmt.Errorf("%w: with maxmemory-policy %.40q the server may drop rows; set it to noeviction", emit.ErrShape, policy)

@@ -52,7 +52,7 @@ func (o *Opener) Fit(_ context.Context, spec emit.Spec) error {
 		theirs := newLayout(emit.Spec{Stage: other, Sinks: other.Plan.Emit.SinksOf(job.OutletOf(mine.sink))})
 		selects := spec.Selects() || theirs.spec.Selects()
 		if selects && mine.sink.Addressed && mine.pattern() != theirs.pattern() {
-			return fmt.Errorf("%w: the keys are named %s, and would be named %s: give the sink another prefix",
+			return fmt.Errorf("%w: the existing Valkey keys are named %s, and this job's would be named %s: give the sink another prefix",
 				emit.ErrShape, theirs.pattern(), mine.pattern())
 		}
 	}

@@ -31,7 +31,7 @@ const (
 )
 
 // errLost says that the server lacks writes that it had acknowledged.
-var errLost = fmt.Errorf("%w: the server was restarted or emptied, has evicted keys, or a replica has taken its place", emit.ErrLost)
+var errLost = fmt.Errorf("%w: the Valkey server was restarted or emptied, has evicted keys, or has failed over to a replica", emit.ErrLost)
 
 // outlet writes the rows of one generation and shard.
 type outlet struct {
@@ -89,13 +89,13 @@ func (o *outlet) run(ctx context.Context, script *valkey.Lua, args []string) ([]
 		return nil, o.conn.failed(err)
 	}
 	if len(answer) < 2 {
-		return nil, fmt.Errorf("the server answers a script with %d values", len(answer))
+		return nil, fmt.Errorf("unexpected response from the Valkey server: the sink's script returned %d values, want at least 2", len(answer))
 	}
 	switch answer[0] {
 	case "epoch":
 		epoch, err := strconv.ParseUint(answer[1], 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("the epoch in %s: %w", o.head(), err)
+			return nil, fmt.Errorf("invalid epoch in Valkey key %s: %w", o.head(), err)
 		}
 		return nil, &emit.EpochError{Epoch: epoch}
 	case "taken":
@@ -103,7 +103,7 @@ func (o *outlet) run(ctx context.Context, script *valkey.Lua, args []string) ([]
 	case "lost":
 		return nil, errLost
 	case "fenced":
-		return nil, fmt.Errorf("%w: %s has another outlet's token", emit.ErrFenced, o.head())
+		return nil, fmt.Errorf("%w: Valkey key %s has another sink writer's fencing token", emit.ErrFenced, o.head())
 	}
 	return answer, nil
 }

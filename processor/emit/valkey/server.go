@@ -74,10 +74,10 @@ func parseURL(text string) (valkey.ClientOption, error) {
 		}
 	}
 	if err != nil || u.Fragment != "" {
-		return o, errors.New("has other parameters than master_set, addr and db; in a password, write ? as %3F and # as %23")
+		return o, errors.New("has URL parameters other than master_set, addr and db; in a password, write ? as %3F and # as %23")
 	}
 	if len(o.InitAddress) > 1 && o.Sentinel.MasterSet == "" {
-		return o, errors.New("has several addresses and no master_set: only sentinels can be listed")
+		return o, errors.New("has several addresses but no master_set: only Valkey Sentinel addresses can be listed")
 	}
 	return o, nil
 }
@@ -87,7 +87,7 @@ func (s *server) secure() error {
 	c := s.options.TLSConfig
 	if c == nil {
 		if s.ca+s.certificate+s.key != "" {
-			return errors.New("it has TLS settings, but its URL does not begin with valkeys:// or rediss://")
+			return errors.New("the Valkey target has TLS settings, but its URL does not begin with valkeys:// or rediss://")
 		}
 		return nil
 	}
@@ -95,13 +95,13 @@ func (s *server) secure() error {
 	if s.ca != "" {
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM([]byte(s.ca)) {
-			return errors.New("its ca contains no PEM certificate")
+			return errors.New("the Valkey target's ca contains no PEM certificate")
 		}
 	}
 	if s.certificate+s.key != "" {
 		pair, err := tls.X509KeyPair([]byte(s.certificate), []byte(s.key))
 		if err != nil {
-			return fmt.Errorf("its certificate and key: %w", err)
+			return fmt.Errorf("load the Valkey target's TLS certificate and key: %w", err)
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}

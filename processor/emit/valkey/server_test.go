@@ -70,17 +70,17 @@ func TestATargetThatCannotWorkIsNamedWithoutItsSecret(t *testing.T) {
 		"redis://:hush@":                     "does not have the form",
 		"redis://:hush%zz@127.0.0.1":         "does not have the form",
 		"redis://127.0.0.1/hush":             "does not have the form",
-		"rediss://127.0.0.1?hush=1":          "other parameters",
-		"redis://127.0.0.1?addr=127.0.0.1:1": "only sentinels",
+		"rediss://127.0.0.1?hush=1":          "parameters other than",
+		"redis://127.0.0.1?addr=127.0.0.1:1": "only Valkey Sentinel",
 	} {
 		wantError(t, openerOf(t, url).Check(sink), words)
 	}
 	plain, secure, junk := secret(t, "redis://127.0.0.1"), secret(t, "rediss://127.0.0.1"), secret(t, "hush")
 	for words, target := range map[string]sinks.Target{
-		"does not begin with valkeys://":     {"url": plain, "ca": junk},
-		"its ca contains no PEM certificate": {"url": secure, "ca": junk},
-		"its certificate and key":            {"url": secure, "certificate": junk},
-		"its key: environment variable":      {"url": secure, "key": "env:NOT_SET_AT_ALL"},
+		"does not begin with valkeys://":          {"url": plain, "ca": junk},
+		"target's ca contains no PEM certificate": {"url": secure, "ca": junk},
+		"TLS certificate and key":                 {"url": secure, "certificate": junk},
+		"its key: environment variable":           {"url": secure, "key": "env:NOT_SET_AT_ALL"},
 	} {
 		wantError(t, New(sinks.Targets{"cache": target}).Check(sink), words)
 	}

@@ -53,7 +53,7 @@ func resolve(t sinks.Target, client *redial.Client) (_ *endpoint, err error) {
 			return nil, err
 		}
 		if strings.ContainsFunc(e.authorization, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-			return nil, fmt.Errorf("%s holds a line break or another control character", authorization)
+			return nil, fmt.Errorf("the authorization secret %s contains a line break or another control character", authorization)
 		}
 	}
 	if signingKey := log.Secret(t["signing_key"]); signingKey != "" {
@@ -96,7 +96,7 @@ func sign(key []byte, id, timestamp string, body []byte) string {
 func (e *endpoint) post(ctx context.Context, job, id string, body []byte) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the target's URL can't be called")
+		return errors.New("the webhook target's URL is not a valid HTTP URL")
 	}
 	now := strconv.FormatInt(time.Now().Unix(), 10)
 	req.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"watershed"}, "Watershed-Job": {job},

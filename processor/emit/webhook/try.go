@@ -25,14 +25,14 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, nil)
 	if err != nil {
-		return errors.New("the target's URL can't be called")
+		return errors.New("the webhook target's URL is not a valid HTTP URL")
 	}
 	if spec.Stuck {
 		return o.askServer(req)
 	}
 	proxy, err := http.ProxyFromEnvironment(req)
 	if err != nil {
-		return errors.New("the proxy's URL can't be called")
+		return errors.New("the proxy URL in HTTPS_PROXY or HTTP_PROXY is invalid")
 	}
 	to := cmp.Or(proxy, req.URL)
 	dial := new(net.Dialer).DialContext

@@ -79,7 +79,7 @@ func define[In, Out any](name string, version uint16, call func(In, []Out) ([]Ou
 	f.takes, wrong[0] = fieldsOf(reflect.TypeFor[In]())
 	f.gives, wrong[1] = fieldsOf(reflect.TypeFor[Out]())
 	if name == "" || version == 0 {
-		wrong[2] = errors.New("must have a name, and a version from 1 on")
+		wrong[2] = errors.New("a function must have a name, and a version of 1 or higher")
 	}
 	if err := errors.Join(wrong[:]...); err != nil {
 		f.mistake = fmt.Errorf("%s: %w", name, err)

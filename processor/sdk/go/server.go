@@ -157,7 +157,7 @@ func (s *server) answer(request *processorv1.MapRequest, response *processorv1.M
 	f, ok := s.functions[request.Function]
 	switch {
 	case !ok || f.answer == nil:
-		return status.Errorf(codes.FailedPrecondition, "%s has no function %s", s.name, request.Function)
+		return status.Errorf(codes.FailedPrecondition, "UDF server %s has no function %s", s.name, request.Function)
 	case request.Version != uint32(f.version):
 		return status.Errorf(codes.FailedPrecondition, "%s has version %d here, and was called as version %d", name, f.version,
 			request.Version)

@@ -37,7 +37,7 @@ func (s *server) Fold(_ context.Context, request *processorv1.FoldRequest) (*pro
 	f := s.functions[request.Function]
 	switch {
 	case f.fold == nil:
-		return nil, status.Errorf(codes.FailedPrecondition, "%s has no fold %s", s.name, request.Function)
+		return nil, status.Errorf(codes.FailedPrecondition, "UDF server %s has no fold %s", s.name, request.Function)
 	case request.Version != uint32(f.version) || len(request.Takes) != len(f.takes):
 		return nil, status.Errorf(codes.FailedPrecondition, "%s has version %d and takes %d fields here, and was called as version %d with %d", name,
 			f.version, len(f.takes), request.Version, len(request.Takes))
@@ -79,7 +79,7 @@ func answerFold[State, Record, Row any](takes, gives []field, fold func(*State, 
 		count += int(k.Events)
 	}
 	if times, places := len(request.Times.GetInts()), len(request.Places.GetInts()); times != count || places != count {
-		return nil, fmt.Errorf("%d times and %d places for %d events", times, places, count)
+		return nil, fmt.Errorf("malformed fold request: it has %d times and %d places for %d events, want one of each per event", times, places, count)
 	}
 	if err := fits(takes, &processorv1.MapRequest{Count: uint32(count), Takes: request.Takes}); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*
 	var key map[string]any
 	d := json.NewDecoder(strings.NewReader(asked.Key))
 	if d.UseNumber(); d.Decode(&key) != nil {
-		return nil, fmt.Errorf("the key %.60q is no JSON object", asked.Key)
+		return nil, fmt.Errorf("malformed fold request: the key %.60q is not a JSON object", asked.Key)
 	}
 	s.state, s.timers = asked.State, make(map[string]int64, len(asked.Timers))
 	for _, t := range asked.Timers {

@@ -42,7 +42,7 @@ type memory struct {
 func (m *memory) part() *memory { return &memory{whole: m} }
 
 // errFull is the cause of the error of a query that holds too much.
-var errFull = errors.New("the query holds too much")
+var errFull = errors.New("the query exceeds its memory limit")
 
 // take counts n bytes more, and fails if that is too much.
 func (m *memory) take(n int) error {

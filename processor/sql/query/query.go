@@ -90,7 +90,7 @@ func (o Options) Prepare(ctx context.Context, source Source, s *sql.Select, para
 // next. An error is the last item: an *sql.Error, the context's, or the source's.
 func (q *Query) Rows(ctx context.Context, s Session, args []crdt.Value) iter.Seq2[[]crdt.Value, error] {
 	return func(yield func([]crdt.Value, error) bool) {
-		errStopped := errors.New("the caller has stopped")
+		errStopped := errors.New("internal signal: the caller has stopped reading the query's rows")
 		err := q.run(ctx, s, args, func(row []crdt.Value) error {
 			if !yield(row, nil) {
 				return errStopped

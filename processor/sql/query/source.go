@@ -66,8 +66,8 @@ type Bound struct {
 
 // Errors of a Relation's Scan.
 var (
-	ErrGone    = errors.New("the relation was deleted")
-	ErrChanged = errors.New("the relation was made anew, with other columns")
+	ErrGone    = errors.New("the job or table that the query reads was deleted")
+	ErrChanged = errors.New("the job or table that the query reads was recreated with different columns")
 )
 
 // ErrEnough is the error of a Scan's Row when the query needs no more rows.

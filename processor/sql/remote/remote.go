@@ -102,7 +102,7 @@ func scanError(err error) error {
 }
 
 // errCutShort is the error of a stream that ends before its last message.
-var errCutShort = status.Error(codes.Unavailable, "the node's answer was cut short")
+var errCutShort = status.Error(codes.Unavailable, "the node's response ended before its last row: run the query again")
 
 // early returns the error of a stream that has ended before its last message.
 func early(err error) error {

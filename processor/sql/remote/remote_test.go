@@ -245,7 +245,7 @@ func TestAStreamThatIsCutShortIsAnError(t *testing.T) {
 	n := newNode()
 	n.cut = true
 	for _, from := range []string{"rides", "rides_table"} {
-		expect(t, run(prepare(n, `SELECT count(*) FROM `+from)), "cut short")
+		expect(t, run(prepare(n, `SELECT count(*) FROM `+from)), "ended before its last row")
 	}
 }
 

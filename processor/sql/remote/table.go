@@ -88,7 +88,7 @@ func (t table) get(ctx context.Context, key crdt.Value, s query.Scan) error {
 // between reads the keys from low to high. Those that are no texts come first, and in another order than their texts, so it reads all
 // of them.
 func (t table) between(ctx context.Context, low, high crdt.Value, s query.Scan) error {
-	errBelow, errAbove := errors.New("below the range"), errors.New("above the range")
+	errBelow, errAbove := errors.New("internal signal: the key is below the scanned range"), errors.New("internal signal: the key is above the scanned range")
 	each := func(v *watershedv1.TableValue) error {
 		switch key, isText := v.GetKey().GetKind().(*watershedv1.Value_Text); {
 		case isText && key.Text < low.Text() && len(low.Text()) <= safeKey:

@@ -11,7 +11,7 @@ import (
 const tailOffsets = 16
 
 // errEnough ends a read early.
-var errEnough = errors.New("enough records were read")
+var errEnough = errors.New("internal signal: the read stops because enough records were sampled")
 
 // Recent returns a record that matches from the end of any partition, or nil. It looks back until it has seen a record with a value.
 // It waits for no open transaction.

@@ -41,7 +41,7 @@ func (t *Topic) Records(ctx context.Context, see func(*log.Record) error) error 
 }
 
 // errFound ends a read that needs no more.
-var errFound = errors.New("the record is found")
+var errFound = errors.New("internal signal: the read stops because the record was found")
 
 // Trimmed calls see for each partition that no longer has its first records, with the oldest one that it has, or with nil.
 func (t *Topic) Trimmed(ctx context.Context, see func(oldest *log.Record)) error {
@@ -98,7 +98,7 @@ func (t *Topic) partitions(ctx context.Context, use func(partition) error) error
 	for _, p := range all {
 		end, ok := ends[p]
 		if !ok {
-			return fmt.Errorf("%s does not say where it ends", p)
+			return fmt.Errorf("the broker returned no end offset for partition %s", p)
 		}
 		if err := use(partition{p, end, spans[p].Start}); err != nil {
 			return err
@@ -144,7 +144,7 @@ func (t *Topic) fetch(ctx context.Context, p log.Partition, at int64) ([]log.Rec
 			return records, next, err
 		}
 		if !clock.Sleep(ctx, openPause) {
-			return nil, 0, fmt.Errorf("an open transaction holds back %s at offset %d: %w", p, at, ctx.Err())
+			return nil, 0, fmt.Errorf("an open transaction blocks reading partition %s at offset %d: %w", p, at, ctx.Err())
 		}
 	}
 }

@@ -45,7 +45,7 @@ func Compile(s string, reads bool) (p Pattern, err error) {
 		s = s[size:]
 	}
 	if quoted {
-		return nil, errors.New("a quote in the pattern is never closed")
+		return nil, errors.New("a quote in the date and time pattern is never closed")
 	}
 	return p, nil
 }
