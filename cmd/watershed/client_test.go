@@ -111,7 +111,7 @@ func TestAQueryThatIsCutShortPrintsItsRowsAndFails(t *testing.T) {
 	endpoint := (&fakeNode{cut: true}).serve(t)
 	for _, f := range []string{"jsonl", "json", "table"} {
 		out, stderr, code := watershed(t, "query", "surge", "--output", f, "--endpoint", endpoint)
-		want := "watershed: query surge: the answer was cut short: shard 1 has lost its leader\n"
+		want := "watershed: query surge: the response ended before all rows were received: shard 1 has lost its leader\n"
 		if code != 1 || stderr != want || bytes.Count(out, []byte("requests")) == 0 || bytes.Contains(out, []byte("watermark")) {
 			t.Errorf("%s: status %d, %s%s", f, code, out, stderr)
 		}
@@ -128,7 +128,7 @@ func TestUnavailableIsTriedAgain(t *testing.T) {
 	n.busy = 1 << 30
 	n.mu.Unlock()
 	_, stderr, code := watershed(t, "topology", "--endpoint", endpoint, "--timeout", "150ms")
-	if code != 1 || stderr != "watershed: topology: no answer in time: no leader; yet\n" {
+	if code != 1 || stderr != "watershed: topology: no node responded in time: no leader; yet\n" {
 		t.Errorf("status %d, %s", code, stderr)
 	}
 }

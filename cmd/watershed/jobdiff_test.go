@@ -53,7 +53,7 @@ func TestAQueryAsksToBeCompleteAndPrintsNoRowsOfANodeThatIgnoresThat(t *testing.
 	n.mu.Lock()
 	asked := n.scanned.GetSelection().GetComplete()
 	n.mu.Unlock()
-	if asked.GetToMs() != 60_000 || len(asked.GetRegions()) != 2 || code != 1 || len(out) > 0 || !strings.Contains(stderr, "can't wait") {
+	if asked.GetToMs() != 60_000 || len(asked.GetRegions()) != 2 || code != 1 || len(out) > 0 || !strings.Contains(stderr, "does not support waiting") {
 		t.Errorf("asked for %v; status %d, %s%s", asked, code, out, stderr)
 	}
 	for _, flags := range []string{"--regions a", "--complete-to now --consistency local", "--complete-to soon"} {

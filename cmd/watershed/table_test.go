@@ -150,7 +150,7 @@ func TestTableCommandsSendTheirOperationOrSayWhyNot(t *testing.T) {
 		"cas drivers k new --absent":      `absent:true put:"new"`,
 		"cas drivers k new":               "needs one of --version, --value and --absent",
 		"cas drivers k a --version 7":     "want EPOCH.POSITION",
-		"cas drivers taken new --absent":  "the value is not as expected: the key's current version is 65537.12",
+		"cas drivers taken new --absent":  "compare-and-set failed: the key does not have the expected value: the key's current version is 65537.12",
 		"decr visits":                     "takes TABLE KEY [N], not 1 arguments",
 		"delete mottos home it":           "takes TABLE KEY, not 3 arguments",
 	} {
@@ -164,7 +164,7 @@ func TestTableCommandsSendTheirOperationOrSayWhyNot(t *testing.T) {
 		}
 	}
 	_, stderr, code := watershed(t, "table", "incr", "lost", "home", "--endpoint", endpoint, "--timeout", "200ms")
-	if code != 3 || !strings.Contains(stderr, "whether the write was taken is not known") {
+	if code != 3 || !strings.Contains(stderr, "the outcome of the write is unknown") {
 		t.Errorf("an unknown outcome: status %d, %s", code, stderr)
 	}
 	if _, stderr, code = watershed(t, "table", "incr", "lost", "home", "--endpoint", "127.0.0.1:1", "--timeout", "200ms"); code != 1 {
@@ -175,7 +175,7 @@ func TestTableCommandsSendTheirOperationOrSayWhyNot(t *testing.T) {
 func TestATableScanThatIsCutShortPrintsItsRowsAndFails(t *testing.T) {
 	endpoint := (&fakeNode{cut: true}).serve(t)
 	out, stderr, code := watershed(t, "table", "scan", "visits", "--output", "jsonl", "--endpoint", endpoint)
-	if want := "watershed: scan visits: the answer was cut short: the node broke off its answer\n"; code != 1 || stderr != want || strings.Count(string(out), "\n") != 2 {
+	if want := "watershed: scan visits: the response ended before all rows were received: the node closed the stream before its response was complete\n"; code != 1 || stderr != want || strings.Count(string(out), "\n") != 2 {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 }

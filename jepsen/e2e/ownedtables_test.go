@@ -20,7 +20,7 @@ func TestOwnedTablesServeThroughAFlipAndRetriesCountOnce(t *testing.T) {
 	})
 	d.awaitValue(east, "drivers", "7", "free")
 	d.mustTable(east, "cas", "drivers", "7", "busy", "--value", "free")
-	d.table(west, "cas", "drivers", "7", "busy", "--value", "free").refused(t, 1, "the value is not as expected", "current version is")
+	d.table(west, "cas", "drivers", "7", "busy", "--value", "free").refused(t, 1, "does not have the expected value", "current version is")
 	for i := range 20 {
 		d.mustTable([]string{east, west}[i%2], "put", "drivers", fmt.Sprint("k", i), "1")
 	}

@@ -111,7 +111,7 @@ func (c *Client) eachAfter(ctx context.Context, first string, try func(ctx conte
 		case ctx.Err() == nil || last == nil:
 			last = err
 		case Detail(last).GetLeader() == address: // the redirect is not why the call failed
-			last = fmt.Errorf("%s, which has to do it, takes longer: %w", address, err)
+			last = fmt.Errorf("the leader at %s did not respond in time: %w", address, err)
 		}
 		told, _ := RetryAfter(err)
 		if s.tries == 1 && first != "" && first != c.endpoints[s.turn] { // that endpoint has not failed, and keeps its turn

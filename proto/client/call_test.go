@@ -112,7 +112,7 @@ func TestALeaderThatTakesLongerIsNamed(t *testing.T) {
 		w.start(t, a).topology = func(context.Context) (*watershedv1.TopologyResponse, error) { return nil, unavailable(c) }
 		w.start(t, c).topology = func(ctx context.Context) (*watershedv1.TopologyResponse, error) { <-ctx.Done(); return nil, ctx.Err() }
 		_, err := w.client(t, []string{a}).Topology(t.Context())
-		if !errors.Is(err, ErrNoAnswer) || !strings.Contains(err.Error(), c+", which has to do it, takes longer") {
+		if !errors.Is(err, ErrNoAnswer) || !strings.Contains(err.Error(), c+" did not respond in time") {
 			t.Error(err)
 		}
 	})
@@ -126,7 +126,7 @@ func TestHintsInACircleEnd(t *testing.T) {
 		}
 		start := time.Now()
 		_, err := w.client(t, []string{a, b}, WithPatience(3*time.Second)).Topology(t.Context())
-		if !errors.Is(err, ErrNoAnswer) || status.Code(err) != codes.Unavailable || err.Error() != "no answer in time: not now" {
+		if !errors.Is(err, ErrNoAnswer) || status.Code(err) != codes.Unavailable || err.Error() != "no node responded in time: not now" {
 			t.Errorf("%v", err)
 		}
 		if took := time.Since(start); took != 3*time.Second {

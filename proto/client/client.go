@@ -101,7 +101,7 @@ type Client struct {
 // it is first used. It fails with ErrEndpoint or ErrAccess.
 func New(endpoints []string, opts ...Option) (*Client, error) {
 	if len(endpoints) == 0 || len(endpoints) > maxConns/2 {
-		return nil, fmt.Errorf("%w: %d were given, want 1 to %d", ErrEndpoint, len(endpoints), maxConns/2)
+		return nil, fmt.Errorf("%w: %d endpoints were given, want 1 to %d", ErrEndpoint, len(endpoints), maxConns/2)
 	}
 	for _, e := range endpoints {
 		host, port, err := net.SplitHostPort(e)
@@ -153,7 +153,7 @@ func (c *Client) conn(address string) (*grpc.ClientConn, error) {
 		return conn, nil
 	}
 	if len(c.mu.conns) >= maxConns {
-		return nil, fmt.Errorf("more than %d nodes were named", maxConns)
+		return nil, fmt.Errorf("the client can't connect to more than %d different nodes", maxConns)
 	}
 	dial := []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),

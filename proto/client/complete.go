@@ -10,10 +10,10 @@ import (
 
 // ErrIncomplete says that a read whose selection has Complete was not complete in time, or that the node can't wait for that. Its
 // text names the region and source that it has waited for.
-var ErrIncomplete = errors.New("the answer would not be complete")
+var ErrIncomplete = errors.New("the result would be incomplete")
 
 // errCantWait is the error of a node that has ignored a selection's Complete.
-var errCantWait = incomplete{errors.New("the node runs a build that can't wait for a complete answer: upgrade it, or ask another")}
+var errCantWait = incomplete{errors.New("the node's version does not support waiting for a complete result: upgrade it, or query another node")}
 
 // tellWithin is the most of a read's time that is kept for the node to say what it has waited for.
 const tellWithin = 250 * time.Millisecond

@@ -18,15 +18,15 @@ var (
 	// ErrEndpoint refuses a list of endpoints that is empty, or one that is not HOST:PORT.
 	ErrEndpoint = errors.New("no usable endpoint")
 	// ErrAccess says that the folder of WithAccess or AccessVariable can't be used.
-	ErrAccess = errors.New("the access folder (" + AccessVariable + ") can't be used")
+	ErrAccess = errors.New("the credentials directory (" + AccessVariable + ") can't be used")
 	// ErrClosed says that the Client was closed.
 	ErrClosed = errors.New("the client is closed")
 	// ErrNoAnswer says that no node answered, or none was able to, in time. It wraps what the last one said.
-	ErrNoAnswer = errors.New("no answer in time")
+	ErrNoAnswer = errors.New("no node responded in time")
 	// ErrCutShort says that a scan broke off after some of its rows: they are not the whole answer.
-	ErrCutShort = errors.New("the answer was cut short")
+	ErrCutShort = errors.New("the response ended before all rows were received")
 	// ErrBehind says that an answer does not reflect what the session has seen before.
-	ErrBehind = errors.New("the answer is older than what was seen before")
+	ErrBehind = errors.New("the result is older than one that this client session has already seen")
 )
 
 // Detail returns the details attached to an error's gRPC status, or nil.

@@ -95,7 +95,7 @@ func (c *Client) show(ctx context.Context, name string, omitPoints bool) (out *w
 			if page.GetJob() != nil { // also the whole answer of an older build that has become the coordinator
 				all = page
 			} else if shards := page.GetShards(); len(shards) > 0 && !bytes.Equal(shards[0].GetGeneration(), all.GetJob().GetGeneration()) {
-				return status.Errorf(codes.Unavailable, "job %s was replaced during the call", name)
+				return status.Errorf(codes.Unavailable, "job %s was replaced during the call: try again", name)
 			} else {
 				all.Shards = append(all.Shards, shards...)
 			}

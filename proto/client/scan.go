@@ -84,7 +84,7 @@ func (s *Scan) begin(ctx context.Context, in *watershedv1.ScanRequest, cc *grpc.
 	}
 	s.columns = first.GetColumns()
 	if s.columns == nil {
-		return status.Error(codes.Internal, "the node's answer does not begin with its columns")
+		return status.Error(codes.Internal, "protocol error: the node's response does not begin with the column list")
 	}
 	if in.GetSelection().GetComplete() != nil && !first.GetComplete() {
 		return errCantWait
@@ -95,7 +95,7 @@ func (s *Scan) begin(ctx context.Context, in *watershedv1.ScanRequest, cc *grpc.
 // brokeOff is the error of a stream that has ended before it should.
 func brokeOff(err error) error {
 	if errors.Is(err, io.EOF) {
-		return status.Error(codes.Unavailable, "the node broke off its answer")
+		return status.Error(codes.Unavailable, "the node closed the stream before its response was complete")
 	}
 	return err
 }
@@ -118,10 +118,10 @@ func (s *Scan) receive() error {
 			s.summary = &watershedv1.ScanSummary{Shards: append(states, part.Summary.GetShards()...)}
 			return s.session.see(seenAs(s.job, s.columns.GetRegion()), s.summary.GetShards()...)
 		default:
-			return status.Error(codes.Internal, "the node sent neither rows nor a summary")
+			return status.Error(codes.Internal, "protocol error: the node sent a scan message with neither rows nor a summary")
 		}
 	}
-	return status.Errorf(codes.Internal, "the node sent the states of more than %d shards", maxSessionShards)
+	return status.Errorf(codes.Internal, "protocol error: the node sent the states of more than %d shards", maxSessionShards)
 }
 
 // Columns returns the names of the rows' members, and for a regional job whose rows they are.

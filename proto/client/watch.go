@@ -58,7 +58,7 @@ func (w *Watch) find(opening context.Context) error {
 			err = w.receive()
 		}
 		if err == nil && w.columns == nil {
-			err = status.Error(codes.Internal, "the node's answer does not begin with its columns")
+			err = status.Error(codes.Internal, "protocol error: the node's response does not begin with the column list")
 		}
 		if err == nil {
 			err = w.client.settleRegion(in.Selection, w.columns)

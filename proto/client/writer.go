@@ -90,7 +90,7 @@ func (c *Client) open(ctx context.Context, name string) (tableInfo, *writeSessio
 	}
 	info := tableInfo{kind: out.GetType()}
 	if copy(info.id[:], out.GetTableId()) != len(info.id) || out.GetShards() < 1 {
-		return tableInfo{}, nil, status.Error(codes.Internal, "the node's answer names no table")
+		return tableInfo{}, nil, status.Error(codes.Internal, "protocol error: the node's response lacks the table's id or number of shards")
 	}
 	s := &writeSession{
 		id:     table.SessionID{Born: out.GetSession().GetBornMs(), Nonce: out.GetSession().GetNonce()},
@@ -185,7 +185,7 @@ func (s *writeSession) stamp(read uint64) (uint64, error) {
 	defer s.mu.Unlock()
 	now := s.id.Born + time.Since(s.began).Milliseconds()
 	if err := s.clock.Observe(table.Time(read), now); err != nil {
-		return 0, status.Errorf(codes.FailedPrecondition, "what was read was written by a clock that is ahead: %v", err)
+		return 0, status.Errorf(codes.FailedPrecondition, "the value that was read has a timestamp too far ahead of this client's clock (check for clock skew): %v", err)
 	}
 	t, err := s.clock.Next(now)
 	return uint64(t), err
@@ -209,7 +209,7 @@ func (t *Table) write(ctx context.Context, key string, element []byte, in *water
 }
 
 // errBeginAgain marks an error after which a write may be begun under another number.
-var errBeginAgain = errors.New("to be begun again")
+var errBeginAgain = errors.New("the write must be retried with a new sequence number")
 
 // once carries out an operation under one number.
 func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element []byte) (*watershedv1.WriteResponse, error) {
