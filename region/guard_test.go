@@ -358,7 +358,7 @@ func TestNobodySpeaksForAnother(t *testing.T) {
 	address := c.config.Nodes[0].GRPC
 	denied := func(what string, err error) {
 		t.Helper()
-		if status.Code(err) != codes.PermissionDenied || !strings.Contains(err.Error(), "says that it is") {
+		if status.Code(err) != codes.PermissionDenied || !strings.Contains(err.Error(), "claims to be") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -398,7 +398,7 @@ func TestAForwardedStreamIsCheckedFirst(t *testing.T) {
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "watershed-send-on", "0")
 	stream, err := b.Tables(ctx, &peerv1.TablesRequest{Hello: &peerv1.Hello{Deployment: "test", Region: "c"}})
 	s.must(err)
-	if _, err = stream.Recv(); !strings.Contains(fmt.Sprint(err), `b/node says that it is "c"`) {
+	if _, err = stream.Recv(); !strings.Contains(fmt.Sprint(err), `b/node, but the caller claims to be "c"`) {
 		t.Errorf("%v", err)
 	}
 }

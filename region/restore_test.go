@@ -174,11 +174,11 @@ func TestAWrongRestoreIsRefusedInOneLineAndLeavesNothing(t *testing.T) {
 		want   error
 		says   string
 	}{
-		"under its old number":  {func(c *config.Config) { c.Regions[0].Member = 1 }, checkpoint.ErrMember, "needs a number above that"},
+		"under its old number":  {func(c *config.Config) { c.Regions[0].Member = 1 }, checkpoint.ErrMember, "set a higher number"},
 		"of another count":      {func(c *config.Config) { c.Shards = 4 }, checkpoint.ErrForeign, "2 shards, and this deployment has 4"},
 		"of another deployment": {func(c *config.Config) { c.Deployment = "other" }, checkpoint.ErrForeign, "deployment test"},
 		"that is not there":     {func(c *config.Config) { c.Checkpoints.Restore = "99" }, checkpoint.ErrNone, "99"},
-		"over data":             {func(c *config.Config) { c.Data = filepath.Join(first.dir, "n0"); c.Node = "n0" }, backup.ErrNotEmpty, "holds data"},
+		"over data":             {func(c *config.Config) { c.Data = filepath.Join(first.dir, "n0"); c.Node = "n0" }, backup.ErrNotEmpty, "already contains data"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := first.nodeConfig(0, checkpoint.Latest)
@@ -316,7 +316,7 @@ func TestSwitchingFromADamagedCheckpointNeedsANewMemberNumber(t *testing.T) {
 	second.start(0, ports[0])
 	second.expect(0, toyScan(0), []string{"1000 x n=1 s=2 r=1 false", "1000 y n=1 s=2 r=1 false"})
 	second.stop(0)
-	refused(restore(5, id), backup.ErrNotEmpty, "holds data")
+	refused(restore(5, id), backup.ErrNotEmpty, "already contains data")
 }
 
 // tables returns the paths of all files of shards' checkpoints.

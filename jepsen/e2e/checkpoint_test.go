@@ -134,7 +134,7 @@ func TestAWipedRegionComesBack(t *testing.T) {
 		l.checkWhole(t, east, second.settle(east, l))
 	}
 	second.Nodes.Kill()
-	watershed(t, nil, "checkpoint", "restore", "early", "--config", second.nodes[0].config()).refused(t, 1, "holds data already", "--replace")
+	watershed(t, nil, "checkpoint", "restore", "early", "--config", second.nodes[0].config()).refused(t, 1, "already contains data", "--replace")
 }
 
 // settlePart waits until the region has taken part i of n of a load.

@@ -202,7 +202,7 @@ func TestNoPodFoundsARegionThatWasThere(t *testing.T) {
 	s.lose(s.pods...) // and checkpoints.restore is still in the file
 	s.start(p...)
 	s.waits(awaitsFounding, p...)
-	s.logs(p[0], "has run as member 2")
+	s.logs(p[0], "has already run as member 2")
 }
 
 // deploy/kubernetes/two-regions. One pod of each region stands for its load balancer.

@@ -77,7 +77,7 @@ func TestAllRegionsAreRestoredFromCheckpointsAndEmitAgain(t *testing.T) {
 		l.Region.Member = i + 4
 		if l == a {
 			a.More = alone
-			a.startRefused("no other region is left")
+			a.startRefused("only when all other regions are lost")
 		}
 	}
 	tie.Region.Added = true

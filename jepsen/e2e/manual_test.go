@@ -103,7 +103,7 @@ func TestAnOwnerIsRestored(t *testing.T) {
 	disks.must("watershed checkpoint restore latest")
 	disks.must("watershed checkpoint restore latest")
 	a.start()
-	disks.run("watershed checkpoint restore latest").refused(t, 1, "holds data already")
+	disks.run("watershed checkpoint restore latest").refused(t, 1, "already contains data")
 
 	owner.until("watershed job list", "the jobs to be there", func(said string) bool { return strings.Contains(said, "events") })
 	owner.until("watershed owner flip", "the shards to be given back", func(string) bool { return true })

@@ -225,7 +225,7 @@ func pipesAreNoJobs(t *testing.T, d *deployment) {
 	run("pipe", "apply", changed("version: 1", "version: 2")).refused(t, 1, "can't call numbers.draw1")
 	run("pipe", "apply", changed("topic: drawn", "topic: other")).refused(t, 1, "to.topic changed")
 	run("pipe", "apply", changed("name: draws", "name: drawn")).refused(t, 1, "can't share a name")
-	run("pipe", "apply", changed("name: draws", "name: back", "topic: drawn", "topic: lots", "topic: lots", "topic: drawn")).refused(t, 1, "without end")
+	run("pipe", "apply", changed("name: draws", "name: back", "topic: drawn", "topic: lots", "topic: lots", "topic: drawn")).refused(t, 1, "would form a cycle")
 	if jobs, pipes := string(run("job", "list").stdout), string(run("pipe", "list").stdout); strings.Contains(jobs, `"job":"draws"`) || !strings.Contains(pipes, "draw2") {
 		t.Errorf("jobs: %s\npipes: %s", jobs, pipes)
 	}

@@ -237,7 +237,7 @@ func TestTheOnlyRegionOfAJobIsLost(t *testing.T) {
 			} else { // a repair would retract the first order's row
 				d.home.Region.Added = true
 				d.home.start()
-				d.says(d.home, "a state that this region has lost", "job", "show", "buyers")
+				d.says(d.home, "this region has lost the state behind the rows", "job", "show", "buyers")
 			}
 			d.search()
 		})
@@ -382,6 +382,6 @@ func TestEveryClientSaysOrIsToldWhoseRowsItReads(t *testing.T) {
 
 	must(t, "dev", "kill", nodeName(west, 0), "--data", d.dir)
 	for _, args := range [][]string{{"query", "each"}, {"watch", "each"}, {"sql", "SELECT * FROM each"}} {
-		watershed(t, nil, append(args, "--endpoint", both, "--region", west, "--timeout", "1s")...).refused(t, 1, "no answer in time")
+		watershed(t, nil, append(args, "--endpoint", both, "--region", west, "--timeout", "1s")...).refused(t, 1, "no node responded in time")
 	}
 }

@@ -119,11 +119,11 @@ func (g *Guard) identify(port string, p secure.Peer, authorization []string) (ca
 	case len(authorization) > 0 && p.Name.Role != secure.Node:
 		scheme, token, _ := strings.Cut(authorization[0], " ")
 		if len(authorization) > 1 || !strings.EqualFold(scheme, "Bearer") {
-			return caller{}, errors.New("expected one header `authorization: Bearer TOKEN`")
+			return caller{}, errors.New("expected exactly one header `authorization: Bearer TOKEN`")
 		}
 		return g.byToken(strings.TrimSpace(token))
 	case p.Certificate == nil:
-		return caller{}, errors.New("the call has neither a token nor a certificate")
+		return caller{}, errors.New("authentication is required: the call has neither a token nor a certificate")
 	}
 	return g.byCertificate(p)
 }
@@ -141,7 +141,7 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 		case c.role == Member && c.noGroups != "":
 			return fmt.Errorf("%s has no grant for %s; %s", c.name, what, c.noGroups)
 		case c.role == Member && len(c.teams) == 0:
-			return fmt.Errorf("%s is in no team: name the user or one of its groups in the file of tokens", c.name)
+			return fmt.Errorf("%s is in no team: add the user or one of its groups to a team in the tokens file", c.name)
 		case c.role == Member:
 			return fmt.Errorf("%s has no grant for %s, which needs %s", c.name, what, row.needs())
 		}
@@ -173,7 +173,7 @@ func (g *Guard) Claims(ctx context.Context, region, node string) error {
 		region = ""
 	}
 	if p.Name.Is(secure.Name{Region: region, Name: node}) != nil {
-		return g.refuse(grpcPort, p, codes.PermissionDenied, fmt.Errorf("%s says that it is %.64q", p.URI, region+node))
+		return g.refuse(grpcPort, p, codes.PermissionDenied, fmt.Errorf("the caller's certificate is for %s, but the caller claims to be %.64q", p.URI, region+node))
 	}
 	return nil
 }

@@ -357,9 +357,9 @@ func TestTokensEndAndAreRevoked(t *testing.T) {
 	firstEnds, secondEnds := first.watch(), second.watch()
 
 	p.ahead.Store(int64(2 * time.Hour))
-	must(t, says(first.list(), "the token of ana ended at"))
+	must(t, says(first.list(), "the token of ana expired at"))
 	firstEnds()
-	p.logs("a call was refused", "the token of ana ended at")
+	p.logs("a call was refused", "the token of ana expired at")
 	must(t, second.list())
 
 	must(t, os.Rename(filepath.Join(p.token(authority, "ana", day), secure.TokenFile), filepath.Join(anas, secure.TokenFile)))

@@ -31,11 +31,11 @@ func (g *Guard) Raft(raw net.Listener) net.Listener {
 			g.notePlain(raftPort, p)
 			return nil
 		case p.Plain:
-			return errors.New("it is in plain text, and tls.mode is require here: the other node needs prefer or require")
+			return errors.New("the Raft connection is in plain text, but this node has tls.mode: require; set tls.mode to prefer or require on the other node")
 		case p.Refused != nil:
 			return p.Refused
 		case p.Certificate == nil:
-			return errors.New("no certificate was presented")
+			return errors.New("no client certificate was presented")
 		}
 		return p.Name.Is(secure.Name{Role: secure.Node, Region: g.o.Self.Region})
 	}})

@@ -88,7 +88,7 @@ func (g *Guard) holder(sum string) (config.Token, error) {
 	case g.refuses(sum):
 		return t, fmt.Errorf("the token of %s was revoked", t.Name)
 	case !g.o.Now().Before(t.Until.Time):
-		return t, fmt.Errorf("the token of %s ended at %s: ask for a new one", t.Name, t.Until.UTC().Format(time.RFC3339))
+		return t, fmt.Errorf("the token of %s expired at %s: ask for a new one", t.Name, t.Until.UTC().Format(time.RFC3339))
 	}
 	return t, nil
 }
@@ -110,7 +110,7 @@ func (g *Guard) byCertificate(p secure.Peer) (caller, error) {
 		return c, nil
 	}
 	if g.refuses(p.URI) || g.refuses(secure.Fingerprint(p.Certificate)) {
-		return c, fmt.Errorf("the certificate %s is listed as refused", p.URI)
+		return c, fmt.Errorf("the certificate %s is listed as refused in the tokens file", p.URI)
 	}
 	return g.withTeams(c, func(t *config.Team) bool { return slices.Contains(t.Certificates, p.URI) }), nil
 }

@@ -24,7 +24,7 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 		return err
 	}
 	if c.Checkpoints.URL == "" {
-		return errors.New("the configuration lacks checkpoints.url: there is nothing to follow")
+		return errors.New("checkpoint follow needs checkpoints.url in the node's configuration")
 	}
 	dir := filepath.Join(c.Data, datadir.RestoreFolder)
 	if err := os.MkdirAll(dir, 0o755); err != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrNotLost says that a region may not continue alone, because another one answers.
-var ErrNotLost = errors.New("checkpoints.alone is for when no other region is left")
+var ErrNotLost = errors.New("checkpoints.alone may be set only when all other regions are lost")
 
 // servingNode returns a node of the region that has a placement table, or "". Restoring a node beside it would found the region
 // a second time.
@@ -75,7 +75,7 @@ func checkRestore(ctx context.Context, c config.Config) error {
 		return err
 	}
 	if self, _ := c.Member(c.Region); member >= self.Member {
-		return fmt.Errorf("%w: region %s has run as member %d. To restore it, give it a higher number", ErrNoRestore, c.Region, member)
+		return fmt.Errorf("%w: region %s has already run as member %d. To restore it, give it a higher member number", ErrNoRestore, c.Region, member)
 	}
 	return nil
 }

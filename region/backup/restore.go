@@ -23,7 +23,7 @@ import (
 )
 
 // ErrNotEmpty says that a node that is to be restored has data.
-var ErrNotEmpty = errors.New("holds data already")
+var ErrNotEmpty = errors.New("already contains data")
 
 // Restore fetches and verifies the checkpoint that checkpoints.restore names, into the node's data folder; Open then gives
 // it to the shards. It leaves a folder with data alone, and returns ErrNotEmpty. It resumes an interrupted restore. Under a
@@ -61,7 +61,7 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	case !anew && marked.Cut > 0 && isFetched(marked, which):
 		return nil
 	case c.Checkpoints.URL == "":
-		return errors.New("the restore of this node has not ended, and the configuration lacks checkpoints.url")
+		return errors.New("this node has an unfinished restore, but its configuration lacks checkpoints.url: set it to finish the restore")
 	case anew:
 		return startRestore(ctx, c, cmp.Or(which, marked.Which), logger)
 	}
@@ -93,8 +93,8 @@ func renumbered(id *datadir.Identity, c config.Config, marked *datadir.Restore) 
 		return false, nil
 	}
 	if c.Checkpoints.Restore == "" {
-		return false, fmt.Errorf("holds a restore of checkpoint %s as member %d that has not ended, and this is member %d: name the checkpoint "+
-			"to begin with in checkpoints.restore", marked.Which, before, self.Member)
+		return false, fmt.Errorf("contains an unfinished restore of checkpoint %s as member %d, but the region is now member %d: name the checkpoint "+
+			"to restore in checkpoints.restore", marked.Which, before, self.Member)
 	}
 	if _, err := os.Stat(filepath.Join(c.Data, datadir.RaftFolder)); err == nil {
 		return false, fmt.Errorf("%w: the shards of member %d were restored from checkpoint %s", ErrNotEmpty, before, marked.Which)

@@ -63,7 +63,7 @@ var _ checkpoint.Nodes = Uploaders{}
 func (u Uploaders) to(node string) (*grpc.ClientConn, error) {
 	address := u.Router.Address(node)
 	if address == "" {
-		return nil, fmt.Errorf("node %s: %w: it is not a node of the region", node, checkpoint.ErrNode)
+		return nil, fmt.Errorf("node %s: %w: it is not a member of this region", node, checkpoint.ErrNode)
 	}
 	return u.Conns.To(address)
 }

@@ -34,7 +34,7 @@ const (
 )
 
 // ErrBusy says that concurrent changes to the table kept getting in the way.
-var ErrBusy = errors.New("the placement table changed concurrently")
+var ErrBusy = errors.New("the shard placement table kept changing concurrently: try again")
 
 // Options says what a Carrier works with.
 type Options struct {
@@ -109,7 +109,7 @@ func (c *Carrier) write(ctx context.Context, t *placement.Table, revision uint64
 	case result.Code == shard.Refused:
 		return false, nil
 	}
-	return false, fmt.Errorf("the placement table is not taken: %v: %s", result.Code, result.Reason)
+	return false, fmt.Errorf("the update of the shard placement table was rejected: %v: %s", result.Code, result.Reason)
 }
 
 // Change replaces the table with the result of change, which gets the table and the region's observed state. The new table

@@ -138,7 +138,7 @@ func Alter(ctx context.Context, local *router.Local, s placement.Step, address s
 	return fmt.Errorf("%w: step %d", errStep, s.Op)
 }
 
-var errStep = errors.New("unknown placement step")
+var errStep = errors.New("internal error: unknown kind of shard placement step")
 
 // ReportEmpty tells the node at an address that self holds no data of the region, and asks about that node's state. first is
 // the table that self would found the region with, or nil.

@@ -417,7 +417,7 @@ func TestARestoreTakesOnlyAFittingCheckpointTheSameOnEveryNode(t *testing.T) {
 		want   error
 		says   string
 	}{
-		"its own number":     {Latest, func(s *Scope) { s.Member = 1 }, ErrMember, "above that"},
+		"its own number":     {Latest, func(s *Scope) { s.Member = 1 }, ErrMember, "set a higher number"},
 		"of another count":   {Latest, func(s *Scope) { s.Shards = 4 }, ErrForeign, "2 shards, and this deployment has 4"},
 		"another deployment": {Latest, func(s *Scope) { s.Deployment = "e" }, ErrForeign, "deployment d"},
 		"another region":     {Latest, func(s *Scope) { s.Region = "west" }, ErrNone, "west"},

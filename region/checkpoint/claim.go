@@ -104,7 +104,7 @@ func claim(ctx context.Context, store objects.Store, s *Scope, own *Lineage, vou
 		return want.Lineage, err
 	}
 	if have.Member > s.Member {
-		return "", fmt.Errorf("%w: the region now runs as member %d, and this is member %d", ErrDeposed, have.Member, s.Member)
+		return "", fmt.Errorf("%w: the region was restored as member %d, but this node still runs as member %d", ErrDeposed, have.Member, s.Member)
 	}
 	id := own.ID()
 	if id == "" && have.Member == s.Member && vouch(have.Lineage) {

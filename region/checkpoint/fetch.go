@@ -30,7 +30,7 @@ var (
 	// ErrNotFit says that a checkpoint belongs to another deployment or region, or has another number of shards.
 	ErrNotFit = errors.New("the checkpoint does not match this region")
 	// ErrMember says that a region would be restored under a member number that it has already used.
-	ErrMember = errors.New("a restored region is a new member of its deployment")
+	ErrMember = errors.New("a restored region needs a new member number")
 	// ErrTorn says that part of a checkpoint is missing or has changed.
 	ErrTorn = errors.New("the checkpoint is incomplete")
 	// ErrNone says that there is no such checkpoint.
@@ -108,7 +108,7 @@ func pinned(ctx context.Context, store objects.Store, s *Scope) string {
 func open(ctx context.Context, store objects.Store, s *Scope) (*regionIdentity, error) {
 	body, _, err := store.Get(ctx, identityKey, maxSmall)
 	if errors.Is(err, objects.ErrNotFound) {
-		return nil, fmt.Errorf("%w: nothing was ever written below this prefix", ErrNone)
+		return nil, fmt.Errorf("%w: nothing was ever written under this prefix of the object store", ErrNone)
 	}
 	if err == nil {
 		err = checkPrefix(body, s)
@@ -118,7 +118,7 @@ func open(ctx context.Context, store objects.Store, s *Scope) (*regionIdentity, 
 	}
 	region, _, err := readRegion(ctx, store, s.Region)
 	if err == nil && region == nil {
-		err = fmt.Errorf("%w: region %s has none", ErrNone, s.Region)
+		err = fmt.Errorf("%w: region %s has written no checkpoint", ErrNone, s.Region)
 	}
 	return region, err
 }
@@ -141,7 +141,7 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 		return "", err
 	}
 	if region.Member >= s.Member && err != nil {
-		return "", fmt.Errorf("%w: %s writes there as member %d, so a restored one needs a number above that, in every region's "+
+		return "", fmt.Errorf("%w: region %s has written checkpoints as member %d, so set a higher number for it in every region's "+
 			"configuration; it has %d", ErrMember, s.Region, region.Member, s.Member)
 	}
 	if which != Latest {
@@ -149,13 +149,13 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 			return at.checkpoint(id), nil
 		}
 		if !ValidName(which) {
-			return "", fmt.Errorf("%w: %.100q is neither an id nor a savepoint's name nor %s", ErrNone, which, Latest)
+			return "", fmt.Errorf("%w: %.100q is not a checkpoint id, a savepoint name or %s", ErrNone, which, Latest)
 		}
 		return at.savepoint(which), nil
 	}
 	id, err := newest(ctx, store, at.checkpoints())
 	if err == nil && id == 0 {
-		err = fmt.Errorf("%w: region %s has none", ErrNone, s.Region)
+		err = fmt.Errorf("%w: region %s has written no checkpoint", ErrNone, s.Region)
 	}
 	return at.checkpoint(id), err
 }
@@ -219,7 +219,7 @@ func manifestOf(ctx context.Context, store objects.Store, c *Cut, shard int) (*M
 	case err != nil:
 		return nil, err
 	case sum != part.SHA256 || m.Index != part.Index || m.Shard != shard || m.Shards != len(c.Parts):
-		return nil, fmt.Errorf("%w: manifest %d of shard %d is not the one that checkpoint %d names", ErrTorn, part.Number, shard, c.ID)
+		return nil, fmt.Errorf("%w: manifest %d of shard %d does not match the one that checkpoint %d refers to", ErrTorn, part.Number, shard, c.ID)
 	}
 	return m, nil
 }

@@ -38,7 +38,7 @@ func (f *Follower) Step(ctx context.Context) (*Cut, error) {
 		return nil, err
 	}
 	if id == 0 {
-		return nil, fmt.Errorf("%w: region %s has none", ErrNone, f.scope.Region)
+		return nil, fmt.Errorf("%w: region %s has written no checkpoint", ErrNone, f.scope.Region)
 	}
 	cut, _, err := readCut(ctx, f.store, at.checkpoint(id))
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrNode says that a node did not answer.
-var ErrNode = errors.New("node does not answer")
+var ErrNode = errors.New("the node that uploads the shard's checkpoint does not respond")
 
 // Nodes reaches the uploaders on a region's nodes.
 type Nodes interface {
@@ -185,7 +185,7 @@ func (k *Keeper) Checkpoint(ctx context.Context) (*Cut, error) { return k.round(
 // Savepoint makes a checkpoint with a name, which is kept until DeleteSavepoint.
 func (k *Keeper) Savepoint(ctx context.Context, name string) (*Cut, error) {
 	if !ValidName(name) {
-		return nil, fmt.Errorf("savepoint %.100q: want a letter, then letters, digits, dots, dashes and underscores, 63 at most", name)
+		return nil, fmt.Errorf("invalid savepoint name %.100q: want a letter, then letters, digits, dots, dashes and underscores, 63 characters at most", name)
 	}
 	cut, err := k.round(ctx, true)
 	if err != nil {
@@ -236,7 +236,7 @@ func (k *Keeper) round(ctx context.Context, all bool) (cut *Cut, err error) {
 		return nil, err
 	}
 	if err := errors.Join(failed...); err != nil {
-		return cut, fmt.Errorf("checkpoint %d has an older state of some shards, whose current one was not uploaded: %w", cut.ID, err)
+		return cut, fmt.Errorf("checkpoint %d contains older state for some shards, because uploading their current state failed: %w", cut.ID, err)
 	}
 	return cut, k.sweep(ctx)
 }
@@ -406,7 +406,7 @@ func (k *Keeper) write(ctx context.Context, at time.Time, parts []Part, failed [
 	// cut needs may be gone too.
 	id, err := newest(ctx, k.o.Store, k.place.checkpoints())
 	if err == nil && id != cut.ID {
-		err = errors.Join(fmt.Errorf("checkpoint %d: %w: there is %d", cut.ID, ErrDeposed, id), k.o.Store.Delete(ctx, []string{key}))
+		err = errors.Join(fmt.Errorf("checkpoint %d is discarded: %w: the newest checkpoint is now %d", cut.ID, ErrDeposed, id), k.o.Store.Delete(ctx, []string{key}))
 	}
 	if err != nil {
 		return nil, err

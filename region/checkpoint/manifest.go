@@ -159,11 +159,11 @@ func decode(b []byte, v any) error {
 func encodeManifest(m *Manifest) ([]byte, error) {
 	body := encode(m)
 	if len(body) > maxManifest {
-		return nil, fmt.Errorf("its manifest of %d files has %d bytes, the limit is %d: the shard must hold less, by a shorter retention or more shards",
+		return nil, fmt.Errorf("the checkpoint manifest of %d files has %d bytes, the limit is %d: reduce the shard's state with a shorter retention or more shards",
 			len(m.Files), len(body), maxManifest)
 	}
 	if _, err := decodeManifest(body); err != nil {
-		return nil, fmt.Errorf("a restore would find that its manifest %v", err) // not wrapped: nothing in the store is damaged
+		return nil, fmt.Errorf("internal error: the new checkpoint manifest could not be restored: it %v", err) // not wrapped: nothing in the store is damaged
 	}
 	return body, nil
 }
@@ -174,15 +174,15 @@ func decodeManifest(b []byte) (*Manifest, error) {
 		return nil, err
 	}
 	if m.Number == 0 || m.Shard < 0 || m.Shard >= m.Shards || m.Shards > maxShards {
-		return nil, fmt.Errorf("%w: number %d, shard %d of %d", ErrDamaged, m.Number, m.Shard, m.Shards)
+		return nil, fmt.Errorf("%w: invalid checkpoint manifest header (number %d, shard %d of %d)", ErrDamaged, m.Number, m.Shard, m.Shards)
 	}
 	seen := map[string]bool{}
 	for _, f := range m.Files {
 		switch {
 		case !fs.ValidPath(f.Name) || f.Name == "." || !filepath.IsLocal(filepath.FromSlash(f.Name)) || len(f.Name) > maxName:
-			return nil, fmt.Errorf("%w: it has a file %.100q", ErrDamaged, f.Name)
+			return nil, fmt.Errorf("%w: the checkpoint manifest lists the invalid file name %.100q", ErrDamaged, f.Name)
 		case seen[f.Name] || f.Size < 0 || !isSum(f.SHA256):
-			return nil, fmt.Errorf("%w: its file %.100q is there twice, or has no size or checksum", ErrDamaged, f.Name)
+			return nil, fmt.Errorf("%w: the checkpoint manifest lists the file %.100q twice, or without a size or checksum", ErrDamaged, f.Name)
 		}
 		seen[f.Name] = true
 	}
@@ -195,11 +195,11 @@ func decodeCut(b []byte) (*Cut, error) {
 		return nil, err
 	}
 	if c.ID == 0 || len(c.Parts) == 0 || len(c.Parts) > maxShards || c.Name != "" && !ValidName(c.Name) {
-		return nil, fmt.Errorf("%w: id %d, name %.100q, %d parts", ErrDamaged, c.ID, c.Name, len(c.Parts))
+		return nil, fmt.Errorf("%w: invalid checkpoint header (id %d, name %.100q, %d shards)", ErrDamaged, c.ID, c.Name, len(c.Parts))
 	}
 	for i, p := range c.Parts {
 		if p.Shard != i || p.Number == 0 || !isSum(p.SHA256) || p.Bytes < 0 {
-			return nil, fmt.Errorf("%w: part %d is of shard %d", ErrDamaged, i, p.Shard)
+			return nil, fmt.Errorf("%w: entry %d of the checkpoint, for shard %d, is out of order or has no valid manifest reference", ErrDamaged, i, p.Shard)
 		}
 	}
 	return c, nil

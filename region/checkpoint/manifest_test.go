@@ -17,7 +17,7 @@ func TestAManifestOfVeryManyFilesIsRead(t *testing.T) {
 }
 
 func TestAManifestThatWouldNotBeReadIsNotWritten(t *testing.T) {
-	for want, size := range map[string]int{"it has a file": maxName + 1, "the limit is": maxManifest} {
+	for want, size := range map[string]int{"invalid file name": maxName + 1, "the limit is": maxManifest} {
 		m := &Manifest{Version: FormatVersion, Number: 1, Shards: 1, Files: []File{{Name: strings.Repeat("n", size), SHA256: sumOf(nil)}}}
 		if _, err := encodeManifest(m); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("with a name of %d bytes: %v, want %q", size, err, want)

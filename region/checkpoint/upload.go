@@ -22,7 +22,7 @@ import (
 
 var (
 	// ErrDeposed says that another node has become a shard's uploader, or that another incarnation of the region writes.
-	ErrDeposed = errors.New("another uploader has taken over")
+	ErrDeposed = errors.New("another node has taken over uploading checkpoints")
 	// ErrBehind says that a replica holds less than the last checkpoint of its shard.
 	ErrBehind = errors.New("this replica is behind the shard's last checkpoint")
 )
@@ -128,7 +128,7 @@ type Order struct {
 // take. If the state has not changed since the last manifest, it sends nothing. It fails with ErrDeposed and ErrBehind.
 func (u *Uploader) Upload(ctx context.Context, o Order) (Part, error) {
 	if o.Shard < 0 || o.Shard >= len(u.shards) {
-		return Part{}, fmt.Errorf("there is no shard %d of %d", o.Shard, len(u.shards))
+		return Part{}, fmt.Errorf("can't upload a checkpoint of shard %d: the region has only %d shards", o.Shard, len(u.shards))
 	}
 	if err := u.o.Lineage.Adopt(o.Lineage); err != nil {
 		return Part{}, err
@@ -151,7 +151,7 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 		return Part{}, err
 	}
 	if err := u.o.Sources[o.Shard].WaitApplied(ctx, o.Least); err != nil {
-		return Part{}, fmt.Errorf("wait for command %d: %w", o.Least, err)
+		return Part{}, fmt.Errorf("wait for the replica to apply Raft index %d: %w", o.Least, err)
 	}
 	dir := filepath.Join(u.o.Dir, fmt.Sprintf("%04d", o.Shard))
 	if err := os.RemoveAll(dir); err != nil {
@@ -172,7 +172,7 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 		switch {
 		case b.Member != m.Member: // another incarnation's: its indexes can't be compared
 		case index < b.Index:
-			return Part{}, fmt.Errorf("%w: it is at %d, the checkpoint at %d", ErrBehind, index, b.Index)
+			return Part{}, fmt.Errorf("%w: the replica is at Raft index %d, the checkpoint at %d", ErrBehind, index, b.Index)
 		case index == b.Index && b.Term == m.Term && s.whole(b):
 			return partOf(b, s.sum), nil
 		}
@@ -186,7 +186,7 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 		return Part{}, err
 	}
 	if took := u.o.Now().Sub(began); took > u.o.Grace/4 {
-		return Part{}, fmt.Errorf("it took %s, more than a quarter of the time that unnamed tables are kept; the next upload uses what was sent",
+		return Part{}, fmt.Errorf("the checkpoint upload took %s, so long that cleanup might delete its first files; the next upload reuses the files already sent",
 			took.Round(time.Second))
 	}
 	body, err := encodeManifest(m)
@@ -195,7 +195,7 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 	}
 	if _, err := u.o.Store.Create(ctx, u.place.manifest(o.Shard, m.Number), body); err != nil {
 		if errors.Is(err, objects.ErrExists) {
-			err = fmt.Errorf("%w: manifest %d is written", ErrDeposed, m.Number)
+			err = fmt.Errorf("%w: manifest %d already exists", ErrDeposed, m.Number)
 		}
 		return Part{}, err
 	}
@@ -233,7 +233,7 @@ func (u *Uploader) refresh(ctx context.Context, s *shardUploads, o Order) error 
 		}
 	}
 	if b := s.base; b != nil && (b.Member > u.o.Member || b.Member == u.o.Member && b.Term > o.Term) {
-		return fmt.Errorf("%w: manifest %d is of member %d in term %d, this is member %d in term %d", ErrDeposed, b.Number,
+		return fmt.Errorf("%w: manifest %d was written by member %d in Raft term %d, and this node is member %d in term %d", ErrDeposed, b.Number,
 			b.Member, b.Term, u.o.Member, o.Term)
 	}
 	if s.there == nil || u.o.Now().Sub(s.looked) > u.o.Look {

@@ -90,7 +90,7 @@ func ShareSchemaRegistry(list []SchemaRegistry, regions []string) (shared []Sche
 	for _, r := range list {
 		for _, name := range r.Regions {
 			if !slices.Contains(regions, name) {
-				return nil, fmt.Errorf("a schema registry is given for region %q, and there are only %s", name, strings.Join(regions, ", "))
+				return nil, fmt.Errorf("a schema registry is configured for the unknown region %q; the regions are %s", name, strings.Join(regions, ", "))
 			}
 			rest = slices.DeleteFunc(rest, func(other string) bool { return other == name })
 		}

@@ -89,7 +89,7 @@ type Token struct {
 func (t Token) CheckName() error {
 	k := &checker{}
 	if k.name("name", t.Name); len(k.list) > 0 {
-		return fmt.Errorf("the name %s; expected %s", k.list[0].what, k.list[0].expected)
+		return fmt.Errorf("the token's name %s; expected %s", k.list[0].what, k.list[0].expected)
 	}
 	return nil
 }

@@ -68,9 +68,9 @@ func (t *Targets) Add(text string) error {
 	name, place, _ := strings.Cut(rest, "=")
 	switch names := kindNames(); {
 	case place == "":
-		return errors.New("want KIND:NAME=PLACE, such as files:lake=./lake")
+		return errors.New("invalid sink target: want KIND:NAME=PLACE, such as files:lake=./lake")
 	case !slices.Contains(names, kind):
-		return fmt.Errorf("want KIND:NAME=PLACE, where KIND is %s or %s", strings.Join(names[:len(names)-1], ", "), names[len(names)-1])
+		return fmt.Errorf("invalid sink target: want KIND:NAME=PLACE, where KIND is %s or %s", strings.Join(names[:len(names)-1], ", "), names[len(names)-1])
 	}
 	setting := sinks.Named(kind).Settings[0]
 	if setting.Form == sinks.Location && !strings.Contains(place, "://") {

@@ -25,14 +25,14 @@ type Mirrored interface {
 // generation has read. Any node can answer.
 func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.Generation, origin crdt.RegionID) (list []registry.Borrowed, err error) {
 	if j.Needs().Owner {
-		return nil, errors.New("a fold takes its events in order, and would not wait for a copy")
+		return nil, errors.New("a fold (stateful UDF) must process events in order, so it can't be replayed from a mirrored copy of a topic")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*describeWithin)
 	defer cancel()
 	for _, in := range j.Sources() {
 		input := counterpart(serving.Plan, &in)
 		if input < 0 && !c.o.Shards.State(0).Regions().Removed(origin) { // its sources must be declared all at once
-			return nil, fmt.Errorf("only %s knows its partitions of topic %s", origin, in.Topic)
+			return nil, fmt.Errorf("topic %s is new to the job, and only region %s can list its partitions there", origin, in.Topic)
 		}
 		for has := range serving.Sources(origin) {
 			if int(has.Source.Input) != input {
@@ -57,7 +57,7 @@ func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.G
 func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (int64, error) {
 	copies, mirrored := c.o.Logs.(Mirrored)
 	if !mirrored || has.Source.Incarnation > 0 {
-		return 0, fmt.Errorf("no copy of %s can be read", has.Source)
+		return 0, fmt.Errorf("no mirrored copy of partition %s can be read in this region", has.Source)
 	}
 	var first int64
 	if has.First != nil {
@@ -68,9 +68,9 @@ func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (in
 	case err != nil:
 		return 0, err
 	case span.Start > first || span.End < has.Point.Offset:
-		return 0, fmt.Errorf("the copy of %s has the offsets %d to %d, and the job has read %d to %d", has.Source, span.Start, span.End, first, has.Point.Offset)
+		return 0, fmt.Errorf("the mirrored copy of partition %s has only offsets %d to %d, but the job has read %d to %d", has.Source, span.Start, span.End, first, has.Point.Offset)
 	case seal != nil && (span.End > seal.Top() || !c.o.Shards.State(0).Regions().Removed(has.Source.Region)):
-		return 0, fmt.Errorf("the log %s may go on beyond its seal", has.Source)
+		return 0, fmt.Errorf("partition %s was sealed (closed at a final offset), but its mirrored copy may have records beyond that offset", has.Source)
 	default:
 		return span.Start, nil
 	}

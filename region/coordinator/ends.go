@@ -20,7 +20,7 @@ func (c *Coordinator) Ends(ctx context.Context, topics []string) (map[crdt.Sourc
 	for _, topic := range topics {
 		spans, err := c.ends(ctx, topic)
 		if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
-			return nil, fmt.Errorf("the ends of topic %s: %w", topic, err)
+			return nil, fmt.Errorf("fetch the end offsets of topic %s: %w", topic, err)
 		}
 		for p, span := range spans {
 			own := crdt.Source{Region: c.o.Region, Topic: topic, Partition: p.Index}

@@ -63,7 +63,7 @@ func (c *Coordinator) firstOffsets(ctx context.Context, j *plan.Plan, g registry
 			p := partitionOf(s)
 			span, ok := spans[p]
 			if !ok {
-				return nil, fmt.Errorf("the log does not tell where %s begins", s)
+				return nil, fmt.Errorf("the broker returned no start offset for partition %s", s)
 			}
 			out[s] = max(span.Start, found[p], startup[p])
 		}
@@ -150,7 +150,7 @@ func unreadUntil(state *shard.State, g *shard.Generation) int64 {
 }
 
 // errUnrecorded says that shard 0 has not taken a WholeFrom.
-var errUnrecorded = errors.New("shard 0 has not recorded from when the job is whole")
+var errUnrecorded = errors.New("shard 0 has not yet recorded the time from which the job's windows are complete")
 
 // recordWhole records that a generation may lack events before a time.
 func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, until int64) error {

@@ -74,9 +74,9 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 	name, inParts := report.GetWorker(), report.GetTakesParts()
 	switch {
 	case report.GetDeployment() != c.o.Deployment:
-		return status.Errorf(codes.PermissionDenied, "this is deployment %s", c.o.Deployment)
+		return status.Errorf(codes.PermissionDenied, "the worker belongs to another deployment: this is deployment %s", c.o.Deployment)
 	case name == "" || len(name) > maxWorker:
-		return status.Error(codes.InvalidArgument, "a worker must have a name")
+		return status.Error(codes.InvalidArgument, "the worker's name is empty or too long")
 	}
 	lead, now := c.join(name)
 	if lead == nil {
@@ -170,7 +170,7 @@ func (c *Coordinator) handOver(name string, s *session) {
 // report handles a worker's report. What the worker works already counts for the assignment.
 func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.WorkerReport) error {
 	if len(r.GetSources()) > maxSources {
-		return status.Errorf(codes.InvalidArgument, "a report of %d sources, at most %d are taken", len(r.GetSources()), maxSources)
+		return status.Errorf(codes.InvalidArgument, "the worker's report lists %d partitions, more than the limit of %d", len(r.GetSources()), maxSources)
 	}
 	c.mu.Lock()
 	if w := c.mu.members[name]; w != nil {
@@ -183,7 +183,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	for _, sr := range r.GetSources() {
 		source, err := crdt.DecodeSource(sr.GetSource())
 		if err != nil || len(sr.GetGeneration()) != len(crdt.GenerationID{}) {
-			return status.Error(codes.InvalidArgument, "a malformed source in the report")
+			return status.Error(codes.InvalidArgument, "the worker's report has a malformed partition or generation id")
 		}
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),

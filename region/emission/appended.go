@@ -22,9 +22,9 @@ import (
 
 var (
 	// errTopicUnread ends a batch that can't tell whether a row is new.
-	errTopicUnread = errors.New("the topic has to be read first")
+	errTopicUnread = errors.New("the sink's topic must be read back first, to tell which rows are new")
 	// errReadingTopic says why rows wait meanwhile.
-	errReadingTopic = errors.New("the topic is being read, so that no row is appended twice")
+	errReadingTopic = errors.New("rows are delayed while the sink's topic is read back, so that no row is appended twice")
 )
 
 // looksUp reports whether an outlet has such a topic. With a ttl, the name of a global row comes again as another row.

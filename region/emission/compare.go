@@ -47,7 +47,7 @@ func (w *writer) sendCompared(present *shard.Snapshot) (err error) {
 	}
 	if snap == present && !doubts {
 		if err := snap.KeepPlanned(w.g); err != nil {
-			return fmt.Errorf("keep the view of the batch: %w", err)
+			return fmt.Errorf("retain the shard snapshot for a sink batch: %w", err)
 		}
 	}
 	w.index = snap.Index
@@ -62,7 +62,7 @@ func (w *writer) sendAfter(snap *shard.Snapshot, doubts bool) (err error) {
 	}
 	past, err := snap.Sent(snap.Generation(w.g.ID).For(w.g.Outbox.Outlet))
 	if err != nil {
-		return fmt.Errorf("read the shard as it was sent: %w", err)
+		return fmt.Errorf("read the shard snapshot of the last sink batch: %w", err)
 	}
 	defer func() { err = errors.Join(err, past.Close()) }()
 	stage := *past.Stage
@@ -89,7 +89,7 @@ func (w *writer) compare() error {
 		left = left[len(run):]
 		olds, err := w.lookBack(run)
 		if err != nil {
-			return fmt.Errorf("compare rows with those that were sent: %w", err)
+			return fmt.Errorf("compare current rows with those already written to the sink: %w", err)
 		}
 		for i, row := range run {
 			sends, err := w.judge(&row, olds[i])

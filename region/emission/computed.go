@@ -16,7 +16,7 @@ import (
 func (w *writer) sendComputed(snap *shard.Snapshot) (err error) {
 	planned, err := snap.AtPlan(w.g)
 	if err != nil {
-		return fmt.Errorf("read the shard as it was planned: %w", err)
+		return fmt.Errorf("read the shard snapshot of the pending sink batch: %w", err)
 	}
 	defer func() { err = errors.Join(err, planned.Close()) }()
 	if o := &w.g.Outbox; w.exposed && !o.OnlyGrownSincePlan() {
@@ -46,7 +46,7 @@ func corrections(snap *shard.Snapshot, g *shard.OutletView, each func(*rows.Row)
 	then := snap.Generation(g.ID).For(g.Outbox.Outlet) // with the marks of that view
 	sent, err := snap.Sent(then)
 	if err != nil {
-		return fmt.Errorf("read the shard as it was sent: %w", err)
+		return fmt.Errorf("read the shard snapshot of the last sink batch: %w", err)
 	}
 	defer func() { err = errors.Join(err, sent.Close()) }()
 	return snap.Marks(then, g.Outbox.Partial, func(marks []rows.ChangeMark) error { return snap.Corrections(sent, g.StageView, marks, each) })

@@ -20,18 +20,18 @@ const CursorVersion = 1
 // Errors that keep a region from emitting until an operator acts.
 var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
-	ErrNewerEpoch = errors.New("the sink holds rows of a newer epoch")
+	ErrNewerEpoch = errors.New("the sink holds rows of a newer epoch: another region has taken over the shard")
 	// ErrCursorLost: a batch is in progress, and the sink no longer says whether it has it.
-	ErrCursorLost = errors.New("the sink has lost its cursor, so it is not known whether the last batch was written")
+	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
 	// ErrStranger: a writer that is not a leader of this shard uses this outlet's name.
-	ErrStranger = errors.New("another writer keeps fencing this region; is there another deployment of this " +
+	ErrStranger = errors.New("another writer keeps fencing this region's sink writer; is there another deployment of this " +
 		"name on the cluster?")
 	// errNoQuorum: the region owns the shard, and too few others have heard of it.
 	errNoQuorum = errors.New("no quorum of the regions has heard that this one owns the shard")
 	// errNoEpoch: the region was added or restored, and no owner has reached it yet.
-	errNoEpoch = errors.New("this region is joining the deployment, and has yet to hear from the shard's owner")
+	errNoEpoch = errors.New("this region is joining the deployment, and writes to no sink until the shard's owner region has contacted it")
 )
 
 // cursor is what a sink keeps with the rows, in the same transaction: the last batch that it has.
@@ -154,10 +154,10 @@ func parseCursor(s string) (c cursor, err error) {
 	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")
 	if v, err := strconv.Atoi(f[0]); err == nil && v != CursorVersion {
-		return c, fmt.Errorf("%w: it has version %d, this build knows %d", ErrCursorVersion, v, CursorVersion)
+		return c, fmt.Errorf("%w: it has version %d, but this build reads only version %d", ErrCursorVersion, v, CursorVersion)
 	}
 	if len(f) != 5 && len(f) != 7 {
-		return c, fmt.Errorf("cursor %q: it has %d fields, not 5 or 7", s, len(f))
+		return c, fmt.Errorf("malformed sink cursor %q: it has %d fields, want 5 or 7", s, len(f))
 	}
 	var n [4]uint64
 	for i := range n {
@@ -192,7 +192,7 @@ func parseCursor(s string) (c cursor, err error) {
 		return c, fmt.Errorf("cursor %q: %w", s, err)
 	}
 	if k, err := hex.DecodeString(f[6]); err != nil || copy(c.Key[:], k) != len(c.Key) || len(k) != len(c.Key) {
-		return c, fmt.Errorf("cursor %q: its key is not a hash", s)
+		return c, fmt.Errorf("malformed sink cursor %q: its key field is not a valid hash", s)
 	}
 	return c, nil
 }

@@ -411,7 +411,7 @@ func TestRowsGoOnAfterAFlipFromAnOwnerThatCannotCloseItsBatch(t *testing.T) {
 	p.world.Await("the new owner sends", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if why := p.emission["b"].reasons.of(outletID{p.id, table}); strings.Contains(why, "has yet to say") {
+		if why := p.emission["b"].reasons.of(outletID{p.id, table}); strings.Contains(why, "to report which rows it wrote") {
 			t.Fatalf("the rows wait: %s", why)
 		}
 		return len(p.tables["b"].taken()) > 0

@@ -24,10 +24,10 @@ const maxContents = 1 << 20
 const maxRetracted = 1 << 12
 
 // errNoReader says that a sink's rows can't be read back.
-var errNoReader = errors.New("the sink does not say which rows it has")
+var errNoReader = errors.New("this kind of sink can't list the rows that it contains")
 
 // errTooMany says that a sink holds more rows than are remembered.
-var errTooMany = errors.New("the sink has too many rows to remember those of all windows")
+var errTooMany = errors.New("the sink has too many rows to track in memory for all windows")
 
 // sinkContents is what a generation's first sink holds. A region whose state is an old copy needs it, because it does not know
 // what it has sent since. Nil holds nothing. While it exists the sink's cursor is Behind, so the shard's next leader reads
@@ -136,7 +136,7 @@ func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletV
 		return false, err
 	case last == uint64(st.Epoch()) && r.e.owner != nil:
 		if err := r.renew(ctx, st); err != nil {
-			return false, fmt.Errorf("the region's state is an old copy: %w", err)
+			return false, fmt.Errorf("this region's state is older than the rows in the sink: %w", err)
 		}
 		return false, errRenewed
 	default:
@@ -147,12 +147,12 @@ func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletV
 }
 
 // errRenewed ends a step that has raised the epoch.
-var errRenewed = errors.New("the region sends under a new epoch")
+var errRenewed = errors.New("the region has raised its epoch, so writing to the sink restarts")
 
 // renew makes the region own the shard by a higher epoch, so that the rows which it sends again are new versions.
 func (r *runner) renew(ctx context.Context, st *shard.State) error {
 	if err := r.e.owner.Raise(ctx, st.Epoch()); err != nil {
-		return fmt.Errorf("%w by a new epoch: %w", errNoQuorum, err)
+		return fmt.Errorf("%w in a new epoch: %w", errNoQuorum, err)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func mayLack(st *shard.State, g *shard.OutletView, found []string) bool {
 // format.Repair on a repair takes its place.
 func (r *runner) refill(ctx context.Context, st *shard.State, g *shard.OutletView, c cursor) error {
 	if err := r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritLost, Shown: crdt.MinTime}); err != nil {
-		return fmt.Errorf("fill the sink again: %w", err)
+		return fmt.Errorf("start rewriting all rows to the sink: %w", err)
 	}
 	r.retracted = nil
 	r.own = sent{end: crdt.MinTime}

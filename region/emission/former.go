@@ -85,7 +85,7 @@ func (f *former) watch(ctx context.Context) error {
 		f.e.c.Logger.Warn("the sink has lost rows that this region had committed, or may have: the owner is asked for a repair",
 			"job", g.Name, "sink", f.sink, "why", loss)
 		if err := f.e.c.AskOwner(ctx, f.id, f.sink); err != nil {
-			return fmt.Errorf("ask the owner for a repair: %w", err)
+			return fmt.Errorf("ask the shard's owner region to repair the sink: %w", err)
 		}
 	}
 	return f.renew(ctx, outlet, last)

@@ -28,19 +28,19 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 	if from < outbox.GlobalEnd && w.has > 0 {
 		err := snap.ChangedKeys(w.g.StageView, w.has, dirtyBatch, func(keys [][]byte) error { return snap.RowsOfKeys(w.g.StageView, keys, all, send) })
 		if err != nil {
-			return fmt.Errorf("find and send the rows that changed: %w", err)
+			return fmt.Errorf("find changed rows and write them to the sink: %w", err)
 		}
 		return nil
 	}
 	if from < outbox.GlobalEnd {
 		if err := w.scan(snap, all, send); err != nil {
-			return fmt.Errorf("send all rows: %w", err)
+			return fmt.Errorf("write all rows to the sink: %w", err)
 		}
 		return nil
 	}
 	for _, keys := range byWindow(dirty) {
 		if err := snap.RowsOfKeys(w.g.StageView, keys, all, send); err != nil {
-			return fmt.Errorf("send the rows that changed: %w", err)
+			return fmt.Errorf("write changed rows to the sink: %w", err)
 		}
 	}
 	return nil

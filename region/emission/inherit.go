@@ -57,7 +57,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 }
 
 // errOtherTimeline says that this shard or the former owner's has yet to be told of a switch, or was told while it was asked.
-var errOtherTimeline = errors.New("the former owner follows another timeline")
+var errOtherTimeline = errors.New("this region and the previous owner region disagree for now on the job's latest generation switch")
 
 // successor takes over what one region has sent.
 type successor struct {
@@ -80,7 +80,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	if h.sentUnnoticed(first) {
-		return fmt.Errorf("%w: region %s has not heard of this one's last rows", shard.ErrNoHandover, h.from)
+		return fmt.Errorf("%w: region %s has not learned of the last rows that this region wrote to the sink", shard.ErrNoHandover, h.from)
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
@@ -153,7 +153,7 @@ func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Handover,
 			if g != nil && g.Outbox.Compares(st.Format) {
 				return nil, err
 			}
-			h.setWaitReason(fmt.Errorf("region %s, the owner before, has yet to say what it has sent: %w", h.from, err))
+			h.setWaitReason(fmt.Errorf("waiting for the previous owner, region %s, to report which rows it wrote to the sink: %w", h.from, err))
 		}
 		if !clock.Sleep(ctx, handoverPause) {
 			return nil, err
@@ -166,9 +166,9 @@ func (h *successor) gone() error {
 	st := h.e.c.Replica.State()
 	switch {
 	case !h.waits(st):
-		return errors.New("the region does not wait for it any more")
+		return errors.New("this region no longer waits for the previous owner region to hand over the sink")
 	case slices.Contains(st.Unreachable, h.from) || !slices.Contains(st.Members(h.e.c.Replica.Config()), h.from):
-		return fmt.Errorf("region %s is lost", h.from)
+		return fmt.Errorf("the previous owner, region %s, is unreachable or was removed", h.from)
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func (h *successor) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inher
 			return 0, err
 		}
 		if !awaitChange(ctx, changed) {
-			return 0, fmt.Errorf("the region is behind what region %s has sent: %w", h.from, ctx.Err())
+			return 0, fmt.Errorf("this region has not caught up with the rows that region %s wrote to the sink: %w", h.from, ctx.Err())
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (h *successor) propose(ctx context.Context, c *outbox.Inherit) (uint64, err
 	case h.overtaken(c):
 		return 0, errOtherTimeline
 	}
-	return 0, fmt.Errorf("take over what was sent: %v: %s", res.Code, res.Reason)
+	return 0, fmt.Errorf("the shard rejected the handover of the sink from the previous owner region: %v: %s", res.Code, res.Reason)
 }
 
 // overtaken reports whether a step is of another timeline than the shard's, or an edit has made the region begin again.
@@ -276,7 +276,7 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 		err = r.propose(ctx, c)
 	}
 	if err != nil {
-		return fmt.Errorf("take back what another region has sent: %w", err)
+		return fmt.Errorf("start retracting rows that another region wrote to the sink: %w", err)
 	}
 	r.retracting = last
 	return nil

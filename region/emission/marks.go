@@ -50,7 +50,7 @@ func (w *writer) correctFirst(snap *shard.Snapshot, from, full int64) error {
 		return w.correctWindows(snap, dirty, from, full)
 	})
 	if err != nil {
-		return fmt.Errorf("send what changed of the windows up to %d: %w", o.Planned(), err)
+		return fmt.Errorf("write changed rows of the windows up to %d to the sink: %w", o.Planned(), err)
 	}
 	return nil
 }

@@ -177,7 +177,7 @@ func (w *writer) restateSession(snap *shard.Snapshot, n repair.Name, full int64)
 func (w *writer) retractName(n repair.Name, revision uint64) error {
 	values, err := w.g.Spec.DecodeKey(n.Key)
 	if err != nil {
-		return fmt.Errorf("the target has the key %x: %w", n.Key, err)
+		return fmt.Errorf("decode the key %x of a row in the sink's target: %w", n.Key, err)
 	}
 	return w.restateRow(job.Row{Start: n.Start, End: n.End, Key: n.Key, KeyValues: values, Revision: revision, Hidden: true}, crdt.MaxTime)
 }

@@ -79,7 +79,7 @@ type attempts struct {
 }
 
 // errLeftOut says that an operator has left a region out.
-var errLeftOut = errors.New("it was left out")
+var errLeftOut = errors.New("an operator has excluded the region")
 
 func (a *attempts) blind() bool { return a.unread != nil || len(a.without) > 0 }
 

@@ -34,7 +34,7 @@ func quiesce(ctx context.Context, r *runner, stop func()) error {
 	// Opening the outlet ends any leftover transaction, and fences all other writers.
 	o, err := r.e.c.Sinks.Open(ctx, r.e.spec(g, r.sink, 0))
 	if err != nil {
-		return fmt.Errorf("sink %s of job %s: %w", r.sink, r.job, err)
+		return fmt.Errorf("open sink %s of job %s: %w", r.sink, r.job, err)
 	}
 	o.Close()
 	return nil

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrResidency says that the rows must stay in the region, and that their target is elsewhere.
-var ErrResidency = errors.New("residency forbids the target")
+var ErrResidency = errors.New("the data residency settings forbid writing these rows to a target outside the region")
 
 // Wait says why the rows of an outlet wait.
 type Wait struct {

@@ -99,7 +99,7 @@ func (w *writer) release(snap *shard.Snapshot) error {
 		err = w.releaseListed(snap, c.take(to), send)
 	}
 	if err != nil {
-		return fmt.Errorf("send the rows that are due by %d: %w", to.Shown, err)
+		return fmt.Errorf("write the rows that are due by time %d to the sink: %w", to.Shown, err)
 	}
 	return w.enter(fromScan)
 }

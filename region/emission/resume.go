@@ -148,7 +148,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 	}
 	if ask.Causes != 0 {
 		if err := r.proposeRepair(ctx, st, ask); err != nil {
-			return fmt.Errorf("ask for a repair: %w", err)
+			return fmt.Errorf("request a repair of the sink: %w", err)
 		}
 	}
 	if ask.Causes.Has(^outbox.Flipped) { // the open batch is cancelled
@@ -175,7 +175,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 }
 
 // errCursorBehind is the evidence of a loss, if the outlet has no other.
-var errCursorBehind = errors.New("its cursor is gone, or may be behind")
+var errCursorBehind = errors.New("the sink's cursor (its last committed position) is missing, or may be out of date")
 
 // otherCursors returns the cursors of the regions that share the target, as far as this build can read them.
 func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
@@ -186,7 +186,7 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 	texts, err := neighbors.OtherCursors(ctx)
 	if err != nil {
 		r.outlet.Close()
-		return nil, fmt.Errorf("read the other regions' cursors: %w", err)
+		return nil, fmt.Errorf("read the other regions' cursors from the sink: %w", err)
 	}
 	for _, text := range texts {
 		if c, err := parseCursor(text); err == nil {
@@ -215,7 +215,7 @@ func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.OutletView
 }
 
 // errReplaying says that a region sends nothing while it reads records again whose rows the sink has.
-var errReplaying = errors.New("the sink is ahead of this region's state, which is catching up")
+var errReplaying = errors.New("the sink already has newer rows than this region's state; writing resumes when the state has caught up")
 
 // A region whose state is older than its sink waits until it has caught up, for at most replayWithin, and replayIdle without a record.
 // A region that starts while it is cut off reads its first record only after 3 s.

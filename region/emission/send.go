@@ -24,7 +24,7 @@ import (
 func (r *runner) withSnapshot(do func(snap *shard.Snapshot, g *shard.OutletView) error) (err error) {
 	snap, err := r.e.c.Replica.Snapshot()
 	if err != nil {
-		return fmt.Errorf("read the shard: %w", err)
+		return fmt.Errorf("take a snapshot of the shard: %w", err)
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	if g := r.in(snap.State); g != nil {
@@ -358,7 +358,7 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 			return w.add(row)
 		})
 		if err != nil {
-			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
+			return fmt.Errorf("write the windows up to %d to the sink: %w", o.Open.To, err)
 		}
 	}
 	return w.correctWindows(snap, dirty, from, full)
@@ -373,7 +373,7 @@ func (w *writer) correctWindows(snap *shard.Snapshot, dirty []outbox.DirtyRow, f
 			continue // the scan has just sent them, and nobody has seen the rows before
 		}
 		if err := w.sendDirty(snap, end, keys, scanned, full); err != nil {
-			return fmt.Errorf("send what changed of the window that ends at %d: %w", end, err)
+			return fmt.Errorf("write changed rows of the window that ends at %d to the sink: %w", end, err)
 		}
 	}
 	return nil

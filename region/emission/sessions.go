@@ -43,7 +43,7 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 		return w.add(row)
 	})
 	if err != nil {
-		return fmt.Errorf("send sessions up to %d: %w", o.Open.To, err)
+		return fmt.Errorf("write the session windows up to %d to the sink: %w", o.Open.To, err)
 	}
 	w.scanning = time.Since(began) - (w.writing - written)
 	return nil
@@ -58,7 +58,7 @@ func (w *writer) correctSessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, 
 			continue // nobody has seen a row with these bounds
 		}
 		if err := w.session(snap, m, scanned, full); err != nil {
-			return fmt.Errorf("send what changed of the session that ends at %d: %w", m.End, err)
+			return fmt.Errorf("write changed rows of the session window that ends at %d to the sink: %w", m.End, err)
 		}
 	}
 	return nil
@@ -68,7 +68,7 @@ func (w *writer) correctSessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, 
 func (w *writer) session(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, full int64) error {
 	key, start, ok := m.Session()
 	if !ok {
-		return fmt.Errorf("%w: the mark %x names no session", shard.ErrInvalid, m.Key)
+		return fmt.Errorf("%w: the change marker %x does not identify a session window", shard.ErrInvalid, m.Key)
 	}
 	span := job.Span{Hidden: true, Lost: func(key []byte, end int64) {
 		if end == m.End && !scanned { // else another dirty row, or a scan, counts it

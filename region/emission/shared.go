@@ -99,7 +99,7 @@ func (r *runner) askRescan(ctx context.Context, st *shard.State, g *shard.Outlet
 		c.Shown = max(c.Shown, sharer.Outbox.Shown, r.peers().Shown(sharer.Generation))
 	}
 	if err := r.propose(ctx, c); err != nil {
-		return fmt.Errorf("look for what a lost owner has sent: %w", err)
+		return fmt.Errorf("start checking which rows a failed owner region wrote to the sink: %w", err)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (w *writer) rescan(snap *shard.Snapshot) error {
 		return nil
 	}
 	if err := w.merge(snap, span, span.From, func(*job.Row) error { return nil }); err != nil {
-		return fmt.Errorf("retract what a lost owner has sent: %w", err)
+		return fmt.Errorf("retract rows that a failed owner region wrote to the sink: %w", err)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 			return w.putStaged(*row)
 		})
 		if err != nil {
-			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
+			return fmt.Errorf("write the windows up to %d to the sink: %w", o.Open.To, err)
 		}
 	}
 	if !marksFirst {
@@ -63,7 +63,7 @@ func (w *writer) correctStaged(snap *shard.Snapshot, from, full int64) error {
 			return nil // the scan has just sent the window, and nobody has seen it before
 		}
 		if err := w.correct(snap, end, keys, scanned, full); err != nil {
-			return fmt.Errorf("send what changed of the window that ends at %d: %w", end, err)
+			return fmt.Errorf("write changed rows of the window that ends at %d to the sink: %w", end, err)
 		}
 		return nil
 	})

@@ -94,7 +94,7 @@ func (e *regionError) Unwrap() error { return e.error }
 var errUnfed = errors.New("the last stage is not fed yet, or waits for a region")
 
 // errSilent says that a region is not worth waiting for.
-var errSilent = errors.New("the region does not answer")
+var errSilent = errors.New("the other region does not respond")
 
 // bySessions reports whether the survey relates the sessions of a key to each other.
 func (s *survey) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }
@@ -465,14 +465,14 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 	st := e.c.Replica.State()
 	g := st.Generation(q.Generation).For(q.Outlet)
 	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
-		return errors.New("the region does not know the sink")
+		return errors.New("the queried region has no such job generation or sink")
 	}
 	if g.Regional() {
 		return shard.ErrRegional
 	}
 	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
 	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Sharers(g), writes) {
-		return errors.New("the region may still write there")
+		return errors.New("the queried region may still be writing to the sink, so its rows can't be listed yet")
 	}
 	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)
 }

@@ -155,7 +155,7 @@ func (f *Folding) Hold(ctx context.Context) (release func(), err error) { return
 func (f *Folding) withSnapshot(do func(*shard.Snapshot) error) (err error) {
 	snap, err := f.c.Replica.Snapshot()
 	if err != nil {
-		return fmt.Errorf("read the shard: %w", err)
+		return fmt.Errorf("take a snapshot of the shard: %w", err)
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	return do(snap)
@@ -163,7 +163,7 @@ func (f *Folding) withSnapshot(do func(*shard.Snapshot) error) (err error) {
 
 // errStale says that an entry was made from a stale state: an earlier entry, whose outcome nobody saw, was applied in
 // between.
-var errStale = errors.New("the owned log has changed meanwhile")
+var errStale = errors.New("the shard's cross-region log has changed since this entry was prepared")
 
 // write appends an entry and returns its position.
 func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (election.EntryID, error) {
@@ -171,7 +171,7 @@ func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (el
 	defer cancel()
 	b, err := f.owner.Write(ctx, op.Append(nil), quorum)
 	if err != nil {
-		return election.EntryID{}, fmt.Errorf("write to the owned log: %w", err)
+		return election.EntryID{}, fmt.Errorf("append to the shard's cross-region log: %w", err)
 	}
 	res, err := ownedtable.DecodeResult(b)
 	switch {
@@ -179,7 +179,7 @@ func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (el
 	case res.Code == ownedtable.CompareFailed:
 		err = errStale
 	case res.Code != ownedtable.Applied:
-		err = fmt.Errorf("the owned log rejected an entry: %v", res.Code)
+		err = fmt.Errorf("the shard's cross-region log rejected an entry: %v", res.Code)
 	}
 	return res.At, err
 }

@@ -167,7 +167,7 @@ func (r *runner) failed(task string, err error, pause time.Duration) time.Durati
 }
 
 // errTransient marks errors that are cheap to retry, for which transientPause is the longest pause.
-var errTransient = errors.New("for now")
+var errTransient = errors.New("temporary, and retried")
 
 const transientPause = 250 * time.Millisecond
 
@@ -175,7 +175,7 @@ const transientPause = 250 * time.Millisecond
 func (r *runner) confirmed() (election.Position, error) {
 	at, err := r.owner.Confirmed()
 	if err != nil {
-		return 0, fmt.Errorf("%w, %w", errTransient, err)
+		return 0, fmt.Errorf("%w: %w", errTransient, err)
 	}
 	return at, nil
 }

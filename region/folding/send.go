@@ -61,10 +61,10 @@ func (r *runner) sender(name string) *sender {
 	return s
 }
 
-var errCursorUnread = errors.New("the sink has not said yet which rows it has")
+var errCursorUnread = errors.New("the sink's cursor (its last committed position) has not been read yet")
 
 // errForgotten ends a sender. The next epoch has another.
-var errForgotten = fmt.Errorf("%w, the sink has rows that the region has forgotten, so they are sent again under a higher epoch", errTransient)
+var errForgotten = fmt.Errorf("%w: the sink has rows that this region has no record of, so rows are written again under a higher epoch", errTransient)
 
 func (s *sender) run(ctx context.Context) {
 	defer close(s.ended)
@@ -171,7 +171,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 		for cut.more() {
 			c, by, ok, err := v.Chunk(end.Chunks)
 			if !ok {
-				s.uncertain = errors.Join(fmt.Errorf("chunk %d of the rows is gone", end.Chunks), err)
+				s.uncertain = errors.Join(fmt.Errorf("chunk %d of the stateful UDF's pending output is no longer stored", end.Chunks), err)
 				return s.uncertain
 			}
 			if !cut.take(&c) {

@@ -153,7 +153,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 		return nil, err
 	}
 	if waiting := v.Written.Bytes - sent.Least(s.job.FoldOutlets()).Bytes; waiting > maxWaiting {
-		return nil, fmt.Errorf("%w, %d MiB of its rows wait for the sinks", errTransient, waiting>>20)
+		return nil, fmt.Errorf("%w: %d MiB of the stateful UDF's rows are waiting to be written to its sinks", errTransient, waiting>>20)
 	}
 	step := &fold.Step{From: v.Done, First: v.Next, MaxBytes: 2 * stepBytes}
 	if v.Open != nil {
@@ -163,7 +163,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 	}
 	for _, source := range s.awaited(snap.State, g, step.To) {
 		if at, _ := g.Point(source); at.Offset < step.To.Sources[source].Offset {
-			return nil, fmt.Errorf("%w, this region has %s up to offset %d, and an earlier owner has folded it up to %d", errTransient, source, at.Offset,
+			return nil, fmt.Errorf("%w: this region has partition %s only up to offset %d, and a previous owner region has processed it up to %d", errTransient, source, at.Offset,
 				step.To.Sources[source].Offset)
 		}
 	}
@@ -210,7 +210,7 @@ func (s *stepper) awaitSealed(st *shard.State, g *shard.Generation) error {
 		if time.Since(s.sealed) > sealedWithin {
 			return nil
 		}
-		return fmt.Errorf("%w, this region has the sealed log %s only up to offset %d", errTransient, source, at.Offset)
+		return fmt.Errorf("%w: this region has the sealed partition %s only up to offset %d, short of its final offset", errTransient, source, at.Offset)
 	}
 	s.sealed = time.Time{}
 	return nil
@@ -312,7 +312,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		case begun:
 		case errors.Is(err, fold.ErrTooMany) && s.span > firstSpan:
 			s.span = firstSpan
-			return nil, fmt.Errorf("%w, %w", errTransient, err)
+			return nil, fmt.Errorf("%w: %w", errTransient, err)
 		case errors.Is(err, fold.ErrNoWitness):
 			s.span = min(4*s.span, lastSpan)
 			return nil, err

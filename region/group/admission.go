@@ -42,7 +42,7 @@ func (g *Group) Admit() error {
 		return nil
 	}
 	if err := g.transport.Open(); err != nil {
-		return fmt.Errorf("shard %d takes part: %w", g.shard, err)
+		return fmt.Errorf("open the Raft transport of shard %d: %w", g.shard, err)
 	}
 	g.awaitsAdmission.Store(false)
 	return nil
@@ -58,7 +58,7 @@ func (g *Group) Begin(first []Seat) error {
 		if s.Voter && s.ID == g.host.cfg.NodeID { // others are told by their leader
 			err := g.raft.BootstrapCluster(configurationOf(first)).Error()
 			if err != nil && !errors.Is(err, raft.ErrCantBootstrap) { // begun before
-				return fmt.Errorf("found the group of shard %d: %w", g.shard, err)
+				return fmt.Errorf("bootstrap the Raft group of shard %d: %w", g.shard, err)
 			}
 		}
 	}

@@ -12,36 +12,36 @@ import (
 
 var (
 	// ErrNotLeader matches every *NotLeaderError: this node doesn't lead the group, and nothing was proposed.
-	ErrNotLeader = errors.New("not the leader")
+	ErrNotLeader = errors.New("this node is not the leader of the shard's Raft group")
 	// ErrUnavailable says that the group gave no answer within the bound, for lack of a leader or a majority. Alone it
 	// means that the command will not apply; together with ErrIndefinite it may.
 	ErrUnavailable = errors.New("group unavailable")
 	// ErrIndefinite says that the command may or may not be applied. Only its effects can tell.
-	ErrIndefinite = errors.New("outcome unknown: the command may yet apply")
+	ErrIndefinite = errors.New("outcome unknown: the Raft command may or may not be applied")
 	// ErrStopped says that the group was stopped here. A command that was in progress has ErrIndefinite too.
 	ErrStopped = errors.New("group stopped")
 	// ErrTooLarge says that a command is larger than Config.MaxCommand. Nothing was proposed.
-	ErrTooLarge = errors.New("command too large")
+	ErrTooLarge = errors.New("the command is too large for the Raft log")
 
 	// ErrLocked says that another process has the node's folder open.
-	ErrLocked = errors.New("folder is in use by another process")
+	ErrLocked = errors.New("the Raft directory is in use by another process")
 	// ErrReadOnly says that the node's folder can't be written to.
-	ErrReadOnly = errors.New("folder is not writable")
+	ErrReadOnly = errors.New("the Raft directory is not writable")
 	// ErrPortInUse says that something else listens on the node's Raft address.
-	ErrPortInUse = errors.New("address is in use")
+	ErrPortInUse = errors.New("the Raft address is in use by another process")
 
 	// ErrStateBehind says that a machine lacks commands that its log no longer holds and no snapshot covers: its store was lost or
 	// replaced. ErrStateAhead says that a machine holds commands that the log never saw: the log was lost or replaced.
-	ErrStateBehind = errors.New("state is behind the log")
+	ErrStateBehind = errors.New("the shard's state is older than the start of its Raft log: its store was lost or replaced")
 	// ErrStateAhead is explained with ErrStateBehind.
-	ErrStateAhead = errors.New("state is ahead of the log")
+	ErrStateAhead = errors.New("the shard's state is ahead of its Raft log: the log was lost or replaced")
 
 	// ErrLogDamaged says that the node's Raft log, which all its groups share, is not what was written: the node may have
 	// forgotten what it acknowledged, and must not vote under its name any more.
 	ErrLogDamaged = store.ErrLogDamaged
 
 	// ErrAlone says that a group with one member has nobody to be rebuilt from.
-	ErrAlone = errors.New("the region has no other node")
+	ErrAlone = errors.New("the region has no other node to rebuild the replica from")
 
 	// ErrStalled says that a call of the node's stores took longer than Config.StoreTimeout: all later calls fail too. Together with
 	// ErrUnavailable it says that a call has taken longer than Config.StallTimeout: until it returns, nothing is proposed or read.

@@ -77,7 +77,7 @@ func (h *Host) start(shard uint32, machine Machine, first []Seat, awaits bool) (
 	g, err := h.newGroup(shard, machine, first, awaits)
 	if err != nil {
 		store.MarkDamage(h.cfg.Dir, err)
-		return nil, fmt.Errorf("start group of shard %d: %w", shard, err)
+		return nil, fmt.Errorf("start the Raft group of shard %d: %w", shard, err)
 	}
 	return g, nil
 }
@@ -88,7 +88,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 		return nil, folderError(dir, err)
 	}
 	if err := os.RemoveAll(filepath.Join(dir, checkpointFolder)); err != nil {
-		return nil, fmt.Errorf("clear group folder: %w", err)
+		return nil, fmt.Errorf("remove leftover checkpoints from the Raft group's directory: %w", err)
 	}
 	log, err := h.logs.Shard(shard)
 	if err != nil {
@@ -176,10 +176,10 @@ func (g *Group) reconcile() error {
 	}
 	held := f.machine.AppliedIndex()
 	if first > newest.Raft.Index+1 {
-		return fmt.Errorf("%w: state at %d, log from %d, snapshot at %d", ErrStateBehind, held, first, newest.Raft.Index)
+		return fmt.Errorf("%w (applied index %d, first log index %d, snapshot index %d)", ErrStateBehind, held, first, newest.Raft.Index)
 	}
 	if end := max(last, newest.Raft.Index); held > end {
-		return fmt.Errorf("%w: state at %d, log to %d", ErrStateAhead, held, end)
+		return fmt.Errorf("%w (applied index %d, last log index %d)", ErrStateAhead, held, end)
 	}
 	f.skipThrough = held
 	if held <= newest.Raft.Index {

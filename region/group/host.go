@@ -246,7 +246,7 @@ func (h *Host) add(g *Group) error {
 	case h.mu.closed:
 		return ErrStopped
 	case h.mu.groups[g.shard] != nil:
-		return fmt.Errorf("shard %d runs already", g.shard)
+		return fmt.Errorf("the Raft group of shard %d is already running on this node", g.shard)
 	}
 	h.mu.groups[g.shard] = g
 	return nil
@@ -264,7 +264,7 @@ func (h *Host) remove(g *Group) {
 // back to the group later must not vote twice. It may be called again after a crash.
 func (h *Host) Drop(shard uint32) error {
 	if h.Group(shard) != nil {
-		return fmt.Errorf("drop shard %d: it runs", shard)
+		return fmt.Errorf("can't delete the Raft data of shard %d: its group is still running on this node", shard)
 	}
 	log, err := h.logs.Shard(shard)
 	if err != nil {

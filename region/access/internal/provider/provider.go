@@ -126,7 +126,7 @@ func (p *Provider) Fetch(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err != nil {
-		p.trouble = fmt.Errorf("the OIDC provider %s does not give its keys: %.300v", p.config.Issuer, err)
+		p.trouble = fmt.Errorf("can't fetch the signing keys of the OIDC provider %s: %.300v", p.config.Issuer, err)
 		return p.trouble
 	}
 	p.trouble = nil
@@ -152,7 +152,7 @@ func (p *Provider) fetchKeys(ctx context.Context, endpoints *oidc.Provider) erro
 	defer answer.Body.Close()
 	var set KeySet
 	if answer.StatusCode != http.StatusOK || json.NewDecoder(answer.Body).Decode(&set) != nil {
-		return fmt.Errorf("%s answers with %s and no keys", described.Keys, answer.Status)
+		return fmt.Errorf("the JWKS endpoint %s responded with %s and no keys", described.Keys, answer.Status)
 	}
 	set.Issuer = p.config.Issuer
 	return p.UseKeys(set)
@@ -177,7 +177,7 @@ func (p *Provider) UseKeys(set KeySet) error {
 		}
 	}
 	if set.Issuer != p.config.Issuer || len(fresh.usable) == 0 {
-		return errors.New("it has no public key for signatures")
+		return errors.New("the OIDC key set is from another issuer, or has no usable public signing key")
 	}
 	p.keys.Store(fresh)
 	return nil

@@ -50,12 +50,12 @@ func (p *Provider) Session(u User) (string, error) {
 	}
 	token, err := signed.CompactSerialize()
 	if len(token) > maxSession {
-		return "", fmt.Errorf("the %d groups of %s don't fit into a cookie", len(u.Groups), u.Name)
+		return "", fmt.Errorf("the %d groups of user %s don't fit into a session cookie", len(u.Groups), u.Name)
 	}
 	return sessionPrefix + token, err
 }
 
-var errNoSession = errors.New("the session is not of this node: sign in again")
+var errNoSession = errors.New("the session cookie is not valid on this node: sign in again")
 
 func (p *Provider) ofSession(token string) (u User, _ error) {
 	parsed, err := jose.ParseSignedCompact(strings.TrimPrefix(token, sessionPrefix), []jose.SignatureAlgorithm{jose.HS256})

@@ -42,7 +42,7 @@ func (p *Provider) client(ctx context.Context, a Attempt) (*oauth2.Config, *oidc
 	endpoints := p.endpoints
 	p.mu.Unlock()
 	if endpoints == nil || p.Trouble() != nil {
-		return nil, nil, errors.New("the OIDC provider does not answer; a token from `watershed token new` works without it")
+		return nil, nil, errors.New("the OIDC provider does not respond; a token from `watershed token new` works without it")
 	}
 	secret, err := p.clientSecret()
 	return &oauth2.Config{
@@ -69,7 +69,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, code string) (User, er
 	ctx = oidc.ClientContext(ctx, p.web)
 	tokens, err := client.Exchange(ctx, code, oauth2.VerifierOption(a.Secret))
 	if err != nil {
-		return User{}, fmt.Errorf("the provider does not take the code: %.200v", err)
+		return User{}, fmt.Errorf("the OIDC provider did not accept the authorization code: %.200v", err)
 	}
 	id, _ := tokens.Extra("id_token").(string)
 	checked, said, err := p.check(p.keys.Load(), id, client.ClientID)
@@ -77,7 +77,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, code string) (User, er
 		return User{}, err
 	}
 	if checked.Nonce != a.State {
-		return User{}, errors.New("the provider's answer belongs to another sign-in")
+		return User{}, errors.New("the ID token's nonce does not match this sign-in: sign in again")
 	}
 	u, err := p.describe(said, func() (claims, error) { return userInfo(ctx, endpoints, tokens, checked.Subject) })
 	if err == nil {
@@ -97,7 +97,7 @@ func (p *Provider) describe(said claims, ask func() (claims, error)) (User, erro
 	}
 	more, failure := ask()
 	if failure != nil && !named {
-		return User{}, fmt.Errorf("the provider does not describe the user: %.200v", failure)
+		return User{}, fmt.Errorf("the OIDC provider's UserInfo request failed: %.200v", failure)
 	}
 	u, err := p.userOf(said.with(more), until)
 	if failure != nil && !grouped && u.NoGroups == "" {
@@ -140,7 +140,7 @@ func userInfo(ctx context.Context, endpoints *oidc.Provider, tokens *oauth2.Toke
 		return nil, err
 	}
 	if subject == "" || info.Subject != subject {
-		return nil, errors.New("it describes another one")
+		return nil, errors.New("the OIDC UserInfo response is about a different subject than the token")
 	}
 	err = info.Claims(&said)
 	return said, err

@@ -124,7 +124,7 @@ func (p *Provider) userOf(said claims, until time.Time) (User, error) {
 		return User{}, fmt.Errorf("the token of %s lacks the claim email_verified: if users can't choose their addresses, set access.oidc.trust_email", name)
 	}
 	if verified, told := said["email_verified"]; told && claim == "email" && verified != true && verified != "true" {
-		return User{}, fmt.Errorf("the provider has not verified the address %s", name)
+		return User{}, fmt.Errorf("the OIDC provider has not verified the email address %s", name)
 	}
 	u := User{Name: Canonical(name), Groups: said.groups(p.groupsClaim()), Until: until}
 	if said.omits(p.groupsClaim()) {

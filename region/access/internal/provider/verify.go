@@ -24,7 +24,7 @@ var algorithms = []jose.SignatureAlgorithm{
 }
 
 // ErrUnknownKey is the refusal that a Refresh may end.
-var ErrUnknownKey = errors.New("the token is signed by no key that this node has from its OIDC provider")
+var ErrUnknownKey = errors.New("the token is not signed by any key that this node has from its OIDC provider")
 
 // keys is the result of one fetch. What it has verified is forgotten with it.
 type keys struct {
@@ -46,7 +46,7 @@ func (p *Provider) Verify(token string) (u User, err error) {
 		u, err = p.ofBearer(token)
 	}
 	if err == nil && !p.now().Before(u.Until) {
-		return User{}, fmt.Errorf("the token of %s ended at %s: sign in again", u.Name, u.Until.UTC().Format(time.RFC3339))
+		return User{}, fmt.Errorf("the token of %s expired at %s: sign in again", u.Name, u.Until.UTC().Format(time.RFC3339))
 	}
 	return u, err
 }
@@ -86,10 +86,10 @@ func (p *Provider) check(k *keys, token, audience string) (_ *oidc.IDToken, said
 	rules := &oidc.Config{ClientID: audience, SupportedSigningAlgs: lists.Strings(algorithms), Now: p.now}
 	checked, err := oidc.NewVerifier(p.config.Issuer, signed, rules).Verify(context.Background(), token)
 	if ended, ok := errors.AsType[*oidc.TokenExpiredError](err); ok {
-		return nil, nil, fmt.Errorf("the token ended at %s: sign in again", ended.Expiry.UTC().Format(time.RFC3339))
+		return nil, nil, fmt.Errorf("the token expired at %s: sign in again", ended.Expiry.UTC().Format(time.RFC3339))
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("the token does not fit access.oidc: %.300s", strings.TrimPrefix(err.Error(), "oidc: "))
+		return nil, nil, fmt.Errorf("the token is not valid under this node's access.oidc settings: %.300s", strings.TrimPrefix(err.Error(), "oidc: "))
 	}
 	err = checked.Claims(&said)
 	return checked, said, err
@@ -104,7 +104,7 @@ func (p payload) VerifySignature(context.Context, string) ([]byte, error) { retu
 func (k *keys) open(token string) (payload, error) {
 	parsed, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
-		return nil, errors.New("the token is no JWT that a public key can check")
+		return nil, errors.New("the token is not a JWT signed with a supported public-key algorithm")
 	}
 	id := parsed.Signatures[0].Header.KeyID
 	for _, key := range k.usable {

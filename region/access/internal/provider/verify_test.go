@@ -109,16 +109,16 @@ func TestOnlyTheProvidersTokensForThisAudienceCount(t *testing.T) {
 	r.expect(r.token(claims{"aud": "wiki"}), "expected audience")
 	r.expect(r.token(claims{"aud": nil}), "expected audience")
 	r.expect(r.token(claims{"iss": "another"}), "different provider")
-	r.expect(r.token(claims{"exp": r.time.Unix() - 1}), "ended at")
+	r.expect(r.token(claims{"exp": r.time.Unix() - 1}), "expired at")
 	r.expect(r.token(claims{"nbf": r.time.Unix() + 3600}), "not before")
 	r.expect(r.token(claims{"email_verified": false}), "has not verified")
 	r.expect(r.token(claims{"email": "ana\naudit: who=bo"}), "has no name")
-	r.expect(r.sign(jose.EdDSA, strangers, nil), "signed by no key")
-	r.expect(r.sign(jose.HS256, []byte(r.key.Public().(ed25519.PublicKey)), nil), "is no JWT")
-	r.expect(unsigned, "is no JWT")
-	r.expect(sessionPrefix+good, "not of this node")
+	r.expect(r.sign(jose.EdDSA, strangers, nil), "not signed by any key")
+	r.expect(r.sign(jose.HS256, []byte(r.key.Public().(ed25519.PublicKey)), nil), "is not a JWT")
+	r.expect(unsigned, "is not a JWT")
+	r.expect(sessionPrefix+good, "not valid on this node")
 	r.time = r.time.Add(time.Minute)
-	r.expect(good, "ended at")
+	r.expect(good, "expired at")
 }
 
 func TestKeysOutlastAnswersWithoutAny(t *testing.T) {
@@ -138,9 +138,9 @@ func TestASessionNeedsItsKeyAndEnds(t *testing.T) {
 	r.must(err)
 	r.expect(session, accepted)
 	r.time = r.time.Add(time.Hour)
-	r.expect(session, "ended at")
+	r.expect(session, "expired at")
 	r.sessionKey[0]++
-	r.expect(session, "not of this node")
+	r.expect(session, "not valid on this node")
 }
 
 func FuzzVerify(f *testing.F) {

@@ -9,7 +9,7 @@ import (
 
 var (
 	// ErrNewer marks what a newer build has written or said: the message says both versions.
-	ErrNewer = errors.New("newer than this build")
+	ErrNewer = errors.New("Raft data or message from a newer version of Watershed")
 	// ErrCorrupt marks stored or received bytes that can't be what was written.
 	ErrCorrupt = errors.New("corrupt")
 )

@@ -45,7 +45,7 @@ func PutEntry(dst []byte, entry *raft.Log) {
 // DecodeEntry decodes value into entry, which shares its bytes. The caller sets the index.
 func DecodeEntry(value []byte, entry *raft.Log) error {
 	if len(value) < entryHeaderSize {
-		return fmt.Errorf("%w log entry: %d bytes", ErrCorrupt, len(value))
+		return fmt.Errorf("%w Raft log entry: %d bytes are too few for its header", ErrCorrupt, len(value))
 	}
 	if err := CheckVersion("log entry", int(value[0]), EntryVersion); err != nil {
 		return err
@@ -53,7 +53,7 @@ func DecodeEntry(value []byte, entry *raft.Log) error {
 	extensions := uint64(binary.BigEndian.Uint32(value[18:]))
 	rest := value[entryHeaderSize:]
 	if extensions > uint64(len(rest)) {
-		return fmt.Errorf("%w log entry: extensions of %d bytes in %d", ErrCorrupt, extensions, len(rest))
+		return fmt.Errorf("%w Raft log entry: it declares %d bytes of extensions, but only %d remain", ErrCorrupt, extensions, len(rest))
 	}
 	entry.Type = raft.LogType(value[1])
 	entry.Term = binary.BigEndian.Uint64(value[2:])

@@ -28,7 +28,7 @@ func NewCheckpoint(fsys vfs.FS, dir string, index uint64) raft.FSMSnapshot {
 func (c *checkpoint) Persist(sink raft.SnapshotSink) error {
 	s, ok := sink.(*snapshotSink)
 	if !ok {
-		return fmt.Errorf("snapshot sink is a %T", sink)
+		return fmt.Errorf("internal error: the Raft snapshot sink has the unexpected type %T", sink)
 	}
 	return s.adopt(c.dir, c.index)
 }
@@ -44,7 +44,7 @@ func StateOf(archive io.ReadCloser) (dir string, index uint64, err error) {
 	}
 	s, ok := archive.(*snapshotReader)
 	if !ok {
-		return "", 0, fmt.Errorf("snapshot to restore is a %T", archive)
+		return "", 0, fmt.Errorf("internal error: the Raft snapshot to restore has the unexpected type %T", archive)
 	}
 	return s.dir, s.index, nil
 }

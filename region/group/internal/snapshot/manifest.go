@@ -45,16 +45,16 @@ func (d *digest) UnmarshalText(text []byte) error {
 func listFiles(fsys vfs.FS, dir string) (files []File, err error) {
 	err = walk(fsys, dir, "", func(name string, info vfs.FileInfo) error {
 		if !info.Mode().IsRegular() || len(name) > maxArchiveName {
-			return fmt.Errorf("%s can't be archived", name)
+			return fmt.Errorf("%s can't be part of a Raft snapshot: it is not a regular file, or its name is too long", name)
 		}
 		files = append(files, File{Name: name, Size: info.Size(), Time: info.ModTime().UTC()})
 		return nil
 	})
 	if err == nil && len(files) > maxArchiveFiles {
-		err = fmt.Errorf("%d files are too many", len(files))
+		err = fmt.Errorf("a Raft snapshot can't have as many as %d files", len(files))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list the files of a snapshot: %w", err)
+		return nil, fmt.Errorf("list the files of a Raft snapshot: %w", err)
 	}
 	return files, nil
 }
@@ -105,7 +105,7 @@ func sumFile(fsys vfs.FS, path string) (sum digest, err error) {
 // checkName refuses what is not the name of a file within a snapshot.
 func checkName(name string) error {
 	if !fs.ValidPath(name) || name == "." || !filepath.IsLocal(filepath.FromSlash(name)) {
-		return fmt.Errorf("%w snapshot: file is named %q", codec.ErrCorrupt, name)
+		return fmt.Errorf("%w Raft snapshot: invalid file name %q", codec.ErrCorrupt, name)
 	}
 	return nil
 }

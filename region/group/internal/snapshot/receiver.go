@@ -153,12 +153,12 @@ func readOffer(r io.Reader) ([]File, error) {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size > maxManifest {
-		return nil, fmt.Errorf("%w manifest: %d bytes, the limit is %d", codec.ErrCorrupt, size, maxManifest)
+		return nil, fmt.Errorf("%w Raft snapshot manifest: it declares %d bytes, the limit is %d", codec.ErrCorrupt, size, maxManifest)
 	}
 	rest := io.LimitedReader{R: r, N: int64(size)}
 	_, files, err := readManifest(&rest)
 	if err == nil && rest.N != 0 {
-		err = fmt.Errorf("%w manifest: bytes after its end", codec.ErrCorrupt)
+		err = fmt.Errorf("%w Raft snapshot manifest: unexpected bytes after its end", codec.ErrCorrupt)
 	}
 	return files, err
 }
@@ -260,7 +260,7 @@ func (s *Receiver) write(from io.Reader, f File, at int64) error {
 		return fmt.Errorf("receive %s: %w", f.Name, err)
 	}
 	if sum.digest() != f.Sum {
-		err := fmt.Errorf("%w snapshot: %s was damaged in transit", codec.ErrCorrupt, f.Name)
+		err := fmt.Errorf("%w Raft snapshot: file %s was damaged in transit (checksum mismatch)", codec.ErrCorrupt, f.Name)
 		return errors.Join(err, s.fs.Remove(part))
 	}
 	if err := s.fs.Rename(part, s.path(f)); err != nil {

@@ -43,7 +43,7 @@ const (
 )
 
 // errSnapshotRefused says that a follower can't take the files of a snapshot, and why.
-var errSnapshotRefused = errors.New("the follower refuses the files of a snapshot")
+var errSnapshotRefused = errors.New("the follower rejected the files of a Raft snapshot")
 
 // Sender sends the snapshots of one group to its followers, and knows how much of the log they will need afterwards. It is safe
 // for concurrent use.
@@ -73,7 +73,7 @@ func (s *Sender) Install(id raft.ServerID, target raft.ServerAddress, args *raft
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	r, ok := data.(*snapshotReader)
 	if !ok {
-		return fmt.Errorf("snapshot to send is a %T", data)
+		return fmt.Errorf("internal error: the Raft snapshot to send has the unexpected type %T", data)
 	}
 	s.transfers.waiting.Add(1)
 	defer s.transfers.waiting.Add(-1)
@@ -131,7 +131,7 @@ func (r *snapshotReader) manifest(proceed func() error) ([]byte, error) {
 	}
 	manifest := appendManifest(nil, r.index, r.sums)
 	if len(manifest) > maxManifest {
-		return nil, fmt.Errorf("the manifest of a snapshot has %d bytes, the limit is %d", len(manifest), maxManifest)
+		return nil, fmt.Errorf("the manifest of a Raft snapshot has %d bytes, the limit is %d", len(manifest), maxManifest)
 	}
 	return manifest, nil
 }
@@ -200,7 +200,7 @@ func (s *Sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint
 			return err
 		}
 		if from[i] < 0 || from[i] > f.Size {
-			return fmt.Errorf("%w: %s is wanted from byte %d of %d", errSnapshotRefused, f.Name, from[i], f.Size)
+			return fmt.Errorf("%w: it requested file %s from byte %d, but the file has %d bytes", errSnapshotRefused, f.Name, from[i], f.Size)
 		}
 		s.transfers.reused.Add(uint64(from[i]))
 	}
@@ -236,7 +236,7 @@ func (s *Sender) sendFile(conn net.Conn, term uint64, r *snapshotReader, f File,
 		sum.Write(buf[:n])
 		at += int64(n)
 		if at == f.Size && sum.digest() != f.Sum { // before its last bytes go out
-			err := fmt.Errorf("%w snapshot: %s is not what it was when the snapshot was made", codec.ErrCorrupt, path)
+			err := fmt.Errorf("%w Raft snapshot: file %s has changed since the snapshot was taken (checksum mismatch)", codec.ErrCorrupt, path)
 			s.damaged(err)
 			return err
 		}
@@ -264,7 +264,7 @@ func readNeed(r io.Reader) (int64, error) {
 	}
 	var need [8]byte
 	if _, err := io.ReadFull(r, need[:]); err != nil {
-		return 0, fmt.Errorf("await what a follower needs: %w", err)
+		return 0, fmt.Errorf("wait for the follower to report which snapshot files it needs: %w", err)
 	}
 	n := binary.BigEndian.Uint64(need[:])
 	if n > math.MaxInt64 {
