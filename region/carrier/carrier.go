@@ -154,7 +154,7 @@ func (c *Carrier) Run(ctx context.Context) {
 			c.o.Logger.Warn("a placement plan is held up; trying again", "error", err)
 			pause = calm
 		}
-		changed := c.o.Router.Replica(0).Changed()
+		changed := c.o.Router.Replica(0).Reconfigured()
 		if pause == calm { // a table that was just written wakes it
 			_, revision, _ := c.Table()
 			c.awaitTable(ctx, changed, revision)
@@ -176,7 +176,7 @@ func (c *Carrier) awaitTable(ctx context.Context, changed <-chan struct{}, revis
 			return
 		case <-changed:
 		}
-		changed = c.o.Router.Replica(0).Changed()
+		changed = c.o.Router.Replica(0).Reconfigured()
 		if c.o.Router.State(0).Note(Note).Revision != revision {
 			return
 		}

@@ -43,6 +43,7 @@ type Replica interface {
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
 	Changed() <-chan struct{}
+	Reconfigured() <-chan struct{}
 	Config() *shard.Config
 	// Linearizable returns nil if this node leads the shard, and State reflects all that was acknowledged before the call.
 	Linearizable(ctx context.Context) error
@@ -138,10 +139,10 @@ func New(c Config) *Emission {
 	e := &Emission{c: c, reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery, probe: probeEvery,
 		pageWithin: pageWithin, firstChunk: firstChunk, partialSlots: partialSlots, now: time.Now, beside: clock.Beside}
 	e.formers = supervisor.New(supervisor.Config[outletID, *former]{
-		Changed: c.Replica.Changed, Rest: othersEvery, Wanted: e.formerOutlets, Start: e.startFormer,
+		Changed: c.Replica.Reconfigured, Rest: othersEvery, Wanted: e.formerOutlets, Start: e.startFormer,
 	})
 	e.runners = supervisor.New(supervisor.Config[outletID, *runner]{
-		Changed: c.Replica.Changed, Rest: minCheckInterval, Wanted: e.wanted, Start: e.start, Quiesce: quiesce, Exempt: (*runner).needsNoOwner,
+		Changed: c.Replica.Reconfigured, Rest: minCheckInterval, Wanted: e.wanted, Start: e.start, Quiesce: quiesce, Exempt: (*runner).needsNoOwner,
 		Outdated: (*runner).overtakenByReturn,
 	})
 	return e

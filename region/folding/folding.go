@@ -27,7 +27,7 @@ import (
 type Replica interface {
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
-	Changed() <-chan struct{}
+	Reconfigured() <-chan struct{}
 	Config() *shard.Config
 	// Linearizable returns nil if this node leads the shard, and State reflects all that was acknowledged before the call.
 	Linearizable(ctx context.Context) error
@@ -93,7 +93,7 @@ func New(c Config) *Folding {
 	c.Logger = c.Logger.Named("fold").With("shard", c.Replica.Config().Shard)
 	f := &Folding{c: c, maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes, handoverWithin: handoverWithin}
 	f.runners = supervisor.New(supervisor.Config[crdt.GenerationID, *runner]{
-		Changed: c.Replica.Changed, Rest: checkEvery, Wanted: f.wanted, Start: f.supervised, Outdated: (*runner).outdated,
+		Changed: c.Replica.Reconfigured, Rest: checkEvery, Wanted: f.wanted, Start: f.supervised, Outdated: (*runner).outdated,
 		Quiesce: func(ctx context.Context, r *runner, _ func()) error { return r.finish(ctx) },
 	})
 	return f

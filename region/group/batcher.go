@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/group/internal/store"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 const (
@@ -104,4 +105,10 @@ func (g *Group) SubmitBatched(ctx context.Context, command []byte) (p *Proposal)
 		each.released <- nil
 	}
 	return p
+}
+
+// UpdateFollowers makes followers learn within 50 ms that a batched command is committed, during the next duration and for the commands
+// that are then in progress. Otherwise they learn it with the next command or after half a second, which saves a round of messages.
+func (g *Group) UpdateFollowers(duration time.Duration) {
+	g.transport.HurryCommitNotices(duration + transport.CommitWithin)
 }

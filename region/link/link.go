@@ -66,8 +66,10 @@ func (l *Link) Points(ctx context.Context, id int, g crdt.GenerationID) (worker.
 
 // Horizon returns a shard's horizon, according to this node's copy of the shard.
 func (l *Link) Horizon(id int, g crdt.GenerationID) (int64, bool) {
-	if st := l.Router.State(keyspace.ShardID(id)); st != nil && st.Generation(g) != nil {
-		return st.Generation(g).Horizon, true
+	if st := l.Router.State(keyspace.ShardID(id)); st != nil {
+		if found := st.Generation(g); found != nil {
+			return found.Horizon, true
+		}
 	}
 	return crdt.MinTime, false
 }

@@ -121,8 +121,10 @@ func (k *packer) remember(key originKey, ranges []crdt.Range, forget bool) bool 
 
 // seek returns the place of a source among the points from a place on, or where it belongs.
 func seek(known []crdt.SourcePoint, from int, s crdt.Source) (int, bool) {
-	if from < len(known) && known[from].Source == s {
-		return from, true
+	if from < len(known) { // the partitions of a topic are neighbours
+		if n := from + int(s.Partition) - int(known[from].Source.Partition); n >= from && n < len(known) && known[n].Source == s {
+			return n, true
+		}
 	}
 	n, found := slices.BinarySearchFunc(known[from:], s, func(sp crdt.SourcePoint, s crdt.Source) int { return crdt.CompareSources(sp.Source, s) })
 	return from + n, found

@@ -191,7 +191,7 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 		if all.index > 0 && !f.indexed { // a puller waits for that, even if there is no job to tell of
 			f.indexed, f.speaks = true, true
 		}
-		m.TakesShort = f.lastAt.IsZero()
+		m.TakesShort, m.SkipsEchoes = f.lastAt.IsZero(), f.lastAt.IsZero()
 		f.lastAt = now
 		st := f.shard.o.Replica.State()
 		t := st.Tables()

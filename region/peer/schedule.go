@@ -27,6 +27,8 @@ const (
 type schedule struct {
 	replica  Replica
 	self     crdt.RegionID
+	puller   crdt.RegionID
+	began    uint64 // the shard's index when the stream began
 	forward  time.Duration
 	reported *peerSummaries // what the puller told
 	queue    *limit.Limit   // bytes that wait for pullers, of the whole node
@@ -231,7 +233,7 @@ func (o *schedule) unload() {
 	}
 }
 
-// read returns what a puller is sent of a command of the log, with its head, nil if the log no longer holds it.
+// read returns what a puller is sent of a command of the log, with its head, or nil if there is nothing to send.
 func (o *schedule) read(out shard.PeerEntry) ([]byte, commandHead, error) {
 	raw, ok, err := o.replica.ReadOut(out.Index)
 	switch {
@@ -240,6 +242,8 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, commandHead, error) {
 	case !ok:
 		o.beyond = true
 		return nil, commandHead{}, nil
+	case out.Index > o.began && shard.IsAdvanceOf(raw, o.puller):
+		return nil, commandHead{}, nil // the puller's shard has committed it; a shard that loses its state also loses its streams
 	}
 	c, err := shard.DecodeHead(raw) // for a new leader there, this goes through the whole log
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -133,8 +134,8 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	f := &pullStream{server: s, shard: sh, stream: stream, in: in, inParts: first.TakesParts,
 		registry: registryMark{first.RegistryEpoch, first.Registry}, teller: teller{short: first.TakesShort, wholeAfter: sh.o.Timing.Whole}}
 	f.out = &schedule{replica: sh.o.Replica, self: s.id.Self, forward: sh.o.Timing.Forward, reported: newPeerSummaries(), queue: s.queue,
-		scanned: first.Cursor, packs: first.TakesShort}
-	if first.Cursor > sh.o.Replica.State().Index { // of a log that this region has forgotten
+		scanned: first.Cursor, packs: first.TakesShort, puller: crdt.RegionID(first.Hello.Region), began: sh.o.Replica.State().Index}
+	if first.Cursor > f.out.began { // of a log that this region has forgotten
 		f.out.scanned = 0
 	}
 	var leave func()

@@ -36,6 +36,7 @@ type session struct {
 	watch    *watchdog
 	silent   atomic.Bool    // it was given up for its silence
 	short    atomic.Bool    // the peer takes short summaries
+	skips    atomic.Bool    // it does not send this region's own Advances back
 	reported *peerSummaries // of this stream; by puller.mu
 	news     uint64         // how often the peer told summaries; by puller.mu
 	settled  bool           // the shard held all of them when it last compared, and they have not changed since; by puller.mu
@@ -101,6 +102,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	first.RegistryEpoch, first.Registry = r.Last()
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
 	s.granted.Store(Window)
+	s.shard.summarizer.invalidate() // the peer would send back what an older summary lacks
 	if err := s.sendRequest(first); err != nil {
 		return false, err
 	}
@@ -110,26 +112,35 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 
 // sendRequest sends a request with the changes to the summaries.
 func (s *session) sendRequest(m *peerv1.PullRequest) error {
-	all, err := s.shard.summarizer.summarize()
-	if err != nil {
-		return err
-	}
 	now := time.Now()
-	s.teller.short = s.short.Load()
-	m.Standings, s.edition = s.teller.changes(now, all.list), all.edition
+	due := m.Hello != nil || m.Credit > 0 || !clock.SameInterval(s.saidAt, now, sayEvery)
+	if due || s.reportsPromptly() {
+		all, err := s.shard.summarizer.summarize()
+		if err != nil {
+			return err
+		}
+		s.teller.short = s.short.Load()
+		m.Standings, s.edition = s.teller.changes(now, all.list), all.edition
+	}
 	if tips := s.replica.State().Tables().Tips; !maps.Equal(tips, s.tips) {
 		s.tips, m.Marks = tips, tips.Append(nil)
 	}
-	if m.Hello == nil && m.Credit == 0 && len(m.Standings) == 0 && m.Marks == nil && clock.SameInterval(s.saidAt, now, sayEvery) {
+	if !due && len(m.Standings) == 0 && m.Marks == nil {
 		return nil
 	}
-	s.saidAt = now
+	if due || len(m.Standings) > 0 {
+		s.saidAt = now
+	}
 	if err := sendRequest(s.stream, m); err != nil {
 		// What ended the stream is what receiving finds.
 		return fmt.Errorf("pull: %w", err)
 	}
 	return nil
 }
+
+// reportsPromptly reports whether the peer holds Advances back until it knows what this shard has: those of a third region, and in an
+// older build this region's own. Otherwise the summaries go only with the keepalives.
+func (s *session) reportsPromptly() bool { return len(s.shard.pullers) > 1 || !s.skips.Load() }
 
 // sendKeepalives sends keepalives while the working goroutine is busy, because a peer that hears nothing ends the stream. The
 // working goroutine must call stop before it sends anything itself. Meanwhile the peer may be silent for longer.
@@ -204,6 +215,7 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	s.hear(now)
 	if m.TakesShort {
 		s.short.Store(true)
+		s.skips.Store(m.SkipsEchoes)
 	}
 	if err := s.reported.take(m.Standings, m.StandingsIndex); err != nil {
 		return err
@@ -328,7 +340,7 @@ func (s *session) tick(ctx context.Context, again *time.Timer) (changed <-chan s
 	if err := s.comparePoints(ctx); err != nil {
 		return nil, err
 	}
-	if !s.even || s.tables.early > 0 || !s.shard.summarizer.current(s.edition) {
+	if !s.even || s.tables.early > 0 || s.reportsPromptly() && !s.shard.summarizer.current(s.edition) {
 		again.Reset(clock.Next(s.timing.Summaries))
 		return nil, nil
 	}

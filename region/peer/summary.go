@@ -235,7 +235,7 @@ type summaries struct {
 	edition uint64 // rises whenever they are taken anew
 }
 
-// floorEvery is the interval between computations of floors, which for sessions read stored cells. While a long session holds the horizon they
+// floorEvery is the interval between computations of floors that read stored cells, as those of sessions do. While a long session holds the horizon they
 // read all, so they also take only one part in floorShare of the time.
 const floorEvery, floorShare = 250 * time.Millisecond, 20
 
@@ -295,9 +295,9 @@ func (t *summarizer) allFloors() (map[crdt.GenerationID]int64, error) {
 	return t.floors, err
 }
 
-// takeFloors computes the floors, if they are due.
+// takeFloors computes the floors, if the shard has changed.
 func (t *summarizer) takeFloors(now time.Time, st *shard.State) error {
-	if t.floorsFor == st.Index || now.Sub(t.floorsAt) < floorEvery {
+	if t.floorsFor == st.Index {
 		return nil
 	}
 	floors := map[crdt.GenerationID]int64{}
@@ -308,12 +308,15 @@ func (t *summarizer) takeFloors(now time.Time, st *shard.State) error {
 		}
 		floors[g.ID] = floor
 	}
-	t.floors, t.floorsFor, t.floorsAt = floors, st.Index, now
+	t.floors, t.floorsFor = floors, st.Index
 	return nil
 }
 
-// readFloors computes the floors from a snapshot. That ends the store's active memtable, so it is done only where it has to be.
+// readFloors computes the floors from a snapshot, if they are due. That ends the store's active memtable, so it is done only where it has to be.
 func (t *summarizer) readFloors(now time.Time) (err error) {
+	if now.Sub(t.floorsAt) < floorEvery {
+		return nil
+	}
 	snap, err := t.replica.Snapshot()
 	if err != nil {
 		return err

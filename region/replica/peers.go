@@ -31,6 +31,7 @@ func (r *Replica) Submit(ctx context.Context, c shard.Command, raw []byte) (wait
 	submit := l.group.Submit
 	if clock.BurstOf(ctx) != nil {
 		submit = l.group.SubmitBatched
+		r.updateFollowersAfter(l.group, c)
 	}
 	p := submit(ctx, raw)
 	return func(ctx context.Context) (shard.Result, error) {
@@ -67,4 +68,19 @@ func (r *Replica) LatestPeerEntries(index uint64, limit int) (list []shard.PeerE
 // it.
 func (r *Replica) ReadOut(index uint64) (command []byte, ok bool, err error) {
 	return r.log.Read(uint32(r.id), index)
+}
+
+// updateFollowersAfter makes followers apply a batched command promptly, unless only local reads could tell the difference. Those call Watch.
+// Every node waits for its replica of shard 0 to look up jobs.
+func (r *Replica) updateFollowersAfter(g *group.Group, c shard.Command) {
+	if _, isAdvance := c.(*shard.Advance); !isAdvance || r.id == 0 {
+		g.UpdateFollowers(0)
+	}
+}
+
+// Watch tells the shard's leader that any replica may be read during the next duration, so that it keeps the followers current.
+func (r *Replica) Watch(duration time.Duration) {
+	if g := r.instance.Load().group; g != nil {
+		g.UpdateFollowers(duration)
+	}
 }

@@ -258,6 +258,7 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	propose := l.group.Propose
 	if _, ok := c.(*shard.Advance); ok || clock.BurstOf(ctx) != nil { // workers flush at the same moments
 		propose = l.group.ProposeBatched
+		r.updateFollowersAfter(l.group, c)
 	}
 	began := time.Now()
 	_, applied, err := propose(ctx, raw)
@@ -303,6 +304,9 @@ func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error)
 // Changed returns a channel that is closed when the next command has been applied. To miss none: take the channel, look
 // at the state, then wait.
 func (r *Replica) Changed() <-chan struct{} { return r.instance.Load().machine.Changed() }
+
+// Reconfigured is like Changed, but ignores Advances; see shard.Machine.Reconfigured.
+func (r *Replica) Reconfigured() <-chan struct{} { return r.instance.Load().machine.Reconfigured() }
 
 // Busy reports whether the state machine is in use; see shard.Machine.Busy.
 func (r *Replica) Busy() bool { return r.instance.Load().machine.Busy() }

@@ -32,8 +32,15 @@ type Worker interface {
 // SetWorker sets this node's worker.
 func (r *Router) SetWorker(w Worker) { r.worker.Store(&w) }
 
-// DemandHere passes a demand to this node's worker; see Worker.
+// DemandHere passes a demand to this node's worker; see Worker. A watch also goes to the node's replicas, since it may read a follower.
 func (r *Router) DemandHere(ctx context.Context, d flush.Demand) flush.Offsets {
+	if d.Watch {
+		for _, here := range r.o.Local.All() {
+			if d.Shard == flush.AllShards || d.Shard == int(here.Shard()) {
+				here.Watch(flush.WatchedFor)
+			}
+		}
+	}
 	if worker := r.worker.Load(); worker != nil {
 		return (*worker).Demand(ctx, d)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -68,9 +69,9 @@ type Machine struct {
 
 	mu struct { // held while store and state change together
 		sync.Mutex
-		changed chan struct{}
-		closed  bool
-		taps    []*Tap
+		changed, reconfigured clock.Signal
+		closed                bool
+		taps                  []*Tap
 	}
 }
 
@@ -83,7 +84,6 @@ func Open(o Options) (*Machine, error) {
 		return nil, errors.New("internal error: a shard was opened without the required options Store and Fatal")
 	}
 	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters)}
-	m.mu.changed = make(chan struct{})
 	if err := m.reload(); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", o.Shard, err)
 	}
@@ -108,15 +108,18 @@ func (m *Machine) reload() error {
 	m.filters.close()
 	m.filters = &joinFilters{memory: m.o.TotalsMemory, applied: st.Index, of: map[stageID]*rows.Filters{}}
 	m.peerLog.reset(st.Index)
-	m.publish(st)
+	m.publish(st, nil)
 	return nil
 }
 
-func (m *Machine) publish(st *State) {
+// publish makes a state the current one. c is the command that has led to it, or nil.
+func (m *Machine) publish(st *State, c Command) {
 	m.state.Store(st)
 	m.applied.Store(st.Index)
-	close(m.mu.changed)
-	m.mu.changed = make(chan struct{})
+	m.mu.changed.Send()
+	if _, isAdvance := c.(*Advance); !isAdvance {
+		m.mu.reconfigured.Send()
+	}
 }
 
 // Apply applies the command at index, which must be above all earlier ones, and returns its Result. It may retain
@@ -187,7 +190,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	if res.Code == Applied {
 		m.arrivals.note(st, next, c, m.o.Now)
 	}
-	m.publish(next)
+	m.publish(next, c)
 	err = m.views.follow(next, len(raw), cmp.Or(m.o.ViewLife, viewLife))
 	return res, change, errors.Join(err, m.takeViews(wantedViews(st, next, true)), m.views.fit())
 }
@@ -243,7 +246,15 @@ func (m *Machine) Validate(c Command) error { return m.o.Config.Validate(m.State
 func (m *Machine) Changed() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.mu.changed
+	return m.mu.changed.Next()
+}
+
+// Reconfigured is like Changed, but ignores Advances. They are most commands, and change only the data of a generation: never which
+// generations and outlets there are, who owns the shard, or a note.
+func (m *Machine) Reconfigured() <-chan struct{} {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.reconfigured.Next()
 }
 
 // Busy reports whether Changed or Snapshot would have to wait now, as they do while a command is stored. It does not wait.
@@ -301,8 +312,8 @@ func (m *Machine) Verify(ctx context.Context, pace func(ctx context.Context, byt
 func (m *Machine) Wake() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	close(m.mu.changed)
-	m.mu.changed = make(chan struct{})
+	m.mu.changed.Send()
+	m.mu.reconfigured.Send()
 }
 
 // Checkpoint makes everything applied durable and writes a copy of it to dir, which must not exist. The index is the

@@ -231,6 +231,9 @@ func followIdleFlags(s *Observation) []shard.Command {
 				continue
 			}
 			for st := range g.Sources(p.Region) {
+				if !st.Idle && len(told.Idle) == 0 {
+					continue
+				}
 				sm := shard.SourceMark{Source: st.Source, Mark: st.Point.Mark()}
 				switch quiet, ok := idleAt(told, sm); {
 				case !ok || quiet == st.Idle:

@@ -13,6 +13,7 @@ import (
 // It is safe for concurrent use.
 type jobChanges struct {
 	replica Replica
+	begun   chan struct{} // has a value when a watch has begun
 
 	mu      sync.Mutex
 	watched map[crdt.GenerationID]jobWatch
@@ -22,6 +23,10 @@ type jobWatch struct {
 	seen    *shard.Generation
 	serves  bool
 	changed chan struct{}
+}
+
+func newJobChanges(r Replica) *jobChanges {
+	return &jobChanges{replica: r, begun: make(chan struct{}, 1), watched: map[crdt.GenerationID]jobWatch{}}
 }
 
 // watch returns the shard's state, and a channel that is closed once the generation differs from that state's.
@@ -34,6 +39,7 @@ func (c *jobChanges) watch(id crdt.GenerationID) (*shard.State, <-chan struct{})
 	if g := st.Generation(id); !ok && g != nil {
 		w = jobWatch{g, st.Serves(g), make(chan struct{})}
 		c.watched[id] = w
+		clock.Wake(c.begun)
 	}
 	return st, w.changed
 }
@@ -54,6 +60,9 @@ func (c *jobChanges) run(ctx context.Context) {
 		st := c.replica.State()
 		for id := range c.watched {
 			c.wake(st, id)
+		}
+		if len(c.watched) == 0 {
+			changed = c.begun
 		}
 		c.mu.Unlock()
 		if clock.Await(ctx, changed) != nil {

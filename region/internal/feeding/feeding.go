@@ -26,6 +26,7 @@ type Replica interface {
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
 	Changed() <-chan struct{}
+	Reconfigured() <-chan struct{}
 	Config() *shard.Config
 	// Linearizable returns nil if this node leads the shard, and State reflects all that was acknowledged before the call.
 	Linearizable(ctx context.Context) error
@@ -75,8 +76,8 @@ func New(c Config) *Feeding {
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics(nil)
 	}
-	e := &Feeding{c: c, limits: c.Memory.limits(), changes: &jobChanges{replica: c.Replica, watched: map[crdt.GenerationID]jobWatch{}}}
-	e.feeders = supervisor.New(supervisor.Config[feederID, *feeder]{Changed: c.Replica.Changed, Rest: lookEvery, Wanted: e.wanted, Start: e.start})
+	e := &Feeding{c: c, limits: c.Memory.limits(), changes: newJobChanges(c.Replica)}
+	e.feeders = supervisor.New(supervisor.Config[feederID, *feeder]{Changed: c.Replica.Reconfigured, Rest: lookEvery, Wanted: e.wanted, Start: e.start})
 	return e
 }
 

@@ -51,7 +51,7 @@ type departure struct {
 func (s *Set) Reconcile(ctx context.Context, r *router.Router, c *carrier.Carrier, expelled <-chan struct{}) error {
 	m := &reconciler{Set: s, router: r, gone: map[int]departure{}, dropping: make([]atomic.Bool, s.o.Config.Shards)}
 	for {
-		changed := s.o.Local.Get(0).Changed()
+		changed := s.o.Local.Get(0).Reconfigured()
 		table, revision, err := c.Table()
 		if err != nil {
 			return err

@@ -431,6 +431,7 @@ type PullResponse struct {
 	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it dropped the marks of finished actors
 	MoreStandings  bool                   `protobuf:"varint,12,opt,name=more_standings,json=moreStandings,proto3" json:"more_standings,omitempty"`   // the standings count only together with those of the next message
 	TakesShort     bool                   `protobuf:"varint,13,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`            // in the first message with standings: the peer understands Standing.moves
+	SkipsEchoes    bool                   `protobuf:"varint,15,opt,name=skips_echoes,json=skipsEchoes,proto3" json:"skips_echoes,omitempty"`         // in the same message: the peer does not send back the puller's own new Advances, whatever the puller reports
 	Heartbeat      *Heartbeat             `protobuf:"bytes,14,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`                                 // if set, nothing else is
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -553,6 +554,13 @@ func (x *PullResponse) GetMoreStandings() bool {
 func (x *PullResponse) GetTakesShort() bool {
 	if x != nil {
 		return x.TakesShort
+	}
+	return false
+}
+
+func (x *PullResponse) GetSkipsEchoes() bool {
+	if x != nil {
+		return x.SkipsEchoes
 	}
 	return false
 }
@@ -3934,7 +3942,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06_shownB\b\n" +
 	"\x06_movesB\f\n" +
 	"\n" +
-	"_idle_bits\"\xf8\x03\n" +
+	"_idle_bits\"\x9b\x04\n" +
 	"\fPullResponse\x122\n" +
 	"\aentries\x18\x01 \x03(\v2\x18.watershed.peer.v1.EntryR\aentries\x129\n" +
 	"\tstandings\x18\x02 \x03(\v2\x1b.watershed.peer.v1.StandingR\tstandings\x12\x18\n" +
@@ -3952,7 +3960,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05swept\x18\v \x01(\x03R\x05swept\x12%\n" +
 	"\x0emore_standings\x18\f \x01(\bR\rmoreStandings\x12\x1f\n" +
 	"\vtakes_short\x18\r \x01(\bR\n" +
-	"takesShort\x12:\n" +
+	"takesShort\x12!\n" +
+	"\fskips_echoes\x18\x0f \x01(\bR\vskipsEchoes\x12:\n" +
 	"\theartbeat\x18\x0e \x01(\v2\x1c.watershed.peer.v1.HeartbeatR\theartbeat\"S\n" +
 	"\tHeartbeat\x12\x18\n" +
 	"\astreams\x18\x01 \x03(\x04R\astreams\x12\x12\n" +

@@ -20,6 +20,10 @@ const (
 	batchedNoticeAfter = 30 * time.Millisecond
 	// busyNoticeAfter is the same while batches follow each other within twice that time. It outlasts the default flush interval.
 	busyNoticeAfter = 50 * time.Millisecond
+	// unhurriedNoticeAfter is the same while nobody waits for the followers' state. It outlasts the flush intervals of a busy node.
+	unhurriedNoticeAfter = 500 * time.Millisecond
+	// CommitWithin is about the longest that a command takes from its submission to its commit on a healthy node.
+	CommitWithin = 200 * time.Millisecond
 	// noticeTries is how often the leader checks whether the entry is committed, each time after twice the pause.
 	noticeTries = 6
 )
@@ -33,8 +37,9 @@ type commitNotices struct {
 
 	mu struct {
 		sync.Mutex
-		closed bool
-		to     map[raft.ServerID]*commitNotice
+		closed  bool
+		hurried time.Time // until when somebody waits for the followers' state
+		to      map[raft.ServerID]*commitNotice
 	}
 }
 
@@ -64,6 +69,8 @@ func (n *commitNotices) sent(id raft.ServerID, target raft.ServerAddress, args *
 	switch {
 	case !n.batched.Load():
 		after = noticeAfter
+	case now.After(n.mu.hurried):
+		after = unhurriedNoticeAfter
 	case to != nil && now.Sub(to.sentAt) < 2*busyNoticeAfter:
 		after = busyNoticeAfter
 	}
@@ -102,6 +109,23 @@ func (n *commitNotices) fire(to *commitNotice) {
 	}
 }
 
+// hurry makes notices prompt for a while, also those that are pending.
+func (n *commitNotices) hurry(duration time.Duration) {
+	now := time.Now()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if now.After(n.mu.hurried) && !n.mu.closed {
+		for _, to := range n.mu.to {
+			if to.told < to.args.PrevLogEntry {
+				to.timer.Reset(noticeAfter)
+			}
+		}
+	}
+	if until := now.Add(duration); until.After(n.mu.hurried) {
+		n.mu.hurried = until
+	}
+}
+
 // close ends all of them; one that is being sent may still be.
 func (n *commitNotices) close() {
 	n.mu.Lock()
@@ -113,7 +137,15 @@ func (n *commitNotices) close() {
 }
 
 // DelayCommitNotices says whether the last command was one of a batch. The next batch then tells followers the commit index soon enough.
-func (t *Transport) DelayCommitNotices(batched bool) { t.commitNotices.batched.Store(batched) }
+func (t *Transport) DelayCommitNotices(batched bool) {
+	t.commitNotices.batched.Store(batched)
+	if !batched {
+		t.commitNotices.hurry(CommitWithin) // a batch that follows must not delay this command's notice
+	}
+}
+
+// HurryCommitNotices says that somebody waits for the followers' state during the next duration.
+func (t *Transport) HurryCommitNotices(duration time.Duration) { t.commitNotices.hurry(duration) }
 
 // sendCommitNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
 func (t *Transport) sendCommitNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 )
@@ -14,8 +15,8 @@ import (
 const (
 	// trunkBacklog is how many calls from trunks may wait for one group. A leader has a heartbeat, entries and a commit notice under way.
 	trunkBacklog = 16
-	// answersWithin is how long the answers to a batch wait for each other.
-	answersWithin = 3 * time.Millisecond
+	// The answers to a batch wait for each other for answersWithin at first, and never for more than longestAnswerWait.
+	answersWithin, longestAnswerWait = 3 * time.Millisecond, 24 * time.Millisecond
 )
 
 // trunkServer is the end of a trunk that answers. It never waits for one group, so a slow group holds up no other.
@@ -85,32 +86,38 @@ func dispatch(calls []trunkCall, l *Listener) []dispatchedCall {
 	return handed
 }
 
-// answer writes the answers to a batch together. Those that take long follow one by one.
+// answer writes the answers to a batch together. If some take long, it writes those that are ready after answersWithin, and again each time
+// that the wait has doubled.
 func (s *trunkServer) answer(calls []dispatchedCall) {
 	late := time.NewTimer(answersWithin)
 	defer late.Stop()
-	var stragglers sync.WaitGroup
-	defer stragglers.Wait()
 	out := make([]byte, 0, len(calls)*answerSize)
+	for wait := (clock.Backoff{First: answersWithin, Last: longestAnswerWait}); len(calls) > 0; late.Reset(wait.Next()) {
+		out, calls = s.collect(out[:0], calls, late.C)
+		if len(out) > 0 {
+			s.write(out)
+		}
+	}
+}
+
+// collect appends the answers that are ready by the time late is signalled, and returns the other calls.
+func (s *trunkServer) collect(out []byte, calls []dispatchedCall, late <-chan time.Time) (_ []byte, pending []dispatchedCall) {
 	for ; len(calls) > 0; calls = calls[1:] {
-		a, ok := s.await(calls[0], late.C)
+		a, ok := s.await(calls[0], late)
 		if !ok {
 			break
 		}
 		out = a.appendTo(out)
 	}
 	for _, c := range calls {
-		if len(c.response) > 0 {
-			a, _ := s.await(c, nil)
-			out = a.appendTo(out)
+		if c.to != nil && len(c.response) == 0 && !clock.Closed(c.to.closed) {
+			pending = append(pending, c)
 			continue
 		}
-		stragglers.Go(func() {
-			a, _ := s.await(c, nil)
-			s.write(a.appendTo(nil))
-		})
+		a, _ := s.await(c, nil)
+		out = a.appendTo(out)
 	}
-	s.write(out)
+	return out, pending
 }
 
 // await returns the answer to a call, or false when late is signalled.
