@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -141,6 +142,22 @@ func TestAnInconsistentConfigIsRefused(t *testing.T) {
 		if c.Check() == nil {
 			t.Errorf("%s: taken", name)
 		}
+	}
+}
+
+func TestOnlyAdvancesPassUnnoticedByThoseWhoWaitForAReconfiguration(t *testing.T) {
+	m := openMachine(t, twoRegions(), vfs.NewMem())
+	defer closeMachine(t, m)
+	startJob(t, m)
+	advance := step(t, mustJob(t, jobFile("{tumbling: 10ms}")), 0, "k")
+	changed, reconfigured := m.Changed(), m.Reconfigured()
+	m.Apply(4, Encode(advance))
+	if !clock.Closed(changed) || clock.Closed(reconfigured) {
+		t.Errorf("after an Advance: changed %v, reconfigured %v", clock.Closed(changed), clock.Closed(reconfigured))
+	}
+	m.Apply(5, Encode(&Horizon{Generation: advance.Generation}))
+	if !clock.Closed(reconfigured) {
+		t.Error("another command is not noticed")
 	}
 }
 
