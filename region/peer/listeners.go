@@ -86,12 +86,12 @@ func (s *session) takeHeartbeat(now time.Time, sent, applied uint64) {
 	if !inOrder {
 		return
 	}
-	if moved {
-		clock.Wake(s.wake)
-	}
 	s.watch.reset()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if moved && !s.settled { // the index matters only for finding a gap
+		clock.Wake(s.wake)
+	}
 	s.hear(now)
 }
 
