@@ -88,9 +88,9 @@ func TestAFileThatIsMissingOrDamagedStopsItsPartitionAndIsNamed(t *testing.T) {
 		change     func(old, other []byte) []byte
 	}{
 		{"missing", "is missing", func(_, _ []byte) []byte { return nil }},
-		{"cut short", "is damaged: it is truncated", func(old, _ []byte) []byte { return old[:len(old)/2] }},
-		{"changed", "is damaged: its checksum differs", func(old, _ []byte) []byte { old[40]++; return old }},
-		{"misplaced", "is damaged: it was written as", func(_, other []byte) []byte { return other }},
+		{"cut short", "is damaged: the archive file is truncated", func(old, _ []byte) []byte { return old[:len(old)/2] }},
+		{"changed", "is damaged: the archive file's checksum does not match", func(old, _ []byte) []byte { old[40]++; return old }},
+		{"misplaced", "is damaged: the archive file was written under a different name", func(_, other []byte) []byte { return other }},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			w := newWorld(t)

@@ -187,9 +187,9 @@ func (c *Client) bounds(ctx context.Context, p log.Partition, offset int64) (sta
 	case err != nil:
 		return 0, fmt.Errorf("list ends: %w", asLogError(err))
 	case offset < start:
-		return start, fmt.Errorf("%w: it begins at %d", log.ErrRecordsGone, start)
+		return start, fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted", log.ErrRecordsGone, start)
 	case offset > end:
-		return start, fmt.Errorf("%w: it ends at %d", log.ErrTruncated, end)
+		return start, fmt.Errorf("%w: the partition was truncated, and now ends at offset %d", log.ErrTruncated, end)
 	}
 	return start, nil
 }

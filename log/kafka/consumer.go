@@ -239,7 +239,7 @@ func (a *assigned) isOther(id log.TopicID) bool {
 func (r *Consumer) fail(ctx context.Context, p log.Partition, a *assigned, err error) {
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		r.stop(p, fmt.Errorf("%w: %d was next: %w", log.ErrDoubtful, a.next, err))
+		r.stop(p, fmt.Errorf("%w: fetch at offset %d: %w", log.ErrDoubtful, a.next, err))
 	case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition),
 		errors.Is(err, kerr.InconsistentTopicID):
 		r.checkUnknownTopic(ctx, p, a)

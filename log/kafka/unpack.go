@@ -132,7 +132,7 @@ func (u *unpacker) answer(ask cache.Ask, p *kmsg.FetchResponseTopicPartition, li
 	a := cache.Answer{Start: p.LogStartOffset, End: p.LastStableOffset, Next: ask.Offset}
 	switch err := kerr.ErrorForCode(p.ErrorCode); {
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		return cache.Answer{Err: fmt.Errorf("%w: %d was next: %w", log.ErrDoubtful, ask.Offset, err)}
+		return cache.Answer{Err: fmt.Errorf("%w: fetch at offset %d: %w", log.ErrDoubtful, ask.Offset, err)}
 	case err != nil:
 		return cache.Answer{Err: err, Moved: kerr.IsRetriable(err)}
 	case len(p.RecordBatches) == 0:

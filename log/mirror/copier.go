@@ -157,7 +157,7 @@ func (c *copier) noPartitions() error {
 	if c.relays() {
 		return fmt.Errorf("the mirrored copy in region %s can't be used to continue mirroring any of the topic's partitions", c.upstream.region())
 	}
-	return fmt.Errorf("%w: none of its partitions can be mirrored", errTopic)
+	return fmt.Errorf("%w: mirroring has stopped for every partition of the topic", errTopic)
 }
 
 // standBy returns when the copy has not grown for a while, or when ctx ends. It watches all partitions, since the other mirror

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrNoCopy says that the cluster has no copy of a partition, or an empty one: nothing was mirrored yet.
-var ErrNoCopy = errors.New("no copy")
+var ErrNoCopy = errors.New("no mirrored copy")
 
 // ErrForeign says that a program other than a mirror, such as MirrorMaker 2, wrote the last records of a partition. These
 // don't carry their offsets in the origin's log, and some may be duplicates or were never committed, so nothing can
@@ -87,10 +87,10 @@ func (c Copies) reach(ctx context.Context, p log.Partition, span log.Span) (Reac
 		return Reach{}, fmt.Errorf("copy of %s/%s: %w", c.region, p, err)
 	}
 	if o.Region != c.region || o.Partition != p {
-		return Reach{}, fmt.Errorf("copy of %s/%s: %w: of %s", c.region, p, ErrOtherOrigin, o)
+		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the mirrored records come from %s", c.region, p, ErrOtherOrigin, o)
 	}
 	if !e.mark {
-		return Reach{}, fmt.Errorf("copy of %s/%s: %w: it ends without a mark", c.region, p, ErrFormat)
+		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the copy does not end with a progress marker", c.region, p, ErrFormat)
 	}
 	return Reach{
 		Position: log.Position{Partition: p, TopicID: o.TopicID, Offset: e.Offset, Last: e.Last},
@@ -172,7 +172,7 @@ func (c Copies) find(ctx context.Context, pos log.Position) (int64, error) {
 	life, id := reach.Life, reach.TopicID
 	for pos.TopicID != (log.TopicID{}) && id != pos.TopicID {
 		if life == 0 {
-			return 0, fmt.Errorf("copy of %s/%s: %w: its id is %s, recorded was %s", c.region, pos.Partition,
+			return 0, fmt.Errorf("copy of %s/%s: %w: the topic's id is now %s, but was %s when it was first read", c.region, pos.Partition,
 				log.ErrTopicReplaced, reach.TopicID, pos.TopicID)
 		}
 		life--

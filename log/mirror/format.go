@@ -33,7 +33,7 @@ const (
 const FormatVersion = 1
 
 // ErrFormat says that headers don't have this format, or have a version that this build does not read.
-var ErrFormat = errors.New("not the format of a copy")
+var ErrFormat = errors.New("a record of the mirrored topic is not in the mirror's format")
 
 // Topic returns the name of the copy of a region's topic.
 func Topic(region crdt.RegionID, topic string) string { return string(region) + "." + topic }
@@ -59,23 +59,23 @@ func (o Origin) Append(b []byte) []byte {
 // ParseOrigin parses an OriginHeader.
 func ParseOrigin(b []byte) (Origin, error) {
 	if version, _, _ := bytes.Cut(b, []byte(" ")); string(version) != strconv.Itoa(FormatVersion) {
-		return Origin{}, fmt.Errorf("%w: it has version %.20q, this build reads %d", ErrFormat, version, FormatVersion)
+		return Origin{}, fmt.Errorf("%w: the mirrored record has format version %.20q, but this build reads only version %d", ErrFormat, version, FormatVersion)
 	}
 	var o Origin
 	fields := strings.Split(string(b), " ")
 	if len(fields) != 4 {
-		return Origin{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, OriginHeader, b)
+		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, OriginHeader, b)
 	}
 	name := strings.Split(fields[1], "/")
 	id, idErr := hex.DecodeString(fields[2])
 	life, lifeErr := strconv.ParseUint(fields[3], 10, 32)
 	if len(name) != 3 || crdt.RegionID(name[0]).Validate() != nil || name[1] == "" || idErr != nil || lifeErr != nil ||
 		len(id) != len(o.TopicID) {
-		return Origin{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, OriginHeader, b)
+		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, OriginHeader, b)
 	}
 	index, err := strconv.ParseInt(name[2], 10, 32)
 	if err != nil || index < 0 {
-		return Origin{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, OriginHeader, b)
+		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, OriginHeader, b)
 	}
 	o.Region, o.Topic, o.Index, o.Life = crdt.RegionID(name[0]), name[1], int32(index), uint32(life)
 	copy(o.TopicID[:], id)
@@ -105,10 +105,10 @@ func parseProgress(b []byte) (Progress, error) {
 		*n, rest, ok = number(rest, ok)
 	}
 	if !ok || len(rest) != hex.EncodedLen(len(m.Last)) || m.From < 0 || m.Next < m.From || m.Offset < 0 || m.Offset > m.From {
-		return Progress{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, MarkHeader, b)
+		return Progress{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, MarkHeader, b)
 	}
 	if _, err := hex.Decode(m.Last[:], rest); err != nil {
-		return Progress{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, MarkHeader, b)
+		return Progress{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, MarkHeader, b)
 	}
 	return m, nil
 }
@@ -130,7 +130,7 @@ func parseRecordHeader(b []byte) (recordHeader, error) {
 	timestamp, err := strconv.ParseInt(string(rest), 10, 64)
 	p.timestamp = timestamp
 	if !ok || err != nil || p.from < 0 || p.offset < p.from || p.offset == math.MaxInt64 {
-		return recordHeader{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, RecordHeader, b)
+		return recordHeader{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, RecordHeader, b)
 	}
 	return p, nil
 }
@@ -181,7 +181,7 @@ func parseCopyRecord(r *log.Record) (e copyRecord, ok bool, err error) {
 		}
 		e.mark, e.from, e.next, e.Progress = true, m.From, m.Next, m
 	default:
-		return copyRecord{}, false, fmt.Errorf("%w: %s stands before %.100q", ErrFormat, OriginHeader, last.Key)
+		return copyRecord{}, false, fmt.Errorf("%w: the record header %s is followed by the unexpected header %.100q", ErrFormat, OriginHeader, last.Key)
 	}
 	return e, true, nil
 }

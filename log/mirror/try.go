@@ -20,7 +20,7 @@ func (c Copies) Try(ctx context.Context, topic string, partitions int32, now tim
 	for i := range partitions {
 		r, ok := reaches[i]
 		if !ok {
-			return true, fmt.Errorf("%w of partition %d has been mirrored to this region: see the log output of `watershed mirror`", ErrNoCopy, i)
+			return true, fmt.Errorf("this region has %w of partition %d yet: see the log output of `watershed mirror`", ErrNoCopy, i)
 		}
 		if age := now.Sub(time.UnixMilli(r.Heard)); age > haltedAfter {
 			return true, fmt.Errorf("the mirror has reported no progress for partition %d for %v: start `watershed mirror`, or see its log output", i, age.Round(time.Second))
@@ -34,7 +34,7 @@ func (c Copies) Try(ctx context.Context, topic string, partitions int32, now tim
 func (c Copies) Span(ctx context.Context, p log.Partition) (log.Span, error) {
 	r, start, err := c.begin(ctx, p)
 	if err == nil && r.Life > 0 {
-		err = fmt.Errorf("%w of %s/%s: it goes on with a later topic", ErrNoCopy, c.region, p)
+		err = fmt.Errorf("%w of %s/%s: the topic was deleted and recreated, and the mirror continues with the new one", ErrNoCopy, c.region, p)
 	}
 	return log.Span{Start: start, End: r.Offset}, err
 }

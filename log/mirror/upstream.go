@@ -56,7 +56,7 @@ func (f *originUpstream) describe(ctx context.Context) (int32, map[string]string
 	case topic.Refused != nil:
 		return 0, nil, fmt.Errorf("topic %s of %s: %w", f.topic, f.config.From.Region, topic.Refused)
 	case topic.Compacted:
-		return 0, nil, fmt.Errorf("%w: it is compacted, and compaction removes earlier records", errTopic)
+		return 0, nil, fmt.Errorf("%w: the source topic is compacted, and compaction removes earlier records", errTopic)
 	}
 	f.id = topic.ID
 	if err := f.refuseCopy(ctx); err != nil {
@@ -105,7 +105,7 @@ func (f *originUpstream) find(ctx context.Context, p log.Partition, own *Reach) 
 	origin := Origin{Region: f.config.From.Region, Partition: p, TopicID: f.id}
 	if own != nil {
 		if f.config.Renewed[f.topic] != f.id {
-			return nil, at, fmt.Errorf("%w: its id is %s, but the id of the topic mirrored so far was %s", log.ErrTopicReplaced, f.id, own.TopicID)
+			return nil, at, fmt.Errorf("%w: the source topic's id is now %s, but the id of the topic mirrored so far was %s", log.ErrTopicReplaced, f.id, own.TopicID)
 		}
 		origin.Life = own.Life + 1
 	}
