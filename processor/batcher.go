@@ -16,11 +16,11 @@ import (
 
 var (
 	// ErrMismatch stops a source: a shard's point belongs to a different history than the log that was read.
-	ErrMismatch = errors.New("the log does not fit the shard's point")
+	ErrMismatch = errors.New("the partition's records differ from those that the shard has already processed")
 	// ErrAnswers is returned if the log is the same, but the user function's results differ from before.
-	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records: its code may have changed without its version")
+	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records: the user-defined function (UDF) must be deterministic, and needs a new version whenever its code changes")
 	// ErrNoSource is returned for a source that the feed does not hold.
-	ErrNoSource = errors.New("source is not fed")
+	ErrNoSource = errors.New("internal error: the worker is not reading this partition")
 )
 
 // Batcher turns the records of some sources of one origin into Advances for all shards. Sources are read one by one from the
@@ -93,18 +93,18 @@ func NewBatcher(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID
 // is as for NewOperator.
 func (f *Batcher) Add(source crdt.Source, layout decode.Layout, points []crdt.Point) (crdt.Point, error) {
 	if source.Region != f.origin {
-		return crdt.Point{}, fmt.Errorf("source %s in a feed of origin %s", source, f.origin)
+		return crdt.Point{}, fmt.Errorf("internal error: partition %s was added to the reader of another region, %s", source, f.origin)
 	}
 	if len(points) != len(f.batches) {
-		return crdt.Point{}, fmt.Errorf("source %s: %d points for %d shards", source, len(points), len(f.batches))
+		return crdt.Point{}, fmt.Errorf("internal error: partition %s has %d start positions for %d shards; expected one per shard", source, len(points), len(f.batches))
 	}
 	i, found := f.find(source)
 	if found {
-		return crdt.Point{}, fmt.Errorf("source %s is fed already", source)
+		return crdt.Point{}, fmt.Errorf("internal error: partition %s was added to the worker's reader twice", source)
 	}
 	stage, input := f.plan.ReaderOf(int(source.Input))
 	if stage == nil {
-		return crdt.Point{}, fmt.Errorf("source %s of input %d: the job has %d", source, source.Input, len(f.plan.Sources()))
+		return crdt.Point{}, fmt.Errorf("internal error: partition %s refers to source number %d, but the job has only %d sources", source, source.Input, len(f.plan.Sources()))
 	}
 	s := &fed{source: source, stage: stage, batch: slices.Index(f.plan.TopicStages(), stage), layout: layout, expired: make([]uint64, len(points))}
 	for _, p := range points {
@@ -133,11 +133,11 @@ func (f *Batcher) least(source crdt.Source, points []crdt.Point) (crdt.Point, er
 		}
 	}
 	if least.Offset < 0 {
-		return least, fmt.Errorf("source %s: every shard is parked", source)
+		return least, fmt.Errorf("partition %s can't be read for now: none of the shards is accepting writes", source)
 	}
 	for i, p := range points {
 		if !f.parked[i] && p.Offset == least.Offset && p != least {
-			return least, fmt.Errorf("%w: %s at offset %d: two shards differ", ErrMismatch, source, p.Offset)
+			return least, fmt.Errorf("%w: two shards have different record hashes for partition %s at offset %d", ErrMismatch, source, p.Offset)
 		}
 	}
 	return least, nil
@@ -292,7 +292,7 @@ func (s *fed) check(before, after crdt.Point, parked []bool) error {
 		if p.Chain == after.Chain && p.Answers != after.Answers {
 			why = ErrAnswers
 		}
-		return fmt.Errorf("%w: %s: shard %d stands at offset %d, the log gives another point at %d", why, s.source, i, p.Offset, after.Offset)
+		return fmt.Errorf("%w: partition %s: the hash or watermark that shard %d stored at offset %d does not match the one computed on rereading to offset %d", why, s.source, i, p.Offset, after.Offset)
 	}
 	return nil
 }

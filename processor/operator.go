@@ -16,7 +16,7 @@ import (
 )
 
 // ErrOrder is returned for a record that is not after the operator's point, which is a bug in the log's reader.
-var ErrOrder = errors.New("record out of order")
+var ErrOrder = errors.New("internal error: the partition's records were not read in offset order")
 
 // Why records are implausible.
 const (
@@ -112,7 +112,7 @@ func (o *Operator) lookAlone(r *log.Record) {
 // watermark, decides whether the record is late, and moves the point.
 func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	if offset < o.point.Offset {
-		return Decision{}, fmt.Errorf("%w: %s: offset %d at point %d", ErrOrder, o.source, offset, o.point.Offset)
+		return Decision{}, fmt.Errorf("%w: partition %s returned offset %d; expected %d or higher", ErrOrder, o.source, offset, o.point.Offset)
 	}
 	if o.call != nil && l.made == nil && l.decision.Outcome == crdt.Counted {
 		panic("processor: a record is taken that its function was not asked about")

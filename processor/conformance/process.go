@@ -40,7 +40,7 @@ type process struct {
 // start starts a processor as a node does: with a socket to serve on, and a pipe that nobody writes as standard input.
 func start(command []string) (*process, error) {
 	if len(command) == 0 {
-		return nil, errors.New("no command")
+		return nil, errors.New("no command was given to start the UDF server")
 	}
 	folder, err := os.MkdirTemp("", "processor")
 	if err != nil {

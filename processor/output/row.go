@@ -32,7 +32,7 @@ func (r *Rows) check(row *watershedv1.Row) error {
 			len(r.keys), len(r.values))
 	}
 	if (row.WindowStartMs == nil) != (row.WindowEndMs == nil) {
-		return fmt.Errorf("%w: it has only one of window start and window end", ErrRow)
+		return fmt.Errorf("%w: the result row has only one of window start and window end", ErrRow)
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func begin(cursors []log.Cursor, s Start) (crdt.Point, error) {
 		}
 	}
 	if at.Offset < s.Known.Offset {
-		return at, fmt.Errorf("%w: it had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in the job file, it "+
+		return at, fmt.Errorf("%w: the pipe had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in the job file, it "+
 			"continues from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
 	}
 	return at, nil

@@ -199,12 +199,12 @@ func (p *Processor) observeLatency(function string, records int, took time.Durat
 // checkResponse checks a response for the given number of records.
 func checkResponse(r *processorv1.MapResponse, gives []sheet.Field, records int) (*sheet.Answer, error) {
 	if int64(r.Count) != int64(records) {
-		return nil, fmt.Errorf("%w: it covers %d records, not %d", sheet.ErrShape, r.Count, records)
+		return nil, fmt.Errorf("%w: the UDF server's response covers %d records, but the request had %d", sheet.ErrShape, r.Count, records)
 	}
 	columns := make([]sheet.Column, len(r.Gives))
 	for i, c := range r.Gives {
 		if len(c.GetBlobs()) > 0 {
-			return nil, fmt.Errorf("%w: a column of bytes", sheet.ErrShape)
+			return nil, fmt.Errorf("%w: the response has a column of type bytes, which is not supported", sheet.ErrShape)
 		}
 		columns[i] = sheet.Column{Texts: c.GetTexts(), Ints: c.GetInts(), Floats: c.GetFloats(), Bools: c.GetBools(), Nulls: c.GetNulls()}
 	}

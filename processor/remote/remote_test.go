@@ -60,7 +60,7 @@ func TestALongCallTellsHowFarItHasCome(t *testing.T) {
 // Whatever keeps a record from its answer, the processor is replaced, other records get theirs, and the record is named.
 func TestARecordWithoutAnAnswerIsNamedAndItsProcessReplaced(t *testing.T) {
 	long.Test(t, "it waits for timeouts")
-	for what, want := range map[string]string{"die": "exit status 9: goodbye", "hang": "the deadline has passed: 1s", "rubbish": "does not fit its batch"} {
+	for what, want := range map[string]string{"die": "exit status 9: goodbye", "hang": "the deadline has passed: 1s", "rubbish": "does not match the batch"} {
 		t.Run(what, func(t *testing.T) {
 			p := start(t, Config{Deadline: time.Second})
 			process := act(t)

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrShape is returned for a malformed answer: one that does not say which rows each record produced.
-var ErrShape = errors.New("the answer does not fit its batch")
+var ErrShape = errors.New("the UDF's response does not match the batch of records that it was sent")
 
 // Refusal says that a function rejected a record as invalid.
 type Refusal struct {
@@ -55,7 +55,7 @@ func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refu
 	for _, n := range rows {
 		a.rows.Rows += int(n)
 		if a.rows.Rows > math.MaxInt32 {
-			return nil, fmt.Errorf("%w: more rows than any batch has", ErrShape)
+			return nil, fmt.Errorf("%w: the response exceeds the maximum number of rows for a batch", ErrShape)
 		}
 		a.ends = append(a.ends, int32(a.rows.Rows))
 	}
@@ -70,7 +70,7 @@ func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refu
 	for i, r := range refusals {
 		record := int(r.Record)
 		if record >= records || i > 0 && r.Record <= refusals[i-1].Record || a.count(record) > 0 {
-			return nil, fmt.Errorf("%w: a refusal of record %d, which is none, is out of order or has rows", ErrShape, record)
+			return nil, fmt.Errorf("%w: the response rejects record %d, which is out of range, is out of order, or also has output rows", ErrShape, record)
 		}
 		reason := strings.ToValidUTF8(r.Reason[:min(len(r.Reason), maxReason)], "")
 		a.refusals[record] = "the function refused it: " + reason

@@ -41,7 +41,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 			}
 			var ok bool
 			if at[shard], ok = progress.Points[s.ID]; !ok {
-				err := fmt.Errorf("shard %d does not know source %s yet", shard, s.ID)
+				err := fmt.Errorf("shard %d has not registered partition %s yet; this is retried", shard, s.ID)
 				if t.f.copied() { // its region is lost and may stay silent for long: the other sources continue without it
 					t.f.stopSource(s.ID, err)
 				}

@@ -130,7 +130,7 @@ func (t *task) replied(r reply) error {
 		return errRestart
 	case errors.Is(r.err, ErrTooLarge), errors.Is(r.err, ErrInvalid):
 		for _, s := range r.sources {
-			t.f.stopSource(s, fmt.Errorf("shard %d will not take it: %w", r.shard, r.err))
+			t.f.stopSource(s, fmt.Errorf("shard %d rejected the partition's records: %w", r.shard, r.err))
 		}
 		return errRestart
 	case r.err != nil:
@@ -145,7 +145,7 @@ func (t *task) replied(r reply) error {
 				t.f.suspendForAnswers(s.Input, processor.ErrAnswers)
 				continue
 			}
-			t.f.stopSource(s, errors.New("the shard holds a different history of this log"))
+			t.f.stopSource(s, errors.New("a shard has already processed different records at the same offsets of this partition: the topic may have been truncated or recreated"))
 		}
 		return errRestart
 	}

@@ -41,9 +41,9 @@ const (
 
 var (
 	// ErrTooLarge says that an Advance is larger than a shard accepts. A smaller one may fit.
-	ErrTooLarge = errors.New("advance too large")
+	ErrTooLarge = errors.New("a batch of state updates exceeds the shard's size limit")
 	// ErrInvalid says that a shard will never accept an Advance, whoever leads it: this build or the log has a fault.
-	ErrInvalid = errors.New("advance refused as invalid")
+	ErrInvalid = errors.New("the shard rejected a batch of state updates as invalid")
 )
 
 // Region is what a worker needs of its region: its coordinator and its shards, wherever they are led.

@@ -694,7 +694,7 @@ func TestWhatNoShardTakesStopsItsSources(t *testing.T) {
 	b.await("both sources are reported as stopped, and why", func() bool {
 		stopped := 0
 		for _, r := range b.region.reports {
-			if strings.Contains(r.Stopped, "will not take it") && strings.Contains(r.Stopped, "a test") {
+			if strings.Contains(r.Stopped, "rejected the partition's records") && strings.Contains(r.Stopped, "a test") {
 				stopped++
 			}
 		}

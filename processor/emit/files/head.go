@@ -60,7 +60,7 @@ func parseHead(body []byte) (h head, err error) {
 	}
 	for _, m := range h.Moves {
 		if !fs.ValidPath(m.From) || !fs.ValidPath(m.To) {
-			return h, fmt.Errorf("%w: it names a file outside the sink's path", objects.ErrDamaged)
+			return h, fmt.Errorf("%w: the sink's commit record names a file outside the sink's path", objects.ErrDamaged)
 		}
 	}
 	return h, nil
