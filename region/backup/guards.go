@@ -68,7 +68,7 @@ func checkRestore(ctx context.Context, c config.Config) error {
 		return nil
 	}
 	if c.Joins() {
-		return fmt.Errorf("%w: it is not listed in nodes, and gets its data from the nodes that are", ErrNoRestore)
+		return fmt.Errorf("%w: the node is not listed under nodes in its configuration file, so it copies its data from the listed nodes instead", ErrNoRestore)
 	}
 	member, err := lastWriter(ctx, c)
 	if err != nil {

@@ -49,9 +49,9 @@ func checkPrefix(body []byte, s *Scope) error {
 	}
 	switch {
 	case have.Deployment != s.Deployment:
-		return fmt.Errorf("%w: they belong to deployment %.64s, and this is %s; use another prefix", ErrForeign, have.Deployment, s.Deployment)
+		return fmt.Errorf("%w: the checkpoints belong to deployment %.64s, and this deployment is %s; use another prefix", ErrForeign, have.Deployment, s.Deployment)
 	case have.Shards != s.Shards:
-		return fmt.Errorf("%w: they have %d shards, and this deployment has %d", ErrForeign, have.Shards, s.Shards)
+		return fmt.Errorf("%w: the checkpoints have %d shards, and this deployment has %d", ErrForeign, have.Shards, s.Shards)
 	}
 	return nil
 }

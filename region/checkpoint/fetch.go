@@ -164,13 +164,13 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 func checkFits(c *Cut, s *Scope) error {
 	switch {
 	case c.Deployment != s.Deployment:
-		return fmt.Errorf("%w: it belongs to deployment %.64s, and this is %s", ErrNotFit, c.Deployment, s.Deployment)
+		return fmt.Errorf("%w: the checkpoint belongs to deployment %.64s, and this deployment is %s", ErrNotFit, c.Deployment, s.Deployment)
 	case len(c.Parts) != s.Shards:
-		return fmt.Errorf("%w: it has %d shards, this deployment has %d", ErrNotFit, len(c.Parts), s.Shards)
+		return fmt.Errorf("%w: the checkpoint has %d shards, but this deployment has %d", ErrNotFit, len(c.Parts), s.Shards)
 	case c.Region != s.Region:
-		return fmt.Errorf("%w: it belongs to region %.64s, and this is %s", ErrNotFit, c.Region, s.Region)
+		return fmt.Errorf("%w: the checkpoint belongs to region %.64s, and this region is %s", ErrNotFit, c.Region, s.Region)
 	case !slices.Equal(c.Regions, s.Regions):
-		return fmt.Errorf("%w: its deployment has the regions %q, this one %q", ErrNotFit, c.Regions, s.Regions)
+		return fmt.Errorf("%w: the checkpoint's deployment has the regions %q, but this deployment has %q", ErrNotFit, c.Regions, s.Regions)
 	case c.Member >= s.Member:
 		return fmt.Errorf("%w: the checkpoint was written by member %d, so the region needs a number above"+
 			" that, in every region's configuration; it has %d", ErrMember, c.Member, s.Member)

@@ -145,7 +145,7 @@ func decode(b []byte, v any) error {
 		return fmt.Errorf("%w: no version", ErrDamaged)
 	}
 	if head.Version > FormatVersion {
-		return fmt.Errorf("%w: its format is %d, and this build supports up to %d", ErrVersion, head.Version, FormatVersion)
+		return fmt.Errorf("%w: the checkpoint has format %d, and this build supports up to %d", ErrVersion, head.Version, FormatVersion)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()

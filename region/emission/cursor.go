@@ -154,7 +154,7 @@ func parseCursor(s string) (c cursor, err error) {
 	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")
 	if v, err := strconv.Atoi(f[0]); err == nil && v != CursorVersion {
-		return c, fmt.Errorf("%w: it has version %d, but this build reads only version %d", ErrCursorVersion, v, CursorVersion)
+		return c, fmt.Errorf("%w: the sink's stored cursor has format version %d, but this build reads only version %d", ErrCursorVersion, v, CursorVersion)
 	}
 	if len(f) != 5 && len(f) != 7 {
 		return c, fmt.Errorf("malformed sink cursor %q: it has %d fields, want 5 or 7", s, len(f))

@@ -15,11 +15,11 @@ var (
 	ErrNotLeader = errors.New("this node is not the leader of the shard's Raft group")
 	// ErrUnavailable says that the group gave no answer within the bound, for lack of a leader or a majority. Alone it
 	// means that the command will not apply; together with ErrIndefinite it may.
-	ErrUnavailable = errors.New("group unavailable")
+	ErrUnavailable = errors.New("Raft group unavailable")
 	// ErrIndefinite says that the command may or may not be applied. Only its effects can tell.
 	ErrIndefinite = errors.New("outcome unknown: the Raft command may or may not be applied")
 	// ErrStopped says that the group was stopped here. A command that was in progress has ErrIndefinite too.
-	ErrStopped = errors.New("group stopped")
+	ErrStopped = errors.New("Raft group stopped")
 	// ErrTooLarge says that a command is larger than Config.MaxCommand. Nothing was proposed.
 	ErrTooLarge = errors.New("the command is too large for the Raft log")
 

@@ -34,7 +34,7 @@ func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err e
 		return nil // there is nothing to begin with
 	}
 	if h.Group(shard) != nil {
-		return errors.New("it runs")
+		return errors.New("internal error: a Raft group can't be seeded while it is running")
 	}
 	log, err := h.logs.Shard(shard)
 	if err != nil {

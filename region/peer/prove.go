@@ -54,8 +54,8 @@ type proofRange struct {
 }
 
 var (
-	errProving      = errors.New("the log is being read")
-	errOtherHistory = errors.New("the log shows that the histories differ")
+	errProving      = errors.New("the log is being read again to verify that both regions processed the same records; this is temporary")
+	errOtherHistory = errors.New("the log shows that the histories differ: the two regions processed different records at the same offsets of the partition")
 	errNoProver     = errors.New("the node has no access to the topic, so it can't verify that both regions processed the same records")
 )
 

@@ -15,13 +15,13 @@ var (
 	// ErrUnknown says that the region never had a node of that id.
 	ErrUnknown = errors.New("unknown node")
 	// ErrGone says that a node was removed.
-	ErrGone = errors.New("was removed from the region")
+	ErrGone = errors.New("the node was removed from the region")
 	// ErrTaken says that another node has an id or an address.
 	ErrTaken = errors.New("is taken")
 	// ErrLeaving says that a node is being removed.
-	ErrLeaving = errors.New("is being removed from the region: wait until the removal has finished")
+	ErrLeaving = errors.New("the node is being removed from the region: wait until the removal has finished")
 	// ErrNode says that a node's description is invalid.
-	ErrNode = errors.New("not a node")
+	ErrNode = errors.New("invalid node")
 	// ErrMajority says that a group would be without a majority.
 	ErrMajority = errors.New("a Raft group would lose its quorum without this node")
 	// ErrReplication says that a region can't have that number of replicas.
@@ -133,7 +133,7 @@ func (t *Table) present(id string) (Node, error) {
 	case !ok:
 		return n, fmt.Errorf("%w %s", ErrUnknown, strconv.Quote(id))
 	case n.State == Removed:
-		return n, fmt.Errorf("node %s %w", id, ErrGone)
+		return n, fmt.Errorf("node %s: %w", id, ErrGone)
 	}
 	return n, nil
 }

@@ -17,7 +17,7 @@ func (t *Table) addAgain(i int, n Node, o Observed) (*Table, error) {
 	case old.State == Removed:
 		n.State = Joining
 	case old.Leave:
-		return nil, fmt.Errorf("node %s %w", n.ID, ErrLeaving)
+		return nil, fmt.Errorf("node %s: %w", n.ID, ErrLeaving)
 	case !n.SameAddresses(old) && o.Up[n.ID]:
 		return nil, fmt.Errorf("node id %s %w by a running node at %s. To move that node, stop it first", n.ID, ErrTaken, old.GRPC)
 	case old.State == Draining:

@@ -71,7 +71,7 @@ func (t *Table) Encode() ([]byte, error) {
 	t.Version = Version
 	b, err := json.Marshal(t)
 	if err == nil && len(b) > MaxTable {
-		err = fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrTable, len(b), MaxTable)
+		err = fmt.Errorf("%w: the placement table has %d bytes, and the limit is %d", ErrTable, len(b), MaxTable)
 	}
 	return b, err
 }
@@ -88,7 +88,7 @@ func Decode(b []byte) (*Table, error) {
 		return nil, fmt.Errorf("%w: %w", ErrTable, err)
 	}
 	if head.Version > Version {
-		return nil, fmt.Errorf("%w: its format is %d, and this build supports up to %d", ErrNewer, head.Version, Version)
+		return nil, fmt.Errorf("%w: the placement table has format %d, and this build supports up to %d", ErrNewer, head.Version, Version)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
@@ -139,7 +139,7 @@ func validReplication(n int) bool { return n == 1 || n == 3 || n == 5 }
 
 func (n Node) check() error {
 	if !slices.Contains([]State{Joining, Active, Draining, Removed}, n.State) {
-		return fmt.Errorf("node %q is %q", n.ID, n.State)
+		return fmt.Errorf("node %q has the unknown state %q", n.ID, n.State)
 	}
 	if n.ID == "" || len(n.ID) > maxName || len(n.Zone) > maxName {
 		return fmt.Errorf("node %q in zone %q: a node id must not be empty, and ids and zones can have at most %d bytes", n.ID, n.Zone, maxName)

@@ -61,13 +61,13 @@ func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, a
 	case s.Generation(id).Regional():
 		return nil, fmt.Errorf("%w: %w", ErrNoHandover, ErrRegional)
 	case s.Epoch() < next:
-		return nil, fmt.Errorf("%w: it has not yet learned of ownership epoch %v", ErrHandoverLater, next)
+		return nil, fmt.Errorf("%w: the previous owner region has not yet learned of ownership epoch %v", ErrHandoverLater, next)
 	case g == nil || g.Outbox.Until != next:
 		return nil, fmt.Errorf("%w: epoch %v is not the one that directly followed its ownership", ErrNoHandover, next)
 	case g.Outbox.Open != nil:
 		return nil, fmt.Errorf("%w: batch %d is still being written", ErrHandoverLater, g.Outbox.Last)
 	case !g.Reached(at):
-		return nil, fmt.Errorf("%w: it has not caught up with the new owner's offsets", ErrHandoverLater)
+		return nil, fmt.Errorf("%w: the previous owner region has not caught up with the new owner's offsets", ErrHandoverLater)
 	}
 	a := &Handover{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
 		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away, Theirs: &g.Outbox.Theirs}

@@ -37,7 +37,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 		return nil, fmt.Errorf("%w: the applied Raft index is %d and the shard identity is %q; expected both to be set, or neither", registry.ErrState, st.Index, id)
 	}
 	if known && !bytes.Equal(id, cfg.identity()) {
-		return nil, fmt.Errorf("%w: it was written for another shard, region or set of regions; expected shard %d of %d, in region %s of %s",
+		return nil, fmt.Errorf("%w: the stored state was written for another shard, region or set of regions; expected shard %d of %d, in region %s of %s",
 			registry.ErrState, cfg.Shard, cfg.Shards, cfg.Self, cfg.Regions)
 	}
 	own, known, err := v.Get(ownedlog.Key())

@@ -153,7 +153,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	defer m.countWork(st, c, began)
 	if check, ok := c.(*Check); ok {
 		if own, ok := m.chains.at(check.Index); ok && own != check.Chain {
-			return Result{}, Change{}, fmt.Errorf("%w: its state hash is %x at Raft index %d, and another replica's is %x", ErrDiverged, own, check.Index, check.Chain)
+			return Result{}, Change{}, fmt.Errorf("%w: this replica's state hash is %x at Raft index %d, and another replica's is %x", ErrDiverged, own, check.Index, check.Chain)
 		}
 	}
 	if raise, ok := c.(*Raise); ok {

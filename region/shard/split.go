@@ -74,7 +74,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 func CheckStored(v *keyspace.View, id keyspace.ShardID, shards int) error {
 	cfg, _, err := loadStored(v)
 	if err == nil && (cfg.Shard != id || cfg.Shards != shards) {
-		err = fmt.Errorf("%w: it belongs to shard %d of %d, expected shard %d of %d", registry.ErrState, cfg.Shard, cfg.Shards, id, shards)
+		err = fmt.Errorf("%w: the stored state belongs to shard %d of %d, expected shard %d of %d", registry.ErrState, cfg.Shard, cfg.Shards, id, shards)
 	}
 	return err
 }

@@ -15,7 +15,9 @@ import (
 )
 
 // ErrRemoved says that the node was removed from its region.
-var ErrRemoved = errors.New("was removed from the region, so its data is no longer used: run `watershed node add` to add it again")
+var ErrRemoved = errors.New("this node " + wasRemoved)
+
+const wasRemoved = "was removed from the region, so its data is no longer used: run `watershed node add` to add it again"
 
 // RemovedError is ErrRemoved with what AwaitReturn needs.
 type RemovedError struct {
@@ -25,7 +27,7 @@ type RemovedError struct {
 }
 
 func (e *RemovedError) Error() string {
-	return fmt.Sprintf("node %s of %s %v", e.node, e.region, ErrRemoved)
+	return fmt.Sprintf("node %s of %s %s", e.node, e.region, wasRemoved)
 }
 
 func (e *RemovedError) Unwrap() error { return ErrRemoved }

@@ -30,7 +30,7 @@ import (
 // region has counted it, since the region may know a higher number from the node's previous folder.
 
 // ErrStale says that a data folder is an old copy of the node's. Open puts it aside.
-var ErrStale = errors.New("is an old copy: it lacks writes that the node has acknowledged")
+var ErrStale = errors.New("the data directory is an old copy: it lacks writes that the node has acknowledged")
 
 const (
 	// countEvery is how often a node that runs raises its number, and countAgain is between tries.

@@ -21,17 +21,17 @@ import (
 // What can be wrong with a data folder. Nothing in it has been changed then.
 var (
 	// ErrLocked says that another process has the folder open.
-	ErrLocked = errors.New("is in use by another process")
+	ErrLocked = errors.New("the data directory is in use by another process")
 	// ErrForeign says that the folder belongs to another deployment, region or node, or to another program.
-	ErrForeign = errors.New("is not this node's data directory")
+	ErrForeign = errors.New("the directory is not this node's data directory")
 	// ErrNewer says that a newer version of watershed has written the folder.
-	ErrNewer = errors.New("was written by a newer version of watershed")
+	ErrNewer = errors.New("the data directory was written by a newer version of watershed")
 	// ErrReadOnly says that the folder can't be written to.
-	ErrReadOnly = errors.New("is not writable")
+	ErrReadOnly = errors.New("the data directory is not writable")
 	// ErrNoSpace says that its disk is full.
-	ErrNoSpace = errors.New("is on a full disk")
+	ErrNoSpace = errors.New("the data directory is on a full disk")
 	// ErrDamaged says that the file that names the folder's owner can't be read.
-	ErrDamaged = errors.New("has a damaged identity file")
+	ErrDamaged = errors.New("the data directory has a damaged identity file")
 )
 
 // Names in a data folder.
@@ -142,7 +142,7 @@ func ReadIdentity(dir string) (*Identity, error) {
 		return nil, ErrDamaged
 	}
 	if head.Version > Version {
-		return nil, fmt.Errorf("%w: its format is %d, and this build supports up to %d", ErrNewer, head.Version, Version)
+		return nil, fmt.Errorf("%w: the directory has format %d, and this build supports up to %d", ErrNewer, head.Version, Version)
 	}
 	var id Identity
 	dec := json.NewDecoder(bytes.NewReader(b))
@@ -166,7 +166,7 @@ func checkFresh(dir string) error {
 		switch name := e.Name(); {
 		case slices.Contains(beforeUse[:], name), strings.HasPrefix(name, AsidePrefix):
 		default:
-			return fmt.Errorf("%w: it contains %s, but no identity file %s", ErrForeign, e.Name(), identityFile)
+			return fmt.Errorf("%w: the directory contains %s, but no identity file %s", ErrForeign, e.Name(), identityFile)
 		}
 	}
 	return nil
@@ -176,7 +176,7 @@ func checkFresh(dir string) error {
 func (id *Identity) Check(c config.Config) error {
 	want, added := identityOf(c), func(name string) bool { r, _ := c.Member(name); return r.Added }
 	differ := func(what string, has, wants any) error {
-		return fmt.Errorf("%w: its %s is %v, but the configuration file has %v", ErrForeign, what, has, wants)
+		return fmt.Errorf("%w: the directory's %s is %v, but the node's configuration file has %v", ErrForeign, what, has, wants)
 	}
 	switch {
 	case id.Deployment != want.Deployment:
@@ -229,13 +229,13 @@ func Wrap(dir string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, unix.EWOULDBLOCK):
-		return fmt.Errorf("data folder %s %w", dir, ErrLocked)
+		return fmt.Errorf("can't use %s: %w", dir, ErrLocked)
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
-		return fmt.Errorf("data folder %s %w", dir, ErrReadOnly)
+		return fmt.Errorf("can't use %s: %w", dir, ErrReadOnly)
 	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EDQUOT):
-		return fmt.Errorf("data folder %s %w", dir, ErrNoSpace)
+		return fmt.Errorf("can't use %s: %w", dir, ErrNoSpace)
 	default:
-		return fmt.Errorf("data folder %s %w", dir, err)
+		return fmt.Errorf("can't use %s: %w", dir, err)
 	}
 }
 

@@ -61,7 +61,7 @@ func MarkBegun(dir string, restored uint64) error {
 func Begun(dir string) (bool, error) {
 	_, err := os.Stat(filepath.Join(dir, begunFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false, fmt.Errorf("data folder: %w", err)
+		return false, fmt.Errorf("data directory: %w", err)
 	}
 	return err == nil, nil
 }
@@ -70,10 +70,10 @@ func Begun(dir string) (bool, error) {
 func RestoredIndex(dir string) (index uint64, err error) {
 	b, err := os.ReadFile(filepath.Join(dir, begunFile))
 	if err != nil {
-		return 0, fmt.Errorf("data folder: %w", err)
+		return 0, fmt.Errorf("data directory: %w", err)
 	}
 	if _, err := fmt.Sscanf(string(b), "restored %d", &index); err != nil {
-		return 0, fmt.Errorf("data directory: %w: %s", ErrDamaged, begunFile)
+		return 0, fmt.Errorf("%w: %s", ErrDamaged, begunFile)
 	}
 	return index, nil
 }

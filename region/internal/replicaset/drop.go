@@ -52,7 +52,7 @@ func (s *Set) finishDrops() error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	for _, e := range entries {
 		name, gone := strings.CutSuffix(e.Name(), goneSuffix)

@@ -200,7 +200,7 @@ func (s *Sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint
 			return err
 		}
 		if from[i] < 0 || from[i] > f.Size {
-			return fmt.Errorf("%w: it requested file %s from byte %d, but the file has %d bytes", errSnapshotRefused, f.Name, from[i], f.Size)
+			return fmt.Errorf("%w: the follower requested snapshot file %s from byte %d, but the file has %d bytes", errSnapshotRefused, f.Name, from[i], f.Size)
 		}
 		s.transfers.reused.Add(uint64(from[i]))
 	}

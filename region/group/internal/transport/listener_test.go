@@ -144,7 +144,7 @@ func TestGarbageIsRefused(t *testing.T) {
 func TestNewerConnectionsAreRefused(t *testing.T) {
 	version := Formats()["raft connection"]
 	for i, err := range newerConnection(t) {
-		if err == nil || !strings.HasSuffix(err.Error(), fmt.Sprintf("it has version %d, this node has %d", version+1, version)) {
+		if err == nil || !strings.HasSuffix(err.Error(), fmt.Sprintf("the other node uses Raft transport version %d, and this node uses version %d", version+1, version)) {
 			t.Errorf("side %d: %v", i, err)
 		}
 	}

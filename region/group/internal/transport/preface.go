@@ -116,7 +116,7 @@ func readPreface(r io.Reader) (preface, error) {
 		return preface{}, errPreface
 	}
 	if header[4] != prefaceVersion {
-		return preface{}, fmt.Errorf("%w: it has version %d, this node has %d", errPrefaceVersion, header[4], prefaceVersion)
+		return preface{}, fmt.Errorf("%w: the other node uses Raft transport version %d, and this node uses version %d", errPrefaceVersion, header[4], prefaceVersion)
 	}
 	size := int(binary.BigEndian.Uint16(header[5:]))
 	if size < 8 || size > maxPrefaceBody {
