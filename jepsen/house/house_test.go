@@ -143,7 +143,7 @@ var may = map[string][]string{
 		"region/internal/standby", "region/internal/state/registry", "region/internal/state/tables", "region/internal/stepdown", "region/internal/summary",
 		"region/internal/switching", "region/limit", "region/metrics", "region/owner", "region/peer", "region/placement", "region/replica",
 		"region/router", "region/shard", "region/workflow"},
-	"region/internal/read": {"crdt", "keyspace", "processor/apivalue", "processor/decimal", "processor/flush", "processor/job", "processor/plan", "processor/rows",
+	"region/internal/read": {"crdt", "keyspace", "region/internal/redact", "processor/apivalue", "processor/decimal", "processor/flush", "processor/job", "processor/plan", "processor/rows",
 		"proto", "region/config", "region/coordinator", "region/group", "region/internal/answer", "region/internal/state/registry", "region/limit",
 		"region/replica", "region/router", "region/shard", "region/workflow"},
 	"region/internal/answer": {"crdt", "keyspace", "processor/apivalue", "processor/job", "processor/plan", "proto", "region/replica", "region/shard"},

@@ -80,8 +80,7 @@ func redactResponse(c redact.Clearance, out any) (any, error) {
 	if c.Level == redact.Records {
 		return out, nil
 	}
-	state := func(s *watershedv1.ShardState) *watershedv1.ShardState { return redact.Message(c, s) }
-	if rows, isRead, err := read.MapStates(out, state); isRead { // its rows were checked before they were read
+	if rows, isRead, err := read.RedactStates(c, out); isRead { // its rows were checked before they were read
 		return rows, err
 	}
 	m, ok := out.(proto.Message)

@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
@@ -168,7 +167,7 @@ type changes struct {
 // sharedMessage is a WatchResponse that is encoded for the first watcher that needs it.
 type sharedMessage struct {
 	once    sync.Once
-	encoded encoded
+	encoded *encoded
 	err     error
 }
 
@@ -189,14 +188,12 @@ func (t *changes) shown() []*watershedv1.Row {
 }
 
 // message returns all rows as one message.
-func (t *changes) message(omitPoints bool) (encoded, error) {
+func (t *changes) message(omitPoints bool) (*encoded, error) {
 	m := &t.full
 	if omitPoints {
 		m = &t.brief
 	}
-	m.once.Do(func() {
-		m.encoded, m.err = proto.Marshal(&watershedv1.WatchResponse{Rows: t.shown(), Shard: t.reflects(omitPoints)})
-	})
+	m.once.Do(func() { m.encoded, m.err = encode(t.shown(), t.reflects(omitPoints)) })
 	return m.encoded, m.err
 }
 

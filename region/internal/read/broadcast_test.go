@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/redact"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/shard"
@@ -108,25 +109,55 @@ func TestWatchersShareAMessage(t *testing.T) {
 		}
 	}
 	say(&job.Row{Key: []byte("x"), Revision: 7})
-	first, ok := sent[0].(encoded)
+	first, ok := sent[0].(*encoded)
 	if !ok {
 		t.Fatalf("a %T is sent", sent[0])
 	}
 	for i, m := range sent {
-		if again, _ := m.(encoded); len(again) == 0 || &again[0] != &first[0] {
+		if m != first {
 			t.Errorf("watcher %d is sent a message of its own", i)
 		}
 	}
-	var m watershedv1.WatchResponse
-	data, err := Codec().Marshal(first)
-	if err != nil || proto.Unmarshal(data.Materialize(), &m) != nil || len(m.GetRows()) != 1 ||
-		m.GetRows()[0].GetRevision() != 7 || m.GetRows()[0].GetShard() != 3 {
-		t.Errorf("sent: %v", &m)
+	if m := decodeSent(t, first); len(m.GetRows()) != 1 || m.GetRows()[0].GetRevision() != 7 || m.GetRows()[0].GetShard() != 3 {
+		t.Errorf("sent: %v", m)
 	}
 	say(&job.Row{Key: []byte("x"), Revision: 8, Hidden: true})
 	if gone, _ := sent[0].(*watershedv1.WatchResponse); len(gone.GetRows()) != 1 || !gone.GetRows()[0].GetRetracted() {
 		t.Errorf("sent of a row that is gone: %v", sent[0])
 	}
+}
+
+func TestWatchersWithOneClearanceShareARedactedMessage(t *testing.T) {
+	state := &watershedv1.ShardState{Points: []*watershedv1.SourcePoint{{Offset: 5, Chain: []byte("hash")}}}
+	whole, err := (&changes{state: state, rows: []*job.Row{{Key: []byte("x"), Revision: 7}}}).message(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, _, _ := RedactStates(redact.Clearance{Level: redact.Results}, whole)
+	second, _, _ := RedactStates(redact.Clearance{Level: redact.Results}, whole)
+	if first != second || &first.(*encoded).rows[0] != &whole.rows[0] {
+		t.Error("a watcher gets a copy of its own")
+	}
+	for m, hash := range map[any]string{whole: "hash", first: ""} {
+		got := decodeSent(t, m)
+		if p := got.GetShard().GetPoints()[0]; got.GetRows()[0].GetRevision() != 7 || p.GetOffset() != 5 || string(p.GetChain()) != hash {
+			t.Errorf("got %v, want the hash %q", got, hash)
+		}
+	}
+}
+
+// decodeSent returns a message of a watch as its client gets it.
+func decodeSent(t *testing.T, sent any) *watershedv1.WatchResponse {
+	t.Helper()
+	m := &watershedv1.WatchResponse{}
+	data, err := Codec().Marshal(sent)
+	if err == nil {
+		err = proto.Unmarshal(data.Materialize(), m)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
 }
 
 // A replica that was behind gets the leader's state instead of commands. Its watchers read all rows: otherwise they would

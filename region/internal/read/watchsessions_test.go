@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
@@ -23,14 +22,7 @@ func TestAWatchRetractsSessionsThatGrowOrMerge(t *testing.T) {
 	w.segment.spec = plan.NewStage(plan.Stage{Body: &plan.Windows{}, Window: keyspace.Window{Kind: keyspace.Session, Size: 10}})
 	w.segment.from, w.segment.to = crdt.MinTime, crdt.MaxTime
 	w.send = func(m any) error {
-		r, plain := m.(*watershedv1.WatchResponse)
-		if !plain {
-			r = &watershedv1.WatchResponse{}
-			if err := proto.Unmarshal(m.(encoded), r); err != nil {
-				return err
-			}
-		}
-		for _, row := range r.GetRows() {
+		for _, row := range decodeSent(t, m).GetRows() {
 			got = append(got, fmt.Sprintf("%d-%d %d %v", row.GetWindowStartMs(), row.GetWindowEndMs(), row.GetRevision(), row.GetRetracted()))
 		}
 		return nil
