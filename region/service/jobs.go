@@ -50,17 +50,18 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.
 	if err == nil {
 		err = j.Review.Unsaid
 	}
-	if err == nil {
-		j, err = s.pin(ctx, name, j)
-	}
 	if err != nil {
+		return nil, findingsOf(err)
+	}
+	format, regions := s.Workflows.Formats(ctx)
+	if j, err = s.pin(ctx, name, j, format, regions); err != nil {
 		return nil, findingsOf(err)
 	}
 	problems, ofSinks := s.checkSinks(name, j)
 	if problems != nil {
 		return nil, findings{problems: problems}
 	}
-	crossing, ofRegions, err := s.checkTargets(ctx, j)
+	crossing, ofRegions, err := s.checkTargets(j, regions)
 	if err != nil {
 		return nil, findings{problems: []string{name + ": " + err.Error()}}
 	}
@@ -87,8 +88,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.
 
 // pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
 // versions that it has pinned; a new one gets the newest that every node of every region has.
-func (s jobService) pin(ctx context.Context, name string, j *plan.Plan) (*plan.Plan, error) {
-	format, regions := s.Workflows.Formats(ctx)
+func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format uint32, regions []*watershedv1.Region) (*plan.Plan, error) {
 	if err := s.checkScope(j, format, regions); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

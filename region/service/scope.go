@@ -1,7 +1,6 @@
 package service
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -63,12 +62,12 @@ func (s jobService) checkScope(j *plan.Plan, common uint32, regions []*watershed
 
 // checkTargets refuses a regional job that would send what must stay to a target elsewhere, and warns of other targets that may be
 // elsewhere. It also says what crosses regions. A region that has not answered refuses to send, later.
-func (s jobService) checkTargets(ctx context.Context, j *plan.Plan) (crossing, warnings []string, err error) {
+func (s jobService) checkTargets(j *plan.Plan, regions []*watershedv1.Region) (crossing, warnings []string, err error) {
 	if !j.Scope.Regional || j.Targets() == nil {
 		return j.Crossing(), nil, nil
 	}
 	var all []residency.Rules
-	for _, r := range s.AllRegions(ctx) {
+	for _, r := range regions {
 		rules := residency.OfRegion(r)
 		if r.GetName() == s.o.Region {
 			rules = s.o.Rules()
