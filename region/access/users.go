@@ -3,7 +3,6 @@ package access
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -81,36 +80,61 @@ type sighting struct {
 
 // sightings has the users whose tokens or sessions were shown to this node. It is safe for concurrent use.
 type sightings struct {
-	mu    sync.Mutex
-	users map[sighting]provider.User
+	users sync.Map // a provider.User by sighting. Every call reads it, so that takes no lock
+
+	mu    sync.Mutex // held to change users
+	count int
 }
 
 func (s *sightings) add(u provider.User, session bool) {
 	key := sighting{u.Name, strings.Join(u.Aliases, "\n"), session}
+	if s.lasts(key, u.Until) {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.users == nil {
-		s.users = map[sighting]provider.User{}
+	if s.lasts(key, u.Until) {
+		return
 	}
-	old, known := s.users[key]
-	if !known && len(s.users) >= maxUsers {
-		for other := range s.users { // any one makes room: it is added again at its next call
-			delete(s.users, other)
+	u.Groups = nil // they may be large
+	if _, known := s.users.Swap(key, u); !known {
+		s.count++
+	}
+	for other := range s.users.Range { // any other one makes room: it is added again at its next call
+		if s.count <= maxUsers {
 			break
 		}
+		if other != key {
+			s.forget(other)
+		}
 	}
-	if u.Until.After(old.Until) {
-		u.Groups = nil // they may be large
-		s.users[key] = u
-	}
+}
+
+// lasts reports whether a sighting is known, and does not expire before some time.
+func (s *sightings) lasts(key sighting, until time.Time) bool {
+	u, known := s.users.Load(key)
+	return known && !until.After(u.(provider.User).Until)
+}
+
+// forget removes a sighting that is known. s.mu is held.
+func (s *sightings) forget(key any) {
+	s.users.Delete(key)
+	s.count--
 }
 
 // current forgets those that have expired, and returns the others.
 func (s *sightings) current(now time.Time) map[sighting]provider.User {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.users, func(_ sighting, u provider.User) bool { return !now.Before(u.Until) })
-	return maps.Clone(s.users)
+	current := make(map[sighting]provider.User, s.count)
+	for key, value := range s.users.Range {
+		if u := value.(provider.User); now.Before(u.Until) {
+			current[key.(sighting)] = u
+		} else {
+			s.forget(key)
+		}
+	}
+	return current
 }
 
 // match is a refused name with the tokens or the sessions of a user. Without a user it stands for the name alone.

@@ -145,3 +145,35 @@ func TestAUserWithTooManyGroupsIsToldSo(t *testing.T) {
 		"_claim_sources": claims{"src1": claims{"endpoint": i.url}}})
 	must(t, says(logIn(t, open(), token), "use app roles"))
 }
+
+func TestAKnownTokenDoesNotWaitForTheListOfUsers(t *testing.T) {
+	t.Parallel()
+	i := newIssuer(t)
+	_, open := i.node()
+	g, token := open(), i.token(claims{"sub": "ana"})
+	must(t, logIn(t, g, token))
+	g.seen.mu.Lock()
+	defer g.seen.mu.Unlock()
+	done := make(chan error, 1)
+	go func() { done <- logIn(t, g, token) }()
+	select {
+	case err := <-done:
+		must(t, err)
+	case <-time.After(30 * time.Second):
+		t.Error("the call waits for the lock")
+	}
+}
+
+func TestANodeRemembersABoundedNumberOfUsers(t *testing.T) {
+	var seen sightings
+	now := time.Now()
+	for i := range maxUsers + 10 {
+		seen.add(provider.User{Name: fmt.Sprint(i), Until: now.Add(time.Minute)}, false)
+	}
+	seen.add(provider.User{Name: "last", Until: now.Add(time.Minute)}, false)
+	seen.add(provider.User{Name: "last", Until: now.Add(time.Hour)}, false)
+	seen.add(provider.User{Name: "last", Until: now.Add(time.Second)}, false)
+	if first, later := len(seen.current(now)), len(seen.current(now.Add(time.Minute))); first != maxUsers || later != 1 || seen.count != 1 {
+		t.Errorf("%d users, then %d, counted as %d", first, later, seen.count)
+	}
+}

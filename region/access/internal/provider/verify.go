@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -31,8 +32,8 @@ type keys struct {
 	published KeySet
 	usable    []jose.JSONWebKey
 
-	mu       sync.Mutex
-	verified map[[sha256.Size]byte]User
+	verified sync.Map     // the User of a token, by its SHA-256. Every call reads it, so that takes no lock
+	added    atomic.Int64 // how many were ever put into verified
 }
 
 // Takes reports whether a token looks like a JWT or a session.
@@ -54,26 +55,21 @@ func (p *Provider) Verify(token string) (u User, err error) {
 func (p *Provider) ofBearer(token string) (User, error) {
 	k := p.keys.Load()
 	sum := sha256.Sum256([]byte(token))
-	k.mu.Lock()
-	u, known := k.verified[sum]
-	k.mu.Unlock()
-	if known {
-		return u, nil
+	if u, known := k.verified.Load(sum); known {
+		return u.(User), nil
 	}
 	checked, said, err := p.check(k, token, p.config.Audience)
 	if err != nil {
 		return User{}, err
 	}
-	u, err = p.userOf(said, checked.Expiry)
+	u, err := p.userOf(said, checked.Expiry)
 	if err != nil {
 		return User{}, err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.verified == nil || len(k.verified) >= maxVerified {
-		k.verified = map[[sha256.Size]byte]User{}
+	if k.added.Add(1)%maxVerified == 0 {
+		k.verified.Clear()
 	}
-	k.verified[sum] = u
+	k.verified.Store(sum, u)
 	return u, nil
 }
 
