@@ -91,7 +91,7 @@ steps:
     e2e: [console, consolejob, cost, demo, monitoring, traces]
     paths: [region/internal/console, region/internal/summary, region/metrics, region/trace, cmd/watershed/internal/demo]
   - name: e2e-teams
-    seconds: 40
+    seconds: 60
     e2e: [marked, teams]
     paths: [region/access, region/service, region/internal/redact, proto/watershed/v1, docs/operations/teams.md, docs/runbook.md]
   - name: e2e-kubernetes

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -16,7 +17,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -31,6 +34,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -39,10 +43,21 @@ import (
 // without a change here. It asks the region that has read the records, and the one that hears of them from there.
 func TestOnlyAGrantOnTheTopicShowsMarkedValues(t *testing.T) {
 	t.Parallel()
-	d := startSharedDev(t)
+	db := startRejectingDatabase(t)
+	d := startSharedDev(t, rejectingSinks, "--target", "postgres:main=file:"+writeJob(t, db.DSN()))
+	for _, region := range d.regions() {
+		d.awaitSaying("pay", region, []string{rejectedMark}, "job", "show", "pay-totals")
+	}
 	d.awaitSaying("pay", west, []string{failingMark}, "job", "show", "pay-totals")
 	d.awaitSaying("pay", west, []string{resultMark}, "query", "pay-totals")
-	records := []string{failingMark, fileMark, invalidMark, resultMark, validMark}
+	await(t, settleWithin, "a dead letter", func() (bool, string) {
+		if db.Query(t, "SELECT to_regclass('watershed_rejected') IS NULL") == "t" {
+			return false, "the table is missing"
+		}
+		letters := db.Query(t, "SELECT r::text FROM watershed_rejected r")
+		return strings.Contains(letters, rejectedMark), letters
+	})
+	records := []string{failingMark, fileMark, invalidMark, rejectedMark, resultMark, validMark}
 	results := []string{fileMark, resultMark}
 	lister := d.visitor(t, "pay", east)
 	methods, paths := lister.methods(), slices.Concat(lister.routes(), lister.pages())
@@ -71,15 +86,36 @@ func TestOnlyAGrantOnTheTopicShowsMarkedValues(t *testing.T) {
 	}
 }
 
+// rejectingSinks write to the tables of startRejectingDatabase.
+const rejectingSinks = ", {postgres: {target: main, table: checked}}, {postgres: {target: main, table: raising}}"
+
+// startRejectingDatabase returns a database that takes no row of the job, and quotes each in its errors. The rows for one table become dead
+// letters, and those for the other wait.
+func startRejectingDatabase(t *testing.T) *postgres.Server {
+	db := postgres.Serve(t)
+	db.Query(t, `CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE '`+rejectedMark+` %', NEW; END $$`)
+	db.Query(t, `CREATE FUNCTION arm() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+		CASE (SELECT object_identity FROM pg_event_trigger_ddl_commands() WHERE object_type = 'table' LIMIT 1)
+		WHEN 'public.checked' THEN ALTER TABLE checked ADD CONSTRAINT "`+rejectedMark+`" CHECK (total < 0);
+		WHEN 'public.raising' THEN CREATE TRIGGER reject AFTER INSERT ON raising FOR EACH ROW EXECUTE FUNCTION reject();
+		ELSE NULL;
+		END CASE; END $$`)
+	db.Query(t, `CREATE EVENT TRIGGER arm ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION arm()`) // nodes create the tables
+	return db
+}
+
 const jobPage = "/console/jobs/pay-totals"
 
 // expectedPlaces has some of the places in which a caller with the grant for it must see a mark.
 var expectedPlaces = map[string][]string{
-	validMark:   {"StateService.Scan", "StateService.Get", "POST StateService.Scan", "/v1/jobs/pay-totals/rows?stage=cards"},
-	invalidMark: {"JobService.Show", "JobService.List", "PipeService.Show", "ClusterService.Sources", "POST JobService.Show", jobPage},
-	failingMark: {"JobService.Show", jobPage},
-	resultMark:  {"StateService.Scan", "StateService.Get", "/v1/jobs/pay-totals/rows", jobPage, "SQL", "POST /console/sql"},
-	fileMark:    {"JobService.Show", "JobService.List", jobPage},
+	validMark: {"StateService.Scan", "StateService.Get", "StateService.Watch", "POST StateService.Scan", "POST StateService.Watch",
+		"/v1/jobs/pay-totals/rows?stage=cards", "/v1/jobs/pay-totals/watch?stage=cards"},
+	rejectedMark: {"JobService.Show", "OverviewService.Overview", jobPage},
+	invalidMark:  {"JobService.Show", "JobService.List", "PipeService.Show", "ClusterService.Sources", "POST JobService.Show", jobPage},
+	failingMark:  {"JobService.Show", jobPage},
+	resultMark: {"StateService.Scan", "StateService.Get", "StateService.Watch", "POST StateService.Watch",
+		"/v1/jobs/pay-totals/rows", "/v1/jobs/pay-totals/watch", jobPage, "SQL", "POST /console/sql"},
+	fileMark: {"JobService.Show", "JobService.List", jobPage},
 }
 
 // sightings has the places in which each mark was seen.
@@ -116,6 +152,7 @@ type visitor struct {
 	node      regionEndpoints
 	conn      *grpc.ClientConn
 	web       *http.Client
+	producer  *kgo.Client
 }
 
 func (d sharedDev) visitor(t testing.TB, name, region string) *visitor {
@@ -130,7 +167,10 @@ func (d sharedDev) visitor(t testing.TB, name, region string) *visitor {
 	v.web = &http.Client{Transport: &http.Transport{TLSClientConfig: config.Clone()}, Timeout: commandWithin}
 	v.conn, err = grpc.NewClient(v.node.GRPC[0], grpc.WithTransportCredentials(credentials.NewTLS(config)))
 	v.must(err)
+	v.producer, err = kgo.NewClient(kgo.SeedBrokers(d.Regions[east].Kafka...))
+	v.must(err)
 	t.Cleanup(func() {
+		v.producer.Close()
 		v.web.CloseIdleConnections()
 		v.conn.Close()
 	})
@@ -224,10 +264,13 @@ func (v *visitor) callMethod(seen sightings, m protoreflect.MethodDescriptor) {
 			out := dynamicpb.NewMessage(m.Output())
 			err = stream.RecvMsg(out)
 			seen.add(place, out.String())
-			if m.Name() == "Watch" { // it sends only changes, so an open watch of the stage stands for its rows
-				seen.add(place, openWatch(in, err))
+			if m.Name() != "Watch" || err != nil {
+				continue
+			}
+			if strings.Contains(out.String(), resultMark) { // the key of a row
 				break
 			}
+			v.change()
 		}
 		cancel()
 		seen.add(place, status.Convert(err).Message())
@@ -237,15 +280,27 @@ func (v *visitor) callMethod(seen sightings, m protoreflect.MethodDescriptor) {
 	}
 }
 
-// openWatch returns the marks in the request of a watch that has begun.
-func openWatch(in proto.Message, err error) string {
-	if err != nil {
-		return ""
+// change produces an invalid record, and a valid one that changes a row of each stage. A watch sends only changes.
+func (v *visitor) change() {
+	record := func(amount string) *kgo.Record {
+		return &kgo.Record{Topic: "pay.cards", Value: []byte(cardRecord(validMark, amount, time.Now()))}
 	}
-	return protojson.Format(in)
+	v.must(v.producer.ProduceSync(v.t.Context(), record(`"`+invalidMark+`"`), record("1")).FirstErr())
 }
 
-// fetch returns the body of a response. That of a watch never ends, so it returns only whether it has begun.
+// readWatch returns the body of a watch that has begun, up to its first row. Every row has the result's key.
+func (v *visitor) readWatch(body io.Reader) (text string) {
+	v.change()
+	for lines := bufio.NewReader(body); !strings.Contains(text, resultMark); {
+		line, err := lines.ReadString('\n')
+		if text += line; err != nil {
+			v.t.Fatalf("a watch has ended without a row: %v: %s", err, text)
+		}
+	}
+	return text
+}
+
+// fetch returns the body of a response.
 func (v *visitor) fetch(verb, path, body string) string {
 	r, err := http.NewRequestWithContext(v.t.Context(), verb, "https://"+v.node.HTTP[0]+path, strings.NewReader(body))
 	v.must(err)
@@ -259,10 +314,7 @@ func (v *visitor) fetch(verb, path, body string) string {
 	v.must(err)
 	defer response.Body.Close()
 	if strings.Contains(strings.ToLower(path), "/watch") && response.StatusCode == http.StatusOK {
-		if strings.Contains(path+body, "stage") {
-			return validMark
-		}
-		return resultMark
+		return v.readWatch(response.Body)
 	}
 	text, err := io.ReadAll(response.Body)
 	v.must(err)

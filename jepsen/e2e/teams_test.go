@@ -16,12 +16,13 @@ import (
 
 // The marked values, by where they stand.
 const (
-	validMark   = "mark-valid"   // the card of a valid record
-	invalidMark = "mark-invalid" // an amount that is no number
-	failingMark = "mark-failing" // the card of a row for which an expression of the last stage fails
-	resultMark  = "mark-result"  // a key of the job's result
-	fileMark    = "mark-file"    // a literal in the job's file
-	tableMark   = "mark-table"   // in the keys and values of a table
+	validMark    = "mark-valid"    // the card of a valid record
+	invalidMark  = "mark-invalid"  // an amount that is no number
+	failingMark  = "mark-failing"  // the card of a row for which an expression of the last stage fails
+	resultMark   = "mark-result"   // a key of the job's result
+	fileMark     = "mark-file"     // a literal in the job's file
+	tableMark    = "mark-table"    // in the keys and values of a table
+	rejectedMark = "mark-rejected" // in the error with which a sink's target rejects a row
 )
 
 var anyMark = regexp.MustCompile(`mark-[a-z]+`)
@@ -36,10 +37,10 @@ stages:
         idle_after: 1s
         where: 'card != "` + fileMark + `"'
         key: [card, country]
-        aggregates: {amount: "sum(decimal(amount, 2))", n: count()}
+        aggregates: {amount: "sum(decimal(amount, 2))", tries: sum(tries)}
     window: {tumbling: 1m}
-sources: [{stage: cards, where: "div(6, 2 - n) != 0", key: [country], aggregates: {total: sum(amount)}}]
-emit: {sinks: [{kafka: {topic: pay.totals}}]}
+sources: [{stage: cards, where: "div(6, 2 - tries) != 0", key: [country], aggregates: {total: sum(amount)}}]
+emit: {sinks: [{kafka: {topic: pay.totals}}MORE]}
 `
 
 const payPipe = `name: pay-amounts
@@ -60,7 +61,8 @@ type sharedDev struct {
 	access map[string]string // the folder of a token, by its team or its role
 }
 
-func startSharedDev(t *testing.T) sharedDev {
+// startSharedDev takes further sinks of the job, each after a comma, and the flags for their targets.
+func startSharedDev(t *testing.T, sinks string, flags ...string) sharedDev {
 	t.Helper()
 	binary(t)
 	dir := t.TempDir()
@@ -71,8 +73,8 @@ func startSharedDev(t *testing.T) sharedDev {
 		return filepath.Join(dir, name)
 	}
 	d := sharedDev{access: map[string]string{}}
-	d.dev = startDev(t, filepath.Join(dir, "dev"), "--tls", "--regions", east+","+west, "--nodes", "1", "--shards", "2", "--partitions", "1",
-		"--job", file("job.yaml", payTotals), "--pipe", file("pipe.yaml", payPipe))
+	d.dev = startDev(t, filepath.Join(dir, "dev"), append(flags, "--tls", "--regions", east+","+west, "--nodes", "1", "--shards", "2", "--partitions", "1",
+		"--job", file("job.yaml", strings.Replace(payTotals, "MORE", sinks, 1)), "--pipe", file("pipe.yaml", payPipe))...)
 
 	tokens := filepath.Join(d.dir, "tokens.yaml")
 	before, err := os.ReadFile(tokens)
@@ -97,7 +99,7 @@ func startSharedDev(t *testing.T) sharedDev {
 		card, amount string
 		after        time.Duration
 	}{{validMark, "5", 0}, {failingMark, "1", 0}, {failingMark, "1", 0}, {validMark, `"` + invalidMark + `"`, 0}, {validMark, "7", 2 * time.Minute}} {
-		fmt.Fprintf(&records, `{"card":%q,"country":%q,"amount":%s,"ts":%d}`+"\n", r.card, resultMark, r.amount, began.Add(r.after).UnixMilli())
+		records.WriteString(cardRecord(r.card, r.amount, began.Add(r.after)) + "\n")
 	}
 	must(t, "produce", east+"/pay.cards", file("cards.jsonl", records.String()), "--data", d.dir)
 	for name := range d.access {
@@ -111,6 +113,15 @@ func startSharedDev(t *testing.T) sharedDev {
 	d.awaitSaying("pay", east, []string{invalidMark, failingMark}, "job", "show", "pay-totals")
 	d.awaitSaying("pay", east, []string{invalidMark}, "pipe", "show", "pay-amounts")
 	return d
+}
+
+// cardRecord returns a record of pay.cards. A row of the first stage fails if it has two of the failing card.
+func cardRecord(card, amount string, at time.Time) string {
+	tries := 0
+	if card == failingMark {
+		tries = 1
+	}
+	return fmt.Sprintf(`{"card":%q,"country":%q,"amount":%s,"tries":%d,"ts":%d}`, card, resultMark, amount, tries, at.UnixMilli())
 }
 
 // as runs a command with a token, at a region. It answers the question of `owner force`.
@@ -189,7 +200,7 @@ func (o onCall) run(command string) (said string) {
 // TestOnCallFollowsTheRunbookAndSeesNoData runs every command of the runbook, in its order. A region is really lost, with writes that only it has.
 func TestOnCallFollowsTheRunbookAndSeesNoData(t *testing.T) {
 	t.Parallel()
-	d := startSharedDev(t)
+	d := startSharedDev(t, "")
 	o := onCall{d, map[string]string{
 		"E": d.Regions[west].GRPC[0], "OTHER": west, "REGION": east, "JOB": "pay-totals", "NAME": "pay-totals", "TOPIC": "pay.cards", "PARTITION": "0",
 		"NODE": nodeName(west, 0), "NEW": "new", "RAFT": "nowhere", "GRPC": "nowhere", "HTTP": "nowhere", "ZONE": "b", "N": "1", "TEXT": "known",
