@@ -72,6 +72,20 @@ func TestValuesAddToTheChartsOwnRules(t *testing.T) {
 	}
 }
 
+func TestTheManualsValuesGiveAPrivateLoadBalancerWithoutACluster(t *testing.T) {
+	needHelm(t)
+	_, section, _ := strings.Cut(read(t, "../docs/operations/kubernetes.md"), "### GitOps\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	_, values, _ := strings.Cut(section, "```yaml\n")
+	values, _, _ = strings.Cut(values, "```")
+	file := filepath.Join(t.TempDir(), "values.yaml")
+	ok(t, os.WriteFile(file, []byte(values), 0o600))
+	made := helm(t, "template", "helm/watershed", "--show-only", "templates/link.yaml", "--set", someValues, "--values", file)
+	if !strings.Contains(made, `aws-load-balancer-internal: "true"`) || strings.Contains(made, "watershed/warning") {
+		t.Errorf("with the values %q:\n%s", values, made)
+	}
+}
+
 func TestOnlyANewLoadBalancerIsMadePrivate(t *testing.T) {
 	needHelm(t)
 	c := startControlPlane(t)

@@ -61,7 +61,9 @@ link:
   networks: [10.0.0.0/8] # of all your clusters. With most load balancers, calls seem to come from this cluster's own machines
   annotations: # for a private address; each cloud reads its own line
     service.beta.kubernetes.io/aws-load-balancer-scheme: internal
-    # A new one also gets service.beta.kubernetes.io/aws-load-balancer-internal: docs/operations/kubernetes.md#the-load-balancer
+    # `init` and `helm install` add the next line for a new region. With `helm template`, as in Argo CD, put it into a new region's
+    # values yourself. An existing load balancer would lose its address: docs/operations/kubernetes.md#the-load-balancer.
+    # service.beta.kubernetes.io/aws-load-balancer-internal: "true"
     service.beta.kubernetes.io/azure-load-balancer-internal: "true"
     networking.gke.io/load-balancer-type: Internal
     networking.gke.io/internal-load-balancer-allow-global-access: "true"

@@ -78,5 +78,5 @@ omit
 {{- end }}
 
 {{- define "watershed.linkWarning" -}}
-On AWS without the AWS Load Balancer Controller, the load balancer watershed-regions faces the internet. See docs/operations/kubernetes.md#the-load-balancer
+On AWS without the AWS Load Balancer Controller, the load balancer watershed-regions faces the internet. For a new region, set service.beta.kubernetes.io/aws-load-balancer-internal to "true" in link.annotations. For an existing one, see docs/operations/kubernetes.md#the-load-balancer
 {{- end }}
