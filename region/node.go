@@ -231,6 +231,7 @@ func Open(o Options) (node *Node, err error) {
 	if err := n.wire(); err != nil {
 		return nil, err
 	}
+	n.recordResidency()
 	return n, nil
 }
 
@@ -268,11 +269,6 @@ func (n *Node) checkPins() error {
 		}
 	}
 	return nil
-}
-
-// nodeIDs lists the region's nodes.
-func (n *Node) nodeIDs() []string {
-	return lists.Map(n.env.Router.Nodes(), func(x router.Node) string { return x.ID })
 }
 
 // wire connects router, coordinator and services to the replicas.

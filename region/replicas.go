@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
@@ -19,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/upkeep"
 )
@@ -119,4 +121,9 @@ func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
 		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
 		LeaderUptime: r.LeaderUptime, Wall: n.owners.wall.Settled, Logger: n.o.Logger.Named("upkeep"),
 	}
+}
+
+// nodeIDs lists the region's nodes.
+func (n *Node) nodeIDs() []string {
+	return lists.Map(n.env.Router.Nodes(), func(x router.Node) string { return x.ID })
 }

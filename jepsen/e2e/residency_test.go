@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/internal/marks"
@@ -325,6 +327,31 @@ func TestRowsThatMustStayWaitForATargetInTheirRegion(t *testing.T) {
 	restart(d.home)
 	d.says(d.abroad, "no field crosses regions", "job", "validate", file)
 	await(t, settleWithin, "the rows that have waited", func() (bool, string) { return written() != nil, "" })
+}
+
+func TestOnlyChangedRulesNeedAResponseFromTheRegion(t *testing.T) {
+	t.Parallel()
+	d := newHomeDeployment(t)
+	plain := d.home.More
+	expect := func(topics, want string) {
+		t.Helper()
+		d.home.More = plain + "residency: {topics: [" + topics + "]}\n"
+		if check := watershed(t, nil, "node", "--config", d.home.config(), "--check"); !bytes.Contains(check.stdout, []byte(want)) {
+			t.Errorf("with the topics %s the check does not say %q:\n%s", topics, want, check.stdout)
+		}
+	}
+	expect("orders", "ok      residency")
+	restart(d.home)
+	d.home.stop()
+	expect("orders, events", "note    residency")
+
+	l, err := net.Listen("tcp", d.home.GRPC)
+	noError(t, err)
+	failing := grpc.NewServer()
+	go func() { _ = failing.Serve(l) }() // it fails when it is stopped
+	defer failing.Stop()
+	expect("orders, events", "FAILED  residency")
+	expect("orders", "note    residency")
 }
 
 func TestEveryClientSaysOrIsToldWhoseRowsItReads(t *testing.T) {

@@ -196,7 +196,7 @@ var may = map[string][]string{
 		"region/shard"},
 	"cmd/watershed/internal/rollout": {"processor/job", "proto", "region/config", "region/residency"},
 	"cmd/watershed/internal/parts": {"cmd/watershed/internal/rollout", "proto/client", "processor/plan", "log/archive", "processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
-		"region/config", "region/coordinator", "region/router", "region/link", "internal/secure", "internal/objects", "internal/sinks", "region/access", "region/backup"},
+		"proto", "region/carrier", "region/config", "region/coordinator", "region/router", "region/link", "internal/secure", "internal/objects", "internal/sinks", "region/access", "region/backup"},
 
 	"cmd/watershed-iceberg":                 {"cmd/watershed-iceberg/...", "log"},
 	"cmd/watershed-iceberg/internal/commit": {"cmd/watershed-iceberg/internal/source"},

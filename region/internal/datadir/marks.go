@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,6 +25,9 @@ const (
 	// startsFile holds the folder's start counter, which reveals a stale disk.
 	startsFile = "starts"
 	startsTemp = "starts.new"
+	// residencyFile holds the residency rules with which the node was last started. Only `node --check` reads it.
+	residencyFile = "residency"
+	residencyTemp = "residency.new"
 )
 
 // WriteSeenEmpty stores which nodes were seen without data.
@@ -96,4 +100,18 @@ func ReadStarts(dir string) (number uint64, known bool, err error) {
 // WriteStarts stores the start counter.
 func WriteStarts(dir string, number uint64) error {
 	return writeWhole(dir, startsTemp, startsFile, fmt.Appendf(nil, "%d\n", number))
+}
+
+// ReadResidency returns what WriteResidency has stored. It is not known in a new folder, or in one that only older builds have used.
+func ReadResidency(dir string) (rules []byte, known bool) {
+	rules, err := os.ReadFile(filepath.Join(dir, residencyFile))
+	return rules, err == nil
+}
+
+// WriteResidency stores the encoded residency rules, unless the folder has them already.
+func WriteResidency(dir string, rules []byte) error {
+	if old, known := ReadResidency(dir); known && bytes.Equal(old, rules) {
+		return nil
+	}
+	return Wrap(dir, writeWhole(dir, residencyTemp, residencyFile, rules))
 }

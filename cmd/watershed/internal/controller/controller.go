@@ -14,13 +14,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
 
-	"github.com/watershed-db/watershed/cmd/watershed/internal/rollout"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/proto/client"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/router"
 )
@@ -50,12 +49,13 @@ type Options struct {
 
 // Controller is safe for concurrent use, except for Run.
 type Controller struct {
-	o       Options
-	cluster *kubernetes
-	nodes   *client.Client
-	conns   *router.Conns // to single nodes
-	logger  hclog.Logger
-	last    atomic.Pointer[step]
+	o        Options
+	cluster  *kubernetes
+	nodes    *client.Client
+	conns    *router.Conns     // to single nodes
+	securing []grpc.DialOption // nil for plain text
+	logger   hclog.Logger
+	last     atomic.Pointer[step]
 }
 
 // New connects to nothing yet.
@@ -64,15 +64,14 @@ func New(o Options, nodes *client.Client, logger hclog.Logger) (*Controller, err
 	if err != nil {
 		return nil, fmt.Errorf("load the pod's Kubernetes service account: %w", err)
 	}
-	dial := router.DialOptions()
+	var securing []grpc.DialOption
 	if o.Access != "" {
-		securing, err := secure.Folder(o.Access).DialOptions()
-		if err != nil {
+		if securing, err = secure.Folder(o.Access).DialOptions(); err != nil {
 			return nil, fmt.Errorf("load the TLS credentials for connecting to the nodes: %w", err)
 		}
-		dial = append(dial, securing...)
 	}
-	c := &Controller{o: o, cluster: cluster, nodes: nodes, conns: router.NewConns(dial...), logger: logger}
+	conns := router.NewConns(append(router.DialOptions(), securing...)...)
+	c := &Controller{o: o, cluster: cluster, nodes: nodes, conns: conns, securing: securing, logger: logger}
 	c.last.Store(new(waiting("the controller has just started")))
 	return c, nil
 }
@@ -112,14 +111,10 @@ func (c *Controller) Run(ctx context.Context) {
 }
 
 func (c *Controller) round(ctx context.Context) (step, error) {
-	// These two come first, since they may be slow, and the pods' states must be fresh.
-	region, silence := c.region(ctx)
-	objection := c.checkResidency(ctx, region)
-	v, err := c.cluster.look(ctx)
+	v, err := c.observe(ctx)
 	if err != nil {
 		return step{text: "reading from Kubernetes"}, err
 	}
-	v.region, v.silence, v.objection = region, silence, objection
 	if c.o.Found && v.mayBeNew() && slices.ContainsFunc(v.pods, v.outdated) {
 		file, err := c.cluster.nodeFile(ctx, c.o.ConfigMap)
 		if err != nil {
@@ -138,14 +133,29 @@ func (c *Controller) round(ctx context.Context) (step, error) {
 	case mark:
 		err = c.cluster.mark(ctx)
 	case replicate:
-		_, err = c.nodes.Replicate(ctx, region.GetName(), c.o.Replication)
+		_, err = c.nodes.Replicate(ctx, v.region.GetName(), c.o.Replication)
 	case evict:
 		err = c.cluster.evict(ctx, s.pod)
 	case remove:
 		err = c.cluster.delete(ctx, s.pod)
-	case wait, hold, settled:
+	case wait, hold, check, settled:
 	}
 	return s, err
+}
+
+// observe reads from Kubernetes twice: to learn which nodes to ask, and after that, since they may be slow and the pods' states must be fresh.
+func (c *Controller) observe(ctx context.Context) (view, error) {
+	first, err := c.cluster.look(ctx)
+	if err != nil {
+		return first, err
+	}
+	first.region, first.silence = c.region(ctx, first.pods)
+	if decide(c.o, first).action == check {
+		first.checked, first.objection = first.set.Status.UpdateRevision, c.checkResidency(ctx, lists.Filter(first.pods, first.outdated))
+	}
+	v, err := c.cluster.look(ctx)
+	v.region, v.silence, v.checked, v.objection = first.region, first.silence, first.checked, first.objection
+	return v, err
 }
 
 // allEmpty reports whether the node at each address answers that it holds no data. One that is restoring a checkpoint does not answer.
@@ -154,34 +164,4 @@ func allEmpty(ctx context.Context, conns *router.Conns, deployment string, addre
 		heard, err := carrier.AskFounder(ctx, conns, deployment, address, false)
 		return err == nil && heard.Blank
 	}), false)
-}
-
-// checkResidency returns why the nodes' file must not come into force. It asks for the jobs only if the rules are known to change, so that
-// a region in trouble can still get the change that mends it.
-func (c *Controller) checkResidency(ctx context.Context, inForce *watershedv1.Region) error {
-	if c.o.SkipCheck || inForce == nil || inForce.GetWitness() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
-	defer cancel()
-	file, err := c.cluster.nodeFile(ctx, c.o.ConfigMap)
-	if err != nil {
-		return err
-	}
-	return rollout.CheckChange(ctx, c.nodes, file, inForce)
-}
-
-// region returns the region of the node that answers.
-func (c *Controller) region(ctx context.Context) (*watershedv1.Region, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
-	defer cancel()
-	t, err := c.nodes.Topology(ctx)
-	if err != nil {
-		return nil, err
-	}
-	own, _ := lists.Find(t.GetRegions(), func(r *watershedv1.Region) bool { return r.GetName() == t.GetRegion() })
-	if own.GetPlacement().GetPlan() == 0 {
-		return nil, fmt.Errorf("the node that responded for region %s has no replica placement yet", t.GetRegion())
-	}
-	return own, nil
 }

@@ -2,20 +2,14 @@ package controller
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"os"
-	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
 
-	"github.com/watershed-db/watershed/proto/client"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
 )
 
@@ -57,37 +51,6 @@ func TestARegionIsEmptyOnlyIfEveryNodeSaysSo(t *testing.T) {
 		if allEmpty(t.Context(), conns, "shop", []string{empty, startNode(t, holds)}) {
 			t.Errorf("a node that %s counts as empty", name)
 		}
-	}
-}
-
-func TestOnlyChangedRulesNeedTheJobs(t *testing.T) {
-	const file = `{deployment: shop, region: eu, ofANewerBuild: 1, residency: {topics: [orders]},
-  targets: {files: [{name: lake, url: "s3://shop/rows", region: eu}]}}`
-	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(object{"data": object{nodeFileName: file}}) // the caller notices
-	}))
-	defer api.Close()
-	nodes, err := client.New([]string{startNode(t, nil)}, client.WithAccess(""))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nodes.Close()
-	t.Setenv("TOKEN", "text")
-	c := &Controller{cluster: &kubernetes{url: api.URL, token: "env:TOKEN", web: api.Client()}, nodes: nodes}
-
-	other := &watershedv1.Region{Name: "eu"}
-	if err := c.checkResidency(t.Context(), other); err == nil || !strings.Contains(err.Error(), "which jobs the new configuration would stop") {
-		t.Errorf("new rules pass without the jobs: %v", err)
-	}
-	same := &watershedv1.Region{Name: "eu", ResidentTopics: []string{"orders"}, TargetRegions: []*watershedv1.TargetRegion{{Target: "files:lake", Region: "eu"}}}
-	for _, inForce := range []*watershedv1.Region{same, nil, {Witness: true}} {
-		if err := c.checkResidency(t.Context(), inForce); err != nil {
-			t.Errorf("with %v in force: %v", inForce, err)
-		}
-	}
-	c.o.SkipCheck = true
-	if err := c.checkResidency(t.Context(), other); err != nil {
-		t.Errorf("the check is not skipped: %v", err)
 	}
 }
 

@@ -20,15 +20,17 @@ type view struct {
 	silence error
 	// empty says that the node of every pod has answered that it holds no data. It is asked only if mayBeNew.
 	empty bool
-	// objection is why the residency rules in the nodes' new file must not come into force.
+	// checked is the revision whose residency rules were checked in this round, if any. objection is why they must not come into force.
+	checked   string
 	objection error
 }
 
 type action int
 
 const (
-	wait action = iota
-	hold        // a wait that only an operator ends
+	wait  action = iota
+	hold         // a wait that only an operator ends
+	check        // a wait for the residency check
 	settled
 	found
 	mark
@@ -110,7 +112,7 @@ func (v view) update(o Options) step {
 	down := lists.Filter(v.pods, func(p pod) bool { return !p.ready() })
 	wanted, available := v.set.Spec.Replicas, min(len(v.pods)-len(down), v.set.Status.AvailableReplicas)
 	if len(down) == 1 && v.outdated(down[0]) && available >= wanted-1 { // the change may be what mends it
-		return v.replace(down[0])
+		return v.replace(o, down[0])
 	}
 	if available < wanted || len(down) > 0 {
 		return waiting("%d of %d pods are available%s", available, wanted, v.describe(down))
@@ -126,14 +128,18 @@ func (v view) update(o Options) step {
 	}
 	for _, p := range slices.Backward(v.pods) {
 		if v.outdated(p) {
-			return v.replace(p)
+			return v.replace(o, p)
 		}
 	}
 	return step{action: settled, text: fmt.Sprintf("ready: all %d pods are up to date", wanted)}
 }
 
-func (v view) replace(p pod) step {
-	if v.objection != nil {
+func (v view) replace(o Options, p pod) step {
+	switch {
+	case o.SkipCheck:
+	case v.checked != v.set.Status.UpdateRevision:
+		return step{action: check, text: "waiting: the residency check has yet to run"}
+	case v.objection != nil:
 		return step{action: hold, text: fmt.Sprintf("waiting: the residency check has failed, so %s is not replaced: %v. "+
 			"To roll out anyway, set controller.skipCheck", p.Metadata.Name, v.objection)}
 	}

@@ -12,7 +12,7 @@ import (
 // viewOf returns a founded region with a pod for each word. A word has old or new, and down, pending or terminating unless the pod is ready.
 func viewOf(pods string) view {
 	v := view{marked: true, region: &watershedv1.Region{Placement: &watershedv1.Placement{Plan: 1, Done: 1, Replication: 3}}}
-	v.set.Status.UpdateRevision = "new"
+	v.set.Status.UpdateRevision, v.checked = "new", "new"
 	for i, word := range strings.Fields(pods) {
 		revision, state, _ := strings.Cut(word, "-")
 		p := pod{Metadata: metadata{Name: fmt.Sprint("watershed-", i), Labels: map[string]string{revisionLabel: revision}}}
@@ -103,6 +103,8 @@ func TestNoPodIsReplacedWhileTheResidencyCheckFails(t *testing.T) {
 	play(t, map[string]scene{
 		"the first pod":    {"old old old", fails, hold, "orders would stop. To roll out anyway, set controller.skipCheck"},
 		"one that is down": {"old-down old old", fails, hold, "watershed-0 is not replaced"},
+		"another revision": {"old old old", func(_ *Options, v *view) { v.checked = "earlier" }, check, ""},
+		"skipped":          {"old old old", func(o *Options, v *view) { o.SkipCheck, v.checked = true, "" }, evict, ""},
 		"none is outdated": {"new new new", fails, settled, ""},
 	})
 }

@@ -6,44 +6,92 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"syscall"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/rollout"
 	"github.com/watershed-db/watershed/internal/lists"
 	api "github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region"
 	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 // maxAsked bounds the nodes that are asked for the jobs.
 const maxAsked = 8
 
-// tryResidency fails if a node's file would stop a job that runs. It asks the node's own region, which may not run yet.
+// tryResidency fails if a node's file would stop a job that runs, or if its rules are new and nodes that may run jobs don't list them.
+// It asks the node's own region, which may not run yet.
 func tryResidency(ctx context.Context, c config.Config, guard *access.Guard) error {
-	impact, err := askForImpact(ctx, c, guard)
+	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
+	defer conns.Close()
+	found := lists.Concurrently(c.Known(), func(n config.Node) presence { return findNode(ctx, conns, c.Deployment, n.GRPC) })
+	found = lists.Filter(found, func(p presence) bool { return !p.idle })
+	if len(found) == 0 {
+		return note{fmt.Errorf("no jobs were checked: no node of region %s is running, or the region is not bootstrapped", c.Region)}
+	}
+	impact, err := askForImpact(ctx, c, guard, found)
 	switch {
-	case err != nil:
-		return note{fmt.Errorf("can't determine which jobs the residency rules of this configuration would stop: %w", err)}
+	case err != nil && changesResidency(c):
+		return fmt.Errorf("can't determine which jobs the changed residency rules would stop: region %s may be running, but did not list its jobs: %w; "+
+			"try again when its nodes respond, or run install.sh with --skip-check", c.Region, err)
+	case err != nil: // a region in trouble must still get the change that mends it
+		return note{fmt.Errorf("no jobs were checked, because region %s did not list them, and the residency rules are not known to change: %w", c.Region, err)}
 	case impact.Stopped == nil && impact.Notes != nil:
 		return note{errors.New(strings.Join(impact.Notes, "; "))}
 	}
 	return impact.Err()
 }
 
-func askForImpact(ctx context.Context, c config.Config, guard *access.Guard) (rollout.Impact, error) {
-	// A client would try for all its time, also where nothing listens.
-	listening := lists.Concurrently(c.Known(), func(n config.Node) string {
-		conn, err := (&net.Dialer{Timeout: connectWithin}).DialContext(ctx, "tcp", n.GRPC)
-		if err != nil {
-			return ""
-		}
-		_ = conn.Close() // nothing was sent
-		return n.GRPC
-	})
-	listening = lists.Filter(listening, func(address string) bool { return address != "" })
-	if len(listening) == 0 {
-		return rollout.Impact{}, fmt.Errorf("no node of region %s is running", c.Region)
+// changesResidency reports whether a file may forbid more than the one with which its node was last started. Without a record of that,
+// the file's topics may be those of an older build. Such a build knows no region of a target.
+func changesResidency(c config.Config) bool {
+	last := region.LastResidency(c)
+	if last == nil {
+		last = &watershedv1.Region{ResidentTopics: c.Residency.Topics, ResidentExcept: c.Residency.Except}
 	}
-	nodes, err := api.New(listening[:min(len(listening), maxAsked)], api.WithAccess(""), api.WithDialOptions(guard.DialOptions(c.Region)...))
+	return rollout.MayForbidMore(c, last)
+}
+
+// presence is what was found at a node's address.
+type presence struct {
+	address string
+	idle    bool  // it is known to run no job
+	err     error // why there is no connection
+}
+
+// findNode counts a node as idle only if its machine refuses the connection, DNS says that it does not exist, or it says that it is empty.
+func findNode(ctx context.Context, conns *router.Conns, deployment, address string) presence {
+	conn, err := (&net.Dialer{Timeout: connectWithin}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		lookup, isLookup := errors.AsType[*net.DNSError](err)
+		return presence{address, errors.Is(err, syscall.ECONNREFUSED) || isLookup && lookup.IsNotFound, err}
+	}
+	_ = conn.Close() // nothing was sent
+	// AskFounder's own timeout may be too short for a first TLS handshake.
+	ctx, cancel := context.WithTimeout(ctx, connectWithin)
+	defer cancel()
+	for {
+		heard, err := carrier.AskFounder(ctx, conns, deployment, address, false)
+		if status.Code(err) != codes.DeadlineExceeded || ctx.Err() != nil {
+			return presence{address: address, idle: err == nil && heard.Blank}
+		}
+	}
+}
+
+func askForImpact(ctx context.Context, c config.Config, guard *access.Guard, found []presence) (rollout.Impact, error) {
+	// A client would try for all its time, also where nothing listens.
+	listening := lists.Filter(found, func(p presence) bool { return p.err == nil })
+	if len(listening) == 0 {
+		return rollout.Impact{}, found[0].err
+	}
+	addresses := lists.Map(listening[:min(len(listening), maxAsked)], func(p presence) string { return p.address })
+	nodes, err := api.New(addresses, api.WithAccess(""), api.WithDialOptions(guard.DialOptions(c.Region)...))
 	if err != nil {
 		return rollout.Impact{}, err
 	}

@@ -66,7 +66,7 @@ func Check(ctx context.Context, d Deployment, files ...config.Config) (impact Im
 		}
 		p, err := job.LoadEither(j.GetName(), j.GetFile())
 		if err != nil { // the API does not tell the versions that the job has pinned, and the newest may refuse its file
-			changes := slices.ContainsFunc(files, func(c config.Config) bool { return mayForbidMore(c, inForce(c)) })
+			changes := slices.ContainsFunc(files, func(c config.Config) bool { return MayForbidMore(c, inForce(c)) })
 			impact.addUnreadable(j, err, changes)
 			continue
 		}
@@ -77,20 +77,8 @@ func Check(ctx context.Context, d Deployment, files ...config.Config) (impact Im
 	return impact, nil
 }
 
-// CheckChange returns why a file must not replace the rules in force. It asks the deployment only if the file may forbid more.
-func CheckChange(ctx context.Context, d Deployment, file config.Config, inForce *watershedv1.Region) error {
-	if !mayForbidMore(file, inForce) {
-		return nil
-	}
-	impact, err := Check(ctx, d, file)
-	if err != nil {
-		return fmt.Errorf("can't determine which jobs the new configuration would stop: %w", err)
-	}
-	return impact.Err()
-}
-
-// mayForbidMore reports whether a file keeps topics in its region, by other rules than those in force.
-func mayForbidMore(file config.Config, inForce *watershedv1.Region) bool {
+// MayForbidMore reports whether a file keeps topics in its region, by other rules than those in force.
+func MayForbidMore(file config.Config, inForce *watershedv1.Region) bool {
 	var then, now watershedv1.Region
 	residency.OfConfig(&file).Report(&then)
 	residency.OfRegion(inForce).Report(&now)

@@ -54,9 +54,6 @@ func TestOnlyJobsThatWouldStopFailTheCheck(t *testing.T) {
 			t.Errorf("with the topics %v: %q, %v", topics, impact, err)
 		}
 	}
-	if err := CheckChange(t.Context(), running{}, file, nil); err == nil || !strings.Contains(err.Error(), "global would stop") {
-		t.Errorf("the change fails with %v", err)
-	}
 	file.Deployment = "rides"
 	if _, err := Check(t.Context(), running{}, file); err == nil {
 		t.Error("the jobs of another deployment are taken for an answer")
