@@ -43,7 +43,7 @@ func TestWrongSelectionsAreRefused(t *testing.T) {
 		`"town" is not part of the key`: {Key: []*watershedv1.KeyFilter{keyPart("town", crdt.Null())}},
 		"city is given more than once":  {Key: []*watershedv1.KeyFilter{city, city}},
 		"NaN is not a valid key value":  {Key: []*watershedv1.KeyFilter{nan}},
-		"beyond 64 bits":                {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
+		"more than 64 bits":             {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
 		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, MaxSeen+1)},
 	} {
 		if _, err := newSelection(minutes.Stage(), in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
