@@ -324,7 +324,7 @@ func (k *looker) eventTime() (int64, error) {
 	switch {
 	case err == nil:
 	case k.row.States[f] == decode.Unusable:
-		err = fmt.Errorf("the time field %s has the invalid value %s", k.input.Fields[f].Name, k.row.Values[f].Text())
+		err = fmt.Errorf("the time field %s holds %s", k.input.Fields[f].Name, k.row.Values[f].Text())
 	default:
 		err = &TimeError{k.input.Fields[f].Name, v.Clone(), k.input.Time.Form()}
 	}

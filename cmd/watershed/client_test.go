@@ -219,7 +219,7 @@ func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "ok.yaml", "bad.yaml", "csv.yaml", "--output", "table")
-	if code != 1 || stderr != "watershed: 3 problems in 2 of 3 files\n" || !bytes.HasPrefix(out, []byte("ok.yaml: ok\n")) || !bytes.Contains(out, []byte("\nbad.yaml:5:5: ")) ||
+	if code != 1 || stderr != "watershed: validation found 3 problems in 2 of 3 files\n" || !bytes.HasPrefix(out, []byte("ok.yaml: ok\n")) || !bytes.Contains(out, []byte("\nbad.yaml:5:5: ")) ||
 		!bytes.Contains(out, []byte("csv.yaml:4:5: the source edits is csv from a topic, which has no header line; expected columns")) {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}

@@ -193,7 +193,7 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 		return fmt.Errorf("--strict: %d of %d events are not in the rows, because they are late, invalid or have an implausible timestamp", n, stats.Events)
 	}
 	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); o.strict && i >= 0 {
-		return fmt.Errorf("--strict: stage %s has dropped rows", left[i].Stage)
+		return fmt.Errorf("--strict: %s has dropped rows", left[i].Stage)
 	}
 	if why := r.Lacks(); o.strict && why != "" {
 		return fmt.Errorf("--strict: %s", why)

@@ -29,7 +29,7 @@ func TestAConfigurationGetsItsDefaultsOrIsRefusedWithoutItsText(t *testing.T) {
 		{URL: "pulsar://me:hush@h"}:                           "the Pulsar URL must be",
 		{URL: "pulsar://h/hush"}:                              "the path of the Pulsar URL",
 		{URL: "pulsar://h", CA: "file:ca"}:                    "TLS is configured",
-		{URL: "pulsar+ssl://h", AdminURL: "http://hush:8080"}: "admin URL must be https",
+		{URL: "pulsar+ssl://h", AdminURL: "http://hush:8080"}: "the Pulsar admin URL must be https",
 	} {
 		e, err := config.addresses()
 		got := e.service + " " + e.admin + " " + e.namespace

@@ -125,14 +125,3 @@ func (a *applier) countExpired(g *Generation, c *Advance) {
 		g.Expired += n
 	}
 }
-
-// IsAdvanceOf reports whether an encoded command is an Advance of a region's sources. It reads only the first bytes.
-func IsAdvanceOf(command []byte, origin crdt.RegionID) bool {
-	if KindOf(command) != KindAdvance {
-		return false
-	}
-	r := readerOf(command[commandHead:])
-	readArrived(r)
-	readExpiry(r)
-	return crdt.AdvanceOrigin(r.Rest()) == origin
-}

@@ -159,7 +159,7 @@ func TestRowsWaitAndOthersAreNotRepeated(t *testing.T) {
 	node, keys := r.opener(), strings.Fields("a b c d e f bad g h i j k")
 	for i, status := range []int{500, 400, 401, 404, 503, 429} {
 		r.refuse("bad", status)
-		r.want(r.try(node, spec(t, ""), keys...), fmt.Sprintf("answers %d %s (try %d", status, http.StatusText(status), quietTries+i))
+		r.want(r.try(node, spec(t, ""), keys...), fmt.Sprintf("answers %d %s (attempt %d", status, http.StatusText(status), quietTries+i))
 	}
 	r.refuse("bad", 204)
 	r.want(r.try(node, spec(t, ""), keys...), "")
@@ -196,7 +196,7 @@ func TestARowThatIsRefusedForGoodBecomesADeadLetter(t *testing.T) {
 	r := receive(t)
 	node, s := r.opener(), spec(t, ", dead_letters: {topic: dead, attempts: 4}")
 	r.refuse("flaky", 500)
-	r.want(r.try(node, s, "flaky", "good"), "try 3")
+	r.want(r.try(node, s, "flaky", "good"), "attempt 3")
 	r.want(r.try(node, s, "flaky", "good"), "")
 	r.refuse("wrong", 422)
 	r.noTopic = errors.New("no such topic")

@@ -86,7 +86,7 @@ func TestErrorsStandAtTheirPlaces(t *testing.T) {
 		strings.Replace(examples["sql"], "'json'", "'jason'", 1):       {"Line 4, column", "<mark>"},
 		strings.Replace(examples["yaml"], "format", "fromat", 1):       {"Line 4, column 5:", "    <mark>fromat</mark>: json"},
 		"SELECT " + strings.Repeat("1 + ", 500) + "oops":               {"Line 1, column 2008:", "<mark>oops</mark>"},
-		" ":                                     {"There is no statement", ""},
+		" ":                                     {"contains no statement", ""},
 		strings.Repeat(" ", 1<<20) + "SELECT 1": {"the limit is 1 MiB", ""},
 	} {
 		m := newJobAPI(t).page(sqlPath, "text", text).says(want[0]).lacks("Apply")
