@@ -37,6 +37,8 @@ type Held struct {
 	// Sum is a hash of the row's values in the target's types, the same in every region. It covers neither rank nor Complete.
 	// It is 0, which equals nothing, if the row has other members than the job's.
 	Sum uint64
+	// Timestamp is that of a record, in ms, if it stands for a column, and else 0. Sum does not cover it, since a broker may replace it.
+	Timestamp int64
 	// Shard is what a later stage's row calls its shard; see Spec.ShardName.
 	Shard string
 	// Guessed says that the target can't tell this Key from another one, such as 7 from "7". The version comes once for each.
@@ -45,7 +47,8 @@ type Held struct {
 
 // Expected is what a target holds of a row that was written to it.
 type Expected struct {
-	Sum uint64 // as in Held
+	Sum       uint64 // as in Held
+	Timestamp int64  // as in Held; 0 if the column is null
 	// Kept is false if the target is right to lack the row: it has expired there, or its values are rejected.
 	Kept bool
 	// MayBeRemoved says that a topic of appends may have removed the row, although that is not likely enough to unset Kept.

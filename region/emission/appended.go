@@ -20,12 +20,8 @@ import (
 // those that have vanished since they were appended. A batch would take them for new ones. So the sink's cursor says in which windows
 // that is possible, and there a batch looks each new row up in what the topic holds.
 
-var (
-	// errTopicUnread ends a batch that can't tell whether a row is new.
-	errTopicUnread = errors.New("the sink's topic must be read back first, to tell which rows are new")
-	// errReadingTopic says why rows wait meanwhile.
-	errReadingTopic = errors.New("rows are delayed while the sink's topic is read back, so that no row is appended twice")
-)
+// errTopicUnread ends a batch that can't tell whether a row is new.
+var errTopicUnread = errors.New("the sink's topic must be read back first, to tell which rows are new")
 
 // looksUp reports whether an outlet has such a topic. With a ttl, the name of a global row comes again as another row.
 func looksUp(g *shard.OutletView) bool {
@@ -36,30 +32,17 @@ func looksUp(g *shard.OutletView) bool {
 type appended struct {
 	asked  uint64 // of the pending repair at that time
 	stage  *plan.Stage
-	topics []appendedTopic // that may be read
-	last   windowsUpTo     // that they have rows of
+	topics []indexedTopic // that may be read
+	last   windowsUpTo    // that they have rows of
 
 	// vanished has the rows that have vanished since. They may have been appended after the read, or never, so only another read tells.
 	vanished *nameSet
 }
 
-type appendedTopic struct {
-	place  int
-	index  *repair.Index
-	target emit.Target
-}
-
-func (a *appended) close() {
-	for _, t := range a.topics {
-		t.index.Close()
-		t.target.Close()
-	}
-}
-
 // dropAppended forgets what the topics hold.
 func (r *runner) dropAppended() {
 	if r.appended != nil {
-		r.appended.close()
+		closeTopics(r.appended.topics)
 		r.appended = nil
 	}
 }
@@ -94,7 +77,7 @@ func (r *runner) readTopics(ctx context.Context, g *shard.OutletView) error {
 		err = r.write(ctx, c)
 	}
 	if err != nil {
-		a.close()
+		closeTopics(a.topics)
 		return fmt.Errorf("%w: %w", errReadingTopic, err)
 	}
 	r.appended, r.batchNeedsTopics = a, false
@@ -103,30 +86,17 @@ func (r *runner) readTopics(ctx context.Context, g *shard.OutletView) error {
 }
 
 func (r *runner) readTopic(ctx context.Context, g *shard.OutletView, place int, a *appended) error {
-	scans, spec := r.e.c.Scans, r.e.readSpec(g, uint32(place))
-	target, err := scans.Open(ctx, spec)
-	if err != nil {
-		return err
-	}
-	versions := repair.NewSorter(scans.Dir, repair.ByWindow)
-	defer versions.Close()
-	err = scans.Read(ctx, spec, g.Horizon, func(e *repair.Entry) error {
+	topic, err := r.indexTopic(ctx, g, place, func(e repair.Entry) *repair.Entry {
 		if e.Kind != repair.Version {
 			return nil
 		}
 		a.last = max(a.last, endingBy(e.End))
-		return versions.Add(e)
-	}, nil)
-	var index *repair.Index
+		return &e
+	})
 	if err == nil {
-		index, err = repair.NewIndex(scans.Dir, versions)
+		a.topics = append(a.topics, topic)
 	}
-	if err != nil {
-		target.Close()
-		return err
-	}
-	a.topics = append(a.topics, appendedTopic{place, index, target})
-	return nil
+	return err
 }
 
 // writeBatch writes the rows of a batch, and reports whether it may be committed. Without an error, the topics have to be read first.
@@ -137,7 +107,15 @@ func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err 
 		}
 		w.appended, w.doubtful, w.vanishing = r.appended, max(w.cursor.Unaccounted, w.cursor.Vanished), newNameSet(0)
 	}
+	if r.mustReadUpserts(w.g) {
+		return false, nil
+	}
+	w.upserted = r.upserted
 	err = w.writeRows(snap)
+	if errors.Is(err, errUpsertsUnread) {
+		r.upserted = &upserted{batch: w.g.Outbox.Last, stage: w.g.Spec}
+		return false, nil
+	}
 	if err == nil {
 		if w.appended != nil {
 			w.appended.vanished.merge(w.vanishing)
@@ -171,8 +149,7 @@ func (w *writer) skipAppended() error {
 			}
 		}
 	}
-	all := uint64(1)<<len(w.g.Plan.Emit.SinksOf(w.g.Outbox.Outlet)) - 1
-	w.rows = slices.DeleteFunc(w.rows, func(row job.Row) bool { return row.Intact&all == all })
+	w.rows = slices.DeleteFunc(w.rows, func(row job.Row) bool { return isIntact(w.g, &row) })
 	return nil
 }
 
@@ -185,7 +162,7 @@ func (w *writer) lookUp(row *job.Row) error {
 	var has, equal uint64
 	lacks := false
 	for _, t := range a.topics {
-		held, err := t.index.Find(name)
+		held, err := t.index.Find(name, repair.Version)
 		if err != nil {
 			return err
 		}

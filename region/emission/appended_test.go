@@ -20,12 +20,13 @@ type onceTopic struct {
 
 func newOnceTopic(t *testing.T, body string) *onceTopic {
 	o := &onceTopic{deliveryBench: newDeliveryBench(t, body, onceSink)}
+	o.sinks = o
 	o.elect()
 	return o
 }
 
 func (o *onceTopic) elect() {
-	o.runner = New(Config{Replica: o.machine, Sinks: o, Others: o}).newRunner(outletID{o.id, job.KafkaKind}, "counts")
+	o.deliveryBench.elect()
 	o.runner.e.beside = func(ctx context.Context, run func(context.Context)) func() {
 		run(ctx)
 		return func() {}

@@ -69,6 +69,9 @@ func (w *writer) sendAfter(snap *shard.Snapshot, doubts bool) (err error) {
 	stage.Delivery = w.g.Delivery
 	past.Stage, past.Exact = &stage, past.Exact && !doubts
 	w.past, w.present = &past, snap
+	if w.lacksUpserts() {
+		return errUpsertsUnread
+	}
 	w.rebuilds = !w.calendar.covers(&w.g.Outbox, w.g.Outbox.PlannedRelease().Shown)
 	w.calendar.follows = calendarMark{} // until this batch has kept it
 	if err := w.send(snap); err != nil {
@@ -171,6 +174,12 @@ func (w *writer) judge(row, old *job.Row) (sends bool, err error) {
 		row.Change = w.changeOf(row, old)
 	default:
 		row.Change, err = w.guessChange(row)
+		if err == nil {
+			err = w.skipUpserted(row)
+		}
+		if isIntact(w.g, row) {
+			return false, err
+		}
 	}
 	if row.Change == rows.Corrected && w.g.Plan.Expires() {
 		row.Change = w.changeByExpiry(row, old)

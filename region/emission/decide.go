@@ -27,6 +27,7 @@ const (
 	release                   // close the outlet, so that the next claim checks the sink again
 	renewCursor               // write the cursor again
 	readTopics                // that append each row once
+	readUpserts               // in place of the view of the last batch
 	openBatch                 // propose a plan
 	sendBatch                 // write and commit the open batch
 	closeBatch                // record that the sink has it
@@ -63,6 +64,7 @@ type situation struct {
 	mustFence    bool          // see runner.mustFence
 	awaitsSharer bool          // see runner.awaitsSharer
 	mustRead     bool          // see runner.mustReadTopics
+	mustCompare  bool          // see runner.mustReadUpserts
 
 	othersSentMore bool // another region has told of rows that the outbox does not know
 	mayRetract     bool // the dirty rows have room for retractHidden
@@ -108,6 +110,8 @@ func (s *situation) decide() action {
 		return action{verb: wait, pause: handoverPause}
 	case s.mustRead && !o.Void:
 		return action{verb: readTopics}
+	case s.mustCompare && !o.Void:
+		return action{verb: readUpserts}
 	case o.Open != nil && (o.Void || s.g.Fed()): // a cancelled batch needs no rows, and sharers wait for its end
 		return action{verb: sendBatch}
 	case o.Open == nil && repair.verb != wait:

@@ -52,6 +52,7 @@ type deliveryBench struct {
 	*stagedBench
 	workers map[crdt.RegionID]func(time int64, side, k, v int) *shard.Advance
 
+	sinks     emit.Opener // the bench itself, unless its topic can be read
 	committed []job.Row
 	failsNext func() bool // is asked before and after each commit
 }
@@ -60,14 +61,14 @@ func newDeliveryBench(t *testing.T, body, sink string, lacks ...string) *deliver
 	file := fmt.Sprintf("{name: counts, retention: forever, %s, emit: {from: every-region, sinks: [{kafka: {topic: out, %s}}]}}", body, sink)
 	b := &deliveryBench{stagedBench: &stagedBench{machine: newMachinePinned(t, file, pinsWithout(lacks...)), shown: crdt.MinTime}}
 	b.workers = map[crdt.RegionID]func(int64, int, int, int) *shard.Advance{"a": newWorker(t, b.id, b.j, "a"), "b": newWorker(t, b.id, b.j, "b")}
-	b.failsNext = func() bool { return false }
+	b.sinks, b.failsNext = b, func() bool { return false }
 	b.elect()
 	return b
 }
 
 // elect gives the shard a leader that remembers nothing.
 func (b *deliveryBench) elect() {
-	b.runner = New(Config{Replica: b.machine, Sinks: b, Others: b}).newRunner(outletID{b.id, job.KafkaKind}, "counts")
+	b.runner = New(Config{Replica: b.machine, Sinks: b.sinks, Others: b}).newRunner(outletID{b.id, job.KafkaKind}, "counts")
 }
 
 func (b *deliveryBench) Open(context.Context, emit.Spec) (emit.Outlet, error) {
@@ -112,6 +113,9 @@ func (b *deliveryBench) step() bool {
 	a := r.observe(st, g).decide()
 	if a.verb == wait {
 		return false
+	}
+	if a.verb == readUpserts {
+		ctx = b.t.Context()
 	}
 	if err := r.step(ctx, st, g, a); err != nil && !errors.Is(err, errGone) {
 		b.t.Fatal(err)

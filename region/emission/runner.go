@@ -54,6 +54,7 @@ type runner struct {
 	shortcuts
 	repairing
 	appending
+	upserted *upserted // nil, or for the open batch
 	guessing
 	trouble
 	ended bool              // the region does not emit the job, and nothing of it is on its way
@@ -175,6 +176,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 		r.orders.close()
 		r.dropPass()
 		r.dropAppended()
+		r.dropUpserted()
 		r.publish(nil)
 		r.setWaitReason(nil)
 		st := e.c.Replica.State()
@@ -263,7 +265,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
-	s.mustRead = r.mustReadTopics(g)
+	s.mustRead, s.mustCompare = r.mustReadTopics(g), r.mustReadUpserts(g)
 	s.ahead, s.behind = r.lookAhead(st, g, now)
 	if paced, ok := r.outlet.Sink().(emit.MinInterval); ok {
 		s.minInterval = paced.MinInterval()
@@ -305,6 +307,7 @@ func (r *runner) end(ctx context.Context, g *shard.OutletView) bool {
 	r.ended = true
 	r.dropPass()
 	r.dropAppended()
+	r.dropUpserted()
 	r.outlet.Close()
 	return true
 }
@@ -381,6 +384,8 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView,
 		return r.probe(ctx, st, g)
 	case readTopics:
 		return r.readTopics(ctx, g)
+	case readUpserts:
+		return r.readUpserts(ctx, g)
 	case openBatch:
 		return r.openBatch(ctx, g, a.plan)
 	case sendBatch:

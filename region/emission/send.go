@@ -263,6 +263,7 @@ type writer struct {
 	doubtful  windowsUpTo
 	appended  *appended
 	vanishing *nameSet
+	upserted  *upserted // nil, or what stands in for a past that is not exact
 	*rowBuffer
 	sent       int
 	lastWindow int // rows of the last window of the plan that has any

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -40,9 +39,8 @@ type Node struct {
 	mu      sync.Mutex
 	binary  string
 	process *child.Process // the last one
-	starts  []time.Time
-	logFrom int64 // where that one's output begins
-	ended   bool  // by Kill or Stop
+	logFrom int64          // where that one's output begins
+	ended   bool           // by Kill or Stop
 }
 
 // AddNode adds a node that does not run yet.
@@ -148,15 +146,7 @@ func (n *Node) Start() error {
 		return fmt.Errorf("start %s: %w", n.ID, err)
 	}
 	n.process, n.ended = p, false
-	n.starts = append(n.starts, time.Now())
 	return nil
-}
-
-// Starts returns when the node's processes were started.
-func (n *Node) Starts() []time.Time {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.Clone(n.starts)
 }
 
 // Process returns the node's last process, which may have ended, or nil before its first start.

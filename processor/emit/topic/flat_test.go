@@ -94,6 +94,20 @@ func TestAColumnCanBeTheTimestampOfItsRecord(t *testing.T) {
 		t.Errorf("%q, want %s", got, want)
 	}
 	emittest.Compare(t, k, s, emittest.Verdicts{Equal: 1}, row)
+
+	target, err := k.Read(t.Context(), s)
+	succeeds(t, err)
+	defer target.Close()
+	var held int64
+	succeeds(t, target.Scan(t.Context(), crdt.MinTime, func(h *emit.Held) error {
+		held = h.Timestamp
+		return nil
+	}))
+	expected, err := target.Expect(t.Context(), []job.Row{row})
+	succeeds(t, err)
+	if held != row.End || expected[0].Timestamp != row.End {
+		t.Errorf("the timestamp is read back as %d and expected as %d, want %d", held, expected[0].Timestamp, row.End)
+	}
 }
 
 func TestARepairOfUpsertsGoesByTheLastRecordOfEachKey(t *testing.T) {

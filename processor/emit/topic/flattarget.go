@@ -144,6 +144,9 @@ func (t *flatTarget) read(ctx context.Context, r *log.Record, h *emit.Held) (boo
 	}
 	value, err := t.sumOf(ctx, &t.rows.value, r.Value)
 	h.Sum = combined(key, value)
+	if t.rows.sink.Flat.Timestamp != nil {
+		h.Timestamp = r.Timestamp
+	}
 	return err == nil, err
 }
 
@@ -227,7 +230,7 @@ func (t *flatTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected,
 			newest, known := t.newest.of(body)
 			removed, mayBeRemoved := t.removed.judge(t.spec.Stage, &rows[i])
 			expected[i] = emit.Expected{Sum: combined(stored.Sum(body), stored.Sum(value)), Kept: (!known || rows[i].End > newest) && !removed,
-				MayBeRemoved: mayBeRemoved}
+				MayBeRemoved: mayBeRemoved, Timestamp: t.rows.value.Timestamp(&rows[i])}
 		}
 	}
 	return expected, nil

@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// Index finds the versions of a target by name. They lie on disk, and memory holds one name for each block of them. It must be closed.
+// Index finds the versions and retractions of a target by name. They lie on disk, and memory holds one name for each block of them. It must be closed.
 type Index struct {
 	spool  Spool
 	blocks []indexBlock
@@ -19,7 +19,7 @@ type indexBlock struct {
 	run   Run
 }
 
-// NewIndex drains a Sorter that has only versions, in the order ByWindow.
+// NewIndex drains a Sorter that has no sweeps, in the order ByWindow.
 func NewIndex(dir string, versions *Sorter) (*Index, error) {
 	x := &Index{spool: Spool{Dir: dir}, cached: -1}
 	var first *Entry
@@ -48,9 +48,9 @@ func NewIndex(dir string, versions *Sorter) (*Index, error) {
 	return x, nil
 }
 
-// Find returns the version of a name, or nil. It is valid until the next call.
-func (x *Index) Find(n Name) (*Entry, error) {
-	want := &Entry{Name: n, Kind: Version}
+// Find returns the entry of a name and a kind, or nil. It is valid until the next call.
+func (x *Index) Find(n Name, kind Kind) (*Entry, error) {
+	want := &Entry{Name: n, Kind: kind}
 	i, isFirst := slices.BinarySearchFunc(x.blocks, want, func(b indexBlock, e *Entry) int { return ByWindow(&b.first, e) })
 	switch {
 	case isFirst:

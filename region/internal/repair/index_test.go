@@ -21,7 +21,7 @@ func TestAnIndexFindsExactlyItsNamesInAnyOrder(t *testing.T) {
 	}
 	defer index.Close()
 	for i := range count {
-		found, err := index.Find(name(i))
+		found, err := index.Find(name(i), Version)
 		if err != nil || (found != nil) != (i%2 == 1) || (found != nil && found.Sum != uint64(i)) {
 			t.Fatalf("of name %d it finds %+v, %v", i, found, err)
 		}

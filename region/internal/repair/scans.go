@@ -201,7 +201,7 @@ func (r *reader) passVersion(h *emit.Held) {
 	if h.End <= r.after {
 		return
 	}
-	e := Entry{Kind: Version, Name: Name{h.Start, h.End, h.Key}, Epoch: h.Epoch, Revision: h.Revision, Sum: h.Sum}
+	e := Entry{Kind: Version, Name: Name{h.Start, h.End, h.Key}, Epoch: h.Epoch, Revision: h.Revision, Sum: h.Sum, Timestamp: h.Timestamp}
 	if h.Hidden {
 		e.Kind = Retraction
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
@@ -68,23 +67,10 @@ func (j *job) compareQuery(ctx context.Context, in *cluster.Region, want []row) 
 	return compare(got, want)
 }
 
-// nodeStarts returns when the nodes of each region were started, in the journal's time.
-func (j *job) nodeStarts() map[string][]time.Duration {
-	starts := map[string][]time.Duration{}
-	for _, region := range j.stage.Cluster.Regions {
-		for _, node := range region.Nodes {
-			for _, at := range node.Starts() {
-				starts[region.Name] = append(starts[region.Name], j.stage.Journal.Now()-time.Since(at))
-			}
-		}
-	}
-	return starts
-}
-
 // readSinks returns what the topics of some regions hold now.
 func (j *job) readSinks(ctx context.Context, regions []string) (sinks, error) {
 	s := sinks{spec: j.spec, topics: map[string][]record{}, corrections: map[string][]record{}, faults: j.stage.Journal.Faults(),
-		starts: j.nodeStarts(), waits: !j.partial && !j.workload.partialByDefault}
+		waits: !j.partial && !j.workload.partialByDefault}
 	topics := j.sinkTopics()
 	for _, region := range regions {
 		if err := topics[region].CatchUp(ctx); err != nil {

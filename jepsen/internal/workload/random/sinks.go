@@ -82,8 +82,7 @@ type sinks struct {
 	topics      map[string][]record // by region, in the order of arrival
 	corrections map[string][]record // that were rejected, in the same way
 	faults      []journal.Fault
-	starts      map[string][]time.Duration // of nodes, by region
-	waits       bool                       // for a lost region
+	waits       bool // for a lost region
 }
 
 func (s sinks) records() (n int) {
@@ -150,7 +149,7 @@ func (s sinks) breach(before, r record) string {
 		return "a version comes after a higher one"
 	case order == 0 && unchanged && !s.forgotBy(r):
 		return "a version is there twice"
-	case s.form == upserts && unchanged && !s.forgotBy(r) && !s.removedBy(r) && !corrects(before, r) && !s.restarted(before, r):
+	case s.form == upserts && unchanged && !s.forgotBy(r) && !s.removedBy(r) && !corrects(before, r):
 		return "a row whose columns have not changed is sent again"
 	}
 	return ""
@@ -160,12 +159,6 @@ func (s sinks) breach(before, r record) string {
 // until it has read the topic back, and sends the rows that change meanwhile.
 func corrects(before, r record) bool {
 	return before.version.Rank.Revision/versions.CorrectionStep < r.version.Rank.Revision/versions.CorrectionStep
-}
-
-// restarted reports whether a node of their region was started between two records. It has lost the state that the rows which were
-// waiting are compared with. delivery.md lists this exception.
-func (s sinks) restarted(before, r record) bool {
-	return slices.ContainsFunc(s.starts[r.Region], func(at time.Duration) bool { return before.Arrived < at && at < r.Arrived })
 }
 
 // forgotBy reports whether a record's region had gone back to an earlier state when it arrived.
