@@ -51,6 +51,7 @@ const (
 	Layouts     = 17 // a sink keeps the layout that its target already has
 	Delivery    = 17 // a row goes to later stages at once, and to sinks as soon as it is final
 	Completion  = 17 // a half-applied file completes or rolls back by itself
+	FixedEpoch  = 17 // the epoch of rows that every region writes to its own topics does not follow the owners
 	Succession  = 17 // a deposed owner adds no entry to the registry after one of its successor's
 )
 

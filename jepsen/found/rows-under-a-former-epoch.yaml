@@ -1,4 +1,4 @@
-# A restarted region sent its rows before it had heard of the takeover: an exception in delivery.md.
+# A restarted region sent its rows before it had heard of the takeover, so the other region's older versions outranked them.
 seed: 657
 topology: 2x1w
 latency: 0s
@@ -10,4 +10,4 @@ length: 10s
 steps:
   - {at: 2s, fault: takeover, on: [owner], for: 1s}
   - {at: 4.2s, fault: repair, on: [owner], beside: true}
-  - {at: 6s, fault: takeover, on: [owner], for: 3.5s}
+  - {at: 6s, fault: takeover, on: [owner], for: 3.3s}

@@ -29,6 +29,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"expression", 1, 1},
 	{"expression", 2, 2},
 	{plan.FieldsPin, 1, format.Imports},
+	{plan.FixedEpochPin, 1, format.FixedEpoch},
 	{"fold", 1, 5},
 	{"fold", 2, 7},
 	{"format.avro", 1, 5},

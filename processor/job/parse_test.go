@@ -89,7 +89,7 @@ func TestTheSampleJobParsesToItsSettings(t *testing.T) {
 	if s := j.Schema(); s.Spans || !reflect.DeepEqual(s.Ops, ops) || j.Aggregates[0].Arg != nil || j.Aggregates[2].Input != 1 {
 		t.Errorf("%+v", s)
 	}
-	if got := fmt.Sprint(j.Builtins()); got != "[{aggregate.count() 1} {aggregate.distinct 1} {aggregate.sum 1} {delivery 1} {expression 2} "+
+	if got := fmt.Sprint(j.Builtins()); got != "[{aggregate.count() 1} {aggregate.distinct 1} {aggregate.sum 1} {delivery 1} {expression 2} {fixed_epoch 1} "+
 		"{format.json 1} {function.geohash 1} {function.max 1} {time 2}]" {
 		t.Error(got)
 	}

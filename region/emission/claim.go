@@ -20,7 +20,7 @@ const lostBatches = "the sink has lost rows that it had committed, and they are 
 
 // claim fences all other writers, and finds out what the sinks have.
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView) error {
-	if err := r.fence(ctx, g, st.Epoch()); err != nil {
+	if err := r.fence(ctx, g, r.epoch(st, g)); err != nil {
 		if newer := new(emit.EpochError); errors.As(err, &newer) {
 			return r.raise(ctx, st, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
 		}
@@ -54,7 +54,8 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.OutletVie
 		return err
 	}
 	last := lastEpoch(found)
-	if last < uint64(st.Epoch()) {
+	r.foundEpoch.Store(max(r.foundEpoch.Load(), last))
+	if last < uint64(r.epoch(st, g)) {
 		r.retracted = &sinkContents{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
 	}
 	switch {

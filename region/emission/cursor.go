@@ -260,7 +260,7 @@ func resumePoint(st *shard.State, g *shard.OutletView, found []string) (c cursor
 		return c, false, err
 	}
 	o, mine := g.Outbox, st.Ownership().Incarnation
-	next := cursor{Epoch: uint64(st.Epoch()), Member: mine, N: o.Last, Index: st.Index}
+	next := cursor{Epoch: uint64(rowEpoch(st, g, lastEpoch(found))), Member: mine, N: o.Last, Index: st.Index}
 	if o.Open != nil {
 		next.N--
 	}

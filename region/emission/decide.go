@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
@@ -50,9 +51,10 @@ type action struct {
 // situation is all that a runner's next step depends on, in a region that emits. Its methods are pure.
 type situation struct {
 	*memory
-	st  *shard.State
-	g   *shard.OutletView // as the outlet sees it
-	now time.Time
+	st    *shard.State
+	g     *shard.OutletView // as the outlet sees it
+	now   time.Time
+	epoch election.Epoch // see rowEpoch
 
 	ahead  int64         // the window end up to which the outlet may go ahead of the watermark
 	behind time.Duration // how much longer a backlog keeps it from that
@@ -98,9 +100,9 @@ func (s *situation) decide() action {
 		return repair
 	case !s.open:
 		return action{verb: claim}
-	case o.PendingRepair.Unsure || s.lostRows || (s.stale(s.st, s.g) && !s.written(s.g)):
+	case o.PendingRepair.Unsure || s.lostRows || (s.stale(s.epoch, s.g) && !s.written(s.g)):
 		return action{verb: release}
-	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.g) && !s.written(s.g): // it looks only below the cursors
+	case s.othersSentMore && s.mayRetract && !s.stale(s.epoch, s.g) && !s.written(s.g): // it looks only below the cursors
 		return action{verb: retractHidden}
 	case s.cursorExpiring():
 		return action{verb: renewCursor}

@@ -73,7 +73,7 @@ func newMachine(t *testing.T) *machine {
 }
 
 // withoutDelivery are the pins that a job lacks if its rows wait for their slices.
-var withoutDelivery = []string{plan.DeliveryPin, plan.SourceOrderPin}
+var withoutDelivery = []string{plan.DeliveryPin, plan.SourceOrderPin, plan.FixedEpochPin}
 
 func pinsWithout(names ...string) []job.Pinned {
 	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return slices.Contains(names, p.Name) })

@@ -49,8 +49,8 @@ func (r *runner) fence(ctx context.Context, g *shard.OutletView, epoch election.
 }
 
 // stale reports whether the epoch or the job's file has changed since it was opened.
-func (m *memory) stale(st *shard.State, g *shard.OutletView) bool {
-	return m.spec.Epoch != uint64(st.Epoch()) || m.cursor.Epoch != m.spec.Epoch || m.spec.Stage != g.Spec
+func (m *memory) stale(epoch election.Epoch, g *shard.OutletView) bool {
+	return m.spec.Epoch != uint64(epoch) || m.cursor.Epoch != m.spec.Epoch || m.spec.Stage != g.Spec
 }
 
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.

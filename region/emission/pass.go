@@ -114,7 +114,7 @@ func (a *attempts) why() string {
 // notePass drops a pass that is out of date, and notes a page that the sink has.
 func (r *runner) notePass(st *shard.State, g *shard.OutletView) {
 	pending := &g.Outbox.PendingRepair
-	if p := r.pass; p != nil && (p.g.Outbox.PendingRepair.Asked != pending.Asked || p.epoch != uint64(st.Epoch()) || p.g.Spec != g.Spec) {
+	if p := r.pass; p != nil && (p.g.Outbox.PendingRepair.Asked != pending.Asked || p.epoch != uint64(r.epoch(st, g)) || p.g.Spec != g.Spec) {
 		r.dropPass()
 	}
 	if r.attempts.asked != pending.Asked {

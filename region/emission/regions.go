@@ -26,6 +26,24 @@ func writesOwnTopics(st *shard.State, g *shard.OutletView) bool {
 	return st.Format >= format.Chains && g.Plan.Emit.EveryRegion && slices.ContainsFunc(g.Plan.Emit.Sinks, isTopic)
 }
 
+// rowEpoch returns the epoch that an outlet sends rows under, given the highest one in its sink's cursors. Regions hear of a new owner at
+// different times, so under the owner's epoch one region's older version could outrank another's last one. Hence a fixed epoch, unless
+// the sink has passed it: a region that was restored may not know that an owner has emitted the job.
+func rowEpoch(st *shard.State, g *shard.OutletView, found uint64) election.Epoch {
+	if !registry.HasFixedEpoch(g.Pinned) {
+		return st.Epoch()
+	}
+	if fixed := st.FixedEpoch(); writesOwnTopics(st, g) && found <= uint64(fixed) {
+		return fixed
+	}
+	return st.Epoch()
+}
+
+// epoch is rowEpoch for the cursors that the runner has found.
+func (r *runner) epoch(st *shard.State, g *shard.OutletView) election.Epoch {
+	return rowEpoch(st, g, r.foundEpoch.Load())
+}
+
 // homes is emit.Spec.Homes. A region that leaves is no home, since no job reads its topics any more. Founders come first and by name,
 // because a restore changes a region's member number.
 func (e *Emission) homes() emit.Homes {

@@ -59,7 +59,7 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	}
 	c.UpTo = max(c.UpTo, sent)
 
-	sameEpoch := e.last != nil && e.last.Epoch == uint64(st.Epoch())
+	sameEpoch := e.last != nil && e.last.Epoch == uint64(rowEpoch(st, g, e.last.Epoch))
 	if sameEpoch {
 		c.Count = e.last.Count
 	}

@@ -40,6 +40,7 @@ type runner struct {
 	// Other goroutines use these too.
 	steps        stall.Steps            // within the open batch
 	fencedUnder  atomic.Uint64          // the epoch under which it last fenced the outlet
+	foundEpoch   atomic.Uint64          // the highest one in the cursors that it has read
 	lastTick     atomic.Uint64          // see tick
 	finishing    atomic.Bool            // it is closing the batch of an ownership that has ended
 	sharesTarget atomic.Bool            // another region has a cursor there
@@ -260,7 +261,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 	r.publish(g)
 	now := r.e.now()
 	s := &situation{
-		memory: &r.memory, st: st, g: g, now: now,
+		memory: &r.memory, st: st, g: g, now: now, epoch: r.epoch(st, g),
 		open: r.outlet.IsOpen(), renewEvery: r.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsSharer: r.awaitsSharer(st, g),
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),

@@ -15,7 +15,7 @@ import (
 // mustFence reports whether the outlet has to be opened under the region's epoch, also if it has nothing to send. A sink fences each
 // generation's writers apart, and an earlier writer of this one could else commit rows after a sharer has corrected them.
 func (r *runner) mustFence(st *shard.State, g *shard.OutletView) bool {
-	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(st.Epoch()) {
+	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(r.epoch(st, g)) {
 		return false
 	}
 	return slices.ContainsFunc(st.Sharers(g), func(sharer *shard.OutletView) bool {
@@ -26,7 +26,7 @@ func (r *runner) mustFence(st *shard.State, g *shard.OutletView) bool {
 // fenceOnly ends the outlet's earlier writers, and leaves it closed.
 func (r *runner) fenceOnly(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	defer r.outlet.Close()
-	if err := r.fence(ctx, g, st.Epoch()); !fences(err) {
+	if err := r.fence(ctx, g, r.epoch(st, g)); !fences(err) {
 		return err
 	}
 	return nil

@@ -65,7 +65,7 @@ type survey struct {
 
 // newSurvey begins to note what batches send. The survey must be closed.
 func (r *runner) newSurvey(st *shard.State, g *shard.OutletView, without []crdt.RegionID) *survey {
-	s := &survey{r: r, g: g, epoch: uint64(st.Epoch()), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
+	s := &survey{r: r, g: g, epoch: uint64(r.epoch(st, g)), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
 	s.differences.Dir = r.e.c.Scans.Dir
 	others := r.otherRegions(st)
 	if g.Plan.Emit.EveryRegion {

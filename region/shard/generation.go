@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -41,6 +42,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 	}
 	a.fitOutlets(g)
 	a.enterGeneration(g)
+	a.followOwners(j.Name)
 	a.followTimelines()
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
@@ -85,6 +87,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		a.tick(g)
 	}
 	a.fitOutlets(g)
+	a.followOwners(j.Name)
 	a.followTimelines()
 	for box := range a.outboxes(g) {
 		if box.Feeds == 0 && (box.Emits && !emitted[box.Outlet] || triggered || !box.Delivery.KeepsOutbox(before.DeliveryOf(box.Outlet))) {
@@ -94,6 +97,20 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	}
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
+}
+
+// followOwners takes the fixed epoch from all generations of a job once any of them sends under the epochs of owners. They may share a
+// topic, in which a row under the fixed epoch could not correct those.
+func (a *applier) followOwners(name string) {
+	all := lists.Filter(a.st.Generations(), func(g *Generation) bool { return g.Plan.Name == name })
+	if lists.All(all, func(g *Generation) bool { return g.Plan.SendsBeside() && registry.HasFixedEpoch(g.Pinned) }) {
+		return
+	}
+	for _, g := range all {
+		if registry.HasFixedEpoch(g.Pinned) {
+			a.edit(g.ID).Pinned = registry.WithoutFixedEpoch(g.Pinned)
+		}
+	}
 }
 
 func (a *applier) dropGeneration(c *DropGeneration) {

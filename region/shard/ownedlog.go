@@ -2,6 +2,7 @@ package shard
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
@@ -23,6 +24,9 @@ func (s *State) Owns() bool { return !s.restored && !s.removed && s.own.Record.O
 // Epoch returns the highest epoch that the region has promised; where it Owns the shard, its own.
 func (s *State) Epoch() election.Epoch { return s.own.Record.Promised }
 
+// FixedEpoch returns the epoch of the rows of jobs with plan.FixedEpochPin. Flips and takeovers don't change it.
+func (s *State) FixedEpoch() election.Epoch { return ownedlog.FirstEpoch(s.Epoch()) }
+
 // EpochConfirmed reports whether a quorum holds the first entry of this region's epoch as owner, so that every later owner will know
 // of it.
 func (s *State) EpochConfirmed() bool {
@@ -43,6 +47,11 @@ func (s *State) Owner() (crdt.RegionID, election.Epoch) {
 		}
 	}
 	return "", e
+}
+
+// hasFixedEpochs reports whether any job has plan.FixedEpochPin.
+func (s *State) hasFixedEpochs() bool {
+	return slices.ContainsFunc(s.ids, func(id crdt.GenerationID) bool { return registry.HasFixedEpoch(s.generations[id].Pinned) })
 }
 
 // founding returns what the shard's ownership begins with.
@@ -74,7 +83,8 @@ func readOwnership(cfg *Config, record []byte, known bool, index uint64) (o owne
 
 // ownedLog lets change apply a command to the region's part of the owned log.
 func (a *applier) ownedLog(change func(s *ownedlog.Step)) {
-	s := a.st.own.Step(a, ownedlog.Home{Region: a.cfg.Self, Witness: a.cfg.Witness, Removed: a.st.removed, Alone: len(a.st.Members(a.cfg)) <= 1,
+	alone := len(a.st.Members(a.cfg)) <= 1 && !a.st.hasFixedEpochs()
+	s := a.st.own.Step(a, ownedlog.Home{Region: a.cfg.Self, Witness: a.cfg.Witness, Removed: a.st.removed, Alone: alone,
 		Tables: a.st.tables.Told.At() != [16]byte{}, Format: a.st.Format})
 	change(s)
 	a.res.Copy, a.res.Entries, a.change.Whole = s.Copy, s.Answers, a.change.Whole || s.Whole

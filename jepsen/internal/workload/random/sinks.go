@@ -240,25 +240,11 @@ func (s sinks) judgeFailovers(present []string, want []row) error {
 	}
 	for i, f := range s.faults {
 		from, to := present[i%len(present)], present[(i+1)%len(present)]
-		before := withoutLaterEpochs(until(s.topics[from], f.End), s.topics[to])
-		if err := s.compareHighest(slices.Concat(before, s.topics[to]), want); err != nil {
+		if err := s.compareHighest(slices.Concat(until(s.topics[from], f.End), s.topics[to]), want); err != nil {
 			return fmt.Errorf("for a consumer that fails over from %s to %s at %.1f s, %w", from, to, f.End.Seconds(), err)
 		}
 	}
 	return nil
-}
-
-// withoutLaterEpochs leaves out the versions that another region's topic can't outrank, because that region has sent the row for the last
-// time before it heard of a takeover. delivery.md lists this exception.
-func withoutLaterEpochs(read, other []record) []record {
-	last := map[versions.ID]uint64{}
-	for _, r := range other {
-		last[r.version.ID] = r.version.Rank.Epoch
-	}
-	return lists.Filter(read, func(r record) bool {
-		epoch, sent := last[r.version.ID]
-		return !sent || r.version.Rank.Epoch <= epoch
-	})
 }
 
 func until(topic []record, at time.Duration) []record {

@@ -27,7 +27,7 @@ type Home struct {
 	Region  crdt.RegionID
 	Witness bool   // also before the log's members say so
 	Removed bool   // the shard was told that the region is removed
-	Alone   bool   // no other region holds data
+	Alone   bool   // no other region holds data, and no job relies on FirstEpoch, which every restore of all regions must raise
 	Tables  bool   // the shard was ever told of a table
 	Format  uint32 // in force
 }
@@ -218,6 +218,12 @@ func (s *Step) Rejoin(c *Rejoin) {
 // own checkpoints and in sinks, and a deployment may start from the same savepoint twice. So counters are derived from the
 // member number, which only rises.
 const lostEpochs = 1 << 20
+
+// FirstEpoch returns an epoch that is no higher than any owner's since all regions were last lost, and above all from before, given
+// one of those. Flips and takeovers don't change it, unless they use up lostEpochs.
+func FirstEpoch(e election.Epoch) election.Epoch {
+	return min(e, election.EpochOf(max(e.Counter()/lostEpochs*lostEpochs, 1), 1))
+}
 
 // soleMemberRecord returns the record of the only member there is, which owns the shard with an epoch above all that was there, and a counter no
 // lower than from.

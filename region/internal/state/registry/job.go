@@ -62,6 +62,16 @@ func Updated(live, file []job.Pinned) []job.Pinned {
 	return pins
 }
 
+func isFixedEpoch(p job.Pinned) bool { return p.Name == plan.FixedEpochPin }
+
+// HasFixedEpoch reports whether some pins have plan.FixedEpochPin.
+func HasFixedEpoch(pins []job.Pinned) bool { return slices.ContainsFunc(pins, isFixedEpoch) }
+
+// WithoutFixedEpoch returns a copy of some pins that lacks it.
+func WithoutFixedEpoch(pins []job.Pinned) []job.Pinned {
+	return slices.DeleteFunc(slices.Clone(pins), isFixedEpoch)
+}
+
 // FormatOf returns the first format whose builds all have the versions.
 func FormatOf(pins []job.Pinned) uint32 {
 	format := uint32(1)
@@ -140,6 +150,9 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 		return live, NoChange{}
 	}
 	e.Op, e.Name, e.Generation, e.Pinned = JobUpdated, live.Name, live.Generation, Updated(live.Pinned, c.Pinned)
+	if !HasFixedEpoch(c.Pinned) {
+		e.Pinned = WithoutFixedEpoch(e.Pinned)
+	}
 	e.Tag = live.Tag
 	return e, nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // A build that has not got the built-ins that a job pins does not read the job's entry.
@@ -52,5 +53,19 @@ func TestAnEntryOfALaterFormatSaysWhich(t *testing.T) {
 	b[3]-- // a format in which a later build has that pin
 	if _, err := DecodeEntry(b); err == nil {
 		t.Error("an entry with a pin that this build lacks is read")
+	}
+}
+
+func TestAJobLosesItsFixedEpochForGoodWithAFileThatLacksIt(t *testing.T) {
+	fixed := []job.Pinned{{Name: plan.FixedEpochPin, Version: 1}}
+	r := New()
+	for i, c := range []struct {
+		pins []job.Pinned
+		want bool
+	}{{fixed, true}, {fixed, true}, {nil, false}, {fixed, false}} {
+		r = enterAll(t, r, &JobApply{Epoch: 1, Name: "j", File: []byte{byte(i)}, Pinned: c.pins})
+		if e, _ := r.Job("j"); HasFixedEpoch(e.Pinned) != c.want {
+			t.Errorf("after file %d the job pins %v", i, e.Pinned)
+		}
 	}
 }
