@@ -113,7 +113,7 @@ func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err 
 	w.upserted = r.upserted
 	err = w.writeRows(snap)
 	if errors.Is(err, errUpsertsUnread) {
-		r.upserted = &upserted{batch: w.g.Outbox.Last, stage: w.g.Spec}
+		r.askForUpserts(w.g)
 		return false, nil
 	}
 	if err == nil {

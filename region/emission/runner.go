@@ -56,6 +56,7 @@ type runner struct {
 	repairing
 	appending
 	upserted *upserted // nil, or for the open batch
+	viewless uint64    // the last batch that has lacked the view of the one before, or 0
 	guessing
 	trouble
 	ended bool              // the region does not emit the job, and nothing of it is on its way

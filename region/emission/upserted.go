@@ -31,6 +31,14 @@ type upserted struct {
 
 func skipsUnchanged(sink job.Sink) bool { return sinks.TraitsOf(sink).SkipsUnchanged }
 
+// askForUpserts makes the open batch wait for the topics to be read, unless the batch before has lacked its view too. The views then
+// don't fit into memory, and a read for each batch would slow down a sink that is already behind.
+func (r *runner) askForUpserts(g *shard.OutletView) {
+	batch := g.Outbox.Last
+	r.upserted = &upserted{batch: batch, stage: g.Spec, read: r.viewless != 0 && r.viewless+1 == batch}
+	r.viewless = batch
+}
+
 // dropUpserted forgets what the topics hold.
 func (r *runner) dropUpserted() {
 	if r.upserted != nil {

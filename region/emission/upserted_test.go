@@ -81,6 +81,20 @@ func TestAnUpsertSinkGetsNoUnchangedRowAfterARestart(t *testing.T) {
 	u.want("when only the column in the record's timestamp has changed", "5")
 }
 
+func TestAnUpsertTopicIsNotReadForEachBatchWhileViewsKeepGettingLost(t *testing.T) {
+	u := newUpsertTopic(t, greatest+`, window: {global: true, every: change}`, upsertSink)
+	u.put("a", 100, 0, 7, 5)
+	u.want("at first", "5")
+	for _, next := range []int{6, 7, 8} {
+		u.put("a", 100, 0, 7, next)
+		u.forget()
+		u.want("without a view", fmt.Sprint(next))
+	}
+	if u.reads != 1 {
+		t.Errorf("the topic is read %d times, want once", u.reads)
+	}
+}
+
 func TestAPartialUpsertIsCompletedAfterARestart(t *testing.T) {
 	u := newUpsertTopic(t, greatest+", window: {tumbling: 100ms}", upsertSink+", early: true")
 	u.put("a", 10, 0, 7, 5)
