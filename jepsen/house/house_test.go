@@ -230,7 +230,7 @@ var may = map[string][]string{
 	"processor/record":      {"crdt", "crdt/wire", "keyspace"},
 	"processor/plan":        {"processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
-	"processor/sql/bind":    {"processor/sql", "processor/sql/meaning", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/bind":    {"processor/job", "processor/sql", "processor/sql/meaning", "processor/sql/scalar", "internal/strict"},
 	"processor/sql/meaning": {"processor/sql", "internal/strict"},
 
 	"processor/sourcemap": {"internal/strict"},

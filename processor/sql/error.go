@@ -1,10 +1,6 @@
 package sql
 
-import (
-	"fmt"
-
-	"github.com/watershed-db/watershed/internal/strict"
-)
+import "fmt"
 
 // Pos is a place in a text. All its numbers count from 1, and in characters.
 type Pos struct{ Line, Column, Character int }
@@ -60,10 +56,4 @@ func (e *Error) Message() string {
 		s += "; expected " + e.Expected
 	}
 	return s
-}
-
-// Undeclared returns the error for a relation that a query reads and the job file does not declare. known lists the declared ones.
-func Undeclared(name Name, known []string) *Error {
-	return Errorf(name, UnknownTable, "CREATE SOURCE "+name.Written+" (...) WITH (format = 'json') in this file",
-		"relation %q does not exist%s", name.Text, strict.DidYouMean(name.Text, known))
 }

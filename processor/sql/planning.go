@@ -32,6 +32,9 @@ func MayLack(typ string, side int) bool {
 	return typ == "full" || (typ == "right" && side == 0) || (typ == "left" && side == 1)
 }
 
+// Mirrored has the operator of each comparison whose operands change places.
+var Mirrored = map[string]string{"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
+
 // HasOver reports whether an expression is a call with OVER.
 func HasOver(e Expr) bool {
 	call, ok := e.(*Call)

@@ -151,7 +151,7 @@ func (s *stage) computeBounds() {
 		switch {
 		case sql.HasOver(e):
 			return e
-		case isAggregate(e):
+		case scalar.Aggregates(e):
 			return sql.Rewrite(e, computed)
 		}
 		return nil

@@ -85,7 +85,7 @@ func (s *stage) positions(names []sql.Name) (list []int, _ error) {
 		i := slices.IndexFunc(s.items, func(item sql.Item) bool { return item.As.Text == name.Text || item.As.Text == name.Written })
 		switch {
 		case i < 0:
-			return nil, unknown([]sql.Name{name}, nil, known, "a column of the view")
+			return nil, sql.NoColumn(name, name.Text, known, "a column of the view")
 		case slices.Contains(list, i):
 			return nil, sql.Errorf(name, sql.WrongValue, "each column once", "column %q appears twice in primary key constraint", name.Written)
 		}

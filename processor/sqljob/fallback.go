@@ -58,7 +58,7 @@ func (s *stage) missesInterval() bool {
 	below := map[pair]bool{} // the first is less than the second, give or take a constant
 	for _, e := range sql.Conjuncts(j.on) {
 		c, ok := e.(*sql.Binary)
-		if !ok || c.Op == "=" || mirrored[c.Op] == "" || min(j.sideOf(c.X), j.sideOf(c.Y)) < 0 || j.sideOf(c.X) == j.sideOf(c.Y) {
+		if !ok || c.Op == "=" || sql.Mirrored[c.Op] == "" || min(j.sideOf(c.X), j.sideOf(c.Y)) < 0 || j.sideOf(c.X) == j.sideOf(c.Y) {
 			continue
 		}
 		less, more := timeOf(c.X), timeOf(c.Y)

@@ -169,10 +169,11 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 		if t, err = dialect.TranslateContext(r.ctx, v.edition, r.text); err != nil {
 			return nil, err
 		}
-		if s, err = scriptOf(r.ctx, v.scalar, t.Statements, r.name); err == nil {
-			s.timing = chosen
+		if s, err = scriptOf(r.ctx, v.scalar, t.Statements, r.name); err != nil {
+			return nil, err
 		}
-		return s, err
+		s.timing = chosen
+		return s, t.CheckNames(r.ctx, s.job())
 	})
 	if err != nil {
 		return nil, s, inFile(r.file, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -146,7 +147,7 @@ func distance(b sql.Bound, byTime bool) (int64, error) {
 }
 
 func numberOfRows(e sql.Expr) (int64, error) {
-	rows, ok := wholeNumber(e)
+	rows, ok := bind.WholeNumber(e)
 	if !ok || rows < 0 || rows > plan.MaxFrameRows {
 		return 0, sql.Errorf(e, sql.WrongValue, "a constant from 0 to "+strconv.Itoa(plan.MaxFrameRows), "frame offset must be a constant number of rows")
 	}

@@ -52,7 +52,6 @@ type definition struct {
 	query  *sql.Select
 	job    *sql.CreateView // if it is a materialized view
 	sees   []*definition   // what the query can read, the nearest first
-	open   bool
 }
 
 // errReadAgain ends a try at the second reader of a view, since the first may have added its own work to the view's stage.
@@ -179,8 +178,9 @@ func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, 
 	}
 	d := &definition{name: f.Name, query: f.Query, sees: sees}
 	if f.Query == nil {
-		if d, err = findDefinition(f, sees); err != nil {
-			return nil, nil, err
+		var ok bool
+		if d, ok = lists.Find(sees, func(d *definition) bool { return d.name.Text == f.Name.Text && f.Schema.Text == "" }); !ok {
+			return nil, nil, sql.Undeclared(f.Name, nil)
 		}
 	}
 	r = &relation{from: f, names: lists.Filter([]string{f.Name.Text, f.As.Text}, func(name string) bool { return name != "" })}
@@ -217,16 +217,6 @@ func (p *planner) from(f *sql.From, sees []*definition) (s *stage, r *relation, 
 // show makes the relation that of a stage's rows.
 func (r *relation) show(s *stage) { r.items, r.windows = s.items, s.windows }
 
-func findDefinition(f *sql.From, sees []*definition) (*definition, error) {
-	if f.Schema.Text != "" {
-		return nil, sql.Errorf(f.Schema, sql.Unsupported, "the source's name alone", "sources have no schemas")
-	}
-	if d, ok := lists.Find(sees, func(d *definition) bool { return d.name.Text == f.Name.Text }); ok {
-		return d, nil
-	}
-	return nil, sql.Undeclared(f.Name, lists.Map(sees, func(d *definition) string { return d.name.Text }))
-}
-
 // topic returns the records of a source.
 func (p *planner) topic(c *sql.CreateSource, f *sql.From) (*stage, error) {
 	in, err := newSource(p.version, c, p.inPipe)
@@ -241,15 +231,11 @@ func (p *planner) topic(c *sql.CreateSource, f *sql.From) (*stage, error) {
 func (p *planner) view(d *definition, f *sql.From) (_ *stage, err error) {
 	s, shared := p.shared[d.query]
 	switch {
-	case d.open:
-		return nil, sql.Errorf(f.Name, sql.Unsupported, "views that each read a source or another view", "%s reads itself", d.name.Written)
 	case p.once[d.query]:
 		p.shared[d.query] = nil
 		return nil, errReadAgain
 	case s == nil:
-		d.open = true
 		s, err = p.nested(d.query, d.sees, nil)
-		d.open = false
 		if err == nil {
 			s, _, err = s.declare(d.job)
 		}

@@ -132,7 +132,7 @@ func notOfRecords(call *sql.Call) error {
 // process makes a bound call the function of the source whose columns it takes, and returns the columns that it gives.
 func (f *function) process(call *sql.Call) ([]sql.Item, error) {
 	s := cmp.Or(columnOf(first(call, func(e sql.Expr) bool { return columnOf(e) != nil })), new(column)).source
-	foreign := func(e sql.Expr) bool { return isAggregate(e) || (columnOf(e) != nil && columnOf(e).source != s) }
+	foreign := func(e sql.Expr) bool { return scalar.Aggregates(e) || (columnOf(e) != nil && columnOf(e).source != s) }
 	switch {
 	case s != nil && s.processed != nil && sql.Equal(s.processed.call, call):
 		return s.processed.gives, nil

@@ -54,7 +54,7 @@ func (p *planner) lateral(j *sql.Join, where sql.Expr, sees []*definition) (*ope
 // rename gives the first columns of a relation the names after its alias.
 func (r *relation) rename(names []sql.Name) error {
 	if len(names) > len(r.items) {
-		return sql.Errorf(names[len(r.items)], sql.Syntax, "no more names than columns", "the relation has %d columns available but %d columns specified", len(r.items), len(names))
+		return sql.TooManyNames(names, len(r.items))
 	}
 	r.items = slices.Clone(r.items)
 	for i, name := range names {

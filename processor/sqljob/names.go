@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
@@ -38,7 +37,7 @@ func (r *relation) find(path []sql.Name) []sql.Item {
 			return item(c)
 		}
 	}
-	name := dotted(path)
+	name := sql.Dotted(path)
 	for _, items := range [][]sql.Item{r.items, r.hidden} {
 		if found := lists.Filter(items, func(item sql.Item) bool { return item.As.Text == name }); found != nil {
 			return found
@@ -133,7 +132,7 @@ func (n namespace) having(e sql.Expr) namespace {
 // lookUp returns the different columns of a name.
 func (n namespace) lookUp(name *sql.Column) (found []sql.Item) {
 	for _, r := range n {
-		if slices.Contains(r.merged, dotted(name.Path)) {
+		if slices.Contains(r.merged, sql.Dotted(name.Path)) {
 			continue
 		}
 		for _, item := range r.find(name.Path) {
@@ -153,38 +152,31 @@ func (n namespace) value(e sql.Expr) sql.Expr {
 		return nil
 	}
 	item, err := n.find(name)
-	having := lists.Filter(n.having(name), func(r *relation) bool { return !slices.Contains(r.merged, dotted(name.Path)) })
+	having := lists.Filter(n.having(name), func(r *relation) bool { return !slices.Contains(r.merged, sql.Dotted(name.Path)) })
 	if err == nil && len(having) == 1 {
 		return having[0].follow(having[0].find(name.Path)[0].Expr, name.Pos, true)
 	}
 	return item.Expr
 }
 
-// find returns the column of a name.
+// find returns the column of a name. Package bind has rejected wrong names, except where that depends on types or on the plan.
 func (n namespace) find(name *sql.Column) (sql.Item, error) {
-	found := n.lookUp(name)
-	switch {
+	switch found, last := n.lookUp(name), name.Path[len(name.Path)-1].Text; {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1:
-		return sql.Item{}, sql.Errorf(name, sql.UnknownColumn, "its relation's name before it, or AS and a name of its own where it is selected",
-			"column reference %q is ambiguous", strict.Shorten(dotted(name.Path)))
-	case len(n) == 1 && n[0].source != nil:
-		return sql.Item{}, n[0].source.unknown(name.Path...)
+		return sql.Item{}, sql.Ambiguous(name, sql.Dotted(name.Path))
+	case isBound(last):
+		return sql.Item{}, misplacedBound(name, last)
 	}
-	var relations, columns []string
-	for _, r := range n {
-		relations = append(relations, r.names...)
-		columns = append(columns, lists.Map(r.items, func(item sql.Item) string { return item.As.Text })...)
-	}
-	return sql.Item{}, unknown(name.Path, relations, columns, "a column of what stands after FROM")
+	return sql.Item{}, sql.NoColumn(name, sql.Dotted(name.Path), nil, sql.ColumnInFrom)
 }
 
 // all returns the columns that a * stands for.
 func (n namespace) all(star *sql.Star) (items []sql.Item, _ error) {
 	of := lists.Filter(n, func(r *relation) bool { return star.Of.Text == "" || slices.Contains(r.names, star.Of.Text) })
 	if of == nil {
-		return nil, sql.Errorf(star, sql.UnknownTable, "the name or alias of a relation after FROM", "missing FROM-clause entry for table %q", strict.Shorten(star.Of.Text))
+		return nil, sql.NotInFrom(star, star.Of.Text)
 	}
 	for _, r := range of {
 		for _, item := range r.items {
@@ -196,41 +188,18 @@ func (n namespace) all(star *sql.Star) (items []sql.Item, _ error) {
 	return items, nil
 }
 
-// unknown returns the error for a name that no column has.
-func unknown(path []sql.Name, relations, columns []string, expected string) error {
-	at := path[0]
-	if len(path) > 1 && slices.Contains(relations, at.Text) {
-		path = path[1:]
-	}
-	name := dotted(path)
-	if isBound(name) {
-		return misplacedBound(at, name)
-	}
-	return sql.Errorf(at, sql.UnknownColumn, expected, "column %q does not exist%s", strict.Shorten(name), strict.DidYouMean(name, columns))
-}
-
-func dotted(path []sql.Name) string {
-	return strings.Join(lists.Map(path, func(n sql.Name) string { return n.Text }), ".")
-}
-
-// defaultName returns what PostgreSQL calls a column without AS, or "" where that is ?column?.
+// defaultName returns the name of an item without AS, or "". Package bind adds AS for a weak name that is needed.
 func (n namespace) defaultName(e sql.Expr) string {
-	switch e := e.(type) {
-	case *sql.Column:
-		if found := n.lookUp(e); found != nil {
+	name, weak := sql.ItemName(e, func(c *sql.Column) string {
+		if found := n.lookUp(c); found != nil {
 			return found[0].As.Text
 		}
-		return e.Path[len(e.Path)-1].Text
-	case *sql.Call:
-		return e.Name
-	case *sql.Index:
-		if e.Dot {
-			return strings.ToLower(e.At.(*sql.Literal).Text)
-		}
-	case *sql.Cast:
-		return n.defaultName(e.X)
+		return c.Path[len(c.Path)-1].Text
+	})
+	if weak || (name == sql.Anonymous && !isName(e)) {
+		return ""
 	}
-	return ""
+	return name
 }
 
 // stemOf returns a name for an expression that the SQL has none for.

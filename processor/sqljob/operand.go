@@ -1,7 +1,6 @@
 package sqljob
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -87,7 +86,7 @@ func (p *planner) conditionsOf(clause sql.Expr, names namespace) (*conditions, e
 	c := newConditions(clause, names)
 	if name := first(clause, func(e sql.Expr) bool { return isName(e) && c.having[e] == nil }); name != nil {
 		b.record(name)
-		return nil, cmp.Or(p.refuseUnknownCall(clause), b.err)
+		return nil, b.err
 	}
 	return c, nil
 }

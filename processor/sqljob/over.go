@@ -39,7 +39,7 @@ func refuseOver(call *sql.Call) error {
 		return sql.Errorf(call, sql.Unsupported, "one ranking, as an item of its own in a subquery's SELECT", "window function %s is not allowed here", call.Name)
 	case call.Name == "lag" || call.Name == "lead":
 		return sql.Errorf(call, sql.Syntax, "OVER (PARTITION BY k ORDER BY ts) after it", "window function %s requires an OVER clause", call.Name)
-	case isAggregate(call) && first(call, sql.HasOver) != nil:
+	case scalar.Aggregates(call) && first(call, sql.HasOver) != nil:
 		return sql.Errorf(first(call, sql.HasOver), sql.WrongGrouping, overInSubquery, "aggregate function calls cannot contain window function calls")
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -140,11 +141,12 @@ func (r *ranking) limit(where sql.Expr) (rest sql.Expr, _ error) {
 	var bound sql.Expr
 	var last int64
 	for _, e := range sql.Conjuncts(where) {
-		n, exactly, ok := r.lastPlace(e)
-		if ok && (bound == nil || n < last) {
-			bound, last = e, n
+		l, ok := bind.LimitOf(e)
+		ok = ok && columnOf(l.Place) == r.place
+		if ok && (bound == nil || l.Last() < last) {
+			bound, last = e, l.Last()
 		}
-		if !ok || (exactly && n > 1) {
+		if !ok || (l.Op == "=" && l.N > 1) {
 			rest = sql.And(rest, e)
 		}
 	}
@@ -156,35 +158,6 @@ func (r *ranking) limit(where sql.Expr) (rest sql.Expr, _ error) {
 	}
 	r.n = int(last)
 	return rest, nil
-}
-
-// lastPlace returns the last place of which a comparison is true, and whether it is the only one.
-func (r *ranking) lastPlace(e sql.Expr) (n int64, exactly, ok bool) {
-	c, ok := e.(*sql.Binary)
-	if !ok {
-		return 0, false, false
-	}
-	op, place, bound := c.Op, c.X, c.Y
-	if columnOf(place) != r.place {
-		op, place, bound = mirrored[op], bound, place
-	}
-	n, ok = wholeNumber(bound)
-	if op == "<" {
-		n--
-	}
-	return n, op == "=", ok && columnOf(place) == r.place && (op == "=" || op == "<" || op == "<=")
-}
-
-// mirrored has the operator of each comparison whose operands change places.
-var mirrored = map[string]string{"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
-
-func wholeNumber(e sql.Expr) (int64, bool) {
-	l, ok := e.(*sql.Literal)
-	if !ok || l.Kind != sql.Number {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(l.Text, 10, 32)
-	return n, err == nil
 }
 
 // addTo adds the ranking's aggregate to its stage, and tells its columns where their values are.

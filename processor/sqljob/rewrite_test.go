@@ -36,6 +36,22 @@ func TestAPlanThatFallsBackToUnboundedStateSaysSo(t *testing.T) {
 	}
 }
 
+// risingWaveEvents is the beginning of a script, with a place for settings.
+const risingWaveEvents = `%s CREATE SOURCE a (k INT, x INT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (connector = 'kafka', topic = 'a') FORMAT PLAIN ENCODE JSON;
+	CREATE MATERIALIZED VIEW v AS `
+
+// A script's views keep their rows for ever without saying so, so their retention silences no warning.
+func TestAScriptThatFallsBackToUnboundedStateSaysSo(t *testing.T) {
+	const byText = "SELECT window_start::text AS w, count(*) AS n FROM TUMBLE(a, ts, INTERVAL '1' HOUR) GROUP BY window_start::text"
+	for settings, warns := range map[string]bool{"": true, "SET 'watershed.ttl' = '7d';": false} {
+		f, _ := mustParse(t, "x.sql", fmt.Sprintf(risingWaveEvents, settings)+byText)
+		got := strings.Join(f.Warnings, "\n")
+		if strings.Contains(got, "the state of v is unbounded") != warns || strings.Contains(got, "SET 'watershed.ttl'") != warns {
+			t.Errorf("with the settings %q the script warns %q", settings, got)
+		}
+	}
+}
+
 func TestRewritesKeepTheWindowsOfTheirPartitions(t *testing.T) {
 	const hours = " FROM TUMBLE(a, ts, INTERVAL '1' HOUR) GROUP BY window_start, "
 	for _, query := range []string{

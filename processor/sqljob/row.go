@@ -56,7 +56,7 @@ func (s *stage) writeGroups(items []sql.Item) error {
 		case i >= 0:
 			groups = slices.Delete(groups, i, i+1)
 			err = addMember(r.version, &r.keys, item, s.in.scope)
-		case isAggregate(item.Expr):
+		case scalar.Aggregates(item.Expr):
 			err = r.addAggregate(item.Expr.(*sql.Call), item.As)
 		default:
 			rest = append(rest, item)
@@ -163,7 +163,7 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 	members := r.keys
 	if alias, ok := e.(*sql.Column); ok {
 		members, is = slices.Concat(r.keys, r.aggregates, r.derived), func(m member) bool { return m.shown && len(alias.Path) == 1 && m.name == alias.Path[0].Text }
-	} else if isAggregate(e) {
+	} else if scalar.Aggregates(e) {
 		if x, ok, err := r.version.ExactMean(e.(*sql.Call), r.in.scope, r.scope); ok {
 			return x, true, err
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -115,7 +114,7 @@ func groups(q *sql.Select) bool {
 	if call := rankingOf(q); call != nil {
 		all = append(all, lists.Map(call.Over.OrderBy, func(o sql.Order) sql.Expr { return o.Expr })...)
 	}
-	return q.GroupBy != nil || q.Having != nil || slices.ContainsFunc(all, func(e sql.Expr) bool { return first(e, isAggregate) != nil })
+	return q.GroupBy != nil || q.Having != nil || slices.ContainsFunc(all, func(e sql.Expr) bool { return first(e, scalar.Aggregates) != nil })
 }
 
 // binder puts in place of the names in one SELECT what they stand for. It keeps the first error.
@@ -165,9 +164,7 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 		}
 		return nil
 	})
-	if b.err != nil { // what an unknown function takes may be no column, as in datediff(DAY, a, b)
-		b.err = cmp.Or(b.refuseUnknownCall(whole), b.err)
-	} else if e != nil {
+	if b.err == nil && e != nil {
 		b.err = cmp.Or(b.lost, b.count(e))
 	}
 	if b.err == nil && first(e, func(e sql.Expr) bool { return ofIntervals(e) != nil }) != nil {
@@ -178,7 +175,7 @@ func (b *binder) bind(whole sql.Expr) sql.Expr {
 
 // ofIntervals returns what to compute for a sum or an average of intervals whose names are bound, and else nil.
 func ofIntervals(e sql.Expr) sql.Expr {
-	if !isAggregate(e) || first(e, isName) != nil {
+	if !scalar.Aggregates(e) || first(e, isName) != nil {
 		return nil
 	}
 	return scalar.OfIntervals(e.(*sql.Call), new(source).scope)
@@ -190,7 +187,7 @@ func (b *binder) column(name *sql.Column) sql.Expr {
 		return name
 	}
 	if err != nil && b.names.lookUp(name) == nil {
-		if alias, ok := lists.Find(b.aliases, func(item sql.Item) bool { return item.As.Text == dotted(name.Path) }); ok {
+		if alias, ok := lists.Find(b.aliases, func(item sql.Item) bool { return item.As.Text == sql.Dotted(name.Path) }); ok {
 			return alias.Expr
 		}
 	}
@@ -211,17 +208,6 @@ func (b *binder) value(name *sql.Column) sql.Expr {
 		return cmp.Or(b.names.value(name), e)
 	}
 	return e
-}
-
-// refuseUnknownCall refuses the first call with arguments whose function does not exist.
-func (p *planner) refuseUnknownCall(e sql.Expr) (err error) {
-	sql.Walk(e, func(e sql.Expr) bool {
-		if call, ok := e.(*sql.Call); ok && call.Args != nil && call.Over == nil && p.functions[call.Name] == nil && err == nil {
-			err = scalar.RefuseUnknown(call)
-		}
-		return err == nil
-	})
-	return err
 }
 
 // sameBounds returns the one bound that coalesce(a.window_start, b.window_start) is in a join, and nil for other calls.
@@ -245,7 +231,7 @@ func (b *binder) sameBounds(c *sql.Call) sql.Expr {
 
 // record is bind where there can be no aggregate.
 func (b *binder) record(e sql.Expr) sql.Expr {
-	b.err = cmp.Or(b.err, refuseAggregate(first(e, isAggregate)))
+	b.err = cmp.Or(b.err, refuseAggregate(first(e, scalar.Aggregates)))
 	return b.bind(e)
 }
 
@@ -261,7 +247,7 @@ func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage,
 		return nil, b.err
 	}
 	if q.Distinct {
-		by = s.distinctKey(q, items)
+		by = bind.DistinctKey(q, items, func(e sql.Expr) bool { return s.windows.nameOf(e) != "" || (s.cuts() && s.windows.decides(e)) })
 	}
 	s.items = items
 	if aggregates {
@@ -288,27 +274,6 @@ func (b *binder) selectFrom(s *stage, q *sql.Select, aggregates bool) (_ *stage,
 		s.Pos = q.Pos
 	}
 	return s, nil
-}
-
-// distinctKey returns the key of a SELECT DISTINCT. If it has too many items for a key, it goes by their digests, and they become aggregates.
-func (s *stage) distinctKey(at sql.Node, items []sql.Item) []sql.Expr {
-	var bounds, values []sql.Expr
-	for _, e := range expressions(items) {
-		if s.windows.nameOf(e) != "" || (s.cuts() && s.windows.decides(e)) {
-			bounds = append(bounds, e)
-		} else if indexOf(values, e) < 0 {
-			values = append(values, e)
-		}
-	}
-	if len(values) <= job.MaxKeyParts {
-		return expressions(items)
-	}
-	for i, item := range items {
-		if indexOf(values, item.Expr) >= 0 {
-			items[i].Expr = callAt(item.Expr, "any_value", item.Expr)
-		}
-	}
-	return append(bounds, bind.Digests(at, values)...)
 }
 
 func pointers(list []sql.Expr) (to []*sql.Expr) {
@@ -358,7 +323,7 @@ func (b *binder) selected(e sql.Expr, items []sql.Item) sql.Expr {
 	if l, ok := e.(*sql.Literal); ok && l.Kind == sql.Number {
 		n, err := strconv.Atoi(l.Text)
 		if err != nil || n < 1 || n > len(items) {
-			b.err = cmp.Or[error](b.err, sql.Errorf(e, sql.WrongGrouping, "1 to "+strconv.Itoa(len(items)), "GROUP BY position %s is not in select list", l.Text))
+			b.err = cmp.Or[error](b.err, sql.NoPosition(l, "GROUP BY", len(items)))
 			return e
 		}
 		return items[n-1].Expr
@@ -438,7 +403,7 @@ func refuseUnrepeatable(e sql.Expr) error {
 
 // refuseAggregate refuses a node that is an aggregate.
 func refuseAggregate(e sql.Expr) error {
-	if !isAggregate(e) {
+	if !scalar.Aggregates(e) {
 		return nil
 	}
 	return sql.Errorf(e, sql.WrongGrouping, "aggregates in SELECT and HAVING only, and none inside another", "aggregate function %s is not allowed here", e.(*sql.Call).Name)
@@ -446,11 +411,6 @@ func refuseAggregate(e sql.Expr) error {
 
 func indexOf(list []sql.Expr, e sql.Expr) int {
 	return slices.IndexFunc(list, func(other sql.Expr) bool { return sql.Equal(other, e) })
-}
-
-func isAggregate(e sql.Expr) bool {
-	call, ok := e.(*sql.Call)
-	return ok && call.Over == nil && scalar.IsAggregate(call)
 }
 
 // first returns the first part of an expression that matches, or nil.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
@@ -214,7 +215,7 @@ func (j *join) takeInterval(on []sql.Expr) []sql.Expr {
 // timeBound reads a condition as: the second side's time minus the first's, an operator, and milliseconds.
 func (j *join) timeBound(e sql.Expr) (op string, ms int64, ok bool) {
 	c, ok := e.(*sql.Binary)
-	if !ok || mirrored[c.Op] == "" {
+	if !ok || sql.Mirrored[c.Op] == "" {
 		return "", 0, false
 	}
 	x, y := inSeconds(c.X, c.Y)
@@ -224,14 +225,14 @@ func (j *join) timeBound(e sql.Expr) (op string, ms int64, ok bool) {
 		return "", 0, false
 	}
 	if sum.times == [2]int64{1, -1} {
-		return mirrored[c.Op], sum.ms, true
+		return sql.Mirrored[c.Op], sum.ms, true
 	}
 	return c.Op, -sum.ms, sum.times == [2]int64{-1, 1}
 }
 
 // inSeconds turns extract(epoch FROM d) and a number into d and an interval. It leaves other operands as they are.
 func inSeconds(x, y sql.Expr) (_, _ sql.Expr) {
-	seconds, ok := wholeNumber(y)
+	seconds, ok := bind.WholeNumber(y)
 	if call, _ := x.(*sql.Call); ok && call != nil && call.Name == "extract" && len(call.Args) == 2 &&
 		sql.Equal(call.Args[0], &sql.Literal{Kind: sql.String, Text: "epoch"}) {
 		return call.Args[1], &sql.Interval{Millis: seconds * 1000}

@@ -323,7 +323,7 @@ func (s *source) newMetadata(name string) *column {
 
 // find returns the column of a name, or nil.
 func (s *source) find(path ...sql.Name) *column {
-	folded, written := dotted(path), strings.Join(lists.Map(path, func(n sql.Name) string { return n.Written }), ".")
+	folded, written := sql.Dotted(path), strings.Join(lists.Map(path, func(n sql.Name) string { return n.Written }), ".")
 	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.name == folded }); i >= 0 {
 		return s.columns[i]
 	}
@@ -346,9 +346,12 @@ func (s *source) find(path ...sql.Name) *column {
 	return s.metadata[written]
 }
 
-// unknown returns the error for a name that no column has.
+// unknown returns the error for a name that no column has, such as one in the source's own declaration.
 func (s *source) unknown(path ...sql.Name) error {
-	return unknown(path, s.names, lists.Map(s.columns, func(c *column) string { return c.name }), "a column of CREATE SOURCE "+s.names[0])
+	if last := path[len(path)-1].Text; isBound(last) {
+		return misplacedBound(path[0], last)
+	}
+	return sql.NoColumn(path[0], sql.Dotted(path), lists.Map(s.columns, func(c *column) string { return c.name }), "a column of CREATE SOURCE "+s.names[0])
 }
 
 // named returns the column that an expression consists of, whether its name was looked up or not, or nil.

@@ -83,7 +83,7 @@ func (s *stage) cutsSessions() bool {
 func (s *stage) needsBounds(e sql.Expr) (needs bool) {
 	sql.Walk(e, func(e sql.Expr) bool {
 		needs = needs || s.windows.nameOf(e) != ""
-		return !needs && !(s.grouped && (isAggregate(e) || indexOf(s.groups, e) >= 0))
+		return !needs && !(s.grouped && (scalar.Aggregates(e) || indexOf(s.groups, e) >= 0))
 	})
 	return needs
 }
@@ -166,7 +166,7 @@ func (s *stage) newColumn(to *[]*column, e sql.Expr, stem string) (*column, erro
 }
 
 func isConstant(e sql.Expr) bool {
-	return first(e, func(e sql.Expr) bool { return columnOf(e) != nil || isAggregate(e) }) == nil
+	return first(e, func(e sql.Expr) bool { return columnOf(e) != nil || scalar.Aggregates(e) }) == nil
 }
 
 // typeOf returns the type of an expression of the stage.
@@ -179,7 +179,7 @@ func (s *stage) typeOf(e sql.Expr) (scalar.Type, error) {
 func (s *stage) typesIn(whole sql.Expr) scalar.Scope {
 	record := new(source).scope
 	return func(e sql.Expr, want scalar.Type) (scalar.Expr, bool, error) {
-		if !isAggregate(e) {
+		if !scalar.Aggregates(e) {
 			return record(e, want)
 		}
 		if x, ok, err := s.version.ExactMean(e.(*sql.Call), record, s.typesIn(nil)); ok && e != whole {

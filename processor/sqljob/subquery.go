@@ -178,7 +178,7 @@ func (o outer) items(q *sql.Select) (_ *sql.Select, err error) {
 func followsGroups(e sql.Expr) (found bool) {
 	sql.Walk(e, func(e sql.Expr) bool {
 		found = found || isSubquery(e)
-		return !found && !isAggregate(e)
+		return !found && !scalar.Aggregates(e)
 	})
 	return found
 }
@@ -197,7 +197,7 @@ func groupsFirst(q *sql.Select) *sql.Select {
 	inner.With = nil
 	inner.Items = slices.Clone(q.Items) // GROUP BY may name them by position or alias
 	hoist := func(e sql.Expr) sql.Expr {
-		if followsGroups(e) || first(e, func(e sql.Expr) bool { return isName(e) || isAggregate(e) }) == nil {
+		if followsGroups(e) || first(e, func(e sql.Expr) bool { return isName(e) || scalar.Aggregates(e) }) == nil {
 			return nil
 		}
 		name := sql.Name{Pos: e.Place(), Text: fmt.Sprint("grouped value ", len(inner.Items))}
@@ -271,7 +271,7 @@ func (o outer) partners(sub *sql.Subquery, lax bool) (*stage, *link, error) {
 	if isTotal(q) {
 		return nil, nil, sql.Errorf(q, sql.Unsupported, "GROUP BY; or a comparison such as (SELECT count(*) FROM ...) > 1", "EXISTS of aggregates without GROUP BY is not supported")
 	}
-	if n, _ := wholeNumber(q.Limit); sub.Exists && q.Offset == nil && (q.Limit == nil || n > 0) {
+	if n, _ := bind.WholeNumber(q.Limit); sub.Exists && q.Offset == nil && (q.Limit == nil || n > 0) {
 		q = unordered(q)
 	}
 	s, l, err := o.plan(sub, q)
@@ -364,7 +364,7 @@ func (o outer) value(sub *sql.Subquery) (sql.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	n, _ := wholeNumber(q.Limit)
+	n, _ := bind.WholeNumber(q.Limit)
 	if single := s.isSingle() || (n == 1 && !q.WithTies) || s.hasPrimaryKey(l); isTotal(q) || len(s.items) != len(l.keys)+1 || !single {
 		return nil, sql.Errorf(sub, sql.Unsupported, "one item, with aggregates and without GROUP BY and HAVING; or a LEFT JOIN", "a subquery used as an expression may return more than one row or column")
 	}
@@ -382,10 +382,10 @@ func (s *stage) hasPrimaryKey(l *link) bool {
 func (o outer) totals(at sql.Node, q *sql.Select) ([]sql.Expr, error) {
 	var calls []sql.Expr
 	sql.Walk(allOf(expressions(q.Items)), func(e sql.Expr) bool {
-		if isAggregate(e) {
+		if scalar.Aggregates(e) {
 			calls = append(calls, e)
 		}
-		return !isAggregate(e)
+		return !scalar.Aggregates(e)
 	})
 	aggregates := *q
 	aggregates.Items = lists.Map(calls, func(e sql.Expr) sql.Item { return sql.Item{Expr: e} })

@@ -47,6 +47,14 @@ func (s *script) translate() (*node, error) {
 	return s.jobFile()
 }
 
+// job returns the statement of the job or pipe.
+func (s *script) job() sql.Statement {
+	if s.pipe != nil {
+		return s.pipe
+	}
+	return s.view
+}
+
 func (s *script) add(statement sql.Statement) error {
 	switch st := statement.(type) {
 	case *sql.CreateSource, *sql.CreateFunction:

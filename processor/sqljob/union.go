@@ -85,7 +85,7 @@ func (p *planner) branches(c *sql.Compound, sees []*definition) (branches []*sta
 			return nil, orAsColumns(sql.Errorf(b.windows.call, sql.Unsupported, "GROUP BY here; or the "+c.Op+" in a view, and windows of that view",
 				"%s of records in windows is not supported", c.Op), b.windows)
 		case i > 0 && len(b.items) != len(branches[0].items):
-			return nil, sql.Errorf(q, sql.Syntax, "as many in each", "each %s query must have the same number of columns, not %d and %d", c.Op, len(branches[0].items), len(b.items))
+			return nil, sql.UnequalSides(q, c.Op, len(branches[0].items), len(b.items))
 		}
 		branches = append(branches, b)
 	}

@@ -76,7 +76,8 @@ type Binder struct {
 	// Numberings has those that the dialect wants to know the last place of.
 	Numberings []*Numbering
 
-	dialect Dialect
+	dialect   Dialect
+	asWritten bool // see CheckNames
 }
 
 // NewBinder returns the binder of one of a file's jobs.
@@ -84,6 +85,13 @@ func NewBinder(p *Pass, d Dialect) *Binder { return &Binder{Pass: p, dialect: d}
 
 // Query returns the rows of a query that can name no other query's columns.
 func (b *Binder) Query(q *sql.Select) Rows { return b.query(q, nil, nil) }
+
+// CheckNames binds a query of Watershed's SQL that needs no rewrite, and returns its columns. The planner gets it as it is written.
+// The binder can't translate queries afterwards.
+func (b *Binder) CheckNames(q *sql.Select) []*Column {
+	b.asWritten = true
+	return b.Query(q).Columns
+}
 
 // View returns the rows of a view, under the names that it declares.
 func (b *Binder) View(v *sql.CreateView) Rows { return b.view(v, nil) }
@@ -101,6 +109,8 @@ type Input struct {
 	Columns []*Column
 	Arrival Arrival
 	Readers []*sql.From
+	// HasUnlisted reports whether a source in Watershed's SQL may have a column that * leaves out, or spells differently. Otherwise it is nil.
+	HasUnlisted func(sql.Name) bool
 }
 
 // ReadBy returns a mention of the input after FROM.

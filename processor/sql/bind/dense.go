@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 
@@ -84,29 +83,24 @@ func (sc *Scope) limitDenseRanks(where sql.Expr) {
 			if needed == 0 {
 				RefuseUnlimited(c)
 			}
-			c.lastPlace.Text = strconv.Itoa(max(needed, wholeOf(c.lastPlace)))
+			kept, _ := WholeNumber(c.lastPlace)
+			c.lastPlace.Text = strconv.FormatInt(max(needed, kept), 10)
 		}
 	}
 }
 
-// lastPlaceOf returns a value above which a condition rejects a column, or 0.
-func (sc *Scope) lastPlaceOf(c *Column, where sql.Expr) int {
-	switch b, _ := where.(*sql.Binary); {
-	case b == nil:
-	case b.Op == "AND":
-		return cmp.Or(sc.lastPlaceOf(c, b.X), sc.lastPlaceOf(c, b.Y))
-	case slices.Contains([]string{"<", "<=", "="}, b.Op) && sc.ColumnOf(b.X) == c:
-		return wholeOf(b.Y)
+// lastPlaceOf returns a value above which a condition rejects a column, or 0. It need not be the least one, since the condition is
+// tested too. Running jobs have the number of the first limit that is not mirrored.
+func (sc *Scope) lastPlaceOf(c *Column, where sql.Expr) (last int64) {
+	for _, e := range sql.Conjuncts(where) {
+		if l, ok := LimitOf(e); ok && l.N != 0 && sc.ColumnOf(l.Place) == c {
+			if !l.Mirrored {
+				return l.N
+			}
+			last = l.N
+		}
 	}
-	return 0
-}
-
-// wholeOf returns the value of an integer that is written out, or 0.
-func wholeOf(e sql.Expr) (n int) {
-	if l, ok := e.(*sql.Literal); ok && l.Kind == sql.Number {
-		n, _ = strconv.Atoi(l.Text)
-	}
-	return n
+	return last
 }
 
 // RefuseUnlimited refuses a DENSE_RANK among columns of which all rows are needed.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // SUM(DISTINCT x) takes two groupings: one by the query's keys and x, and one of those rows by the keys alone.
@@ -64,7 +65,7 @@ func (g *regrouping) read(e sql.Expr) sql.Expr {
 	if _, isColumn := e.(*sql.Column); isColumn || has(g.keys, e) {
 		return g.handOn(e)
 	}
-	if !isAggregate(e) {
+	if !scalar.Aggregates(e) {
 		return nil
 	}
 	switch c := e.(*sql.Call); {

@@ -17,7 +17,7 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 	if f.Join != nil {
 		return &sql.From{Name: f.Name, Join: sc.join(f.Join)}
 	}
-	r := &Relation{name: sc.nameOf(f), lookedUp: f.AsOf != nil}
+	r := &Relation{name: sc.nameOf(f), declared: f.Name.Text, lookedUp: f.AsOf != nil}
 	out := &sql.From{Name: f.Name, Lateral: f.Lateral, Ordinality: f.Ordinality}
 	switch {
 	case f.Call != nil:
@@ -32,9 +32,14 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 		r.Columns = q.Columns
 		if !f.Lateral {
 			r.Arrival = q.Arrival
+			break
+		}
+		for _, c := range q.Columns { // they may be columns of the other relations, and ON prefers them to those
+			c.value = nil
 		}
 	default:
 		r.Input = sc.read(f)
+		r.hasUnlisted = r.Input.HasUnlisted
 		out = r.Input.ReadBy(f.Name)
 		out.Columns = f.Columns
 		r.Columns = sc.underNames(r.Input.Columns, f.Columns)
@@ -53,7 +58,7 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 	if f.Window != nil {
 		out.Window = sc.cut(r, f.Window)
 	}
-	if f.AsOf != nil {
+	if f.AsOf != nil && !sc.asWritten {
 		out.AsOf = sc.asOf(f.AsOf, r)
 	}
 	sc.Relations = append(sc.Relations, r)
@@ -70,22 +75,26 @@ func (p *Pass) nameOf(f *sql.From) string {
 }
 
 // underNames returns columns of which the first have other names.
-func (p *Pass) underNames(columns []*Column, names []sql.Name) []*Column {
+func (b *Binder) underNames(columns []*Column, names []sql.Name) []*Column {
 	if names == nil {
 		return columns
+	}
+	if b.asWritten && len(names) > len(columns) { // only the planner can count them
+		return []*Column{unlistedColumns()}
 	}
 	checkNames(names, columns)
 	columns = slices.Clone(columns)
 	for i, name := range names {
 		columns[i] = new(*columns[i])
-		columns[i].Name = p.Spelled(name).Text
+		columns[i].Name = b.Spelled(name).Text
+		columns[i].unnamed = nil
 	}
 	return columns
 }
 
 func checkNames(names []sql.Name, columns []*Column) {
 	if len(names) > len(columns) {
-		refuse(names[0], "no more names than columns", "the relation has %d columns available but %d columns specified", len(columns), len(names))
+		panic(sql.TooManyNames(names, len(columns)))
 	}
 }
 
@@ -156,7 +165,16 @@ func (sc *Scope) join(j *sql.Join) *sql.Join {
 		right := sc.among(sc.Relations[second:]).mustFind(sql.Reference(name))
 		left.of.merged = append(left.of.merged, left.Column)
 		right.of.merged = append(right.of.merged, right.Column)
-		both.Columns = append(both.Columns, &Column{Name: left.Name, Type: sc.Engine.Common(left.Type, right.Type)})
+		if sc.asWritten { // a side may have the same column twice
+			for _, r := range sc.Relations[first:] {
+				r.merged = append(r.merged, sc.ColumnsNamed(r.Columns, name)...)
+			}
+		}
+		shared := &Column{Name: left.Name, Type: sc.Engine.Common(left.Type, right.Type), naming: naming{value: left.naming().value}}
+		if j.Type == "right" {
+			shared.value = right.naming().value
+		}
+		both.Columns = append(both.Columns, shared)
 		out.Using = append(out.Using, sql.NameAt(name, left.Name))
 	}
 	sc.UseAsKeys(both.Columns...)
@@ -207,7 +225,7 @@ func (sc *Scope) asOf(e sql.Expr, table *Relation) sql.Expr {
 func (sc *Scope) tableCall(f *sql.From, r *Relation, out *sql.From) {
 	call, list, columns := sc.dialect.TableCall(sc, f)
 	out.Call = call
-	add := func(name string, typ meaning.Type) { columns = append(columns, &Column{Name: name, Type: typ}) }
+	add := func(name string, typ meaning.Type) { columns = append(columns, Stored(Column{Name: name, Type: typ})) }
 	switch element := list.Element(); {
 	case columns != nil:
 	case sc.isNative() && !list.IsMap() && !list.IsArray():
@@ -221,6 +239,7 @@ func (sc *Scope) tableCall(f *sql.From, r *Relation, out *sql.From) {
 		add("KEY", list.Key())
 		add("VALUE", element)
 	case len(element.Fields()) > 0:
+		r.hasUnlisted = func(n sql.Name) bool { return n.Text == cmp.Or(f.As.Text, "unnest") } // the whole row
 		for _, member := range element.Fields() {
 			typ, _ := element.Field(member)
 			add(sc.Spelled(member).Text, typ)

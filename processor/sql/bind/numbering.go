@@ -29,19 +29,11 @@ func (sc *Scope) limitNumberings(where sql.Expr) {
 		return
 	}
 	for _, e := range sql.Conjuncts(where) {
-		b, ok := e.(*sql.Binary)
-		if !ok {
+		l, ok := LimitOf(e)
+		if !ok || l.Last() != 1 {
 			continue
 		}
-		op, place, last := b.Op, b.X, b.Y
-		if wholeOf(place) > 0 {
-			op, place, last = map[string]string{"=": "=", ">": "<", ">=": "<="}[op], last, place
-		}
-		onlyFirst := (wholeOf(last) == 1 && (op == "=" || op == "<=")) || (wholeOf(last) == 2 && op == "<")
-		if !onlyFirst {
-			continue
-		}
-		if n := sc.ColumnOf(place).Numbering; n != nil {
+		if n := sc.ColumnOf(l.Place).Numbering; n != nil {
 			n.KeepsFirst = len(n.Call.Over.OrderBy) == 1
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // qualified translates a query with QUALIFY as a subquery that also selects what the condition needs, and a WHERE around that.
@@ -24,7 +25,7 @@ func (b *Binder) qualified(q *sql.Select, with *withQuery, outer *Scope) Rows {
 				return e
 			}
 		case *sql.Call:
-			if e.Over == nil && !isAggregate(e) {
+			if e.Over == nil && !scalar.Aggregates(e) {
 				return nil
 			}
 		case *sql.Subquery:
@@ -40,6 +41,11 @@ func (b *Binder) qualified(q *sql.Select, with *withQuery, outer *Scope) Rows {
 	})
 	all := b.query(&inner, with, outer)
 	out := all.Selecting(all.Columns[:len(all.Columns)-(len(inner.Items)-len(q.Items))])
+	for _, o := range q.OrderBy {
+		if b.isNative() { // the subquery has checked them against more items
+			position(o.Expr, "ORDER BY", out)
+		}
+	}
 	sc := &Scope{Binder: b, Relations: []*Relation{{Columns: all.Columns, Arrival: all.Arrival}}}
 	sc.limitDenseRanks(where)
 	sc.limitNumberings(where)

@@ -2,12 +2,10 @@ package bind
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -41,22 +39,28 @@ func (b *Binder) query(q *sql.Select, with *withQuery, outer *Scope) Rows {
 	} else {
 		out = sc.selection(q)
 	}
+	if b.asWritten || (b.isNative() && !q.Limited() && q.DistinctOn == nil) {
+		sc.checkOrder(q, out)
+	}
+	if b.asWritten {
+		return out
+	}
 	switch {
 	case outer != nil: // a view can't name the columns of another query
 	case slices.ContainsFunc(q.Items, isDenseRank) && !q.Distinct && q.DistinctOn == nil && !q.Limited():
 		out = sc.joinDenseRank(q, out)
 	case HasTotals(q):
 		out = sc.joinTotals(q, out)
-		sc = &Scope{Binder: b}
+		sc = &Scope{Binder: b, Relations: []*Relation{{opaque: true}}}
 	case sumsDistinct(out) && !q.SelectsOver():
 		out = groupedTwice(out)
-		if slices.ContainsFunc(q.OrderBy, func(o sql.Order) bool { return sql.HasPart(o.Expr, isAggregate) }) && (q.Limited() || q.DistinctOn != nil) {
+		if slices.ContainsFunc(q.OrderBy, func(o sql.Order) bool { return sql.HasPart(o.Expr, scalar.Aggregates) }) && (q.Limited() || q.DistinctOn != nil) {
 			refuse(q.OrderBy[0].Expr, "it with AS in the SELECT, and its name here", "an aggregate in ORDER BY beside SUM or AVG with DISTINCT is not supported")
 		}
-		sc = &Scope{Binder: b, Grouped: true}
+		sc = &Scope{Binder: b, Relations: []*Relation{{opaque: true}}, Grouped: true}
 	}
-	if q.Distinct && (sc.Grouped || len(out.Columns) > maxKey || q.SelectsOver()) {
-		out = out.distinctAfter()
+	if q.Distinct && (sc.Grouped || b.digestsEarly(out) || q.SelectsOver()) {
+		out = b.distinctAfter(out)
 		sc = &Scope{Binder: b, Relations: []*Relation{{Columns: out.Columns}}}
 	}
 	switch {
@@ -82,6 +86,9 @@ func (sc *Scope) selection(q *sql.Select) Rows {
 	if q.From != nil {
 		sc.joins = q.From.Join != nil
 		out.From = sc.from(q.From)
+		if sc.asWritten {
+			sc.requireLookupTimes(q.From)
+		}
 	} else if sc.Outer == nil || isGrouped(q) {
 		refuse(q, "FROM and a table", "a query without FROM is not supported in a job")
 	}
@@ -95,7 +102,10 @@ func (sc *Scope) selection(q *sql.Select) Rows {
 
 	sc.Stamps = !q.Distinct
 	sc.Grouped = isGrouped(q)
-	sc.addItems(&out, q.Items)
+	if sc.Grouped || q.Distinct || q.Having != nil || q.SelectsOver() {
+		sc.selected = q.Items
+	}
+	sc.addItems(&out, q)
 	sc.Stamps = false
 	if out.Columns == nil {
 		refuse(q, "", "the query has no columns")
@@ -106,7 +116,7 @@ func (sc *Scope) selection(q *sql.Select) Rows {
 	}
 	sc.aliases = q.Items
 	for _, e := range q.GroupBy {
-		switch i := position(e, out); {
+		switch i := position(e, "GROUP BY", out); {
 		case isGroupWindow(e):
 		case i >= 0:
 			sc.measure(out.Items[i].Expr)
@@ -127,20 +137,38 @@ func (sc *Scope) selection(q *sql.Select) Rows {
 }
 
 // addItems translates the items of a SELECT.
-func (sc *Scope) addItems(to *Rows, items []sql.Item) {
-	for i, item := range items {
-		if star, ok := item.Expr.(*sql.Star); ok {
+func (sc *Scope) addItems(to *Rows, q *sql.Select) {
+	for i, item := range q.Items {
+		star, isStar := item.Expr.(*sql.Star)
+		switch {
+		case isStar:
 			sc.addAll(to, star)
-			continue
+		case sc.isNative():
+			sc.addNative(to, q, i)
+		default:
+			to.Add(sc.Item(item.Expr, cmp.Or(sc.Spelled(item.As).Text, sc.DefaultName(item.Expr, len(to.Columns)))))
 		}
-		name := sc.Spelled(item.As).Text
-		if sc.isNative() {
-			name = cmp.Or(name, sc.ColumnOf(item.Expr).Name) // it may have dots
-			if sc.Grouped {
-				sc.aliases = items[:i]
-			}
-		}
-		to.Add(sc.Item(item.Expr, cmp.Or(name, sc.DefaultName(item.Expr, len(to.Columns)))))
+	}
+}
+
+// addNative translates item i of a SELECT in Watershed's SQL.
+func (sc *Scope) addNative(to *Rows, q *sql.Select, i int) {
+	if sc.Grouped {
+		sc.aliases = q.Items[:i]
+	}
+	name, n := sc.namingOf(&q.Items[i])
+	sc.current = &q.Items[i]
+	e, c := sc.Item(q.Items[i].Expr, name)
+	sc.current = nil
+	c.naming = n
+	sc.add(to, e, c)
+}
+
+// add is Rows.Add for the items of a SELECT. In a query that stays as it is written, several may have one name.
+func (sc *Scope) add(to *Rows, e sql.Expr, c Column) {
+	to.Add(e, c)
+	if sc.asWritten {
+		to.Columns[len(to.Columns)-1].Name = c.Name
 	}
 }
 
@@ -148,12 +176,7 @@ func isGrouped(q *sql.Select) bool {
 	return q.GroupBy != nil || slices.ContainsFunc(q.Items, hasAggregate)
 }
 
-func hasAggregate(item sql.Item) bool { return sql.HasPart(item.Expr, isAggregate) }
-
-func isAggregate(e sql.Expr) bool {
-	c, ok := e.(*sql.Call)
-	return ok && c.Over == nil && scalar.IsAggregate(c)
-}
+func hasAggregate(item sql.Item) bool { return sql.HasPart(item.Expr, scalar.Aggregates) }
 
 // Item translates an item of a SELECT.
 func (sc *Scope) Item(e sql.Expr, name string) (sql.Expr, Column) {
@@ -169,10 +192,16 @@ func (sc *Scope) Item(e sql.Expr, name string) (sql.Expr, Column) {
 func (sc *Scope) addAll(to *Rows, star *sql.Star) {
 	name := sc.Spelled(star.Of).Text
 	of := lists.Filter(sc.Relations, func(r *Relation) bool { return name == "" || name == r.name })
+	if of == nil && sc.asWritten {
+		of = lists.Filter(sc.Relations, func(r *Relation) bool { return r.isNamed(name) })
+	}
 	if of == nil {
+		if sc.isNative() && (sc.asWritten || !sc.Has(sql.Reference(star.Of))) {
+			panic(sql.NotInFrom(star, name))
+		}
 		row := sc.Expr(sql.Reference(star.Of))
 		if row.Type.Fields() == nil && sc.isNative() {
-			panic(sql.Errorf(star, sql.UnknownTable, "the name or alias of a relation after FROM", "missing FROM-clause entry for table %q", strict.Shorten(name)))
+			panic(sql.NotInFrom(star, name))
 		}
 		for _, member := range row.Type.Fields() {
 			x := sc.memberOf(row, member)
@@ -180,36 +209,42 @@ func (sc *Scope) addAll(to *Rows, star *sql.Star) {
 		}
 	}
 	for _, r := range of {
+		if r.opaque && sc.asWritten {
+			sc.add(to, star, *unlistedColumns())
+			continue
+		}
 		r.requireColumns(star)
 		for _, c := range r.Columns {
 			if name != "" || !slices.Contains(r.merged, c) {
 				c.Load()
-				e := sc.refer(star, mention{Column: c, of: r, in: sc}).Expr
+				m := mention{Column: c, of: r, in: sc}
+				e := sc.refer(star, m).Expr
 				sc.measure(e)
 				handed := c.handedOn(c.Name)
 				handed.isBound = c.isBound && !sc.lacksSides
-				to.Add(e, handed)
+				handed.naming = m.naming()
+				sc.add(to, e, handed)
 			}
 		}
 	}
 }
 
 // position returns the index of the column that a number stands for, or -1 for other expressions.
-func position(e sql.Expr, q Rows) int {
+func position(e sql.Expr, clause string, q Rows) int {
 	l, ok := e.(*sql.Literal)
 	if !ok || l.Kind != sql.Number {
 		return -1
 	}
 	n, err := strconv.Atoi(l.Text)
 	if err != nil || n < 1 || n > len(q.Columns) {
-		refuse(e, fmt.Sprint("1 to ", len(q.Columns)), "position %s is not in select list", strict.Shorten(l.Text))
+		panic(sql.NoPosition(l, clause, len(q.Columns)))
 	}
 	return n - 1
 }
 
 // sorted translates an entry of ORDER BY or DISTINCT ON. selected gives the expression for one that names an item.
 func (sc *Scope) sorted(e sql.Expr, out Rows, selected func(i int) sql.Expr) sql.Expr {
-	i := position(e, out)
+	i := position(e, "ORDER BY", out)
 	if name, ok := e.(*sql.Column); ok && len(name.Path) == 1 {
 		i = slices.IndexFunc(out.Columns, func(c *Column) bool { return c.Name == sc.Spelled(name.Path[0]).Text })
 	}

@@ -19,7 +19,7 @@ type Rows struct {
 // Add adds an item, and returns its name.
 func (q *Rows) Add(e sql.Expr, c Column) sql.Name {
 	if len(q.Columns) == MaxColumns {
-		refuse(e, "", "more than %d columns", MaxColumns)
+		panic(sql.Errorf(e, sql.TooComplex, "", "more than %d columns", MaxColumns))
 	}
 	c.Name = UnusedName(c.Name, q.Columns)
 	item := sql.Item{Expr: e}
@@ -88,43 +88,13 @@ func (q Rows) markOrdered() {
 	}
 }
 
-// maxKey is how many parts the key of a stage may have.
-const maxKey = 16
-
-// distinctAfter returns the rows of a SELECT DISTINCT, with that in a query of its own. Too many columns for a key go by their digests.
-func (q Rows) distinctAfter() Rows {
-	q.Distinct = false
-	if len(q.Columns) <= maxKey {
-		out := q.Selecting(q.Columns)
-		out.Distinct = true
-		return out
-	}
-	out := q.Selecting(nil)
-	var values []sql.Expr
-	for _, c := range q.Columns {
-		value := sql.Reference(sql.NameAt(q, c.Name))
-		values = append(values, value)
-		out.Add(sql.Fill(q, "any_value($1)", value), *c)
-	}
-	out.GroupBy = Digests(q, values)
-	return out
-}
-
-// Digests returns a shorter key that tells the same rows apart as some values do.
-func Digests(at sql.Node, values []sql.Expr) (key []sql.Expr) {
-	for some := range slices.Chunk(values, maxKey/2) {
-		whole := &sql.Call{Pos: at.Place(), Name: "concat"}
-		for _, value := range some {
-			whole.Args = append(whole.Args, sql.Fill(at, "coalesce(length($1::text)::text || ':' || $1::text, '-')", value))
-		}
-		key = append(key, sql.Fill(at, "sha256($1)", whole))
-	}
-	return key
-}
-
 // renamed returns rows whose first columns have other names.
 func (b *Binder) renamed(q Rows, names []sql.Name) Rows {
 	if len(names) == 0 {
+		return q
+	}
+	if b.asWritten {
+		q.Columns = b.underNames(q.Columns, names)
 		return q
 	}
 	checkNames(names, q.Columns)
@@ -143,7 +113,10 @@ func (b *Binder) renamed(q Rows, names []sql.Name) Rows {
 // Combined returns the rows of two queries with the operator of c between them.
 func (b *Binder) Combined(c sql.Compound, left, right Rows) Rows {
 	if len(left.Columns) != len(right.Columns) {
-		refuse(right, "as many in each", "each %s query must have the same number of columns, not %d and %d", c.Op, len(left.Columns), len(right.Columns))
+		if b.asWritten { // only the planner can count them
+			return left
+		}
+		panic(sql.UnequalSides(right, c.Op, len(left.Columns), len(right.Columns)))
 	}
 	RefuseUnlimited(slices.Concat(left.Columns, right.Columns)...)
 	b.dialect.Combine(c, left)
@@ -154,7 +127,7 @@ func (b *Binder) Combined(c sql.Compound, left, right Rows) Rows {
 		other := right.Columns[i]
 		b.Count(c, len(a.Origins)+len(other.Origins))
 		out.Columns = append(out.Columns, &Column{Name: a.Name, Type: b.Engine.Common(a.Type, other.Type), Origins: slices.Concat(a.Origins, other.Origins),
-			Ordered: a.Ordered || other.Ordered})
+			Ordered: a.Ordered || other.Ordered, naming: a.naming})
 	}
 	if c.Op != "UNION" || !c.All {
 		b.UseAsKeys(out.Columns...)

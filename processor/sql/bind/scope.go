@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // Column is a column of a relation. It has the same name in the dialect and in the translation.
@@ -22,6 +23,7 @@ type Column struct {
 
 	lastPlace *sql.Literal // of a DENSE_RANK that no WHERE has limited yet: the rows end there
 	isBound   bool         // it is window_start or window_end of windows after FROM, and in no row null
+	naming
 }
 
 // Load makes the column ready to be read.
@@ -50,6 +52,9 @@ type Relation struct {
 	merged   []*Column // USING has replaced them, unless the relation's name stands before them
 	lookedUp bool      // it has FOR SYSTEM_TIME
 	opaque   bool      // only the planner knows its columns
+
+	declared    string              // the name of its source or view
+	hasUnlisted func(sql.Name) bool // as of an Input
 }
 
 // requireColumns refuses * or NATURAL over a relation whose columns are not known.
@@ -75,6 +80,8 @@ type Scope struct {
 	window     *groupWindow // of GROUP BY; nil without
 	gathered   *gathered    // the subquery that stands for all relations; mostly nil
 	aliases    []sql.Item   // that an expression may use
+	selected   []sql.Item   // whose names an expression of Watershed's SQL may use; the planner replaces those that are not among aliases
+	current    *sql.Item    // of those, the one that is being bound; else nil
 }
 
 // mention is a column as a name finds it.
@@ -93,9 +100,6 @@ func (p *Pass) ColumnsNamed(columns []*Column, n sql.Name) []*Column {
 
 // lookUp returns the column of a name, in this scope or one around it. A relation's name comes before that of a column of rows.
 func (sc *Scope) lookUp(name *sql.Column) (_ mention, ok bool) {
-	if sc == nil {
-		return mention{}, false
-	}
 	sc.Count(name, len(sc.Relations))
 	name = sc.withDots(name)
 	for _, skipped := range []int{1, 0, 2, 3} { // the names before the column's: its relation, database and catalog
@@ -105,21 +109,25 @@ func (sc *Scope) lookUp(name *sql.Column) (_ mention, ok bool) {
 				continue
 			}
 			for _, c := range sc.ColumnsNamed(r.Columns, name.Path[skipped]) {
-				if skipped > 0 || !slices.Contains(r.merged, c) {
-					found = append(found, mention{c, r, sc, name.Path[skipped+1:]})
+				members := name.Path[skipped+1:]
+				if (skipped > 0 || !slices.Contains(r.merged, c)) && !c.isHidden() && (!sc.isNative() || c.mayHave(members)) {
+					found = append(found, mention{c, r, sc, members})
 				}
 			}
 		}
-		if len(found) > 1 && sc.isNative() && IsBound(found[0].Name) { // the sides of a join may share their windows
+		if len(found) > 1 && sc.isNative() && (len(found[0].members) > 0 || !differ(found)) { // the planner compares their expressions
 			return mention{}, false
 		}
 		if len(found) > 1 {
-			refuse(name, "its relation's name before it", "column reference %q is ambiguous", strict.Shorten(found[0].Name))
+			panic(sql.Ambiguous(name, found[0].Name))
 		}
 		if found != nil {
 			found[0].Load()
 			return found[0], true
 		}
+	}
+	if sc.Outer == nil || (sc.asWritten && (sc.mayHave(name) || sc.Outer.selects(name))) {
+		return mention{}, false
 	}
 	return sc.Outer.lookUp(name)
 }
@@ -127,8 +135,7 @@ func (sc *Scope) lookUp(name *sql.Column) (_ mention, ok bool) {
 // withDots returns a name in which the parts that spell one of the scope's columns, such as user.id, are one.
 func (sc *Scope) withDots(name *sql.Column) *sql.Column {
 	for skipped := 0; sc.isNative() && skipped < min(2, len(name.Path)-1); skipped++ {
-		parts := lists.Map(name.Path[skipped:], func(n sql.Name) string { return n.Text })
-		whole := sql.NameAt(name.Path[skipped], strings.Join(parts, "."))
+		whole := sql.NameAt(name.Path[skipped], sql.Dotted(name.Path[skipped:]))
 		if slices.ContainsFunc(sc.Relations, func(r *Relation) bool { return sc.ColumnsNamed(r.Columns, whole) != nil }) {
 			return sql.Reference(append(slices.Clone(name.Path[:skipped]), whole)...)
 		}
@@ -136,13 +143,14 @@ func (sc *Scope) withDots(name *sql.Column) *sql.Column {
 	return name
 }
 
-// mustFind is lookUp for a name that must be a column. In Watershed's own SQL the planner decides whether it is.
+// mustFind is lookUp for a name that must be a column. For one that only the planner may find, it returns a column without a type.
 func (sc *Scope) mustFind(name *sql.Column) mention {
 	m, ok := sc.lookUp(name)
 	switch {
 	case ok:
 		return m
 	case sc.isNative():
+		sc.require(name)
 		return mention{Column: &Column{Name: name.Path[len(name.Path)-1].Text}, of: new(Relation), in: sc}
 	}
 	var known []string
@@ -150,7 +158,7 @@ func (sc *Scope) mustFind(name *sql.Column) mention {
 		known = append(known, lists.Map(r.Columns, func(c *Column) string { return c.Name })...)
 	}
 	path := lists.Map(name.Path, func(n sql.Name) string { return n.Written })
-	panic(sql.Errorf(name, sql.UnknownColumn, "a column of what stands after FROM", "column %q does not exist%s",
+	panic(sql.Errorf(name, sql.UnknownColumn, sql.ColumnInFrom, "column %q does not exist%s",
 		strict.Shorten(strings.Join(path, ".")), strict.DidYouMean(path[len(path)-1], known)))
 }
 
@@ -223,7 +231,7 @@ func (sc *Scope) Expr(e sql.Expr) meaning.Typed {
 func (sc *Scope) Translate(e, settled sql.Expr) meaning.Typed {
 	r := sc.Rewriter
 	r.Joins = sc.mayJoin
-	r.MayBeKey = func(e sql.Expr) bool { return sc.Grouped && !sql.HasPart(e, isAggregate) }
+	r.MayBeKey = func(e sql.Expr) bool { return sc.Grouped && !sql.HasPart(e, scalar.Aggregates) }
 	x, err := r.Rewrite(e, func(e sql.Expr) (x meaning.Typed, ok bool, _ error) {
 		if e != settled {
 			x = sc.part(e)
@@ -247,7 +255,7 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 		}
 	case *sql.Subquery:
 		before := sc.parts
-		q := sc.query(e.Query, sc.with, sc)
+		q := sc.query(sc.queryOf(e), sc.with, sc)
 		RefuseUnlimited(q.Columns...)
 		sc.sizes[q.Select] = sc.parts - before
 		in := sc.Expr(e.In)
@@ -269,6 +277,16 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 	return none
 }
 
+// queryOf returns the query of a subquery. The planner ignores an ORDER BY after EXISTS, so running jobs may have any name in it.
+func (sc *Scope) queryOf(e *sql.Subquery) *sql.Select {
+	if !sc.asWritten || !e.Exists {
+		return e.Query
+	}
+	unordered := *e.Query
+	unordered.OrderBy = nil
+	return &unordered
+}
+
 // name translates a column, a parameter or an alias.
 func (sc *Scope) name(e *sql.Column) meaning.Typed {
 	m, found := sc.lookUp(e)
@@ -277,7 +295,7 @@ func (sc *Scope) name(e *sql.Column) meaning.Typed {
 		if i := slices.IndexFunc(sc.Takes, func(def sql.ColumnDef) bool { return is(def.Name) }); i >= 0 {
 			return sc.Arguments[i]
 		}
-		if i := slices.IndexFunc(sc.aliases, func(item sql.Item) bool { return is(item.As) }); i >= 0 {
+		if i := slices.IndexFunc(sc.aliases, func(item sql.Item) bool { return is(item.As) }); i >= 0 && !sc.asWritten {
 			inner := *sc
 			inner.aliases = sc.aliases[:i]
 			return inner.Expr(sc.aliases[i].Expr)
@@ -291,7 +309,10 @@ func (sc *Scope) name(e *sql.Column) meaning.Typed {
 	case !sc.isNative():
 	case !found && sc.gathered != nil:
 		return meaning.Typed{Expr: sc.gathered.handOn(e, *sc.mustFind(e).Column)}
-	case !found || (m.in != sc && sc.Relations != nil && m.of.Constant == nil && m.in.gathered == nil):
+	case !found:
+		sc.require(e)
+		return meaning.Typed{Expr: e}
+	case m.in != sc && sc.Relations != nil && m.of.Constant == nil && m.in.gathered == nil:
 		return meaning.Typed{Expr: e}
 	}
 	return sc.refer(e, sc.mustFind(e))

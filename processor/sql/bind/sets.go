@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // maxSets bounds the grouping sets of a query. Each takes a stage.
@@ -14,7 +15,11 @@ const maxSets = 32
 
 // ofSets translates a query with ROLLUP, CUBE or GROUPING SETS.
 func (b *Binder) ofSets(q *sql.Select, with *withQuery, outer *Scope) Rows {
-	out := b.query(unionOfSets(q), with, outer)
+	all := unionOfSets(q)
+	if b.isNative() && !q.Limited() && all.Compound != nil { // ORDER BY is then only checked, and may name any column of FROM
+		all.Compound.Right.OrderBy, all.OrderBy = all.OrderBy, nil
+	}
+	out := b.query(all, with, outer)
 	for i, c := range out.Columns {
 		c.RolledUp = len(q.Items) != len(out.Columns) || has(q.GroupBy, q.Items[i].Expr)
 	}
@@ -69,7 +74,7 @@ func inSet(e sql.Expr, keys, set []sql.Expr) sql.Expr {
 				}
 			}
 			return sql.Fill(e, strconv.Itoa(bits))
-		case isAggregate(e) || has(set, e):
+		case scalar.Aggregates(e) || has(set, e):
 			return e
 		case has(keys, e):
 			return &sql.Literal{Pos: e.Place()}

@@ -93,7 +93,7 @@ func (t *totals) read(e sql.Expr) sql.Expr {
 		if isTotal(e) {
 			return t.total(*e)
 		}
-		if e.Over != nil || isAggregate(e) {
+		if e.Over != nil || scalar.Aggregates(e) {
 			return t.add(&t.parts, e)
 		}
 	}

@@ -26,7 +26,7 @@ func RefuseValues(at sql.Node) {
 
 // constantsOf returns the rows of a relation if they are written out, and else nil.
 func (sc *Scope) constantsOf(f *sql.From) (c *Constants) {
-	if f == nil || f.Join != nil || f.Call != nil || f.Window != nil {
+	if f == nil || f.Join != nil || f.Call != nil || f.Window != nil || sc.asWritten {
 		return nil
 	}
 	defer sc.Enter(f.Name)()

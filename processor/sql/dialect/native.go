@@ -2,12 +2,15 @@ package dialect
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
 )
 
 // This file is the dialect of Watershed's own SQL. Its sources need no translation, and its expressions no rules.
@@ -15,14 +18,17 @@ import (
 // nativeFile has the declarations of a file in Watershed's SQL.
 type nativeFile struct {
 	pass      *bind.Pass
+	survey    *bind.Survey
 	sources   map[string]*sql.CreateSource
 	views     map[string]*sql.CreateView
 	functions map[string]*sql.CreateFunction
-	bound     map[*sql.CreateView]bind.Rows // the materialized views, once they are bound
-	copied    map[sql.Statement]bool        // the plain views that a job has taken into its WITH
+	bound     map[*sql.Select]bind.Rows // the queries of jobs, once they are bound
+	open      map[*sql.CreateView]bool  // the views that are being bound
+	copied    map[sql.Statement]bool    // the plain views that a job has taken into its WITH
 }
 
-// translateNative binds each job that has a form which the planner lacks. The other jobs stay as they are written.
+// translateNative rewrites each job that has a form which the planner lacks. The other jobs stay as they are written, and are
+// bound by CheckNames.
 func translateNative(ctx context.Context, edition Edition, text string) (*Translation, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
@@ -33,24 +39,47 @@ func translateNative(ctx context.Context, edition Edition, text string) (*Transl
 	f.pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.Watershed, Edition: edition, Note: func(at sql.Node, text string) {
 		notes[Note{at.Place(), "replaced: " + text}] = true
 	}})
+	f.survey = f.pass.NewSurvey(f.views)
 	if err := bind.Catch(ctx, func() { statements = f.rewrite(statements) }); err != nil {
 		return nil, err
 	}
-	return &Translation{Statements: statements, Report: InOrder(notes)}, nil
+	return &Translation{Statements: statements, Report: InOrder(notes), native: f}, nil
+}
+
+// CheckNames binds a job or a pipe that the translation has left as it is written, and reports unknown and ambiguous names.
+// The caller names the job, so that a file of many jobs isn't bound again for each, and each job reports its own mistake.
+func (t *Translation) CheckNames(ctx context.Context, job sql.Statement) error {
+	if t.native == nil {
+		return nil
+	}
+	err := bind.Catch(ctx, func() {
+		switch job := job.(type) {
+		case *sql.CreateView:
+			t.native.rowsOf(job.Select, job.Columns == nil)
+		case *sql.CreateSink:
+			t.native.rowsOf(job.Select, true)
+		}
+	})
+	if e, ok := errors.AsType[*sql.Error](err); ok && e.Code == sql.TooComplex { // running jobs may be larger; the planner has its own limits
+		return nil
+	}
+	return err
 }
 
 // newNativeFile leaves it to the planner to refuse a name that is declared twice.
 func newNativeFile(statements []sql.Statement) *nativeFile {
 	f := &nativeFile{
 		sources: map[string]*sql.CreateSource{}, views: map[string]*sql.CreateView{}, functions: map[string]*sql.CreateFunction{},
-		bound: map[*sql.CreateView]bind.Rows{}, copied: map[sql.Statement]bool{},
+		bound: map[*sql.Select]bind.Rows{}, open: map[*sql.CreateView]bool{}, copied: map[sql.Statement]bool{},
 	}
 	for _, statement := range statements {
 		switch st := statement.(type) {
 		case *sql.CreateSource:
 			f.sources[st.Name.Text] = st
 		case *sql.CreateView:
-			f.views[st.Name.Text] = st
+			if !st.Materialized || f.views[st.Name.Text] == nil { // a job may have the name of a view that it reads
+				f.views[st.Name.Text] = st
+			}
 		case *sql.CreateFunction:
 			f.functions[st.Name.Text] = st
 		}
@@ -60,22 +89,21 @@ func newNativeFile(statements []sql.Statement) *nativeFile {
 
 // rewrite returns the statements for the planner.
 func (f *nativeFile) rewrite(statements []sql.Statement) []sql.Statement {
-	needs := f.pass.NewSurvey(f.views)
 	out := slices.Clone(statements)
 	jobs := 0
 	for i, statement := range statements {
 		if v, ok := statement.(*sql.CreateView); ok && v.Materialized {
 			jobs++
-			if needs.Rewriting(v.Select) {
+			if f.survey.Rewriting(v.Select) {
 				rewritten := *v
-				rewritten.Select = f.rowsOf(v).Select
+				rewritten.Select = f.rowsOf(v.Select, true).Select
 				out[i] = &rewritten
 			}
 		} else if pipe, ok := statement.(*sql.CreateSink); ok && pipe.Select != nil {
 			jobs++
-			if needs.Rewriting(pipe.Select) {
+			if f.survey.Rewriting(pipe.Select) {
 				rewritten := *pipe
-				rewritten.Select = f.bindJob(pipe.Select).Select
+				rewritten.Select = f.rowsOf(pipe.Select, true).Select
 				out[i] = &rewritten
 			}
 		}
@@ -86,21 +114,27 @@ func (f *nativeFile) rewrite(statements []sql.Statement) []sql.Statement {
 	return lists.Filter(out, func(s sql.Statement) bool { return !f.copied[s] })
 }
 
-// rowsOf returns the rows of a materialized view's query.
-func (f *nativeFile) rowsOf(v *sql.CreateView) bind.Rows {
-	if _, ok := f.bound[v]; !ok {
-		f.bound[v] = f.bindJob(v.Select)
+// rowsOf binds a job's query. If that is rewritten, it has all plain views that it reads in its WITH, whose names depend on no other
+// job's query. Otherwise the rows have only columns. needsNames is false if the job declares their names.
+func (f *nativeFile) rowsOf(q *sql.Select, needsNames bool) bind.Rows {
+	if rows, ok := f.bound[q]; ok {
+		return rows
 	}
-	return f.bound[v]
-}
-
-// bindJob returns a job's query with all plain views that it reads in its WITH. Their names depend on no other job's query.
-func (f *nativeFile) bindJob(q *sql.Select) bind.Rows {
-	j := &nativeJob{nativeFile: f, inputs: map[string]*bind.Input{}}
+	j := &nativeJob{nativeFile: f, query: q, inputs: map[string]*bind.Input{}}
 	j.binder = bind.NewBinder(f.pass.WithOwnNames(slices.Concat(lists.SortedKeys(f.sources), lists.SortedKeys(f.views))), j)
-	rows := j.binder.Query(q)
-	bind.RefuseUnlimited(rows.Columns...)
-	rows.With = j.with
+	var rows bind.Rows
+	if f.survey.Rewriting(q) {
+		rows = j.binder.Query(q)
+		bind.RefuseUnlimited(rows.Columns...)
+		rows.With = j.with
+		f.bound[rows.Select] = rows // CheckNames is asked about that query
+	} else {
+		rows.Columns = j.binder.CheckNames(q)
+	}
+	if needsNames {
+		bind.NameAll(rows.Columns)
+	}
+	f.bound[q] = rows
 	return rows
 }
 
@@ -108,6 +142,7 @@ func (f *nativeFile) bindJob(q *sql.Select) bind.Rows {
 type nativeJob struct {
 	*nativeFile
 	bind.Indifferent
+	query  *sql.Select
 	binder *bind.Binder
 	inputs map[string]*bind.Input
 	with   []*sql.CreateView
@@ -122,40 +157,57 @@ func (j *nativeJob) Read(f *sql.From) *bind.Input {
 	case j.inputs[name] != nil:
 	case j.sources[name] != nil:
 		j.inputs[name] = nativeSource(j.sources[name])
-	case view == nil:
-		panic(sql.Undeclared(f.Name, slices.Concat(lists.SortedKeys(j.sources), lists.SortedKeys(j.views))))
-	case view.Materialized: // the planner checks its options, and follows its declared columns
-		j.inputs[name] = &bind.Input{Name: view.Name, Columns: j.declaredBy(view)}
+	case view == nil || view.Select == j.query:
+		others := lists.Filter(lists.SortedKeys(j.views), func(name string) bool { return j.views[name].Select != j.query })
+		panic(sql.Undeclared(f.Name, slices.Concat(lists.SortedKeys(j.sources), others)))
+	case j.open[view]:
+		refuse(f.Name, "views that each read a source or another view", "%s reads itself", view.Name.Written)
 	default:
-		j.copied[view] = view.Options == nil // the planner refuses those
-		j.inputs[name] = j.AddView(view.Name, j.binder.View(view))
+		j.open[view] = true
+		j.inputs[name] = j.readView(view)
+		j.open[view] = false
 	}
 	return j.inputs[name]
+}
+
+func (j *nativeJob) readView(v *sql.CreateView) *bind.Input {
+	switch {
+	case v.Materialized && v.Columns != nil: // the planner checks its options, and follows its declared columns
+		return &bind.Input{Name: v.Name, Columns: columnsOf(meaning.Watershed, v.Columns)}
+	case v.Materialized:
+		return &bind.Input{Name: v.Name, Columns: j.rowsOf(v.Select, true).Columns}
+	}
+	j.copied[v] = v.Options == nil // the planner refuses those
+	return j.AddView(v.Name, j.binder.View(v))
 }
 
 // nativeSource returns the columns of a source, in the order that * gives them.
 func nativeSource(s *sql.CreateSource) *bind.Input {
 	in := &bind.Input{Name: s.Name, Arrival: func() *bind.Column { return &bind.Column{Name: recordTime} }}
+	var fields []string // a query may spell a column as the records do
 	for _, o := range s.Options {
 		if len(o.Path) == 3 && o.Path[0] == "process" && o.Path[1] == "gives" {
-			in.Columns = append(in.Columns, &bind.Column{Name: o.Path[2]})
+			in.Columns = append(in.Columns, bind.Stored(bind.Column{Name: o.Path[2]}))
+			fields = append(fields, o.Path[2])
 		}
+	}
+	for _, def := range s.Columns {
+		fields = append(fields, def.Name.Written)
+		if def.Metadata != nil {
+			fields = append(fields, strings.TrimPrefix(def.Metadata.Text, "field."))
+		}
+	}
+	in.HasUnlisted = func(n sql.Name) bool {
+		isListed := slices.ContainsFunc(in.Columns, func(c *bind.Column) bool { return c.Name == n.Text })
+		return strings.HasPrefix(n.Written, "$") || (slices.Contains(fields, n.Written) && !isListed)
 	}
 	in.Columns = append(in.Columns, columnsOf(meaning.Watershed, s.Columns)...)
 	return in
 }
 
-// declaredBy returns the columns that other jobs see of a materialized view.
-func (j *nativeJob) declaredBy(v *sql.CreateView) []*bind.Column {
-	if v.Columns != nil {
-		return columnsOf(meaning.Watershed, v.Columns)
-	}
-	return j.rowsOf(v).Columns
-}
-
 func columnsOf(engine meaning.Engine, defs []sql.ColumnDef) []*bind.Column {
 	return lists.Map(defs, func(def sql.ColumnDef) *bind.Column {
-		return &bind.Column{Name: def.Name.Text, Type: engine.TypeOf(def.Type)}
+		return bind.Stored(bind.Column{Name: def.Name.Text, Type: engine.TypeOf(def.Type)})
 	})
 }
 
@@ -175,10 +227,21 @@ func (j *nativeJob) AddView(name sql.Name, q bind.Rows) *bind.Input {
 	return &bind.Input{Name: name, Columns: q.Columns, Arrival: q.Arrival}
 }
 
-// Node keeps a call of a declared function, whatever its name is.
+// Node keeps a call of a declared function, whatever its name is. An unknown function is reported before its arguments, which may
+// be no columns, as in datediff(DAY, a, b).
 func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none meaning.Typed) {
 	c, ok := e.(*sql.Call)
-	if !ok || j.functions[c.Name] == nil {
+	if !ok {
+		return none
+	}
+	if j.functions[c.Name] == nil {
+		isUnknown := func(arg sql.Expr) bool {
+			name, ok := arg.(*sql.Column)
+			return ok && !sc.Has(name)
+		}
+		if c.Over == nil && c.Name != "unnest" && scalar.RefuseUnknown(c) != nil && slices.ContainsFunc(c.Args, isUnknown) {
+			panic(scalar.RefuseUnknown(c))
+		}
 		return none
 	}
 	return meaning.Typed{Expr: sc.Translate(c, c).Expr, Type: meaning.Watershed.TypeOf(j.functions[c.Name].Returns)}
@@ -191,7 +254,9 @@ func (j *nativeJob) TableCall(sc *bind.Scope, f *sql.From) (_ *sql.Call, list me
 	for _, arg := range f.Call.Args {
 		x := sc.Expr(arg)
 		call.Args = append(call.Args, x.Expr)
-		list = x.Type
+		if call.Name == "unnest" && len(f.Call.Args) == 1 {
+			list = x.Type
+		}
 	}
 	if own := j.functions[call.Name]; own != nil {
 		columns = columnsOf(meaning.Watershed, own.Table)

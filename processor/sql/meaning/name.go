@@ -2,7 +2,6 @@ package meaning
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
 )
@@ -17,26 +16,11 @@ func (r Rewriter) Spelled(n sql.Name) sql.Name {
 
 // DefaultName returns what the engine calls item i of a SELECT, if that has no AS.
 func (r Rewriter) DefaultName(e sql.Expr, i int) string {
-	if c, ok := e.(*sql.Column); ok {
-		return r.Spelled(c.Path[len(c.Path)-1]).Text
-	}
-	if r.Engine == Flink {
+	if _, isColumn := e.(*sql.Column); !isColumn && r.Engine == Flink {
 		return fmt.Sprint("EXPR$", i)
 	}
-	switch e := e.(type) {
-	case *sql.Call:
-		return e.Name
-	case *sql.Case:
-		return "case"
-	case *sql.Cast:
-		return r.DefaultName(e.X, i)
-	case *sql.Index:
-		if member, ok := e.At.(*sql.Literal); ok && e.Dot {
-			return strings.ToLower(member.Text)
-		}
-		return r.DefaultName(e.X, i)
-	}
-	return sql.Anonymous
+	name, _ := sql.ItemName(e, func(c *sql.Column) string { return r.Spelled(c.Path[len(c.Path)-1]).Text })
+	return name
 }
 
 // TypeNamed returns the engine's type of a name.

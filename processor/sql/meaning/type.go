@@ -142,6 +142,11 @@ func (t Type) Field(name sql.Name) (Type, bool) {
 	return t.part(i), true
 }
 
+// MayHaveField reports whether the type is not known, or is a row with a member of that name in any letter case.
+func (t Type) MayHaveField(name sql.Name) bool {
+	return t.kind == unknown || slices.ContainsFunc(t.Fields(), func(n sql.Name) bool { return strings.EqualFold(n.Written, name.Written) })
+}
+
 // Element returns the type of an array's items, or of a map's values.
 func (t Type) Element() Type {
 	if (t.kind != array && t.kind != mapping) || t.parts == nil {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/catalog"
 )
@@ -97,11 +96,11 @@ func (l *level) unknown(c *sql.Column) error {
 	names := columnsOf(under(l.visible, relation.Text))
 	switch {
 	case len(names) == 0 && relation.Text != "":
-		return sql.Errorf(relation, sql.UnknownTable, "the name or alias of a relation after FROM", "missing FROM-clause entry for table %q", strict.Shorten(relation.Text))
+		return sql.NotInFrom(relation, relation.Text)
 	case len(names) == 0:
-		return sql.Errorf(c, sql.UnknownColumn, "FROM and a job or table, or a text in single quotes", "column %q does not exist", strict.Shorten(column.Text))
+		return sql.NoColumn(c, column.Text, nil, "FROM and a job or table, or a text in single quotes")
 	}
-	return sql.Errorf(c, sql.UnknownColumn, "one of "+strings.Join(names, ", "), "column %q does not exist%s", strict.Shorten(column.Text), strict.DidYouMean(column.Text, names))
+	return sql.NoColumn(c, column.Text, names, "one of "+strings.Join(names, ", "))
 }
 
 // item is one column of the result.
@@ -123,7 +122,7 @@ func (l *level) items(s *sql.Select) (items []item, err error) {
 		case l.leaves == 0:
 			return nil, sql.Errorf(star, sql.Syntax, "FROM and a job or table", "SELECT * with no tables specified is not valid")
 		case star.Of.Text != "" && under(l.visible, star.Of.Text) == nil:
-			return nil, sql.Errorf(star, sql.UnknownTable, "the name or alias of a relation after FROM", "missing FROM-clause entry for table %q", strict.Shorten(star.Of.Text))
+			return nil, sql.NotInFrom(star, star.Of.Text)
 		default:
 			for _, n := range under(l.visible, star.Of.Text) {
 				items = append(items, item{n.column, placed(n.expr, star)})
@@ -202,5 +201,5 @@ func weakNameOf(e sql.Expr) string {
 	case *sql.Case:
 		return "case"
 	}
-	return "?column?"
+	return sql.Anonymous
 }

@@ -77,6 +77,12 @@ func IsAggregate(c *sql.Call) bool {
 	return aggregates[c.Name].name != "" || lackingAggregates[c.Name] != ""
 }
 
+// Aggregates reports whether an expression is a call that aggregates the rows of a group: one of an aggregate, without OVER.
+func Aggregates(e sql.Expr) bool {
+	c, ok := e.(*sql.Call)
+	return ok && c.Over == nil && IsAggregate(c)
+}
+
 // Counts reports whether an aggregate of no rows is 0, and not null.
 func Counts(c *sql.Call) bool { return aggregates[c.Name].gives == Int }
 

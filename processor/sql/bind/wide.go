@@ -1,0 +1,62 @@
+package bind
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/meaning"
+)
+
+// A SELECT DISTINCT groups by its items. If those are too many for a key, it groups by their digests.
+
+// DistinctKey returns the key of a SELECT DISTINCT. If that consists of digests, it turns the items into aggregates.
+// An item that depends only on the row's window is no part of a stage's key, and stays as it is.
+func DistinctKey(at sql.Node, items []sql.Item, ofWindow func(sql.Expr) bool) []sql.Expr {
+	var all, key, values []sql.Expr
+	for _, item := range items {
+		all = append(all, item.Expr)
+		if ofWindow(item.Expr) {
+			key = append(key, item.Expr)
+		} else if !has(values, item.Expr) {
+			values = append(values, item.Expr)
+		}
+	}
+	if len(values) <= job.MaxKeyParts {
+		return all
+	}
+	for i, item := range items {
+		if has(values, item.Expr) {
+			items[i].Expr = sql.Fill(item.Expr, "any_value($1)", item.Expr)
+		}
+	}
+	for some := range slices.Chunk(values, job.MaxKeyParts/2) {
+		whole := &sql.Call{Pos: at.Place(), Name: "concat"}
+		for _, value := range some {
+			whole.Args = append(whole.Args, sql.Fill(at, "coalesce(length($1::text)::text || ':' || $1::text, '-')", value))
+		}
+		key = append(key, sql.Fill(at, "sha256($1)", whole))
+	}
+	return key
+}
+
+// digestsEarly reports whether the pass calls DistinctKey for some rows itself, as scripts of earlier editions need. Otherwise
+// the planner calls it, since that knows which items are the same or depend on the window.
+func (p *Pass) digestsEarly(q Rows) bool {
+	return len(q.Columns) > job.MaxKeyParts && !p.isNative() && p.Edition < meaning.Lossless
+}
+
+// distinctAfter returns the rows of a SELECT DISTINCT, with that in a query of its own.
+func (p *Pass) distinctAfter(q Rows) Rows {
+	q.Distinct = false
+	out := q.Selecting(q.Columns)
+	if !p.digestsEarly(q) {
+		out.Distinct = true
+		return out
+	}
+	out.GroupBy = DistinctKey(q, out.Items, func(sql.Expr) bool { return false })
+	for i, c := range out.Columns {
+		out.Items[i].As = sql.NameAt(q, c.Name)
+	}
+	return out
+}
