@@ -8,13 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 )
 
 // The ways in which a log provably does not fit a reader's position. Each stops its partition, and none ever moves a
-// position. Their texts are stored with the sources they stopped, so don't change them.
+// position. Older builds know a Cause only by these texts, so don't change them.
 var (
 	// ErrRecordsGone: the log begins above the position, so records were removed before they were read.
 	ErrRecordsGone = errors.New("records are gone")
@@ -51,19 +50,8 @@ func Unfit(err error) bool {
 	return slices.ContainsFunc(unfit, func(why error) bool { return errors.Is(err, why) })
 }
 
-// ErrArchiveFile stands beside one of those errors, and before a path, if the archive is to blame. Its text is stored too.
+// ErrArchiveFile stands beside one of those errors, and before a path, if the archive is to blame. Its text must not change either.
 var ErrArchiveFile = errors.New("the archive's file")
-
-// StoppedBy reports whether a stored reason for stopping a source has one of this package's errors. Shards of all formats keep only
-// the reason's text, in which the texts of those errors are the codes.
-func StoppedBy(reason string, why error) bool { return strings.Contains(reason, why.Error()) }
-
-// Mends reports whether a source that was stopped for a reason resumes when its log fits again. Older builds also stopped sources for a
-// missing topic.
-func Mends(reason string) bool {
-	mending := []error{ErrRecordsGone, ErrTruncated, ErrRewritten, ErrTopicReplaced, ErrUnknownTopic}
-	return slices.ContainsFunc(mending, func(why error) bool { return StoppedBy(reason, why) })
-}
 
 // TopicID is the id that a cluster gave a topic when it was made; a topic that is made again has another. Zero is
 // unknown.

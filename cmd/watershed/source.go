@@ -38,24 +38,14 @@ type regionProgressJSON struct {
 }
 
 // advice says what can be done about a stopped source.
-func advice(reason string) string {
-	for _, x := range [...]struct {
-		why  error
-		what string
-	}{
-		{log.ErrArchiveFile, "the archive has a hole: put the file back, or `source seal --from OFFSET` goes on behind it"},
-		{log.ErrTopicReplaced, "`source seal` goes on with the new topic; what the old one held beyond the offset is lost"},
-		{log.ErrRecordsGone, "records were deleted before they were read: `source seal` goes on with what there is; raise the retention"},
-		{log.ErrTruncated, "the log lost records that were read already: `source seal --from OFFSET` goes on behind them"},
-		{log.ErrRewritten, "other records stand where some were read already: `source seal --from OFFSET` goes on with the first of them"},
-		{log.ErrUnusableCopy, "have `watershed mirror` copy the topic"},
-		{log.ErrUnknownTopic, "make the topic, or have it mirrored where this is a copy"}, // older builds stopped sources for this reason
-	} {
-		if log.StoppedBy(reason, x.why) {
-			return x.what
-		}
-	}
-	return ""
+var advice = map[log.Cause]string{
+	log.ArchiveFile:   "the archive has a hole: put the file back, or `source seal --from OFFSET` goes on behind it",
+	log.TopicReplaced: "`source seal` goes on with the new topic; what the old one held beyond the offset is lost",
+	log.RecordsGone:   "records were deleted before they were read: `source seal` goes on with what there is; raise the retention",
+	log.Truncated:     "the log lost records that were read already: `source seal --from OFFSET` goes on behind them",
+	log.Rewritten:     "other records stand where some were read already: `source seal --from OFFSET` goes on with the first of them",
+	log.UnusableCopy:  "have `watershed mirror` copy the topic",
+	log.UnknownTopic:  "make the topic, or have it mirrored where this is a copy",
 }
 
 func newSourceShow() *cobra.Command {
@@ -93,7 +83,7 @@ func standsOf(r *watershedv1.RegionSources) (list []regionProgressJSON) {
 	for _, j := range r.GetJobs() {
 		for _, s := range j.GetSources() {
 			x := regionProgressJSON{Job: j.GetName(), In: r.GetRegion(), Source: jobview.NewSource(s)}
-			x.ID, x.Advice = x.Source.ID(), advice(x.Stopped)
+			x.ID, x.Advice = x.Source.ID(), advice[log.Cause(x.StopCause).OrFrom(x.Stopped)]
 			list = append(list, x)
 		}
 	}

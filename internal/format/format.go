@@ -52,6 +52,7 @@ const (
 	Delivery    = 17 // a row goes to later stages at once, and to sinks as soon as it is final
 	Completion  = 17 // a half-applied file completes or rolls back by itself
 	FixedEpoch  = 17 // the epoch of rows that every region writes to its own topics does not follow the owners
+	StopCauses  = 17 // a stopped source has a code beside its message
 	Succession  = 17 // a deposed owner adds no entry to the registry after one of its successor's
 )
 

@@ -23,6 +23,7 @@ type Source struct {
 	Idle        bool    `json:"idle"`
 	Waits       string  `json:"waits"` // why it is not idle
 	Stopped     string  `json:"stopped"`
+	StopCause   string  `json:"-"`      // the code for Stopped; "" from older builds
 	Sealed      bool    `json:"sealed"` // its log continues as the next incarnation
 	Copied      bool    `json:"copied"` // another region's source, worked here from the copy of its log
 	Events      uint64  `json:"events"` // records below the offset: the sum of the next five
@@ -43,7 +44,7 @@ func NewSource(s *watershedv1.JobSource) Source {
 		Input: p.GetInput(), Region: p.GetRegion(), Topic: p.GetTopic(), Partition: p.GetPartition(),
 		Incarnation: p.GetIncarnation(), Offset: p.GetOffset(),
 		Watermark: output.TimeOrNull(p.GetWatermarkMs()), Worker: s.GetWorker(), Idle: s.GetIdle(), Waits: s.GetWaits(), Stopped: s.GetStopped(),
-		Sealed: s.GetSealed(), Copied: s.GetCopied(), Expired: s.GetExpired(), Troubled: s.GetTroubled(),
+		Sealed: s.GetSealed(), Copied: s.GetCopied(), Expired: s.GetExpired(), Troubled: s.GetTroubled(), StopCause: s.GetStopCause(),
 	}
 	if end := s.GetLogEnd(); end >= 0 {
 		src.LogEnd, src.Behind = &end, new(offsets.Between(max(s.GetRead(), src.Offset), end))

@@ -210,8 +210,13 @@ func checkResponse(r *processorv1.MapResponse, gives []sheet.Field, records int)
 	}
 	var refusals []sheet.Refusal
 	for _, x := range r.Refusals {
-		null := strings.Contains(x.GetReason(), " is null, and declared as ") // SDKs that never say certain
-		refusals = append(refusals, sheet.Refusal{Record: x.GetRecord(), Reason: x.GetReason(), Doubtful: !x.GetCertain() && !null})
+		refusals = append(refusals, sheet.Refusal{Record: x.GetRecord(), Reason: x.GetReason(), Doubtful: !x.GetCertain() && !isNullOfOlderSDK(x)})
 	}
 	return sheet.NewAnswer(gives, records, columns, r.Rows, refusals)
+}
+
+// isNullOfOlderSDK reports whether a refusal is that of a null argument, from an SDK of a release that lacks the field certain.
+// Programs built with one keep working, and only its message says that the record is at fault. Later SDKs set the field.
+func isNullOfOlderSDK(x *processorv1.Refusal) bool {
+	return strings.Contains(x.GetReason(), " is null, and declared as ")
 }

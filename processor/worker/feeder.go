@@ -47,7 +47,7 @@ type feeder struct {
 		at        map[crdt.Source]sourceProgress // the main tasks' progress in each source
 		read      map[crdt.Source]EmptyRange     // how far others have read the logs
 		reads     map[crdt.Source]bool           // sources whose logs are being read
-		stopped   map[crdt.Source]string         // why a source is stopped: its log does not fit, or no shard takes its records
+		stopped   map[crdt.Source]error          // why a source is stopped: its log does not fit, or no shard takes its records
 		batch     int                            // bytes that a shard's batch may grow to
 		stop      bool
 		deferrals deferrals
@@ -104,7 +104,7 @@ func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
 	f.mu.sights = make(map[crdt.Source]*processor.Sight)
-	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]sourceProgress), make(map[crdt.Source]bool), make(map[crdt.Source]string)
+	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]sourceProgress), make(map[crdt.Source]bool), make(map[crdt.Source]error)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
 	return f
 }
@@ -175,7 +175,7 @@ func (f *feeder) work() ([]Source, <-chan struct{}) {
 	defer f.mu.Unlock()
 	var out []Source
 	for id, s := range f.mu.sources {
-		if f.mu.stopped[id] == "" {
+		if f.mu.stopped[id] == nil {
 			out = append(out, s)
 		}
 	}
@@ -273,7 +273,7 @@ func (f *feeder) caughtUp(at map[crdt.Source]int64, takes bool) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for s, main := range f.mu.at {
-		if f.mu.stopped[s] != "" {
+		if f.mu.stopped[s] != nil {
 			continue // nobody reads it
 		}
 		most := int64(0)
@@ -316,8 +316,8 @@ func (f *feeder) isParked(shard int) bool {
 func (f *feeder) stopSource(s crdt.Source, why error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.mu.stopped[s] == "" {
-		f.mu.stopped[s], f.mu.reads[s] = why.Error(), false
+	if f.mu.stopped[s] == nil {
+		f.mu.stopped[s], f.mu.reads[s] = why, false
 		f.w.metrics.stopped.Inc()
 		level := hclog.Error
 		if f.copied() { // this happens again and again while the region is lost, and the coordinator logs it now and then
@@ -352,8 +352,11 @@ func (f *feeder) report(out []Report) []Report {
 	defer f.mu.Unlock()
 	f.forgetSightsLocked()
 	for s := range f.mu.sources {
-		r := Report{Generation: f.id, Source: s, LogEnd: -1, Reads: f.mu.reads[s], Stopped: f.mu.stopped[s],
+		r := Report{Generation: f.id, Source: s, LogEnd: -1, Reads: f.mu.reads[s],
 			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s), Answered: f.mu.answered[key{int(s.Input), partition(s)}]}
+		if why := f.mu.stopped[s]; why != nil {
+			r.Stopped, r.Cause = why.Error(), log.CauseOf(why)
+		}
 		if at, ok := f.mu.at[s]; ok {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
 			r.Unanswered, r.Fails = at.unanswered, at.fails || at.unanswered

@@ -41,7 +41,7 @@ func TestAStoppedSourceKeepsNoShardBehind(t *testing.T) {
 	f := bareFeeder(t)
 	read, stopped := crdt.Source{Topic: "events"}, crdt.Source{Topic: "events", Partition: 1}
 	f.mu.at[read], f.mu.at[stopped] = sourceProgress{offset: 10_000}, sourceProgress{offset: 10_000}
-	f.mu.stopped[stopped], f.mu.parked[3] = "its log does not fit", true
+	f.mu.stopped[stopped], f.mu.parked[3] = log.ErrUnusableCopy, true
 	if f.caughtUp(map[crdt.Source]int64{read: 100}, true) {
 		t.Fatal("a shard that is far behind is taken back")
 	}
@@ -72,7 +72,7 @@ func TestAShardThatLacksLessThanAllIsTakenBack(t *testing.T) {
 func TestATaskReportsOnlyTheSourcesThatItStillReads(t *testing.T) {
 	f := bareFeeder(t)
 	gone, stopped := crdt.Source{Topic: "events"}, crdt.Source{Topic: "events", Partition: 1}
-	f.mu.sources[stopped], f.mu.stopped[stopped] = Source{ID: stopped}, "its log does not fit"
+	f.mu.sources[stopped], f.mu.stopped[stopped] = Source{ID: stopped}, log.ErrUnusableCopy
 	task := newTask(f, -1)
 	for _, s := range []crdt.Source{gone, stopped} {
 		task.sources = append(task.sources, &source{Source: Source{ID: s}, open: true})

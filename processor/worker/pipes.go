@@ -115,7 +115,7 @@ func (p *pipeTask) note(asked time.Time, end log.End, known bool) bool {
 	p.f.mu.Lock()
 	defer p.f.mu.Unlock()
 	if _, ours := p.f.mu.sources[p.ID]; ours {
-		p.f.mu.at[p.ID], p.f.mu.reads[p.ID] = at, reads && !fails && p.f.mu.stopped[p.ID] == ""
+		p.f.mu.at[p.ID], p.f.mu.reads[p.ID] = at, reads && !fails && p.f.mu.stopped[p.ID] == nil
 	}
 	return fails
 }

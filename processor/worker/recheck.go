@@ -34,7 +34,7 @@ func (f *feeder) unfit() (out []Source) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, why := range f.mu.stopped {
-		if s, ok := f.mu.sources[id]; ok && log.Mends(why) {
+		if s, ok := f.mu.sources[id]; ok && log.CauseOf(why).Mends() {
 			out = append(out, s)
 		}
 	}

@@ -482,7 +482,7 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 		if was, ok := t.f.mu.at[s.ID]; ok && at.end < 0 {
 			at.end = was.end
 		}
-		t.f.mu.at[s.ID], t.f.mu.reads[s.ID] = at, s.open && t.f.mu.stopped[s.ID] == ""
+		t.f.mu.at[s.ID], t.f.mu.reads[s.ID] = at, s.open && t.f.mu.stopped[s.ID] == nil
 	}
 }
 

@@ -128,18 +128,19 @@ type Source struct {
 type Report struct {
 	Generation crdt.GenerationID
 	Source     crdt.Source
-	Offset     int64  // after the last record that was read here
-	Read       int64  // how far the log was read, transaction markers included
-	LogEnd     int64  // -1 while unknown
-	Idle       bool   // silent for idle_after, as its log confirms
-	Waits      string // why it is not idle
-	Expired    uint64 // records that were counted when their windows were gone
-	Reads      bool   // the log fits and is being read
-	Stopped    string // why the source can't be worked: its log does not fit the point
-	Answered   int64  // the offset that its function has reached within a long poll
-	Fails      bool   // Waits is an error
-	Unanswered bool   // it waits for its function
-	Suspect    *int64 // the offset of a record that is proved to end the processor; nil for none
+	Offset     int64     // after the last record that was read here
+	Read       int64     // how far the log was read, transaction markers included
+	LogEnd     int64     // -1 while unknown
+	Idle       bool      // silent for idle_after, as its log confirms
+	Waits      string    // why it is not idle
+	Expired    uint64    // records that were counted when their windows were gone
+	Reads      bool      // the log fits and is being read
+	Stopped    string    // why the source can't be worked: its log does not fit the point
+	Cause      log.Cause // of Stopped
+	Answered   int64     // the offset that its function has reached within a long poll
+	Fails      bool      // Waits is an error
+	Unanswered bool      // it waits for its function
+	Suspect    *int64    // the offset of a record that is proved to end the processor; nil for none
 	// Omitted has the latest record of the source's input with each outcome that leaves it out, if that record is of this source.
 	Omitted []Omission
 	Sight   Sight

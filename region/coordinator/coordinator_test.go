@@ -570,6 +570,28 @@ func TestNothingIsAssignedByWhoDoesNotLead(t *testing.T) {
 	}
 }
 
+func TestTheCodeOfAStopDecidesWhetherItsSourceIsCheckedAgain(t *testing.T) {
+	f := newFixture(t)
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
+	id := f.apply("")
+	f.propose(&shard.Raise{Format: format.StopCauses})
+	f.run()
+	f.await("sources", func() bool { return f.sources(id) == 2 })
+	w := f.work("w1", "d")
+	w.awaitSources(t, 2)
+	stop := func(p int32, reason string, cause log.Cause) *regionv1.SourceReport {
+		source := crdt.AppendSource(nil, crdt.Source{Region: "a", Topic: "events", Partition: p})
+		return &regionv1.SourceReport{Generation: id[:], Source: source, Stopped: reason, StopCause: string(cause)}
+	}
+	w.reports <- &regionv1.WorkerReport{Deployment: "d", Worker: "w1", Sources: []*regionv1.SourceReport{
+		stop(0, "in other words", log.Truncated), stop(1, `a record says "log was cut"`, log.OtherCause),
+	}}
+	f.await("both stops", func() bool { return len(f.shards.State(0).Registry().Stopped(id)) == 2 })
+	if tasks := tasksOf(f.shards.State(0)); len(tasks) != 1 || tasks[0].Source.Partition != 0 {
+		t.Errorf("these sources are checked again: %v", tasks)
+	}
+}
+
 // A source goes on that was stopped, once its worker has found that the log fits again. While the older build may still read the registry,
 // where another region has another history of it, or when a seal was proposed, it stays stopped.
 func TestAStoppedSourceResumesOnceItsLogFitsAgain(t *testing.T) {

@@ -36,7 +36,7 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 					reach, told = Reach{End: work.LogEnd}, true // only the worker of a copy knows one
 				}
 				if s, due := dueSource(g, *at, work, reach, told); due && state.Registry().Seal(log) == nil {
-					if why := stopped(state.Registry(), task); why != "" {
+					if why, _ := stopped(state.Registry(), task); why != "" {
 						s.Cause, s.Fails = "it is stopped: "+why, true
 					}
 					s.Cause = state.Registry().Generation(g.ID).NoteLimit(s.Cause)

@@ -55,8 +55,9 @@ type SourceStatus struct {
 	Idle     bool
 	Waits    string // why it is not idle
 	Stopped  string
-	Copied   bool // another region's source, read from the copy of its log
-	Reads    bool // its log fits and is being read
+	Cause    log.Cause // of Stopped
+	Copied   bool      // another region's source, read from the copy of its log
+	Reads    bool      // its log fits and is being read
 	Expired  uint64
 	Suspect  *int64                 // the offset of a record that is proved to end the processor; nil for none
 	LeftOut  []*watershedv1.LeftOut // see regionv1.SourceReport; nobody changes them
@@ -187,7 +188,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		}
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
-			shorten(sr.GetWaits()), sr.GetStopped(),
+			shorten(sr.GetWaits()), sr.GetStopped(), causeOf(sr),
 			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered(), sr.GetFails(),
 			boundSight(sr.GetSight())})
 		if known && sr.GetUnanswered() {
@@ -198,7 +199,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 			c.resume(ctx, task)
 		case !known || sr.GetStopped() == "":
 		case source.Region == c.o.Region:
-			c.stop(ctx, task, sr.GetStopped())
+			c.stop(ctx, task, sr.GetStopped(), causeOf(sr))
 		default:
 			c.postpone(task, sr.GetStopped())
 		}
@@ -271,18 +272,29 @@ func (c *Coordinator) take(t Task, s SourceStatus) bool {
 	return true
 }
 
-// stopped returns why a source is stopped, or "" if it is not.
-func stopped(reg *registry.Registry, t Task) string {
+// causeOf returns why a worker has stopped a source, or "" if it has not.
+func causeOf(sr *regionv1.SourceReport) log.Cause {
+	switch {
+	case sr.GetStopped() == "":
+		return ""
+	case len(sr.GetStopCause()) > shard.MaxCause:
+		return log.OtherCause
+	}
+	return log.Cause(sr.GetStopCause()).OrFrom(sr.GetStopped())
+}
+
+// stopped returns why a source is stopped, or "" if it is not, and whether it resumes once its log fits again.
+func stopped(reg *registry.Registry, t Task) (reason string, mends bool) {
 	s, _ := lists.Find(reg.Stopped(t.Generation), func(s registry.Stopped) bool { return s.Source == t.Source })
-	return s.Reason
+	return s.Reason, log.Cause(s.Cause).OrFrom(s.Reason).Mends()
 }
 
 // resume restarts a source that was stopped because of its log, after its worker has found that the log fits again. (A
 // worker that has not heard of the stop yet also reports that it reads the source.)
 func (c *Coordinator) resume(ctx context.Context, t Task) {
 	state := c.o.Shards.State(0)
-	reason := stopped(state.Registry(), t)
-	if state.Format < format.Resume || !log.Mends(reason) {
+	reason, mends := stopped(state.Registry(), t)
+	if state.Format < format.Resume || !mends {
 		return
 	}
 	if c.propose(ctx, 0, &shard.SourceResumed{Generation: t.Generation, Source: t.Source}) {
@@ -291,12 +303,16 @@ func (c *Coordinator) resume(ctx context.Context, t Task) {
 }
 
 // stop records that a source's log does not fit its point, and logs an error.
-func (c *Coordinator) stop(ctx context.Context, t Task, reason string) {
-	if stopped(c.registry(), t) != "" {
+func (c *Coordinator) stop(ctx context.Context, t Task, reason string, cause log.Cause) {
+	if earlier, _ := stopped(c.registry(), t); earlier != "" {
 		return
 	}
 	c.o.Logger.Error("a source is stopped: its log does not fit its point", "source", t.Source, "reason", reason)
-	c.propose(ctx, 0, &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason)})
+	command := &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason)}
+	if c.o.Shards.State(0).Format >= format.StopCauses {
+		command.Cause = string(cause)
+	}
+	c.propose(ctx, 0, command)
 }
 
 // assignLoop updates the assignment whenever the registry or the workers change.
@@ -403,8 +419,8 @@ func tasksOf(state *shard.State) []Task {
 		}
 		for _, sp := range liveSources(reg, e.Generation) {
 			t := Task{e.Generation, sp.Source}
-			if why := stopped(reg, t); why == "" ||
-				state.Format >= format.Resume && log.Mends(why) && !state.Seals().Frozen(registry.LogOf(t.Source)) {
+			if why, mends := stopped(reg, t); why == "" ||
+				state.Format >= format.Resume && mends && !state.Seals().Frozen(registry.LogOf(t.Source)) {
 				out = append(out, t)
 			}
 		}

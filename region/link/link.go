@@ -278,7 +278,7 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: strings.ToValidUTF8(r.Waits, ""),
 			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered, Answered: r.Answered,
 			Fails: r.Fails, LeftOut: lists.Map(r.Omitted, leftOut), Sight: sight(r.Sight),
-			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], "")})
+			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], ""), StopCause: string(r.Cause)})
 	}
 	return m
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
@@ -475,6 +476,7 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 		}
 		work := s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: at.Source})
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
+		src.StopCause = string(work.Cause)
 		src.Troubled = (!work.Reads || work.Fails) && work.Waits != ""
 		src.Expired = expired[at.Source]
 		if states[0].Format < format.Expiry {
@@ -488,11 +490,13 @@ func (s *Server) sourcesOf(e registry.Entry, states []*shard.State, stands map[k
 		for _, x := range stopped {
 			if x.Source == at.Source {
 				src.Worker, src.Waits, src.Stopped = "", "", x.Reason
+				src.StopCause = string(log.Cause(x.Cause).OrFrom(x.Reason))
 			}
 		}
 		src.Sealed = states[0].Registry().Seal(registry.LogOf(at.Source)) != nil
 		if src.Sealed {
 			src.Worker, src.Waits, src.Stopped, src.Idle = "", "", "", false
+			src.StopCause = ""
 		}
 		list = append(list, src)
 	}

@@ -192,11 +192,21 @@ func (c *SourcesDecided) ReadBody(r *registry.Reader) {
 }
 
 func (c *SourceStopped) AppendBody(b []byte) []byte {
-	return wire.AppendBytes(crdt.AppendSource(append(b, c.Generation[:]...), c.Source), c.Reason)
+	b = wire.AppendBytes(crdt.AppendSource(append(b, c.Generation[:]...), c.Source), c.Reason)
+	if c.Cause == "" {
+		return b
+	}
+	return wire.AppendBytes(b, c.Cause)
 }
 
 func (c *SourceStopped) ReadBody(r *registry.Reader) {
 	c.Generation, c.Source, c.Reason = r.Take16(), r.Source(), r.Text(MaxReason)
+	if len(r.B) == 0 {
+		return
+	}
+	if c.Cause = r.Text(MaxCause); c.Cause == "" {
+		r.Fail("the cause of a stopped source is empty")
+	}
 }
 
 func (c *SourceResumed) AppendBody(b []byte) []byte {

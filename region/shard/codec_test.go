@@ -60,7 +60,7 @@ func examples(tb testing.TB) []Command {
 		&registry.JobDelete{Epoch: 1 << 16, Name: "count"},
 		&RegistryCopy{[]registry.Entry{entry, taggedEntry, tableEntry}},
 		&SourcesDecided{id, []registry.Decided{{SourcePoint: points[0], TopicID: "topic"}, {SourcePoint: points[1], TopicID: ""}}},
-		&SourceStopped{id, s, "gone"},
+		&SourceStopped{id, s, "gone", ""},
 		&Check{77, crdt.Hash{9}},
 		&Raise{1},
 		&Note{"placement", 3, []byte("value")},

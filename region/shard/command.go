@@ -196,7 +196,11 @@ type SourceStopped struct {
 	Generation crdt.GenerationID
 	Source     crdt.Source
 	Reason     string
+	Cause      string // a log.Cause; "" before format.StopCauses
 }
+
+// MaxCause bounds the Cause of a SourceStopped.
+const MaxCause = 32
 
 // SourceResumed undoes a SourceStopped: the log fits again. It is refused once a seal of the log was proposed.
 type SourceResumed struct {

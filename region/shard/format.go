@@ -30,6 +30,9 @@ func commandFormat(c Command) byte {
 	if delivers(c) {
 		return format.Delivery
 	}
+	if x, ok := c.(*SourceStopped); ok && x.Cause != "" {
+		return format.StopCauses
+	}
 	if x, ok := c.(*Feed); ok && (x.Partial || x.Torn || x.Caveats != Caveats{}) {
 		return format.Repair
 	}

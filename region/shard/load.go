@@ -189,6 +189,11 @@ func (l *loader) decided(name, value *registry.Reader) {
 
 func (l *loader) stopped(name, value *registry.Reader) {
 	id := crdt.GenerationID(name.Take16())
-	x := registry.Stopped{Source: name.Source(), Reason: string(value.Rest())}
+	x := registry.Stopped{Source: name.Source()}
+	if len(value.B) > 0 && value.B[0] == hasCause {
+		value.Byte()
+		x.Cause = value.Text(MaxCause)
+	}
+	x.Reason = string(value.Rest())
 	l.st.registry.Stop(id, append(l.st.registry.Stopped(id), x))
 }

@@ -29,7 +29,7 @@ import (
 //	'd' ..., 'D' ..., 'M' ...                 of region/internal/state/outbox
 //	'r' position (8)                          registry entry
 //	'c' generation source                     first point, decided here, and the topic's id
-//	't' generation source                     why the source was stopped
+//	't' generation source                     why the source was stopped; see hasCause
 //	'W' generation                            from when it is whole
 //	'b' ..., 'w' ...                          of region/internal/state/tables
 //	'o' ...                                   of region/internal/state/ownedlog

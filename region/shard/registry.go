@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -89,6 +90,9 @@ func (a *applier) sourcesDecided(c *SourcesDecided) {
 	}
 }
 
+// hasCause begins the stored record of a stopped source that has a cause before its reason. No text in UTF-8 has this byte.
+const hasCause = 0xff
+
 func (a *applier) sourceStopped(c *SourceStopped) {
 	if !a.holdsRegistry() {
 		return
@@ -100,8 +104,12 @@ func (a *applier) sourceStopped(c *SourceStopped) {
 		a.end(Duplicate, "")
 		return
 	}
-	r.Stop(c.Generation, slices.Insert(list, i, registry.Stopped{Source: c.Source, Reason: c.Reason}))
-	a.Set(stoppedKey(c.Generation, &c.Source), []byte(c.Reason))
+	r.Stop(c.Generation, slices.Insert(list, i, registry.Stopped{Source: c.Source, Reason: c.Reason, Cause: c.Cause}))
+	value := []byte{} // nil would delete the record
+	if c.Cause != "" {
+		value = wire.AppendBytes([]byte{hasCause}, c.Cause)
+	}
+	a.Set(stoppedKey(c.Generation, &c.Source), append(value, c.Reason...))
 	a.end(Applied, "")
 }
 

@@ -208,9 +208,9 @@ func (sc *scenario) registry(verb string, a *args) Command {
 			c.Sources = append(c.Sources, registry.Decided{SourcePoint: sp, TopicID: "topic"})
 		}
 		return c
-	case "stop": // stop G origin partition reason
+	case "stop": // stop G origin partition reason [cause]
 		id, origin := a.generation(), a.next()
-		return &SourceStopped{id, a.source(origin, a.next()), a.next()}
+		return &SourceStopped{id, a.source(origin, a.next()), a.next(), strings.Join(a.words, "")}
 	case "resume": // resume G origin partition
 		id, origin := a.generation(), a.next()
 		return &SourceResumed{id, a.source(origin, a.next())}

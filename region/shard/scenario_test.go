@@ -346,7 +346,7 @@ func dumpRegistry(r *registry.Registry) string {
 			fmt.Fprintf(&b, "  %v from %d in %s\n", sp.Source, sp.Point.Offset, sp.TopicID)
 		}
 		for _, x := range r.Stopped(e.Generation) {
-			fmt.Fprintf(&b, "  %v stopped: %s\n", x.Source, x.Reason)
+			fmt.Fprintf(&b, "  %v stopped: %s\n", x.Source, strings.TrimSpace(x.Reason+" "+x.Cause))
 		}
 	}
 	for _, e := range r.Tables() {

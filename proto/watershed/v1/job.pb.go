@@ -1545,18 +1545,21 @@ func (x *Stall) GetSources() uint32 {
 }
 
 type JobSource struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Point         *SourcePoint           `protobuf:"bytes,1,opt,name=point,proto3" json:"point,omitempty"`                  // the lowest point among the answering region's shards
-	Worker        string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`                // the node that reads it; "" if there is none or the source is another region's
-	LogEnd        int64                  `protobuf:"varint,3,opt,name=log_end,json=logEnd,proto3" json:"log_end,omitempty"` // -1: unknown
-	Idle          bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
-	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"`     // why it was stopped, "" if it runs
-	Sealed        bool                   `protobuf:"varint,7,opt,name=sealed,proto3" json:"sealed,omitempty"`      // its log continues as the next incarnation
-	Copied        bool                   `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`      // another region's source, read here on its behalf from the copy of its log
-	Read          int64                  `protobuf:"varint,8,opt,name=read,proto3" json:"read,omitempty"`          // how far the log was consumed, including transaction markers; 0: no further than the point
-	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`         // why it holds the watermark back although it may have no records; "" if it is idle, or if that is not known here
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // counted records whose windows retention had already removed, of those that this region has read
-	Troubled      bool                   `protobuf:"varint,11,opt,name=troubled,proto3" json:"troubled,omitempty"` // it is not being read, and waits says why
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Point    *SourcePoint           `protobuf:"bytes,1,opt,name=point,proto3" json:"point,omitempty"`                  // the lowest point among the answering region's shards
+	Worker   string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`                // the node that reads it; "" if there is none or the source is another region's
+	LogEnd   int64                  `protobuf:"varint,3,opt,name=log_end,json=logEnd,proto3" json:"log_end,omitempty"` // -1: unknown
+	Idle     bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
+	Stopped  string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"`     // why it was stopped, "" if it runs
+	Sealed   bool                   `protobuf:"varint,7,opt,name=sealed,proto3" json:"sealed,omitempty"`      // its log continues as the next incarnation
+	Copied   bool                   `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`      // another region's source, read here on its behalf from the copy of its log
+	Read     int64                  `protobuf:"varint,8,opt,name=read,proto3" json:"read,omitempty"`          // how far the log was consumed, including transaction markers; 0: no further than the point
+	Waits    string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`         // why it holds the watermark back although it may have no records; "" if it is idle, or if that is not known here
+	Expired  uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // counted records whose windows retention had already removed, of those that this region has read
+	Troubled bool                   `protobuf:"varint,11,opt,name=troubled,proto3" json:"troubled,omitempty"` // it is not being read, and waits says why
+	// The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic or other.
+	// It is "" from older builds.
+	StopCause     string `protobuf:"bytes,12,opt,name=stop_cause,json=stopCause,proto3" json:"stop_cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1666,6 +1669,13 @@ func (x *JobSource) GetTroubled() bool {
 		return x.Troubled
 	}
 	return false
+}
+
+func (x *JobSource) GetStopCause() string {
+	if x != nil {
+		return x.StopCause
+	}
+	return ""
 }
 
 type ListJobsRequest struct {
@@ -2187,7 +2197,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06for_ms\x18\x05 \x01(\x03R\x05forMs\x12\x10\n" +
 	"\x03due\x18\x06 \x01(\tR\x03due\x12\x14\n" +
 	"\x05cause\x18\a \x01(\tR\x05cause\x12\x18\n" +
-	"\asources\x18\b \x01(\rR\asources\"\xab\x02\n" +
+	"\asources\x18\b \x01(\rR\asources\"\xca\x02\n" +
 	"\tJobSource\x12/\n" +
 	"\x05point\x18\x01 \x01(\v2\x19.watershed.v1.SourcePointR\x05point\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x17\n" +
@@ -2200,7 +2210,9 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12\x1a\n" +
-	"\btroubled\x18\v \x01(\bR\btroubled\"\xd3\x01\n" +
+	"\btroubled\x18\v \x01(\bR\btroubled\x12\x1d\n" +
+	"\n" +
+	"stop_cause\x18\f \x01(\tR\tstopCause\"\xd3\x01\n" +
 	"\x0fListJobsRequest\x12\x1d\n" +
 	"\n" +
 	"with_pipes\x18\x01 \x01(\bR\twithPipes\x12\x19\n" +

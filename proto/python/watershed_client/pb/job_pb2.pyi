@@ -847,6 +847,7 @@ class JobSource(_message.Message):
     WAITS_FIELD_NUMBER: _builtins.int
     EXPIRED_FIELD_NUMBER: _builtins.int
     TROUBLED_FIELD_NUMBER: _builtins.int
+    STOP_CAUSE_FIELD_NUMBER: _builtins.int
     worker: _builtins.str
     """the node that reads it; "" if there is none or the source is another region's"""
     log_end: _builtins.int
@@ -866,6 +867,10 @@ class JobSource(_message.Message):
     """counted records whose windows retention had already removed, of those that this region has read"""
     troubled: _builtins.bool
     """it is not being read, and waits says why"""
+    stop_cause: _builtins.str
+    """The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic or other.
+    It is "" from older builds.
+    """
     @_builtins.property
     def point(self) -> _state_pb2.SourcePoint:
         """the lowest point among the answering region's shards"""
@@ -884,10 +889,11 @@ class JobSource(_message.Message):
         waits: _builtins.str = ...,
         expired: _builtins.int = ...,
         troubled: _builtins.bool = ...,
+        stop_cause: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["point", b"point"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["copied", b"copied", "expired", b"expired", "idle", b"idle", "log_end", b"log_end", "point", b"point", "read", b"read", "sealed", b"sealed", "stopped", b"stopped", "troubled", b"troubled", "waits", b"waits", "worker", b"worker"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["copied", b"copied", "expired", b"expired", "idle", b"idle", "log_end", b"log_end", "point", b"point", "read", b"read", "sealed", b"sealed", "stop_cause", b"stop_cause", "stopped", b"stopped", "troubled", b"troubled", "waits", b"waits", "worker", b"worker"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

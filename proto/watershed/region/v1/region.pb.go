@@ -2439,16 +2439,17 @@ type SourceReport struct {
 	Idle          bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
 	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"` // why it stopped, if the log does not match the point
 	Offset        int64                  `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"`
-	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`                      // how far the log was read, past the transaction markers that follow the record before offset; 0: not reported
-	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`                    // the log matches the point and is being read
-	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`                     // why it is not idle although it may have no records
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`               // records that were counted after retention had removed their windows
-	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"`         // the offset of a record that is proved to crash the processor
-	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"`         // it waits for its function
-	LeftOut       []*v1.LeftOut          `protobuf:"bytes,13,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // those of the worker's latest that are of this source; they don't name it
-	Answered      int64                  `protobuf:"varint,14,opt,name=answered,proto3" json:"answered,omitempty"`             // the offset that its function has reached within a long poll
-	Fails         bool                   `protobuf:"varint,15,opt,name=fails,proto3" json:"fails,omitempty"`                   // waits is an error
-	Sight         *Sight                 `protobuf:"bytes,16,opt,name=sight,proto3" json:"sight,omitempty"`                    // unset until a record could be read
+	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`                            // how far the log was read, past the transaction markers that follow the record before offset; 0: not reported
+	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`                          // the log matches the point and is being read
+	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`                           // why it is not idle although it may have no records
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`                     // records that were counted after retention had removed their windows
+	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"`               // the offset of a record that is proved to crash the processor
+	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"`               // it waits for its function
+	LeftOut       []*v1.LeftOut          `protobuf:"bytes,13,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`       // those of the worker's latest that are of this source; they don't name it
+	Answered      int64                  `protobuf:"varint,14,opt,name=answered,proto3" json:"answered,omitempty"`                   // the offset that its function has reached within a long poll
+	Fails         bool                   `protobuf:"varint,15,opt,name=fails,proto3" json:"fails,omitempty"`                         // waits is an error
+	Sight         *Sight                 `protobuf:"bytes,16,opt,name=sight,proto3" json:"sight,omitempty"`                          // unset until a record could be read
+	StopCause     string                 `protobuf:"bytes,17,opt,name=stop_cause,json=stopCause,proto3" json:"stop_cause,omitempty"` // the log.Cause of stopped; "" from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2593,6 +2594,13 @@ func (x *SourceReport) GetSight() *Sight {
 		return x.Sight
 	}
 	return nil
+}
+
+func (x *SourceReport) GetStopCause() string {
+	if x != nil {
+		return x.StopCause
+	}
+	return ""
 }
 
 // Sight is what a worker has noticed in the records of a source together.
@@ -3766,7 +3774,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"takesParts\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
-	"\x05build\x18\x02 \x01(\tR\x05build\"\xe0\x03\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\xff\x03\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3788,7 +3796,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\bleft_out\x18\r \x03(\v2\x15.watershed.v1.LeftOutR\aleftOut\x12\x1a\n" +
 	"\banswered\x18\x0e \x01(\x03R\banswered\x12\x14\n" +
 	"\x05fails\x18\x0f \x01(\bR\x05fails\x120\n" +
-	"\x05sight\x18\x10 \x01(\v2\x1a.watershed.region.v1.SightR\x05sightB\n" +
+	"\x05sight\x18\x10 \x01(\v2\x1a.watershed.region.v1.SightR\x05sight\x12\x1d\n" +
+	"\n" +
+	"stop_cause\x18\x11 \x01(\tR\tstopCauseB\n" +
 	"\n" +
 	"\b_suspect\"w\n" +
 	"\x05Sight\x12\x18\n" +

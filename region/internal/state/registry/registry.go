@@ -37,6 +37,7 @@ func (d *Decided) Read(r *Reader) { d.Point, d.TopicID = r.Point(), r.Text(MaxTo
 type Stopped struct {
 	Source crdt.Source
 	Reason string
+	Cause  string // a log.Cause; "" if none was recorded, as before format.StopCauses
 }
 
 // Compare orders the records of sources.
