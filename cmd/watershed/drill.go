@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
-	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/player"
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -182,7 +181,7 @@ func (o *drillRun) configure(d *drill.Drill) (map[string]kafka.Config, error) {
 	d.Commands = commands
 	clusters := map[string]kafka.Config{}
 	for _, r := range c.Regions {
-		clusters[r.Region] = parts.KafkaConfig(r.Kafka)
+		clusters[r.Region] = r.Kafka
 	}
 	return clusters, nil
 }

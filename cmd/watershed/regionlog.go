@@ -35,10 +35,10 @@ func (r regionLog) dial(ctx context.Context, logger hclog.Logger) (logClient, er
 	if r.pulsar != nil {
 		return pulsar.Dial(ctx, parts.PulsarConfig(r.pulsar), logger)
 	}
-	if err := r.kafka.Validate(); err != nil {
+	if err := config.ValidateKafka(r.kafka); err != nil {
 		return nil, err
 	}
-	return kafka.Dial(ctx, parts.KafkaConfig(r.kafka), logger)
+	return kafka.Dial(ctx, r.kafka, logger)
 }
 
 // storeOf returns a cluster as mirrors write to it.

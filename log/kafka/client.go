@@ -31,7 +31,7 @@ var ErrRefused = errors.New("the Kafka cluster denied access to this client")
 
 // Client is a Kafka cluster as a log.Cluster. It also makes topics. It is safe for concurrent use.
 type Client struct {
-	config          Config
+	config          prepared
 	logger          hclog.Logger
 	cl              *kgo.Client
 	adm             *kadm.Client
@@ -47,8 +47,9 @@ type Client struct {
 
 // Dial connects to a cluster. While it can't reach a broker, it retries until ctx is done, and logs that at once and then less
 // and less often. If it fails, the error says why the last attempt failed.
-func Dial(ctx context.Context, config Config, logger hclog.Logger) (*Client, error) {
-	if err := config.prepare(); err != nil {
+func Dial(ctx context.Context, settings Config, logger hclog.Logger) (*Client, error) {
+	config, err := prepare(settings)
+	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
 	}
 	opts, err := config.options()

@@ -139,7 +139,7 @@ func NewConsumer(client *Client, config ConsumerConfig, logger hclog.Logger) (*C
 }
 
 // dialBypassed returns a dialer of connections for fetches.
-func (c Config) dialBypassed(b *bypass.Bypass) func(context.Context, string, string) (net.Conn, error) {
+func (c prepared) dialBypassed(b *bypass.Bypass) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := c.dialThrottled(ctx, network, address)
 		if err != nil || c.DisableBypass {

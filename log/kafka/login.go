@@ -23,19 +23,11 @@ const (
 	mskIAM      = "aws-msk-iam"
 )
 
-// String names the mechanism and the user.
-func (s *SASL) String() string {
-	if s.User == "" {
-		return s.Mechanism
-	}
-	return s.Mechanism + " as " + s.User
-}
-
-// mechanism returns the way to log in, which reads the secrets again each time. It fails if they are missing now.
-func (s *SASL) mechanism() (sasl.Mechanism, error) {
+// mechanismOf returns the way to log in, which reads the secrets again each time. It fails if they are missing now.
+func mechanismOf(s *SASL) (sasl.Mechanism, error) {
 	switch s.Mechanism {
 	case oauthBearer:
-		token, err := s.tokens()
+		token, err := tokensOf(s)
 		return bearer{oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 			text, err := token(ctx)
 			return oauth.Auth{Token: text, Extensions: s.Extensions}, err
@@ -64,8 +56,8 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	}
 }
 
-// tokens returns what gives the token for each login.
-func (s *SASL) tokens() (func(context.Context) (string, error), error) {
+// tokensOf returns what gives the token for each login.
+func tokensOf(s *SASL) (func(context.Context) (string, error), error) {
 	if s.Client != nil {
 		source, err := s.Client.Source()
 		return source.Token, err

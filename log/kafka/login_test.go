@@ -15,7 +15,7 @@ import (
 
 func first(t *testing.T, s *SASL, broker string) string {
 	t.Helper()
-	m, err := s.mechanism()
+	m, err := mechanismOf(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func first(t *testing.T, s *SASL, broker string) string {
 func TestATokenIsReadForEachLogin(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	s := &SASL{Mechanism: oauthBearer, Token: log.Secret("file:" + file), Extensions: map[string]string{"logicalCluster": "one"}}
-	if _, err := s.mechanism(); err == nil || !strings.Contains(err.Error(), "sasl.token") {
+	if _, err := mechanismOf(s); err == nil || !strings.Contains(err.Error(), "sasl.token") {
 		t.Errorf("without a file: %v", err)
 	}
 	for _, token := range []string{"old", "new"} {

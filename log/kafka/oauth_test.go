@@ -19,7 +19,7 @@ func TestARealProviderGivesATokenForTheRightSecret(t *testing.T) {
 		t.Errorf("%q has no JWT", got)
 	}
 	t.Setenv("SECRET", "wrong")
-	token, _ := s.tokens()
+	token, _ := tokensOf(s)
 	if _, err := token(t.Context()); !refused(err) || !strings.Contains(err.Error(), "invalid_client") {
 		t.Errorf("a wrong secret: %v", err)
 	}

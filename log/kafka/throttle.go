@@ -28,7 +28,7 @@ type throttledConn struct {
 }
 
 // dialThrottled opens a throttled connection.
-func (c Config) dialThrottled(ctx context.Context, network, address string) (net.Conn, error) {
+func (c prepared) dialThrottled(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := c.connections.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err

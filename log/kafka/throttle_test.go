@@ -56,8 +56,8 @@ func TestAReaderDialsPacedConnections(t *testing.T) {
 	}
 	defer broker.Close()
 	address := broker.Addr().String()
-	config := Config{Brokers: []string{address}}
-	if err := config.prepare(); err != nil {
+	config, err := prepare(Config{Brokers: []string{address}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	r, err := NewConsumer(&Client{config: config}, ConsumerConfig{}, hclog.NewNullLogger())

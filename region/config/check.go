@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/log"
 )
 
 // Bounds of a configuration.
@@ -136,8 +137,8 @@ func (k *checker) nodes(c Config) {
 	k.self(c)
 }
 
-// Validate returns every rule that c breaks. It is for settings that come from flags: those of a file are checked with the file.
-func (c Kafka) Validate() error {
+// ValidateKafka returns every rule that c breaks. It is for settings that come from flags: those of a file are checked with the file.
+func ValidateKafka(c Kafka) error {
 	k := &checker{}
 	k.kafka("kafka", c)
 	return errorOf(k.list)
@@ -154,7 +155,7 @@ func (k *checker) kafka(path string, c Kafka) {
 	if n := c.WriteConnections; n != 0 { // four leave a connection for other topics while one hangs
 		k.refuse(n < 4 || n > 1024, path+".write_connections", "4 to 1024", "is %d", n)
 	}
-	if d := time.Duration(c.TransactionTimeout); d != 0 {
+	if d := c.TransactionTimeout; d != 0 {
 		k.refuse(d < 10*time.Second || d > time.Hour, path+".transaction_timeout", "10s to 1h", "is %s", d)
 	}
 	if c.TLS != nil {
@@ -167,9 +168,9 @@ func (k *checker) kafka(path string, c Kafka) {
 
 func (k *checker) login(path string, s *SASL, encrypted bool) {
 	const byPassword, byToken, byRole = "plain | scram-sha-256 | scram-sha-512", "oauthbearer", "aws-msk-iam"
-	secret := func(name, value string) {
+	secret := func(name string, value log.Secret) {
 		// The message must not repeat what may be the secret itself.
-		k.refuse(!namesSecret(value), path+name, "env:NAME or file:PATH", "is not the name of a secret")
+		k.refuse(value.Validate() != nil, path+name, "env:NAME or file:PATH", "is not the name of a secret")
 	}
 	spare := func(given bool, name, of string) {
 		k.refuse(given, path+name, "no such field with mechanism: "+s.Mechanism, "applies only to %s", of)

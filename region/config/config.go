@@ -8,6 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/log/kafkaconfig"
 )
 
 // Config is a node's configuration. Parse fills in the defaults that deploy/node.yaml names.
@@ -99,22 +101,7 @@ type Listen struct {
 }
 
 // Kafka says how the region's brokers are reached. It holds names of secrets, never secrets.
-type Kafka struct {
-	Brokers  []string `yaml:"brokers"`
-	ClientID string   `yaml:"client_id,omitempty"`
-	TLS      *TLS     `yaml:"tls,omitempty"`
-	SASL     *SASL    `yaml:"sasl,omitempty"`
-	// Rack is the broker.rack that is near this client, which then fetches from replicas there. In a node's, {zone} stands for its zone.
-	Rack string `yaml:"rack,omitempty"`
-	// Racks has the racks of those zones that the brokers know by other names.
-	Racks map[string]string `yaml:"racks,omitempty"`
-	// DisableBypass leaves all of a fetch response to the client library.
-	DisableBypass bool `yaml:"disable_bypass,omitempty"`
-
-	Compression        string   `yaml:"compression,omitempty"`         // "": Snappy, or a stronger one where a record needs it
-	WriteConnections   int      `yaml:"write_connections,omitempty"`   // to one broker; 0: 128
-	TransactionTimeout Duration `yaml:"transaction_timeout,omitempty"` // 0: 5m
-}
+type Kafka = kafkaconfig.Config
 
 // Pulsar says how a namespace of the region's Pulsar is reached. Token is the name of a secret.
 type Pulsar struct {
@@ -125,23 +112,10 @@ type Pulsar struct {
 }
 
 // TLS names the files of a TLS connection.
-type TLS struct {
-	CA         string `yaml:"ca,omitempty"`
-	Cert       string `yaml:"cert,omitempty"`
-	Key        string `yaml:"key,omitempty"`
-	ServerName string `yaml:"server_name,omitempty"`
-}
+type TLS = secure.Dialer
 
 // SASL says how to log in. Password and token are names of secrets: env:NAME or file:PATH.
-type SASL struct {
-	Mechanism  string            `yaml:"mechanism"`
-	User       string            `yaml:"user,omitempty"`
-	Password   string            `yaml:"password,omitempty"`
-	Token      string            `yaml:"token,omitempty"`
-	Extensions map[string]string `yaml:"extensions,omitempty"` // of the token
-	Client     *OAuthClient      `yaml:"client,omitempty"`     // instead of Token
-	Role       string            `yaml:"role,omitempty"`       // of AWS, to be assumed
-}
+type SASL = kafkaconfig.SASL
 
 // Worker bounds what the node's worker does.
 type Worker struct {

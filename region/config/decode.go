@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -121,6 +122,9 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 	if v.Kind() == reflect.Pointer {
 		v.Set(reflect.New(v.Type().Elem()))
 		v = v.Elem()
+	}
+	if duration, ok := v.Addr().Interface().(*time.Duration); ok {
+		v = reflect.ValueOf((*Duration)(duration)).Elem()
 	}
 	if u, ok := v.Addr().Interface().(scalar); ok {
 		if n.Kind != yaml.ScalarNode || u.parse(n.Value) != nil {

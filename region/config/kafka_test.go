@@ -20,11 +20,11 @@ func TestInvalidSettingsOfKafkaAreRejectedWithoutShowingAPassword(t *testing.T) 
 	} {
 		bad := good
 		change(&bad)
-		if err := bad.Validate(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+		if err := ValidateKafka(bad); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	if err := good.Validate(); err != nil {
+	if err := ValidateKafka(good); err != nil {
 		t.Error(err)
 	}
 }

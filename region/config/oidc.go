@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/log/oauth"
 )
 
 // OIDC names the provider whose tokens a node takes.
@@ -34,14 +35,7 @@ type SignIn struct {
 }
 
 // OAuthClient says where a client gets its tokens, by the grant of client credentials. Secret is the name of a secret.
-type OAuthClient struct {
-	TokenURL   string            `yaml:"token_url"`
-	ID         string            `yaml:"id"`
-	Secret     string            `yaml:"secret"`
-	Scopes     []string          `yaml:"scopes,omitempty"`
-	Parameters map[string]string `yaml:"parameters,omitempty"` // of the request, such as audience
-	CA         string            `yaml:"ca,omitempty"`
-}
+type OAuthClient = oauth.Client
 
 func (k *checker) oidc(a *Access) {
 	const at = "access.oidc"
@@ -69,7 +63,7 @@ func (k *checker) oidc(a *Access) {
 func (k *checker) oauthClient(at string, c *OAuthClient) {
 	k.privateURL(at+".token_url", c.TokenURL)
 	k.refuse(c.ID == "", at+".id", "the client's id at the provider", "is empty")
-	k.refuse(!namesSecret(c.Secret), at+".secret", "env:NAME or file:PATH", "is not the name of a secret")
+	k.refuse(c.Secret.Validate() != nil, at+".secret", "env:NAME or file:PATH", "is not the name of a secret")
 }
 
 // privateURL does not quote the address, which may hold a password.

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/log"
 )
 
 // Targets are the places outside Kafka that jobs may send rows to, by the kind of sink. A job names one of them and never an
@@ -180,7 +181,4 @@ func (k *checker) setting(path string, form sinks.Form, value string) {
 	}
 }
 
-func namesSecret(s string) bool {
-	scheme, at, _ := strings.Cut(s, ":")
-	return (scheme == "env" || scheme == "file") && at != ""
-}
+func namesSecret(s string) bool { return log.Secret(s).Validate() == nil }

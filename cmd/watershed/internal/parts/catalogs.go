@@ -17,8 +17,8 @@ func NewCatalogs(list []config.SchemaRegistry, own string) (Catalogs, error) {
 	all := make(Catalogs)
 	for _, r := range list {
 		settings := catalog.Config{URL: r.URL, User: r.User, Password: log.Secret(r.Password), Token: log.Secret(r.Token),
-			Client: oauthClientOf(r.Client), LogicalCluster: r.Extensions[config.LogicalCluster], IdentityPool: r.Extensions[config.IdentityPool],
-			TLS: dialerOf(r.TLS)}
+			Client: r.Client, LogicalCluster: r.Extensions[config.LogicalCluster], IdentityPool: r.Extensions[config.IdentityPool],
+			TLS: r.TLS}
 		settings.InvalidIDs = lists.Map(r.InvalidIDs, func(id int) int32 { return int32(id) })
 		c, err := catalog.New(settings)
 		if err != nil {

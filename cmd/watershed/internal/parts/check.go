@@ -173,7 +173,7 @@ func logName(p *config.Pulsar) string {
 }
 
 func tryLogin(ctx context.Context, k config.Kafka, p *config.Pulsar) error {
-	c := cluster{config: KafkaConfig(k), pulsar: p, logger: hclog.NewNullLogger()}
+	c := cluster{config: k, pulsar: p, logger: hclog.NewNullLogger()}
 	client, err := c.dial(ctx)
 	if err == nil {
 		client.Close()

@@ -12,12 +12,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
-	"github.com/watershed-db/watershed/log/oauth"
 	"github.com/watershed-db/watershed/log/pulsar"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -70,33 +68,6 @@ type client interface {
 }
 
 var _ coordinator.Archived = (*cluster)(nil)
-
-// KafkaConfig converts a cluster's part of the configuration file.
-func KafkaConfig(c config.Kafka) kafka.Config {
-	out := kafka.Config{Brokers: c.Brokers, ClientID: c.ClientID, Rack: c.Rack, TLS: dialerOf(c.TLS), DisableBypass: c.DisableBypass,
-		Compression: c.Compression, WriteConnections: c.WriteConnections, TransactionTimeout: time.Duration(c.TransactionTimeout)}
-	if c.SASL != nil {
-		out.SASL = &kafka.SASL{Mechanism: c.SASL.Mechanism, User: c.SASL.User, Password: log.Secret(c.SASL.Password),
-			Token: log.Secret(c.SASL.Token), Extensions: c.SASL.Extensions, Role: c.SASL.Role, Client: oauthClientOf(c.SASL.Client)}
-	}
-	return out
-}
-
-// oauthClientOf converts the OAuth client of a cluster or a schema registry. It returns nil for none.
-func oauthClientOf(c *config.OAuthClient) *oauth.Client {
-	if c == nil {
-		return nil
-	}
-	return &oauth.Client{TokenURL: c.TokenURL, ID: c.ID, Secret: log.Secret(c.Secret), Scopes: c.Scopes, Parameters: c.Parameters, CA: c.CA}
-}
-
-// dialerOf converts the TLS settings of a cluster or a schema registry. It returns nil for none.
-func dialerOf(c *config.TLS) *secure.Dialer {
-	if c == nil {
-		return nil
-	}
-	return &secure.Dialer{CA: c.CA, Cert: c.Cert, Key: c.Key, ServerName: c.ServerName}
-}
 
 // connect waits until the cluster answers and accepts this node: secrets may be corrected in the meantime. It is called once.
 func (k *cluster) connect(ctx context.Context) error {
