@@ -36,10 +36,13 @@ type function struct {
 	// returns an evaluator, that takes the place of evaluate.
 	prepare func(c *check, call *Node) evaluator
 
-	// doc says what it gives, and inSQL how SQL writes it, both in Markdown.
+	// sql has the names of the SQL functions that take the same arguments. They get their signatures from this row; see SQLFunctions.
+	sql []string
+	// doc says what it returns, and inSQL what else there is to know about SQL, both in Markdown.
 	doc, inSQL string
 }
 
+// sameInSQL is for a function that SQL has under the same name, and with a signature of its own.
 const sameInSQL = "the same"
 
 // evaluator computes a function of its first three arguments. Those that a call leaves out are null. The reason of a failure is one of
@@ -58,6 +61,7 @@ func byName() map[string]function {
 	all := map[string]function{}
 	for _, f := range slices.Concat(tables...) {
 		if f.takes != nil {
+			f.takes = lists.Map(f.takes, func(t Type) Type { return t &^ wholeBit })
 			all[f.name] = f
 		}
 	}

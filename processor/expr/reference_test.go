@@ -16,6 +16,19 @@ var (
 	callInUsage      = regexp.MustCompile(`^text matches .*|\w+\(([^()]|\([^()]*\))*\)`)
 )
 
+// columnInSQL returns what the reference says of a function in SQL.
+func columnInSQL(f function) string {
+	var names []string
+	for _, name := range f.sql {
+		if name == f.name {
+			names = append(names, sameInSQL)
+		} else {
+			names = append(names, "`"+name+"`")
+		}
+	}
+	return strings.Trim(strings.Join(names, ", ")+"; "+f.inSQL, "; ")
+}
+
 func TestTheReferenceHasTheRowOfEachFunction(t *testing.T) {
 	const path = "../../docs/reference/expressions.md"
 	page, err := os.ReadFile(path)
@@ -33,7 +46,7 @@ func TestTheReferenceHasTheRowOfEachFunction(t *testing.T) {
 			if f.since == 0 || f.doc == "" || !strings.Contains(f.usage, f.name) {
 				t.Errorf("the row of %s lacks its format, its description or its usage", f.name)
 			}
-			fmt.Fprintf(&want, "| %s | %s | %s |\n", callInUsage.ReplaceAllString(f.usage, "`$0`"), f.doc, f.inSQL)
+			fmt.Fprintf(&want, "| %s | %s | %s |\n", callInUsage.ReplaceAllString(f.usage, "`$0`"), f.doc, columnInSQL(f))
 		}
 	}
 	want.WriteString(prose[len(tables)])

@@ -8,128 +8,139 @@ import (
 var listFunctions = []function{
 	{
 		name: coalesceName, since: 1, usage: coalesceUsage,
-		doc: "the first argument that is not null", inSQL: sameInSQL,
+		doc: "the first argument that is not null", sql: []string{"coalesce"},
 	},
 	{
 		name: "isnull", since: 8, usage: "isnull(x)", takes: []Type{anything}, nulls: true, gives: Bool, evaluate: fnIsNull,
-		doc: "whether a value is null", inSQL: "`x IS NULL`",
+		doc: "true if x is null, and otherwise false", inSQL: "`x IS NULL`",
 	},
 	{
 		name: "same", since: 8, usage: "same(x, y)", takes: []Type{anything, anything}, nulls: true, gives: Bool, evaluate: fnSame,
-		doc: "whether both are equal, or both null", inSQL: "`x IS NOT DISTINCT FROM y`",
+		doc: "true if x equals y or both are null, and otherwise false", inSQL: "`x IS NOT DISTINCT FROM y`",
 	},
 	{
 		name: "nullif", since: 8, usage: "nullif(x, y)", takes: []Type{anything, anything}, nulls: true, evaluate: fnNullIf, prepare: givesOne,
-		doc: "x, or null if it equals y", inSQL: sameInSQL,
+		doc: "null if x equals y, and otherwise x", inSQL: sameInSQL,
 	},
 	{
 		name: "within", since: format.Imports, usage: "within(x, least, most)",
 		takes: []Type{Number, Number, Number}, gives: Number | Null, evaluate: fnWithin,
-		doc: "x, or null if it is outside these bounds", inSQL: "`nullif_outside`",
+		doc: "x if it is between the two bounds, and otherwise null", sql: []string{"nullif_outside"},
 	},
 	{
 		name: "try", since: format.Imports, usage: "try(x)", takes: []Type{anything}, nulls: true, prepare: givesOne,
-		doc:   "x, or null if it fails. A field that does not fit its column still fails",
-		inSQL: "`TRY_CAST(x AS BIGINT)`, which also checks the digits of a decimal",
+		doc:   "x, or null if evaluating x fails. A field whose value does not match its column's declared type is still an error",
+		inSQL: "`TRY_CAST(x AS BIGINT)`, which also checks the precision of a decimal",
 	},
 	{
 		name: "if_defined", since: format.Lossless, usage: "if_defined(x)", takes: []Type{anything}, nulls: true, prepare: givesOne,
-		doc: "x, or null if an operation in it has no result: a division by zero, an overflow, an argument outside a function's domain, or a " +
-			"text that is no number or time. Other failures stay, such as a text that is too long",
-		inSQL: sameInSQL,
+		doc: "x, or null if evaluating x fails with a division by zero, an overflow, an argument outside a function's domain, or a string " +
+			"that is not a valid number or time. Other errors, such as a string that is too long, are still errors",
+		sql: []string{"if_defined"},
 	},
 	{
 		name: "deduplicate", since: format.Imports, usage: "deduplicate(list)", takes: []Type{Null | List}, gives: List, evaluate: fnDeduplicate,
-		doc: "the list with only the first of equal items", inSQL: "`array_distinct`",
+		doc: "the list without duplicates. The first occurrence of each item is kept", sql: []string{"array_distinct"},
 	},
 	{
-		name: "uncut", since: format.Imports, usage: "uncut(list, count)", takes: []Type{Null | List, Number}, gives: List, evaluate: fnUncut,
-		doc: "the list; it fails if that has fewer items than the count", inSQL: "`string_agg` uses it",
+		name: "uncut", since: format.Imports, usage: "uncut(list, count)", takes: []Type{Null | List, Integer}, gives: List, evaluate: fnUncut,
+		doc: "the list unchanged. It fails if the list has fewer than count items, which detects a list that an aggregate has truncated",
+		sql: []string{"uncut"}, inSQL: "used by `string_agg`",
 	},
 	{
 		name: "least", since: 8, usage: "least(x, y, ...)",
 		takes: []Type{Null | Number | Text}, folds: true, nulls: true, prepare: prepareExtreme(-1),
-		doc: "the least of some numbers, texts or times; it skips null", inSQL: sameInSQL,
+		doc: "the smallest of some numbers, strings or times. Null arguments are ignored", sql: []string{"least"},
 	},
 	{
 		name: "greatest", since: 8, usage: "greatest(x, y, ...)",
 		takes: []Type{Null | Number | Text}, folds: true, nulls: true, prepare: prepareExtreme(1),
-		doc: "the greatest of some numbers, texts or times; it skips null", inSQL: sameInSQL,
+		doc: "the largest of some numbers, strings or times. Null arguments are ignored", sql: []string{"greatest"},
 	},
 	{
 		name: rowName, since: 8, usage: "row(x, y, ...)",
-		doc: "a [list](aggregates.md#rows-and-lists) of its arguments. `x[0]` is the first item of a list", inSQL: "the same; `x[1]`",
+		doc: "a [list](aggregates.md#rows-and-lists) of the arguments. `x[0]` is the first item of the list x",
+		sql: []string{"row"}, inSQL: "there the first item is `x[1]`",
 	},
 	{
 		name: "index_of", since: 10, usage: "index_of(list, x)",
 		takes: []Type{Null | List, anything}, gives: Number, numbers: Integers, evaluate: fnIndexOf,
-		doc: "the position of the first item that equals x, or -1", inSQL: "`RANK()` uses it",
+		doc: "the position of the first item that equals x, or -1 if there is none",
+		sql: []string{"array_position"}, inSQL: "it counts from 1. Also used by `RANK()`",
 	},
 	{
 		name: "object", since: format.Imports, usage: "object(row(name, value, ...))", takes: []Type{aList}, gives: List, evaluate: ofList(fnObject),
-		doc: "an [object](fields.md#nested-columns) of names and values in turn", inSQL: "a cast of `ROW`",
+		doc:   "an [object](fields.md#nested-columns) built from a list of alternating field names and values",
+		inSQL: "a cast of `ROW(...)` to a row type",
 	},
 	{
 		name: "map_of", since: format.Imports, usage: "map_of(row(name, value, ...))", takes: []Type{aList}, gives: List, evaluate: ofList(fnMapOf),
-		doc: "as `object`, but it sorts the names, and keeps the last of each", inSQL: "`MAP['a', 1]`",
+		doc: "a map built from a list of alternating keys and values. It is an object sorted by key, and the last value of a repeated key " +
+			"wins",
+		inSQL: "`MAP['a', 1]`",
 	},
 	{
 		name: "member", since: format.Imports, usage: "member(object, name)", takes: []Type{aList, Text}, gives: anything, evaluate: fnMember,
-		doc: "the value of that name, or null", inSQL: "`r.a`, `m['a']`",
+		doc: "the value of the object's field with that name, or null if there is none", inSQL: "`r.a`, `m['a']`",
 	},
 	{
 		name: "entries", since: format.Imports, usage: "entries(object)", takes: []Type{aList}, gives: List, evaluate: fnEntries,
-		doc: "the list of its pairs of name and value", inSQL: "`UNNEST`",
+		doc: "the object's fields, as a list of (name, value) pairs", inSQL: "used by `UNNEST` of a map",
 	},
 	{
 		name: "size", since: format.Imports, usage: "size(list)", takes: []Type{aList}, gives: Number, numbers: Integers, evaluate: ofList(fnSize),
-		doc: "the number of items or members", inSQL: "`cardinality`",
+		doc: "the number of items in a list, or of fields in an object", sql: []string{"cardinality"},
 	},
 	{
 		name: "list", since: format.Imports, usage: "list(x)", takes: []Type{aList}, gives: List, evaluate: ofList(fnList),
-		doc: "its argument, which must be a list or an object",
+		doc: "x unchanged. It fails unless x is a list or an object",
 	},
 	{
 		name: "chain", since: format.Imports, usage: "chain(list, list)", takes: []Type{aList, aList}, gives: List, evaluate: ofList(fnChain),
-		doc: "two lists as one",
+		doc: "the concatenation of two lists",
 	},
 	{
 		name: "numbered", since: format.Imports, usage: "numbered(list)", takes: []Type{aList}, gives: List, evaluate: ofList(fnNumbered),
-		doc: "each item paired with its number from 1", inSQL: "`WITH ORDINALITY`",
+		doc: "a list of (item, position) pairs, with positions that begin at 1", inSQL: "`UNNEST(...) WITH ORDINALITY`",
 	},
 	{
 		name: "pluck", since: format.Imports, usage: "pluck(list, index)", takes: []Type{aList, Number}, gives: List, evaluate: ofList(fnPluck),
-		doc: "one item of each item: `pluck(list, 0)` has the first of each", inSQL: "`map_keys`",
+		doc:   "for a list of lists, the item at the given position of each inner list: `pluck(list, 0)` returns all their first items",
+		inSQL: "used by `map_keys` and `map_values`",
 	},
 	{
 		name: "compact", since: format.Imports, usage: "compact(list)", takes: []Type{aList}, gives: List, evaluate: ofList(fnCompact),
-		doc: "the list without its nulls", inSQL: "`array_compact`",
+		doc: "the list without its null items", sql: []string{"array_compact"},
 	},
 	{
 		name: "flatten", since: format.Lossless, usage: "flatten(list of lists)", takes: []Type{aList}, gives: List, evaluate: ofList(fnFlatten),
-		doc: "the items of all its lists. It skips a list that is null", inSQL: "`array_flatten`",
+		doc: "the concatenation of all inner lists. An inner list that is null is skipped", sql: []string{"array_flatten"},
 	},
 	{
 		name: "among", since: format.Lossless, usage: "among(list, list)", takes: []Type{aList, aList}, gives: List, evaluate: ofList(fnAmong),
-		doc: "the items of the first list that the second has too, without nulls", inSQL: "`array_among`",
+		doc: "the items of the first list that also occur in the second list, without nulls", sql: []string{"array_among"},
 	},
 	{
 		name: "first_null", since: format.Lossless, usage: "first_null(list)",
 		takes: []Type{aList}, gives: Number, numbers: Integers, evaluate: ofList(fnFirstNull),
-		doc: "the position of the list's first null, or -1", inSQL: "`null_position`, from 1, or null",
+		doc: "the position of the first null item, or -1 if there is none",
+		sql: []string{"null_position"}, inSQL: "it counts from 1, and returns null if there is none",
 	},
 	{
 		name: "characters", since: format.Lossless, usage: "characters(text)", takes: []Type{Text}, gives: List, evaluate: fnCharacters,
-		doc: "the list of the text's characters", inSQL: sameInSQL,
+		doc: "the string split into a list of its characters", sql: []string{"characters"},
 	},
 	{
 		name: "join_items", since: format.Imports, usage: "join_items(list, separator)",
 		takes: []Type{aList, Text, Text}, optional: 1, gives: Text, evaluate: ofList(fnJoinItems),
-		doc: "the items as one text. A third argument stands for null, which is otherwise skipped", inSQL: "`array_join`",
+		doc: "the items joined into one string, with the separator between them. Null items are skipped, unless a third argument gives a " +
+			"string to write in their place",
+		sql: []string{"array_join", "array_to_string"},
 	},
 	{
 		name: "steps", since: format.Imports, usage: "steps(first, last, step)",
 		takes: []Type{Number, Number, Number}, gives: List, evaluate: fnSteps,
-		doc: "a list of up to 10,000 rising integers", inSQL: "`HOP` uses it",
+		doc:   "the integers from first to last in increments of step, like `generate_series`, as a list of at most 10,000 items",
+		inSQL: "used by `HOP`",
 	},
 }

@@ -10,131 +10,148 @@ import (
 var textFunctions = []function{
 	{
 		name: "len", since: 1, usage: "len(text), in characters", takes: []Type{Text}, gives: Number, evaluate: fnLen,
-		doc: "the length", inSQL: "`length(s)`",
+		doc: "the length of the string", sql: []string{"length", "char_length", "character_length"},
 	},
 	{
 		name: "lower", since: 1, usage: "lower(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToLower),
-		doc: "in lower case", inSQL: sameInSQL,
+		doc: "the string converted to lower case", sql: []string{"lower"},
 	},
 	{
 		name: "upper", since: 1, usage: "upper(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(strings.ToUpper),
-		doc: "in upper case", inSQL: sameInSQL,
+		doc: "the string converted to upper case", sql: []string{"upper"},
 	},
 	{
 		name: "trim", since: 1, usage: "trim(text) or trim(text, characters)",
 		takes: []Type{Text, Text}, optional: 1, later: 2, laterSince: 8, gives: Text, evaluate: trimming(strings.TrimFunc),
-		doc:   "without white space at both ends; `trim(s, \"0x\")` takes those characters off",
-		inSQL: "`trim`, `btrim`; by default they take off only spaces",
+		doc: "the string without white space at its start and end. With a second argument, the characters in it are removed instead: " +
+			"`trim(s, \"0x\")`",
+		sql: []string{"btrim"}, inSQL: "also `trim`. By default they remove only spaces",
 	},
 	{
 		name: "ltrim", since: 8, usage: "ltrim(text) or ltrim(text, characters)",
 		takes: []Type{Text, Text}, optional: 1, gives: Text, evaluate: trimming(strings.TrimLeftFunc),
-		doc: "as `trim`, on the left", inSQL: "the same; by default it takes off only spaces",
+		doc: "like `trim`, but only at the start of the string", sql: []string{"ltrim"}, inSQL: "by default it removes only spaces",
 	},
 	{
 		name: "rtrim", since: 8, usage: "rtrim(text) or rtrim(text, characters)",
 		takes: []Type{Text, Text}, optional: 1, gives: Text, evaluate: trimming(strings.TrimRightFunc),
-		doc: "as `trim`, on the right", inSQL: "the same; by default it takes off only spaces",
+		doc: "like `trim`, but only at the end of the string", sql: []string{"rtrim"}, inSQL: "by default it removes only spaces",
 	},
 	{
 		name: "lpad", since: 8, usage: "lpad(text, length) or lpad(text, length, fill)",
-		takes: []Type{Text, Number, Text}, optional: 1, gives: Text, evaluate: padding(true),
-		doc: "filled on the left, or cut, to a length; by default with spaces", inSQL: sameInSQL,
+		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text, evaluate: padding(true),
+		doc: "the string padded on the left to the given length, by default with spaces. A longer string is truncated", sql: []string{"lpad"},
 	},
 	{
 		name: "rpad", since: 8, usage: "rpad(text, length) or rpad(text, length, fill)",
-		takes: []Type{Text, Number, Text}, optional: 1, gives: Text, evaluate: padding(false),
-		doc: "filled on the right, or cut, to a length; by default with spaces", inSQL: sameInSQL,
+		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text, evaluate: padding(false),
+		doc: "the string padded on the right to the given length, by default with spaces. A longer string is truncated", sql: []string{"rpad"},
 	},
 	{
-		name: "left", since: 8, usage: "left(text, count)", takes: []Type{Text, Number}, gives: Text, evaluate: counting(left),
-		doc: "the first characters; `left(s, -3)` is all but the last three", inSQL: sameInSQL,
+		name: "left", since: 8, usage: "left(text, count)", takes: []Type{Text, Integer}, gives: Text, evaluate: counting(left),
+		doc: "the first count characters. A negative count removes characters from the end: `left(s, -3)` returns all but the last three",
+		sql: []string{"left"},
 	},
 	{
-		name: "right", since: 8, usage: "right(text, count)", takes: []Type{Text, Number}, gives: Text, evaluate: counting(right),
-		doc: "the last characters; `right(s, -3)` is all but the first three", inSQL: sameInSQL,
+		name: "right", since: 8, usage: "right(text, count)", takes: []Type{Text, Integer}, gives: Text, evaluate: counting(right),
+		doc: "the last count characters. A negative count removes characters from the start: `right(s, -3)` returns all but the first three",
+		sql: []string{"right"},
 	},
 	{
 		name: "substring", since: 8, usage: "substring(text, from) or substring(text, from, count)",
-		takes: []Type{Text, Number, Number}, optional: 1, gives: Text, evaluate: counting(substring),
-		doc: "a part of the text. Positions outside it give nothing", inSQL: "`substring(s FROM 1 FOR 3)`, `substr`; from 1",
+		takes: []Type{Text, Integer, Integer}, optional: 1, gives: Text, evaluate: counting(substring),
+		doc: "the count characters that begin at position from, or all the rest if count is omitted. Positions outside the string are " +
+			"ignored",
+		sql: []string{"substr"}, inSQL: "also `substring(s FROM 1 FOR 3)`. They count from 1",
 	},
 	{
 		name: "position", since: 8, usage: "position(text, part)", takes: []Type{Text, Text}, gives: Number, numbers: Integers, evaluate: fnPosition,
-		doc: "where the part first stands, or -1", inSQL: "`position(part IN s)`, `strpos`; from 1, or 0",
+		doc: "the position of the first occurrence of part, or -1 if there is none",
+		sql: []string{"strpos"}, inSQL: "also `position(part IN s)`. They count from 1, and return 0 if there is none",
 	},
 	{
 		name: "split", since: 8, usage: "split(text, separator) or split(text, separator, index)",
 		takes: []Type{Text, Text, Number}, optional: 1, gives: Text, prepare: prepareSplit,
-		doc:   "the list of all parts, or one part: 0 is the first, and -1 the last. It is `\"\"` if there is no such part",
+		doc: "the string split at each separator, as a list. With an index, only that part: 0 is the first and -1 the last, and a part that" +
+			" does not exist is `\"\"`",
 		inSQL: "`split_part(s, '/', 1)`, `string_to_array`",
 	},
 	{
 		name: "replace", since: 8, usage: "replace(text, old, new)", takes: []Type{Text, Text, Text}, gives: Text, evaluate: fnReplace,
-		doc: "the text with each old part replaced", inSQL: sameInSQL,
+		doc: "the string with every occurrence of old replaced by new", sql: []string{"replace"},
 	},
 	{
 		name: "concat", since: 8, usage: "concat(x, y, ...)",
 		takes: []Type{Bool | Number | Text}, folds: true, nulls: true, gives: Text, evaluate: fnConcat,
-		doc: "its arguments as texts, joined; it skips null", inSQL: "the same; `a \\|\\| b` is `+`",
+		doc: "the arguments converted to strings and concatenated. Null arguments are ignored",
+		sql: []string{"concat"}, inSQL: "`a \\|\\| b` is `a + b` in a job file",
 	},
 	{
 		name: "like", since: 8, usage: "like(text, pattern)", takes: []Type{Text, Text}, gives: Bool, prepare: prepareLike,
-		doc:   "whether the text fits the pattern: `%` is any text, `_` any character, and `\\` makes the next one plain",
+		doc: "true if the whole string matches the pattern, in which `%` matches any sequence of characters, `_` matches one character, and" +
+			" `\\` escapes the next character",
 		inSQL: "`LIKE`, `ILIKE`, also with `ESCAPE`",
 	},
 	{
 		name: "split_at", since: format.Imports, usage: "split_at(text, separator, index)",
-		takes: []Type{Text, Text, Number}, gives: Text | Null, evaluate: fnSplitAt,
-		doc: "as `split` with an index, but null if there is no such part", inSQL: "`split_index(s, '/', 0)`",
+		takes: []Type{Text, Text, Integer}, gives: Text | Null, evaluate: fnSplitAt,
+		doc: "the part at the given index after splitting the string at each separator, or null if there is no such part. The first part " +
+			"has index 0",
+		sql: []string{"split_index"},
 	},
 	{
-		name: "split_pairs", since: format.Imports, usage: "split_pairs(text, between, within)",
+		name: "split_pairs", since: format.Imports, usage: "split_pairs(text, pair separator, key separator)",
 		takes: []Type{Text, Text, Text}, gives: List, evaluate: fnSplitPairs,
-		doc: "`split_pairs(\"a=1,b\", \",\", \"=\")` is the list of a, 1, b and null", inSQL: "`str_to_map`, which gives a map",
+		doc: "key-value pairs parsed into a list of alternating keys and values: `split_pairs(\"a=1,b\", \",\", \"=\")` returns \"a\", \"1\", \"b\" and" +
+			" null",
+		sql: []string{"str_to_map"}, inSQL: "it returns a map",
 	},
 	{
 		name: "reverse", since: format.Imports, usage: "reverse(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(reverse),
-		doc: "the text backwards", inSQL: sameInSQL,
+		doc: "the string with its characters in reverse order", sql: []string{"reverse"},
 	},
 	{
-		name: "repeat", since: format.Imports, usage: "repeat(text, count)", takes: []Type{Text, Number}, gives: Text, evaluate: counting(repeat),
-		doc: "the text so many times", inSQL: sameInSQL,
+		name: "repeat", since: format.Imports, usage: "repeat(text, count)", takes: []Type{Text, Integer}, gives: Text, evaluate: counting(repeat),
+		doc: "the string repeated count times", sql: []string{"repeat"},
 	},
 	{
 		name: "initcap", since: format.Imports, usage: "initcap(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(initcap),
-		doc: "with a capital at the start of each word of ASCII", inSQL: sameInSQL,
+		doc: "the string with the first letter of each word in upper case and the rest in lower case. A word is a sequence of ASCII letters" +
+			" and digits",
+		sql: []string{"initcap"},
 	},
 	{
 		name: "translate", since: format.Imports, usage: "translate(text, from, to)",
 		takes: []Type{Text, Text, Text}, gives: Text, evaluate: fnTranslate,
-		doc: "`translate(s, \"abc\", \"xy\")` has x for a, y for b, and no c", inSQL: sameInSQL,
+		doc: "the string with each character of from replaced by the corresponding character of to, or removed if there is none: " +
+			"`translate(\"abc\", \"abc\", \"xy\")` is `\"xy\"`",
+		sql: []string{"translate"},
 	},
 	{
-		name: "chr", since: format.Imports, usage: "chr(code)", takes: []Type{Number}, gives: Text, evaluate: fnChr,
-		doc: "the character of a number", inSQL: sameInSQL,
+		name: "chr", since: format.Imports, usage: "chr(code)", takes: []Type{Integer}, gives: Text, evaluate: fnChr,
+		doc: "the character with the given Unicode code point", sql: []string{"chr"},
 	},
 	{
 		name: "codepoint", since: format.Imports, usage: "codepoint(text)",
 		takes: []Type{Text}, gives: Number, numbers: Integers, evaluate: fnCodepoint,
-		doc: "the number of the first character", inSQL: "`ascii`",
+		doc: "the Unicode code point of the first character", sql: []string{"ascii"},
 	},
 	{
 		name: "hex", since: format.Imports, usage: "hex(integer)", takes: []Type{Number}, gives: Text, evaluate: fnHex,
-		doc: "the integer in base 16", inSQL: "`to_hex`",
+		doc: "the integer as a hexadecimal string", inSQL: "`to_hex`",
 	},
 	{
 		name: "digest", since: format.Imports, usage: `digest(text, "sha256")`, takes: []Type{Text, Text}, gives: Text, prepare: prepareDigest,
-		doc:   "the hash in base 16; also `md5`, `sha1`, `sha224`, `sha384` and `sha512`",
+		doc:   "the hash of the string, in hexadecimal. The other algorithms are `md5`, `sha1`, `sha224`, `sha384` and `sha512`",
 		inSQL: "`md5(s)`, `sha256(s)` and so on; `sha2(s, 256)`",
 	},
 	{
 		name: "encode", since: format.Imports, usage: `encode(text, "base64")`, takes: []Type{Text, Text}, gives: Text, prepare: prepareEncode,
-		doc: "the text in that encoding; also `hex` and `url`", inSQL: "`to_base64`, `to_hex`, `url_encode`",
+		doc: "the string in the given encoding: `base64`, `hex` or `url`", inSQL: "`to_base64`, `to_hex`, `url_encode`",
 	},
 	{
 		name: "decode", since: format.Imports, usage: `decode(text, "base64")`, takes: []Type{Text, Text}, gives: Text, prepare: prepareDecode,
-		doc: "the inverse of `encode`", inSQL: "`from_base64`, `url_decode`",
+		doc: "the string decoded from the given encoding; the inverse of `encode`", inSQL: "`from_base64`, `url_decode`",
 	},
 }
 
@@ -143,50 +160,59 @@ var jsonFunctions = []function{
 	{
 		name: "json_value", since: format.Imports, usage: `json_value(text, "$.a[0]")`,
 		takes: []Type{Text, Text}, gives: Text | Null, prepare: atPath(jsonScalar),
-		doc: "a string, a number or a boolean, as a text", inSQL: "the same, also with `RETURNING` and `DEFAULT`",
+		doc:   "the string, number or boolean at the path, as a string. An object or an array gives null",
+		inSQL: "the same, also with `RETURNING` and `DEFAULT`",
 	},
 	{
 		name: "json_query", since: format.Imports, usage: `json_query(text, "$.a[0]")`,
 		takes: []Type{Text, Text}, gives: Text | Null, prepare: atPath(normalJSON),
-		doc: "any part, as JSON", inSQL: "the same; `json_exists`, `s::jsonb`",
+		doc: "the value at the path, as JSON", sql: []string{"json_query"}, inSQL: "also used by `json_exists` and `s::jsonb`",
 	},
 	{
 		name: "json_get", since: format.Imports, usage: "json_get(text, name or index)",
 		takes: []Type{Text, Text | Number}, gives: Text | Null, evaluate: fnJSONGet,
-		doc: "a member or an item, as JSON", inSQL: "`s -> 'a'`, `s #> '{a,b}'`, `jsonb_extract_path`",
+		doc:   "the object's field with that name, or the array's element at that index, as JSON",
+		inSQL: "`s -> 'a'`, `s #> '{a,b}'`, `jsonb_extract_path`",
 	},
 	{
 		name: "json_text", since: format.Imports, usage: "json_text(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonText),
-		doc:   "a string without its quotes, null for `null`, and other JSON as it is",
+		doc:   "the JSON value as a string: a JSON string loses its quotes, JSON's `null` becomes null, and any other value is unchanged",
 		inSQL: "`s ->> 'a'`, `#>>`, `jsonb_extract_path_text`",
 	},
 	{
 		name: "json_type", since: format.Imports, usage: "json_type(text)", takes: []Type{Text}, gives: Text | Null, evaluate: ofJSON(jsonType),
-		doc: "`object`, `array`, `string`, `number`, `boolean` or `null`", inSQL: "`jsonb_typeof`, `IS JSON`",
+		doc: "the type of the JSON value: `object`, `array`, `string`, `number`, `boolean` or `null`",
+		sql: []string{"json_typeof"}, inSQL: "also `jsonb_typeof`, and used by `IS JSON`",
 	},
 	{
 		name: "json_length", since: format.Imports, usage: "json_length(text)",
 		takes: []Type{Text}, gives: Number | Null, numbers: Integers, evaluate: ofJSON(jsonLength),
-		doc: "the number of an array's items", inSQL: "`jsonb_array_length`",
+		doc: "the number of elements in a JSON array", sql: []string{"json_array_length"}, inSQL: "also `jsonb_array_length`",
 	},
 	{
-		name: "json_items", since: format.Imports, usage: "json_items(text, as texts)",
+		name: "json_items", since: format.Imports, usage: "json_items(text, true or false)",
 		takes: []Type{Text, Bool}, gives: List | Null, evaluate: fnJSONItems,
-		doc:   "the list of an array's items: with `false` as JSON, and with `true` as texts",
-		inSQL: "`json_items(s)`, `json_items_text(s)`, for `UNNEST`",
+		doc: "the elements of a JSON array, as a list. They are JSON if the second argument is `false`, and converted as by `json_text` if " +
+			"it is `true`",
+		inSQL: "`json_items(s)` and `json_items_text(s)`, for use with `UNNEST`",
 	},
 	{
 		name: "json_keys", since: format.Lossless, usage: "json_keys(text)", takes: []Type{Text}, gives: List | Null, evaluate: fnJSONKeys,
-		doc: "the list of an object's names, of an array's strings, or of a string alone", inSQL: sameInSQL,
+		doc: "the list of strings that PostgreSQL's operator `?` searches: the keys of an object, the string elements of an array, or a " +
+			"JSON string itself",
+		sql: []string{"json_keys"},
 	},
 	{
 		name: "json_contains", since: format.Lossless, usage: "json_contains(text, part)",
 		takes: []Type{Text, Text}, gives: Bool | Null, evaluate: fnJSONContains,
-		doc: "as PostgreSQL's `@>`. It fails if it would compare more than 64 MiB", inSQL: sameInSQL,
+		doc: "true if the first JSON value contains the second, like PostgreSQL's operator `@>`. It fails if it would have to compare more " +
+			"than 64 MiB",
+		sql: []string{"json_contains"},
 	},
 	{
 		name: "to_json", since: format.Imports, usage: "to_json(x)", takes: []Type{anything}, nulls: true, gives: Text, evaluate: fnToJSON,
-		doc: "any value as JSON, also null", inSQL: "`to_jsonb`, `jsonb_build_object`, `json_object`, `json_array`",
+		doc: "x converted to JSON. Null becomes JSON's `null`",
+		sql: []string{"to_json"}, inSQL: "also `to_jsonb`, and used by `jsonb_build_object`, `json_object` and `json_array`",
 	},
 }
 
@@ -194,18 +220,21 @@ var jsonFunctions = []function{
 var patternFunctions = []function{
 	{
 		name: "matches", since: 8, usage: `text matches "pattern"`, takes: []Type{Text, Text}, gives: Bool, prepare: prepareMatches,
-		doc: "an operator: whether the pattern matches anywhere", inSQL: "`s ~ 'pattern'`, `~*`, `regexp_like`, `SIMILAR TO`",
+		doc:   "true if the pattern matches anywhere in the string. This is an operator",
+		inSQL: "`s ~ 'pattern'`, `~*`, `regexp_like`, `SIMILAR TO`",
 	},
 	{
 		name: "extract", since: 8, usage: `extract(text, "pattern") or extract(text, "pattern", group)`,
 		takes: []Type{Text, Text, Number}, optional: 1, gives: Text | Null, prepare: prepareExtract,
-		doc:   "the first group of the first match, or all of it if there is no group; null without a match. A third argument chooses the group",
+		doc: "the first capture group of the first match, or the whole match if the pattern has no group, or null if nothing matches. A " +
+			"third argument selects another group",
 		inSQL: "`substring(s FROM 'pattern')`, `regexp_extract`",
 	},
 	{
 		name: "regexp_replace", since: 8, usage: `regexp_replace(text, "pattern", "replacement")`,
 		takes: []Type{Text, Text, Text, Number}, optional: 1, gives: Text, prepare: prepareRegexpReplace,
-		doc:   "replaces every match, or as many as a fourth argument says. `$0` to `$9` are groups, and `$$` is `$`",
-		inSQL: "the same, with `\\1`; only the first match without the flag `'g'`",
+		doc: "the string with every match replaced. A fourth argument limits the number of replacements. In the replacement, `$0` to `$9` " +
+			"insert capture groups, and `$$` inserts `$`",
+		inSQL: "the same, but a group is written `\\1`, and only the first match is replaced unless you pass the flag `'g'`",
 	},
 }

@@ -16,21 +16,12 @@ const (
 )
 
 var collectionFunctions = map[string]function{
-	"array":           {"ARRAY[x, y, ...]", nil, 0, array},
-	"map":             {"MAP[key, value, ...]", nil, 0, mapOf},
-	"cardinality":     {"cardinality(array) or cardinality(map)", []Kind{List}, 0, as("size", Int)},
-	"array_length":    {"array_length(array)", []Kind{List, Int}, 1, arrayLength},
-	"array_contains":  {"array_contains(array, x)", []Kind{List, Any}, 0, arraySearch},
-	"array_position":  {"array_position(array, x)", []Kind{List, Any}, 0, arraySearch},
-	"array_compact":   {"array_compact(array)", []Kind{List}, 0, keepingType("compact")},
-	"array_join":      {"array_join(array, separator)", []Kind{List, Text, Text}, 1, as("join_items", Text)},
-	"array_to_string": {"array_to_string(array, separator)", []Kind{List, Text, Text}, 1, as("join_items", Text)},
-	"map_keys":        {"map_keys(map)", []Kind{List}, 0, mapParts(0)},
-	"map_values":      {"map_values(map)", []Kind{List}, 0, mapParts(1)},
-	"array_flatten":   {"array_flatten(array of arrays)", []Kind{List}, 0, flatten},
-	"array_among":     {"array_among(array, array)", []Kind{List, List}, 0, keepingType("among")},
-	"null_position":   {"null_position(array)", []Kind{List}, 0, nullPosition},
-	"characters":      {"characters(s)", []Kind{Text}, 0, givingTexts("characters")},
+	"array":          {"ARRAY[x, y, ...]", nil, 0, array},
+	"map":            {"MAP[key, value, ...]", nil, 0, mapOf},
+	"array_length":   {"array_length(array)", []Kind{List, Int}, 1, arrayLength},
+	"array_contains": {"array_contains(array, x)", []Kind{List, Any}, 0, arraySearch},
+	"map_keys":       {"map_keys(map)", []Kind{List}, 0, mapParts(0)},
+	"map_values":     {"map_values(map)", []Kind{List}, 0, mapParts(1)},
 
 	Elements: {"UNNEST(array)", []Kind{Any}, 0, elements},
 	Numbered: {"", []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {

@@ -115,10 +115,8 @@ func OfIntervals(c *sql.Call, s Scope) sql.Expr {
 
 // composingFunctions are those that only compositions need.
 var composingFunctions = map[string]function{
-	"sort_key":       {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Pack(x[0]) }},
-	"or_zero":        {"or_zero(x)", []Kind{Any}, 0, orZero},
-	"uncut":          {"uncut(list, count)", []Kind{List, Int}, 0, uncut},
-	"array_distinct": {"array_distinct(list)", []Kind{List}, 0, keepingType("deduplicate")},
+	"sort_key": {"sort_key(x)", []Kind{Any}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Pack(x[0]) }},
+	"or_zero":  {"or_zero(x)", []Kind{Any}, 0, orZero},
 }
 
 // orZero writes a value that is never null, and equal for equal arguments. Beside x IS NULL it is the key of a join in which nulls meet.

@@ -68,39 +68,24 @@ var functions map[string]function
 // The functions translate their arguments, which may call functions, so the table can't be a variable's initial value.
 func init() {
 	functions = map[string]function{
-		"coalesce": {"coalesce(x, y, ...)", nil, 0, oneOf},
-		"greatest": {"greatest(x, y, ...)", nil, 0, oneOf},
-		"least":    {"least(x, y, ...)", nil, 0, oneOf},
-		"nullif":   {"nullif(x, y)", nil, 0, nullif},
-		"if":       {"if(condition, x, y)", nil, 0, abbreviates(3, "CASE WHEN $1 THEN $2 ELSE $3 END")},
-		"ifnull":   {"ifnull(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
-		"nvl":      {"nvl(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
-		"row":      {"row(x, y, ...)", nil, 0, row},
-
-		"if_defined": {"if_defined(x)", []Kind{Any}, 0, keepingType("if_defined")},
-
-		"abs":     {"abs(x)", []Kind{Float}, 0, keepingType("abs")},
-		"ceil":    {"ceil(x)", []Kind{Float}, 0, rounding("ceil")},
-		"ceiling": {"ceiling(x)", []Kind{Float}, 0, rounding("ceil")},
-		"floor":   {"floor(x)", []Kind{Float}, 0, rounding("floor")},
-		"round":   {"round(x) or round(x, places)", []Kind{Float, Int}, 1, round},
-		"sign":    {"sign(x)", []Kind{Float}, 0, sign},
-		"sqrt":    {"sqrt(x)", []Kind{Float}, 0, as("sqrt", Float)},
-		"div":     {"div(x, y)", []Kind{Float, Float}, 0, div},
-		"mod":     {"mod(x, y)", nil, 0, mod},
-		"geohash": {"geohash(latitude, longitude, length)", []Kind{Float, Float, Int}, 0, as("geohash", Text)},
+		"nullif": {"nullif(x, y)", nil, 0, nullif},
+		"if":     {"if(condition, x, y)", nil, 0, abbreviates(3, "CASE WHEN $1 THEN $2 ELSE $3 END")},
+		"ifnull": {"ifnull(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
+		"nvl":    {"nvl(x, y)", nil, 0, abbreviates(2, "coalesce($1, $2)")},
+		"mod":    {"mod(x, y)", nil, 0, mod},
 	}
 	maps.Copy(functions, numberFunctions)
 	maps.Copy(functions, spellingFunctions)
 	maps.Copy(functions, calendarFunctions)
 	maps.Copy(functions, composingFunctions)
-	for name, f := range jsonFunctions {
-		functions[name] = f
-		functions[strings.Replace(name, "json", "jsonb", 1)] = f
-	}
+	maps.Copy(functions, jsonFunctions)
 	maps.Copy(functions, collectionFunctions)
 	maps.Copy(functions, textFunctions)
 	maps.Copy(functions, timeFunctions)
+	maps.Copy(functions, builtins())
+	for name, f := range maps.Clone(functions) { // PostgreSQL has each function of JSON under a second name
+		functions[strings.Replace(name, "json", "jsonb", 1)] = f
+	}
 }
 
 const noClock = "the time of a record or a window: results depend on the log alone"

@@ -9,23 +9,16 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
-// jsonFunctions also have PostgreSQL's names with jsonb.
 var jsonFunctions = map[string]function{
 	"json_value":             {"json_value(s, '$.a[0]')", []Kind{Text, Text, Any, Any}, 2, jsonValue},
-	"json_query":             {"json_query(s, '$.a[0]')", []Kind{Text, Text}, 0, jsonQuery},
 	"json_exists":            {"json_exists(s, '$.a[0]')", []Kind{Text, Text}, 0, means("CASE WHEN $1 IS NOT NULL THEN json_query($1, $2) IS NOT NULL END")},
 	"json_items":             {"json_items(s)", []Kind{Text}, 0, jsonItems(JSON, False)},
 	"json_items_text":        {"json_items_text(s)", []Kind{Text}, 0, jsonItems(Type{Kind: Text}, True)},
-	"json_keys":              {"json_keys(s)", []Kind{Text}, 0, givingTexts("json_keys")},
-	"json_contains":          {"json_contains(s, part)", []Kind{Text, Text}, 0, as("json_contains", Bool)},
-	"json_typeof":            {"json_typeof(s)", []Kind{Text}, 0, as("json_type", Text)},
-	"json_array_length":      {"json_array_length(s)", []Kind{Text}, 0, as("json_length", Int)},
 	"json_extract_path":      {"json_extract_path(s, 'a', 'b')", nil, 0, jsonExtract},
 	"json_extract_path_text": {"json_extract_path_text(s, 'a', 'b')", nil, 0, jsonExtract},
 	"json_object":            {"json_object('a' VALUE x, 'b' VALUE y)", nil, 0, jsonObject},
 	"json_build_object":      {"json_build_object('a', x, 'b', y)", nil, 0, jsonObject},
 	"json_array":             {"json_array(x, y)", nil, 0, jsonArray},
-	"to_json":                {"to_json(x)", []Kind{Any}, 0, toJSON},
 	"is_json":                {"s IS JSON", []Kind{Text, Text}, 0, isJSON},
 }
 

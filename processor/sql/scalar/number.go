@@ -8,21 +8,6 @@ import (
 )
 
 var numberFunctions = map[string]function{
-	"exp":     ofFloat("exp"),
-	"ln":      ofFloat("ln"),
-	"log10":   ofFloat("log10"),
-	"cbrt":    ofFloat("cbrt"),
-	"sin":     ofFloat("sin"),
-	"cos":     ofFloat("cos"),
-	"tan":     ofFloat("tan"),
-	"asin":    ofFloat("asin"),
-	"acos":    ofFloat("acos"),
-	"sinh":    ofFloat("sinh"),
-	"cosh":    ofFloat("cosh"),
-	"tanh":    ofFloat("tanh"),
-	"atan2":   {"atan2(y, x)", []Kind{Float, Float}, 0, as("atan2", Float)},
-	"power":   {"power(x, y)", []Kind{Float, Float}, 0, as("pow", Float)},
-	"pow":     {"pow(x, y)", []Kind{Float, Float}, 0, as("pow", Float)},
 	"log":     {"log(x) or log(base, x)", []Kind{Float, Float}, 1, logarithm},
 	"log2":    {"log2(x)", []Kind{Float}, 0, means("log(2, $1)")},
 	"atan":    {"atan(x)", []Kind{Float}, 0, means("atan2($1, 1)")},
@@ -34,26 +19,7 @@ var numberFunctions = map[string]function{
 
 	"width_bucket": {"width_bucket(x, low, high, count)", []Kind{Float, Float, Float, Int}, 0, means(
 		"CASE WHEN ($1 - $2) * sign($3 - $2) < 0 THEN 0 * $4 WHEN ($1 - $3) * sign($3 - $2) >= 0 THEN $4 + 1 ELSE div(($1 - $2) * $4, $3 - $2) + 1 END::int")},
-
-	// These give what the narrower types of other engines give.
-	"float32":        ofFloat("float32"),
-	"round_float32":  ofFloat("round_float32"),
-	"float_text":     {"float_text(x)", []Kind{Float}, 0, as("float_text", Text)},
-	"wrap":           {"wrap(x, bits)", []Kind{Float, Int}, 0, toBits},
-	"saturate":       {"saturate(x, bits)", []Kind{Float, Int}, 0, toBits},
-	"divide":         {"divide(x, y, places)", []Kind{Float, Float, Int}, 0, divide},
-	"nullif_outside": {"nullif_outside(x, least, most)", []Kind{Float, Float, Float}, 0, keepingType("within")},
-
-	"decimal96":        {"decimal96(x) or decimal96(x, 32)", []Kind{Float, Int}, 1, in96Bits},
-	"add96":            {"add96(x, y)", []Kind{Float, Float}, 0, in96Bits},
-	"multiply96":       {"multiply96(x, y)", []Kind{Float, Float}, 0, in96Bits},
-	"divide96":         {"divide96(x, y)", []Kind{Float, Float}, 0, in96Bits},
-	"sqrt96":           {"sqrt96(x)", []Kind{Float}, 0, in96Bits},
-	"checked_product":  {"checked_product(x, y)", []Kind{Float, Float}, 0, as("checked_product", Float)},
-	"checked_quotient": {"checked_quotient(x, y)", []Kind{Float, Float}, 0, as("checked_quotient", Float)},
 }
-
-func ofFloat(name string) function { return function{name + "(x)", []Kind{Float}, 0, as(name, Float)} }
 
 func logarithm(_ *translator, _ *sql.Call, args []Expr) Expr {
 	if len(args) == 1 {

@@ -11,30 +11,14 @@ import (
 )
 
 var textFunctions = map[string]function{
-	"length":           {"length(s)", []Kind{Text}, 0, as("len", Int)},
-	"char_length":      {"char_length(s)", []Kind{Text}, 0, as("len", Int)},
-	"character_length": {"character_length(s)", []Kind{Text}, 0, as("len", Int)},
-	"lower":            {"lower(s)", []Kind{Text}, 0, as("lower", Text)},
-	"upper":            {"upper(s)", []Kind{Text}, 0, as("upper", Text)},
-	"btrim":            {"trim(s) or btrim(s, characters)", []Kind{Text, Text}, 1, trimming("trim")},
-	"ltrim":            {"ltrim(s) or ltrim(s, characters)", []Kind{Text, Text}, 1, trimming("ltrim")},
-	"rtrim":            {"rtrim(s) or rtrim(s, characters)", []Kind{Text, Text}, 1, trimming("rtrim")},
-	"lpad":             {"lpad(s, length, fill)", []Kind{Text, Int, Text}, 1, as("lpad", Text)},
-	"rpad":             {"rpad(s, length, fill)", []Kind{Text, Int, Text}, 1, as("rpad", Text)},
-	"left":             {"left(s, count)", []Kind{Text, Int}, 0, as("left", Text)},
-	"right":            {"right(s, count)", []Kind{Text, Int}, 0, as("right", Text)},
-	"replace":          {"replace(s, old, new)", []Kind{Text, Text, Text}, 0, as("replace", Text)},
-	"concat":           {"concat(x, y, ...)", nil, 0, concat},
-	"concat_ws":        {"concat_ws(separator, x, y, ...)", nil, 0, concatWith},
-	"strpos":           {"position(part IN s)", []Kind{Text, Text}, 0, strpos},
-	"starts_with":      {"starts_with(s, prefix)", []Kind{Text, Text}, 0, startsWith},
-	"split_part":       {"split_part(s, separator, n)", []Kind{Text, Text, Int}, 0, splitPart},
-	"string_to_array":  {"string_to_array(s, separator)", []Kind{Text, Text}, 0, as("split", List)},
-	"substr":           {"substr(s, from, count)", []Kind{Text, Int, Int}, 1, substr},
-	"substring":        {"substring(s FROM from FOR count) or substring(s FROM 'pattern')", nil, 0, substring},
-	"regexp_like":      {"regexp_like(s, 'pattern', 'i')", nil, 0, regexpLike},
-	"regexp_extract":   {"regexp_extract(s, 'pattern', group)", nil, 0, regexpExtract},
-	"regexp_replace":   {"regexp_replace(s, 'pattern', 'replacement', 'gi')", nil, 0, regexpReplace},
+	"concat_ws":       {"concat_ws(separator, x, y, ...)", nil, 0, concatWith},
+	"starts_with":     {"starts_with(s, prefix)", []Kind{Text, Text}, 0, startsWith},
+	"split_part":      {"split_part(s, separator, n)", []Kind{Text, Text, Int}, 0, splitPart},
+	"string_to_array": {"string_to_array(s, separator)", []Kind{Text, Text}, 0, as("split", List)},
+	"substring":       {"substring(s FROM from FOR count) or substring(s FROM 'pattern')", nil, 0, substring},
+	"regexp_like":     {"regexp_like(s, 'pattern', 'i')", nil, 0, regexpLike},
+	"regexp_extract":  {"regexp_extract(s, 'pattern', group)", nil, 0, regexpExtract},
+	"regexp_replace":  {"regexp_replace(s, 'pattern', 'replacement', 'gi')", nil, 0, regexpReplace},
 }
 
 // trimming writes a function that takes only spaces off by default, where a job file's takes all white space.
