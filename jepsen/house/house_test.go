@@ -80,7 +80,7 @@ var may = map[string][]string{
 
 	"region":                        {"processor/meter", "processor/plan", "internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "log", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "processor/sql/query", "processor/sql/remote"},
 	"region/residency":              {"crdt", "internal/sinks", "processor/plan", "proto", "region/config"},
-	"region/config":                 {"internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
+	"region/config":                 {"log", "internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},
 	"region/internal/state/foldlog": {"processor/plan", "crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},

@@ -11,7 +11,7 @@ var readsMessages = map[string]string{
 	"cmd/watershed/jobswitch.go":          "older nodes",
 	"cmd/watershed/owner.go":              "it only avoids printing a prefix twice",
 	"internal/objects/errors.go":          "the library of S3",
-	"log/log.go":                          "shards store why a source has stopped as a text",
+	"log/cause.go":                        "older builds and formats record no code for a stopped source",
 	"log/pulsar/bounds.go":                "the library of Pulsar",
 	"log/pulsar/library_producer.go":      "the library of Pulsar",
 	"processor/emit/valkey/connection.go": "the first word of Valkey's errors is their code",

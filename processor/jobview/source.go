@@ -23,7 +23,7 @@ type Source struct {
 	Idle        bool    `json:"idle"`
 	Waits       string  `json:"waits"` // why it is not idle
 	Stopped     string  `json:"stopped"`
-	StopCause   string  `json:"-"`      // the code for Stopped; "" from older builds
+	StopCause   string  `json:"-"`      // the code for Stopped; "" if only the message was recorded
 	Sealed      bool    `json:"sealed"` // its log continues as the next incarnation
 	Copied      bool    `json:"copied"` // another region's source, worked here from the copy of its log
 	Events      uint64  `json:"events"` // records below the offset: the sum of the next five

@@ -272,49 +272,6 @@ func (c *Coordinator) take(t Task, s SourceStatus) bool {
 	return true
 }
 
-// causeOf returns why a worker has stopped a source, or "" if it has not.
-func causeOf(sr *regionv1.SourceReport) log.Cause {
-	switch {
-	case sr.GetStopped() == "":
-		return ""
-	case len(sr.GetStopCause()) > shard.MaxCause:
-		return log.OtherCause
-	}
-	return log.Cause(sr.GetStopCause()).OrFrom(sr.GetStopped())
-}
-
-// stopped returns why a source is stopped, or "" if it is not, and whether it resumes once its log fits again.
-func stopped(reg *registry.Registry, t Task) (reason string, mends bool) {
-	s, _ := lists.Find(reg.Stopped(t.Generation), func(s registry.Stopped) bool { return s.Source == t.Source })
-	return s.Reason, log.Cause(s.Cause).OrFrom(s.Reason).Mends()
-}
-
-// resume restarts a source that was stopped because of its log, after its worker has found that the log fits again. (A
-// worker that has not heard of the stop yet also reports that it reads the source.)
-func (c *Coordinator) resume(ctx context.Context, t Task) {
-	state := c.o.Shards.State(0)
-	reason, mends := stopped(state.Registry(), t)
-	if state.Format < format.Resume || !mends {
-		return
-	}
-	if c.propose(ctx, 0, &shard.SourceResumed{Generation: t.Generation, Source: t.Source}) {
-		c.o.Logger.Warn("a source resumes: its log fits again", "source", t.Source, "was", reason)
-	}
-}
-
-// stop records that a source's log does not fit its point, and logs an error.
-func (c *Coordinator) stop(ctx context.Context, t Task, reason string, cause log.Cause) {
-	if earlier, _ := stopped(c.registry(), t); earlier != "" {
-		return
-	}
-	c.o.Logger.Error("a source is stopped: its log does not fit its point", "source", t.Source, "reason", reason)
-	command := &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason)}
-	if c.o.Shards.State(0).Format >= format.StopCauses {
-		command.Cause = string(cause)
-	}
-	c.propose(ctx, 0, command)
-}
-
 // assignLoop updates the assignment whenever the registry or the workers change.
 func (c *Coordinator) assignLoop(ctx context.Context) {
 	for more := true; more; more = clock.Sleep(ctx, clock.Next(min(c.o.Grace/4, 100*time.Millisecond))) {

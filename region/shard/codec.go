@@ -204,7 +204,8 @@ func (c *SourceStopped) ReadBody(r *registry.Reader) {
 	if len(r.B) == 0 {
 		return
 	}
-	if c.Cause = r.Text(MaxCause); c.Cause == "" {
+	c.Cause = r.Text(MaxCause)
+	if c.Cause == "" {
 		r.Fail("the cause of a stopped source is empty")
 	}
 }

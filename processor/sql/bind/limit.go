@@ -21,7 +21,8 @@ func LimitOf(e sql.Expr) (_ Limit, ok bool) {
 		return Limit{}, false
 	}
 	l := Limit{Place: c.X, Op: c.Op}
-	if l.N, ok = WholeNumber(c.Y); !ok {
+	l.N, ok = WholeNumber(c.Y)
+	if !ok {
 		l = Limit{Place: c.Y, Op: sql.Mirrored[c.Op], Mirrored: true}
 		l.N, ok = WholeNumber(c.X)
 	}

@@ -1558,7 +1558,7 @@ type JobSource struct {
 	Expired  uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // counted records whose windows retention had already removed, of those that this region has read
 	Troubled bool                   `protobuf:"varint,11,opt,name=troubled,proto3" json:"troubled,omitempty"` // it is not being read, and waits says why
 	// The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic or other.
-	// It is "" from older builds.
+	// It is "" if only the message was recorded, as by older builds.
 	StopCause     string `protobuf:"bytes,12,opt,name=stop_cause,json=stopCause,proto3" json:"stop_cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

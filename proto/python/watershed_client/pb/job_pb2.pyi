@@ -869,7 +869,7 @@ class JobSource(_message.Message):
     """it is not being read, and waits says why"""
     stop_cause: _builtins.str
     """The code for stopped: archive_file, topic_replaced, records_gone, truncated, rewritten, unusable_copy, unknown_topic or other.
-    It is "" from older builds.
+    It is "" if only the message was recorded, as by older builds.
     """
     @_builtins.property
     def point(self) -> _state_pb2.SourcePoint:
