@@ -43,6 +43,11 @@ func isGroupWindow(e sql.Expr) bool { return sql.IsCall(e, "tumble", "hop", "ses
 
 var boundCall = regexp.MustCompile(`^(tumble|hop|session)_(start|end|rowtime|proctime)$`)
 
+// IsClause reports whether a call is part of a query's syntax, and no function: one with OVER, UNNEST, or TUMBLE_START and its like.
+func IsClause(c *sql.Call) bool {
+	return c.Over != nil || c.Name == "unnest" || boundCall.MatchString(c.Name)
+}
+
 // gathered is a subquery of the columns that a query reads of its relations.
 type gathered struct{ Rows }
 

@@ -239,7 +239,7 @@ func (j *nativeJob) Node(sc *bind.Scope, e sql.Expr) (none meaning.Typed) {
 			name, ok := arg.(*sql.Column)
 			return ok && !sc.Has(name)
 		}
-		if c.Over == nil && c.Name != "unnest" && scalar.RefuseUnknown(c) != nil && slices.ContainsFunc(c.Args, isUnknown) {
+		if !bind.IsClause(c) && scalar.RefuseUnknown(c) != nil && slices.ContainsFunc(c.Args, isUnknown) {
 			panic(scalar.RefuseUnknown(c))
 		}
 		return none
