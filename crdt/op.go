@@ -151,7 +151,7 @@ func checkList(op Op, takes aggregate.Argument, v Value) (Value, error) {
 	case takes == aggregate.Number:
 		return Value{}, fmt.Errorf("%w: %s of a list", ErrArgument, op)
 	case takes.Ranks() && !isEntry(op, v):
-		return Value{}, fmt.Errorf("%w: %s of another value than the list that it takes", ErrArgument, op)
+		return Value{}, fmt.Errorf("%w: the aggregate %s takes its arguments packed into one list, and got a different value", ErrArgument, op)
 	case !v.isList(maxListDepth):
 		return Value{}, fmt.Errorf("%w: %s of lists that nest deeper than %d", ErrArgument, op, maxListDepth)
 	case takes == aggregate.Canonical:

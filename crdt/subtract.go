@@ -6,7 +6,7 @@ import (
 	"math/big"
 )
 
-var errNotHeld = errors.New("subtract a partial aggregate: the total does not contain the values to subtract")
+var errNotHeld = errors.New("internal error: subtract a partial aggregate: the total does not contain the values to subtract")
 
 // Subtract takes away an encoded cell of the same Schema that was merged before. The cell is then as if it never had been. The Schema
 // must have no Spans, and only counts, sums, means, deviations and quantiles may have taken values.
@@ -21,7 +21,7 @@ func (c *Cell) Subtract(encoded []byte) error {
 	case err != nil:
 		return err
 	case len(c.cols) != len(o.cols) || c.spans || o.spans:
-		return fmt.Errorf("subtract a partial aggregate: %w: the two aggregates have different columns, or one belongs to a session window", ErrEncoding)
+		return fmt.Errorf("internal error: subtract a partial aggregate: %w: the two aggregates have different columns, or one belongs to a session window", ErrEncoding)
 	case o.Records > c.Records:
 		return errNotHeld
 	}
@@ -30,7 +30,7 @@ func (c *Cell) Subtract(encoded []byte) error {
 		a, b := &c.cols[i], &o.cols[i]
 		switch {
 		case a.op != b.op || a.param != b.param || (!a.op.Spec().Subtracts && !b.isEmpty()):
-			return fmt.Errorf("subtract a partial aggregate: %w: %s can't be subtracted from %s", ErrEncoding, b.op, a.op)
+			return fmt.Errorf("internal error: subtract a partial aggregate: %w: %s can't be subtracted from %s", ErrEncoding, b.op, a.op)
 		case b.isEmpty():
 		case a.isEmpty() || !a.subtract(b, c.Records):
 			return errNotHeld

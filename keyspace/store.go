@@ -22,7 +22,7 @@ var (
 	// ErrClosed is what calls on a closed Store return.
 	ErrClosed = errors.New("the state store is closed")
 	// ErrStale marks a command at or below the index that the store has applied already.
-	ErrStale = errors.New("the Raft command has already been applied")
+	ErrStale = errors.New("internal error: the Raft command has already been applied")
 	// ErrNoSpace marks a failure for lack of disk space.
 	ErrNoSpace = errors.New("disk is full")
 )

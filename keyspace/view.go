@@ -144,7 +144,7 @@ func (v *View) Get(key []byte) (value []byte, ok bool, err error) {
 // Both bounds are of one kind, MetaKey or PeerEntryKey. The arguments are valid during the call, and must not be changed.
 func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err error) {
 	if !isMeta(from) || bytes.Compare(to, []byte{from[0] + 1}) > 0 {
-		return fmt.Errorf("%w: %x..%x is not a range of metadata keys", ErrKey, from, to)
+		return fmt.Errorf("internal error: %w: %x..%x is not a range of metadata keys", ErrKey, from, to)
 	}
 	tables := slices.Clone(v.tables)
 	slices.Reverse(tables)

@@ -133,7 +133,7 @@ func (w *Writes) check() error {
 			}
 		case writeDeleteRange:
 			if !isMeta(op.key) || bytes.Compare(op.value, []byte{op.key[0] + 1}) > 0 {
-				return fmt.Errorf("%w: %x..%x is not a range of metadata keys", ErrKey, op.key, op.value)
+				return fmt.Errorf("internal error: %w: %x..%x is not a range of metadata keys", ErrKey, op.key, op.value)
 			}
 		}
 	}

@@ -16,9 +16,9 @@ import (
 
 var (
 	// ErrMismatch stops a source: a shard's point belongs to a different history than the log that was read.
-	ErrMismatch = errors.New("the partition's records differ from those that the shard has already processed")
+	ErrMismatch = errors.New("the partition's records differ from those that the shard has already processed, so reading of the partition stops")
 	// ErrAnswers is returned if the log is the same, but the user function's results differ from before.
-	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records: the user-defined function (UDF) must be deterministic, and needs a new version whenever its code changes")
+	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records (that is, it returned different results when the records were read again): the user-defined function (UDF) must be deterministic, and needs a new version whenever its code changes")
 	// ErrNoSource is returned for a source that the feed does not hold.
 	ErrNoSource = errors.New("internal error: the worker is not reading this partition")
 )

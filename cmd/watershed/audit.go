@@ -163,7 +163,7 @@ func (a *auditJSON) verdict() error {
 	case len(last.Gaps) > 0:
 		return fmt.Errorf("nothing was compared: %s", output.Printable(last.Gaps[0].Reason))
 	}
-	return errors.New("nothing was compared: the job has no state in the audited windows")
+	return errors.New("nothing was compared: the job has no state in the audited windows; to audit other windows, change --from and --to")
 }
 
 func (a *auditJSON) print(w io.Writer, f output.Format) error {

@@ -112,7 +112,7 @@ func (k registered) applyBatch(ctx context.Context, c *client.Client, b batch) (
 	case err != nil:
 		return nil, fmt.Errorf("apply %s: %w", b[0].Name, err)
 	case len(answer.GetResults()) != len(b):
-		return nil, fmt.Errorf("apply %s: the node returned results for %d of %d jobs", b[0].Name, len(answer.GetResults()), len(b))
+		return nil, fmt.Errorf("apply %s: the node returned results for %d of %d jobs; check with `watershed job list` which jobs were applied", b[0].Name, len(answer.GetResults()), len(b))
 	}
 	for i, one := range answer.GetResults() {
 		results = append(results, k.resultOf(b[i], one))

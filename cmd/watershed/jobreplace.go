@@ -278,7 +278,7 @@ func (o *replaceOptions) switchBack(ctx context.Context, cmd *cobra.Command, c *
 		return err
 	}
 	if !bytes.Equal(shown.GetJob().GetGeneration(), r.generation.GetId()) {
-		return errors.New("another client has switched the job to a different version in the meantime")
+		return errors.New("another client has switched the job to a different version in the meantime; check the job with `watershed job show` before you try again")
 	}
 	back, err := switchJob(ctx, cmd, c, &watershedv1.SwitchRequest{Name: r.Replay.Job, Undo: true, Without: o.switchTo.GetWithout()}, true)
 	warn(cmd, r.Replay.Job, back.Warnings)

@@ -76,11 +76,11 @@ func (s *Sessions) Load(b []byte) error {
 	}
 	n := len(s.ids.sessions)
 	if one.Floor() > 0 || one.Len() != 1 {
-		return fmt.Errorf("load client sessions: %w: a stored entry does not hold exactly one session", crdt.ErrEncoding)
+		return fmt.Errorf("load client sessions: %w: a stored entry does not hold exactly one session, so the shard's stored state is corrupt", crdt.ErrEncoding)
 	}
 	p := one.ids.sessions[0]
 	if p.key.Born < s.ids.floor || n > 0 && s.ids.sessions[n-1].key.Compare(p.key) >= 0 {
-		return fmt.Errorf("load client sessions: %w: session %s is out of order", crdt.ErrEncoding, p.key)
+		return fmt.Errorf("load client sessions: %w: session %s is out of order, so the shard's stored state is corrupt", crdt.ErrEncoding, p.key)
 	}
 	s.ids.sessions = append(s.ids.sessions, p)
 	if p.key.Born >= s.closed {
@@ -114,7 +114,7 @@ func (s *Sessions) Admit(id ID, now int64, l Limits) (held bool, err error) {
 	case born >= s.ids.floor && s.ids.has(id):
 		return true, nil
 	case born < s.closed:
-		return false, fmt.Errorf("%w: client session %s started %d ms before the expiry cutoff; open a new session", ErrExpired, id.Session, s.closed-born)
+		return false, fmt.Errorf("%w: client session %s started %d ms before the expiry cutoff (the oldest start time that is still accepted); open a new session", ErrExpired, id.Session, s.closed-born)
 	}
 	if err := checkAhead(born, now, l.MaxAhead); err != nil {
 		return false, fmt.Errorf("session %s: %w", id.Session, err)

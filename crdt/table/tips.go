@@ -10,7 +10,7 @@ import (
 )
 
 // ErrActor marks an actor that has already written. Its number can't be reused for another history.
-var ErrActor = errors.New("the writer id has already been used for table writes and can't be reused")
+var ErrActor = errors.New("internal error: the writer id has already been used for table writes and can't be reused")
 
 // Actor is the author of a history, which is everything that one leader of the shard takes from its region's clients. Its
 // lowest 16 bits are the region's member number; the others are random, drawn by the leader. So no two histories have one

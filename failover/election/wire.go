@@ -16,7 +16,7 @@ const Version = 1
 var ErrEncoding = wire.ErrEncoding
 
 // ErrVersion says that bytes are of a version that this build does not read.
-var ErrVersion = errors.New("owner election or owned table data has an unsupported encoding version")
+var ErrVersion = errors.New("a failover message or stored table record has an unsupported encoding version; if a newer build wrote it, upgrade this node")
 
 // AppendEntryID appends the encoding of an entry id.
 func AppendEntryID(b []byte, m EntryID) []byte {
@@ -125,12 +125,12 @@ func (w Write) check() error {
 	last := w.Prev
 	if n := len(w.Control); n > 0 {
 		if w.Control[0].EntryID.Epoch < w.Prev.Epoch {
-			return errors.New("invalid log append from the shard's owner: its first entry has a lower epoch than the preceding entry")
+			return errors.New("invalid log append from the shard's owner: its first entry has a lower epoch than the preceding entry; the message is rejected")
 		}
 		last = w.Control[n-1].EntryID
 	}
 	if last.Position > w.Last || last.Epoch > w.Epoch {
-		return fmt.Errorf("invalid log append from the shard's owner: it ends at position %d in epoch %v, but includes the later entry %v", w.Last, w.Epoch, last)
+		return fmt.Errorf("invalid log append from the shard's owner: it ends at position %d in epoch %v, but includes the later entry %v; the message is rejected", w.Last, w.Epoch, last)
 	}
 	return nil
 }

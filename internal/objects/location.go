@@ -33,7 +33,7 @@ func ParseLocation(text string) (Location, error) {
 	}
 	l := Location{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/")}
 	if len(l.Prefix) > maxPrefix || strings.Contains(l.Prefix, "//") {
-		return Location{}, fmt.Errorf("%w: the prefix is too long, or contains //", ErrLocation)
+		return Location{}, fmt.Errorf("%w: the prefix is too long, or contains // (it has %d bytes, and the limit is %d)", ErrLocation, len(l.Prefix), maxPrefix)
 	}
 	if !utf8.ValidString(l.Prefix) || strings.ContainsFunc(l.Prefix, notInXML) {
 		return Location{}, fmt.Errorf("%w: the prefix has a control character, or is not UTF-8", ErrLocation)

@@ -90,7 +90,7 @@ func parse(format Format, files []File, version uint16, lenient bool) (s *Schema
 		most = MaxReferences
 	}
 	if len(files) == 0 || len(files) > most || size > MaxBytes {
-		return nil, fmt.Errorf("%d files with %d bytes: want 1 to %d with at most %d", len(files), size, most, MaxBytes)
+		return nil, fmt.Errorf("the schema has %d files with %d bytes: want 1 to %d with at most %d bytes in total", len(files), size, most, MaxBytes)
 	}
 	// The parsers are libraries and the text comes from outside: a bug in them must not crash the process.
 	defer func() {
@@ -244,5 +244,5 @@ func (s *Schema) Root(message string) (t *Type, indexes []int, err error) {
 	case len(names) == 0:
 		return nil, nil, fmt.Errorf("%s has no message", s.Files[len(s.Files)-1].Name)
 	}
-	return nil, nil, fmt.Errorf("%s has the messages %s: name one of them", s.Files[len(s.Files)-1].Name, strings.Join(names[:min(len(names), 20)], ", "))
+	return nil, nil, fmt.Errorf("%s has the messages %s: name one of them as the Protobuf message type of the records", s.Files[len(s.Files)-1].Name, strings.Join(names[:min(len(names), 20)], ", "))
 }

@@ -107,7 +107,7 @@ func readAnswer(r io.Reader) (string, error) {
 	}
 	n := binary.BigEndian.Uint16(size[:])
 	if n > maxAnswer {
-		return "", fmt.Errorf("the peer's reply after the TLS handshake has %d bytes, and the limit is %d", n, maxAnswer)
+		return "", fmt.Errorf("the peer's reply after the TLS handshake has %d bytes, and the limit is %d; check that the address is that of a Watershed node", n, maxAnswer)
 	}
 	text := make([]byte, n)
 	if _, err := io.ReadFull(r, text); err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // errNoTLS says that the other end answered a handshake in plain text.
-var errNoTLS = errors.New("the node does not take TLS: its tls.mode is off or not set")
+var errNoTLS = errors.New("the node does not take TLS: its tls.mode is off or not set; connect without TLS, or enable TLS in the node's configuration")
 
 // Dial performs the handshake on a connection to a node of a region, or of any region for "". It does not check host names,
 // so addresses and load balancers may change. In a mode that dials in plain text it returns raw. If it fails it closes raw,

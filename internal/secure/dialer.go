@@ -40,7 +40,7 @@ func (t *Dialer) load() (*tls.Config, error) {
 		}
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("read ca: %s contains no PEM certificate", t.CA)
+			return nil, fmt.Errorf("read ca: %s contains no PEM certificate; the `ca` setting must name a PEM file with the certificate authority's certificate", t.CA)
 		}
 	}
 	if t.Cert != "" {

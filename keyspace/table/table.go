@@ -103,13 +103,13 @@ func (d Def) Check() error {
 	case !d.Type.Valid():
 		return fmt.Errorf("table %s: type %d", d.Name, d.Type)
 	case d.Type == Owned && d.Durability.String() == "", d.Type != Owned && d.Durability != 0:
-		return fmt.Errorf("table %s: durability %d is not valid for a table of type %s", d.Name, d.Durability, d.Type)
+		return fmt.Errorf("table %s: durability %d is not valid for a table of type %s: tables of type owned need a durability, and other types take none", d.Name, d.Durability, d.Type)
 	case d.TTL != 0 && (d.Type != Owned || d.TTL < minTTL || d.TTL > maxTTL):
-		return fmt.Errorf("table %s: a ttl of %d ms is out of range, or not supported for type %s", d.Name, d.TTL, d.Type)
+		return fmt.Errorf("table %s: a ttl of %d ms is out of range, or not supported for type %s: only tables of type owned take a ttl, from 1 second to 100 years", d.Name, d.TTL, d.Type)
 	case d.MaxBytes < 1 || d.MaxBytes > MaxValueBytes:
 		return fmt.Errorf("table %s: a maximum value size of %d bytes is out of range (1 byte to 256 KiB)", d.Name, d.MaxBytes)
 	case d.Parts != 0 && (!d.Type.set() || d.Parts < 2 || d.Parts > MaxParts):
-		return fmt.Errorf("table %s: parts = %d is out of range, or not supported for type %s", d.Name, d.Parts, d.Type)
+		return fmt.Errorf("table %s: parts = %d is out of range, or not supported for type %s: only a set can be split into parts, from 2 to %d", d.Name, d.Parts, d.Type, MaxParts)
 	}
 	return nil
 }

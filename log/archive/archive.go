@@ -113,7 +113,7 @@ func (c chain) load(ctx context.Context, from int64, f *file) error {
 // owns refuses a file that was written for another place.
 func (c chain) owns(s summary, from int64) error {
 	if s.Log != c.prefix || s.From != from {
-		return fmt.Errorf("%w: the archive file was written under a different name, %.300q", errDamaged, s.Log+fileName(s.From))
+		return fmt.Errorf("%w: the archive file was written under a different name, %.300q; archive files must not be renamed or moved", errDamaged, s.Log+fileName(s.From))
 	}
 	return nil
 }

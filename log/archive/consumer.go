@@ -83,7 +83,7 @@ func (c *consumer) assign(ctx context.Context, pos log.Position) error {
 	c.mu.Lock()
 	if c.streams[pos.Partition] != nil {
 		c.mu.Unlock()
-		return fmt.Errorf("assign %s: the partition is already assigned to this consumer", pos.Partition)
+		return fmt.Errorf("assign %s: the partition is already assigned to this consumer (an internal error)", pos.Partition)
 	}
 	c.streams[pos.Partition] = s
 	c.mu.Unlock()

@@ -50,7 +50,7 @@ type Writer struct {
 	unanswered error // why the last round could not learn of all topics
 }
 
-var errUnconnected = errors.New("the region's Kafka has not responded since the mirror was started")
+var errUnconnected = errors.New("the region's Kafka has not responded since the mirror was started; `watershed mirror` keeps retrying")
 
 // NewWriter returns a Writer that does not write yet, and says so in its metrics and on its health page.
 func NewWriter(a *Archive, c Config) *Writer {

@@ -37,11 +37,11 @@ var (
 	errEmptyFetch = errors.New("the broker returned an empty fetch although the partition has more records (possibly a quota, or slow tiered storage); the fetch is retried")
 	// errUncommitted is a log that reaches the offset, but not yet with its committed end. That resolves itself when a
 	// transaction ends or a new leader has caught up.
-	errUncommitted = errors.New("the partition's last stable offset has not reached the requested offset yet: a transaction is open, or a new leader is catching up")
+	errUncommitted = errors.New("the partition's last stable offset has not reached the requested offset yet: a transaction is open, or a new leader is catching up; the read is retried")
 	// errInRange is an offset that the broker calls out of range, though it lies within the log: the leader does not know yet
 	// what its remote storage holds.
-	errInRange = errors.New("the broker reports the offset as out of range although the partition includes it: a new leader may still be loading its tiered storage metadata")
-	errUnasked = errors.New("the broker's response does not match the request")
+	errInRange = errors.New("the broker reports the offset as out of range although the partition includes it: a new leader may still be loading its tiered storage metadata; the read is retried")
+	errUnasked = errors.New("the broker's response does not match the request: it is not for the one partition that was requested")
 )
 
 // At returns the committed record at exactly offset; the caller owns it. If there is none, the error says why: the log begins

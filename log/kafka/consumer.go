@@ -172,7 +172,7 @@ func (r *Consumer) Assign(ctx context.Context, positions ...log.Position) []erro
 			continue
 		}
 		if _, ok := r.parts[pos.Partition]; ok {
-			errs[i] = fmt.Errorf("assign %s: the partition is already assigned to this consumer", pos.Partition)
+			errs[i] = fmt.Errorf("assign %s: the partition is already assigned to this consumer (an internal error)", pos.Partition)
 			continue
 		}
 		r.parts[pos.Partition] = &assigned{topicID: ids[i], next: begin[i]}

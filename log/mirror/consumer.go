@@ -50,7 +50,7 @@ func (r *consumer) Assign(ctx context.Context, positions ...log.Position) []erro
 
 func (r *consumer) assign(ctx context.Context, pos log.Position) error {
 	if _, c := r.cursor(r.copies.of(pos.Partition)); c != nil {
-		return fmt.Errorf("assign the mirrored copy of %s/%s: the partition is already assigned to this consumer", r.copies.region, pos.Partition)
+		return fmt.Errorf("assign the mirrored copy of %s/%s: the partition is already assigned to this consumer (an internal error)", r.copies.region, pos.Partition)
 	}
 	at, err := r.copies.find(ctx, pos)
 	if err != nil {

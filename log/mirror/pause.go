@@ -11,7 +11,7 @@ import (
 const pauseFor = time.Minute
 
 // errPauseOver ends an attempt because a partition is due for another try.
-var errPauseOver = errors.New("the mirror is retrying a partition that could not be read")
+var errPauseOver = errors.New("the mirror is retrying a partition that could not be read; no action is needed")
 
 // pauses says why an attempt leaves partitions alone, and until when.
 type pauses struct {

@@ -79,7 +79,7 @@ func (r *consumer) assign(ctx context.Context, pos log.Position) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil && r.assigned[pos.Partition] != nil {
-		err = errors.New("the partition is already assigned to this consumer")
+		err = errors.New("the partition is already assigned to this consumer (an internal error)")
 	}
 	if err != nil {
 		s.close()

@@ -98,7 +98,7 @@ func readList(list *watershedv1.List) (crdt.Value, error) {
 			return crdt.Null(), fmt.Errorf("a list can't hold %.20s, an integer beyond 64 bits", v.Text())
 		}
 		if list.GetObject() && i%2 == 0 && (v.Kind() != crdt.KindText || i == len(items)-1) {
-			return crdt.Null(), errors.New("the items of an object must alternate between field names and values")
+			return crdt.Null(), errors.New("invalid object value in the request: the items of an object must alternate between field names and values")
 		}
 		items[i] = v
 	}

@@ -97,7 +97,7 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 		return nil
 	}
 	if c.mu.bytes+size > maxKept {
-		return fmt.Errorf("the schemas fetched from %s exceed the schema cache's limit of %d bytes", c.name, maxKept)
+		return fmt.Errorf("the schemas fetched from %s exceed the schema cache's limit of %d bytes, so no further schema can be loaded; a restart empties the cache", c.name, maxKept)
 	}
 	c.mu.known[id], c.mu.bytes = r, c.mu.bytes+size
 	return nil
@@ -106,7 +106,7 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 func (c *Catalog) fetch(ctx context.Context, id int32) (r schema.Registered, size int, err error) {
 	s, err := c.client.SchemaByID(ctx, int(id))
 	if answer := new(sr.ResponseError); errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound && answer.ErrorCode/100 == http.StatusNotFound {
-		return r, 0, fmt.Errorf("%s %w (restore the schema; or declare the id invalid, if it will never be one)", c.name, ErrUnknown)
+		return r, 0, fmt.Errorf("%s %w (restore the schema; or declare the id invalid, if it will never be one, by adding it to invalid_ids in the registry's settings)", c.name, ErrUnknown)
 	}
 	if err != nil {
 		return r, 0, c.failed(err)

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrReleased is a placeholder whose batch is no longer held. The records must be fetched again.
-var ErrReleased = errors.New("a fetched record batch was released from memory before it was read, and must be fetched again")
+var ErrReleased = errors.New("a fetched record batch was released from memory before it was read, and must be fetched again; this is automatic, and no records are lost")
 
 // Bypass holds the batches that one client has placeholders for. Find and Release belong to the goroutine that polls the client.
 type Bypass struct {

@@ -25,7 +25,7 @@ import (
 const CursorProperty = "watershed.cursor"
 
 // ErrConflict says that someone else changed the table first. Nothing was added, and the next try starts from what is there now.
-var ErrConflict = errors.New("another writer committed to the Iceberg table first")
+var ErrConflict = errors.New("another writer committed to the Iceberg table first, so nothing was added; the commit is retried")
 
 // Committer commits one source to one table.
 type Committer struct {

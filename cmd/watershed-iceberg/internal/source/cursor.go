@@ -33,7 +33,7 @@ func ParseCursor(text string) (c Cursor, err error) {
 		return Cursor{}, fmt.Errorf("is damaged: %w", err)
 	}
 	if c.Version != cursorVersion {
-		return Cursor{}, fmt.Errorf("is a commit position that has version %d, and this build supports only version %d: upgrade watershed-iceberg", c.Version, cursorVersion)
+		return Cursor{}, fmt.Errorf("is a commit position (the record of which files were added) that has version %d, and this build supports only version %d: upgrade watershed-iceberg", c.Version, cursorVersion)
 	}
 	return c, nil
 }

@@ -83,7 +83,7 @@ type Layout struct {
 func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
 	text, err := p.Read(ctx, layoutKey, maxManifest)
 	if errors.Is(err, objects.ErrNotFound) {
-		return l, fmt.Errorf("no files sink has written to %s yet: set --files to the target's url followed by the sink's path, which is the job's name by default", p.URL(""))
+		return l, fmt.Errorf("no files sink has written to %s yet: set --files to the target's url (under targets.files in the node's configuration) followed by the sink's path, which is the job's name by default", p.URL(""))
 	}
 	if err != nil {
 		return l, err

@@ -187,7 +187,7 @@ func (s Sink) files(ctx context.Context, key string) (files []File, skipped int,
 }
 
 // ErrOvertaken says that a manifest was gone after it was listed, as when another committer was faster.
-var ErrOvertaken = errors.New("the manifest was moved after it was listed, probably by another watershed-iceberg process")
+var ErrOvertaken = errors.New("the manifest was moved after it was listed, probably by another watershed-iceberg process that has already committed its files")
 
 // Release implements Source. It moves manifests out of the way, so that listings stay short and the cursor can forget their writers.
 func (s Sink) Release(ctx context.Context, c Cursor) error {

@@ -170,7 +170,7 @@ func (l *layout) check(name string) error {
 		return fmt.Errorf("%s has version %d, and this build reads up to version %d: use the build that wrote it, or another directory with --data", name, l.Version, layoutVersion)
 	}
 	if len(l.Regions) == 0 || l.Shards == 0 {
-		return fmt.Errorf("%s is damaged: it names no regions or no shards", name)
+		return fmt.Errorf("%s is damaged: it names no regions or no shards; restore the file, or use another directory with --data", name)
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (o Options) validate() error {
 			return fmt.Errorf("%w: witness %q: %w", ErrOptions, o.Witness, err)
 		}
 		if len(o.Regions) == 1 || slices.Contains(o.Regions, o.Witness) {
-			return fmt.Errorf("%w: witness %s: a witness needs a name that no other region has, and two or more regions with data", ErrOptions, o.Witness)
+			return fmt.Errorf("%w: witness %s: a witness (a region that only votes in failovers) needs a name that no other region has, and two or more regions with data", ErrOptions, o.Witness)
 		}
 	}
 	if o.Nodes < 0 || o.Nodes > config.MaxNodes || o.Nodes == 2 || o.Nodes == 4 {

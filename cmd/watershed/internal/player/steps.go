@@ -74,7 +74,7 @@ func (p *Player) nodes(ctx context.Context, s drill.Step) (nodes []string, rolli
 		return all, true, nil
 	}
 	if len(in) == 0 {
-		return nil, false, fmt.Errorf("the drill step's target %s matches no suitable node", s.Target)
+		return nil, false, fmt.Errorf("the drill step's target %s matches no suitable node: kill and pause need a running node, and resume needs a paused one", s.Target)
 	}
 	return in, false, nil
 }

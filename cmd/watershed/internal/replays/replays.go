@@ -78,9 +78,9 @@ func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done boo
 	name, p := w.replay.GetName(), w.meter.add(j.GetProgress(), now)
 	switch {
 	case !bytes.Equal(j.GetGeneration(), w.replay.GetId()):
-		return nil, false, fmt.Errorf("replay %s was deleted, and another replay now has the same name", name)
+		return nil, false, fmt.Errorf("replay %s was deleted, and another replay now has the same name, so this command has stopped waiting for it", name)
 	case j.GetState() == "replaced" || j.GetState() == "retired":
-		return nil, false, fmt.Errorf("replay %s became the job's live version and was then replaced or retired while this command was waiting", name)
+		return nil, false, fmt.Errorf("replay %s (a new version of the job that reprocesses its input) became the job's live version and was then replaced or retired while this command was waiting", name)
 	case p.GetCaughtUp():
 		return nil, true, nil
 	case j.GetState() == "paused":

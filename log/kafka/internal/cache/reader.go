@@ -79,7 +79,7 @@ func (r *Reader) assign(ctx context.Context, pos log.Position) error {
 	case r.closed:
 		return fmt.Errorf("assign %s: %w", pos.Partition, errClosed)
 	case r.cursors[pos.Partition] != nil:
-		return fmt.Errorf("assign %s: the partition is already assigned to this consumer", pos.Partition)
+		return fmt.Errorf("assign %s: the partition is already assigned to this consumer (an internal error)", pos.Partition)
 	}
 	p := c.partitions[pos.Partition]
 	if p == nil {
