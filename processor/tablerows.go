@@ -36,8 +36,8 @@ const epochBits = 48
 
 var (
 	errSweep      = errors.New("the record is a sweep (a marker that voids older rows), which this job ignores, so those rows stay until they are retracted: replay the job to apply sweeps")
-	errNoRevision = errors.New("the record has no revision field, so it is not a row from a job's sink")
-	errNoEpoch    = errors.New("the record's epoch field is not an integer")
+	errNoRevision = errors.New("the record has no revision field, so it is not a row from a job's sink, which this source expects (a revision orders the versions of a row)")
+	errNoEpoch    = errors.New("the record's epoch field is not an integer, so it is not a valid row from a job's sink")
 	errNoRowKey   = errors.New("the record has no key, so it is not a row from a job's sink")
 )
 

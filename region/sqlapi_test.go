@@ -46,7 +46,7 @@ func TestTheAPITakesSQLAndTheNamesOfViews(t *testing.T) {
 	}
 	const circle = `CREATE SOURCE a (k TEXT) WITH (format = 'json'); CREATE SINK there WITH (kafka.topic = 'b') AS SELECT k FROM a;
 		CREATE SOURCE b (k TEXT) WITH (format = 'json'); CREATE SINK back WITH (kafka.topic = 'a') AS SELECT k FROM b`
-	refused([]byte(circle), codes.InvalidArgument, "nothing was applied: x.sql: the pipe would form a cycle", 1)
+	refused([]byte(circle), codes.InvalidArgument, "nothing was applied: x.sql: the pipe (topic-to-topic job) would form a cycle", 1)
 	c.apply(0, string(views(sum, sum)))
 
 	if gone, err := jobs.Delete(t.Context(), &watershedv1.DeleteJobRequest{Name: "view_1"}); !gone.GetExisted() {

@@ -67,7 +67,7 @@ func NewJSON(wanted [][]string) (*JSON, error) {
 			n = n.grow(part)
 		}
 		if len(path) == 0 || n.slot >= 0 {
-			return nil, fmt.Errorf("JSON field %q has an empty path, or is requested twice", strings.Join(path, "."))
+			return nil, fmt.Errorf("internal error: JSON field %q has an empty path, or is requested twice", strings.Join(path, "."))
 		}
 		if path[len(path)-1] != schema.Count {
 			n.slot = i

@@ -123,7 +123,7 @@ func (p protoPlanner) misfit(writer, reader *schema.Type, want *schema.Want) err
 	}
 	switch {
 	case writer.Kind == schema.Unknown && !p.first && !want.Nothing():
-		return fmt.Errorf("field %s is %s, which neither the registry nor the job's schema defines", want.Path, writer)
+		return fmt.Errorf("field %s is %s, a Protobuf type which neither the registry nor the job's schema defines", want.Path, writer)
 	case wireGroup(writer) != wireGroup(reader), writer.Logical != reader.Logical && (whole(writer) || whole(reader)):
 		return misfit(want, writer, reader)
 	}

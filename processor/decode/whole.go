@@ -268,7 +268,7 @@ func (w *whole) each(t *schema.Type, found []byte, f func(value []byte)) {
 				f(one)
 			}
 		default:
-			w.fail(fmt.Errorf("field %d is not of its type", number))
+			w.fail(fmt.Errorf("field %d is not of its type: its Protobuf wire type differs from the one in the schema", number))
 		}
 	}
 }

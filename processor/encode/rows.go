@@ -101,7 +101,7 @@ func fit(c job.RowColumn, v crdt.Value) (crdt.Value, int, error) {
 	}
 	i := slices.Index(branches[c.Type], kind)
 	if i < 0 {
-		return v, 0, fmt.Errorf("column %s is of type %s, and holds %.40s", c.Name, c.Type, v.AppendJSON(nil))
+		return v, 0, fmt.Errorf("column %s is of type %s, and holds %.40s, a value that can't be encoded as that type", c.Name, c.Type, v.AppendJSON(nil))
 	}
 	return form, i, nil
 }

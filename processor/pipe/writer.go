@@ -84,7 +84,7 @@ func checkTopics(ctx context.Context, cluster log.Cluster, j *plan.Plan, partiti
 		case t.Partitions == 0:
 			return fmt.Errorf("topic %s does not exist", name)
 		case t.ReadOnly:
-			return fmt.Errorf("this region may not write to topic %s", name)
+			return fmt.Errorf("this region may not write to topic %s: grant its nodes Write on the topic in Kafka's ACLs", name)
 		case name == j.Pipe.To && t.Partitions <= partition:
 			return fmt.Errorf("topic %s has no partition %d: give it as many partitions as %s has", name, partition, j.Sources()[0].Topic)
 		}
@@ -109,7 +109,7 @@ func begin(cursors []log.Cursor, s Start) (crdt.Point, error) {
 		}
 	}
 	if at.Offset < s.Known.Offset {
-		return at, fmt.Errorf("%w: the pipe had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in the job file, it "+
+		return at, fmt.Errorf("%w: the pipe (topic-to-topic job) had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in the job file, it "+
 			"continues from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
 	}
 	return at, nil

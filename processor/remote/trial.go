@@ -110,7 +110,7 @@ func (q *invocation) trial(ctx context.Context, record *sheet.Sheet, witnesses [
 		}
 	}
 	if err == nil {
-		return nil, false, errors.New("the UDF rejects the other records and does not respond to this one, so this record is not skipped")
+		return nil, false, errors.New("the UDF rejects the other records and does not respond to this one, so this record is not skipped: a record is skipped only if the UDF is shown to work on another one")
 	}
 	return nil, false, fmt.Errorf("the UDF server fails on other records too, so this record is not skipped: %w", err)
 }

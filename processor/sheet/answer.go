@@ -70,7 +70,7 @@ func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refu
 	for i, r := range refusals {
 		record := int(r.Record)
 		if record >= records || i > 0 && r.Record <= refusals[i-1].Record || a.count(record) > 0 {
-			return nil, fmt.Errorf("%w: the response rejects record %d, which is out of range, is out of order, or also has output rows", ErrShape, record)
+			return nil, fmt.Errorf("%w: the response rejects record %d, which is out of range, is out of order, or also has output rows; this is a bug in the UDF server", ErrShape, record)
 		}
 		reason := strings.ToValidUTF8(r.Reason[:min(len(r.Reason), maxReason)], "")
 		a.refusals[record] = "the function refused it: " + reason

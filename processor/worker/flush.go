@@ -36,7 +36,7 @@ type reply struct {
 	err     error         // the shard took no writes for too long, or refuses this Advance for good
 }
 
-var errParked = errors.New("the shard is not accepting writes for now")
+var errParked = errors.New("the shard is not accepting writes for now; this is retried")
 
 // flushed reports whether all shards, except those left behind, have taken what was read.
 func (t *task) flushed() bool {

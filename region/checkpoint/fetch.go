@@ -30,7 +30,7 @@ var (
 	// ErrNotFit says that a checkpoint belongs to another deployment or region, or has another number of shards.
 	ErrNotFit = errors.New("the checkpoint does not match this region")
 	// ErrMember says that a region would be restored under a member number that it has already used.
-	ErrMember = errors.New("a restored region needs a new member number")
+	ErrMember = errors.New("a restored region needs a new member number (the setting member under regions, which identifies it in elections)")
 	// ErrTorn says that part of a checkpoint is missing or has changed.
 	ErrTorn = errors.New("the checkpoint is incomplete")
 	// ErrNone says that there is no such checkpoint.
@@ -251,7 +251,7 @@ func Fetch(ctx context.Context, store objects.Store, p *Plan, dir string, logger
 	err := fetchCut(ctx, store, p.Cut, dir, logger, hasFile)
 	if torn, ok := errors.AsType[*damagedFile](err); ok {
 		return errors.Join(err, suggestEarlier(ctx, store, p.Cut, torn.SHA256),
-			errors.New("to restore another checkpoint, give the region its next member number and name that checkpoint"))
+			errors.New("to restore another checkpoint, give the region its next member number (raise its setting member by one) and name that checkpoint"))
 	}
 	return err
 }

@@ -24,7 +24,7 @@ var (
 	// ErrDeposed says that another node has become a shard's uploader, or that another incarnation of the region writes.
 	ErrDeposed = errors.New("another node has taken over uploading checkpoints")
 	// ErrBehind says that a replica holds less than the last checkpoint of its shard.
-	ErrBehind = errors.New("this replica is behind the shard's last checkpoint")
+	ErrBehind = errors.New("this replica is behind the shard's last checkpoint, so it can't upload a new one until it has caught up")
 )
 
 // Source makes checkpoints of a replica.
@@ -233,7 +233,7 @@ func (u *Uploader) refresh(ctx context.Context, s *shardUploads, o Order) error 
 		}
 	}
 	if b := s.base; b != nil && (b.Member > u.o.Member || b.Member == u.o.Member && b.Term > o.Term) {
-		return fmt.Errorf("%w: manifest %d was written by member %d in Raft term %d, and this node is member %d in term %d", ErrDeposed, b.Number,
+		return fmt.Errorf("%w: manifest %d was written by member %d in Raft term %d, and this node is member %d in term %d (a region's member number rises with each restore)", ErrDeposed, b.Number,
 			b.Member, b.Term, u.o.Member, o.Term)
 	}
 	if s.there == nil || u.o.Now().Sub(s.looked) > u.o.Look {

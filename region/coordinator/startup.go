@@ -80,7 +80,7 @@ func (c *Coordinator) groupOffsets(ctx context.Context, in *plan.Input) (map[log
 	}
 	committed, err := groups.Committed(ctx, in.Startup.Group)
 	if err != nil {
-		return nil, fmt.Errorf("topic %s can't begin at the offsets of group %s in %s (%w): grant the nodes Describe on that group, or choose another startup",
+		return nil, fmt.Errorf("topic %s can't begin at the offsets of group %s in %s (%w): grant the nodes Describe on that group, or choose another startup setting for the job's source",
 			in.Topic, in.Startup.Group, c.o.Region, err)
 	}
 	return committed, nil

@@ -21,7 +21,7 @@ import (
 // that is possible, and there a batch looks each new row up in what the topic holds.
 
 // errTopicUnread ends a batch that can't tell whether a row is new.
-var errTopicUnread = errors.New("the sink's topic must be read back first, to tell which rows are new")
+var errTopicUnread = errors.New("the sink's topic must be read back first, to tell which rows are new; this happens automatically")
 
 // looksUp reports whether an outlet has such a topic. With a ttl, the name of a global row comes again as another row.
 func looksUp(g *shard.OutletView) bool {

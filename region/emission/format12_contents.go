@@ -24,10 +24,10 @@ const maxContents = 1 << 20
 const maxRetracted = 1 << 12
 
 // errNoReader says that a sink's rows can't be read back.
-var errNoReader = errors.New("this kind of sink can't list the rows that it contains")
+var errNoReader = errors.New("this kind of sink can't list the rows that it contains, so rows that it already has may be written again")
 
 // errTooMany says that a sink holds more rows than are remembered.
-var errTooMany = errors.New("the sink has too many rows to track in memory for all windows")
+var errTooMany = errors.New("the sink has too many rows to track in memory for all windows, so rows that it already has may be written again")
 
 // sinkContents is what a generation's first sink holds. A region whose state is an old copy needs it, because it does not know
 // what it has sent since. Nil holds nothing. While it exists the sink's cursor is Behind, so the shard's next leader reads
@@ -147,7 +147,7 @@ func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletV
 }
 
 // errRenewed ends a step that has raised the epoch.
-var errRenewed = errors.New("the region has raised its epoch, so writing to the sink restarts")
+var errRenewed = errors.New("the region has raised its epoch (its term as the shard's owner), so writing to the sink restarts; no action is needed")
 
 // renew makes the region own the shard by a higher epoch, so that the rows which it sends again are new versions.
 func (r *runner) renew(ctx context.Context, st *shard.State) error {

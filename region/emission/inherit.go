@@ -57,7 +57,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 }
 
 // errOtherTimeline says that this shard or the former owner's has yet to be told of a switch, or was told while it was asked.
-var errOtherTimeline = errors.New("this region and the previous owner region disagree for now on the job's latest generation switch")
+var errOtherTimeline = errors.New("this region and the previous owner region disagree for now on the job's latest generation switch (a change to another version of the job); the handover of the sink is retried")
 
 // successor takes over what one region has sent.
 type successor struct {
@@ -80,7 +80,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	if h.sentUnnoticed(first) {
-		return fmt.Errorf("%w: region %s has not learned of the last rows that this region wrote to the sink", shard.ErrNoHandover, h.from)
+		return fmt.Errorf("%w: region %s has not learned of the last rows that this region wrote to the sink, so it can't tell this region where to continue after the failover", shard.ErrNoHandover, h.from)
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
@@ -166,9 +166,9 @@ func (h *successor) gone() error {
 	st := h.e.c.Replica.State()
 	switch {
 	case !h.waits(st):
-		return errors.New("this region no longer waits for the previous owner region to hand over the sink")
+		return errors.New("this region no longer waits for the previous owner region to hand over the sink, so this handover attempt ends; no action is needed")
 	case slices.Contains(st.Unreachable, h.from) || !slices.Contains(st.Members(h.e.c.Replica.Config()), h.from):
-		return fmt.Errorf("the previous owner, region %s, is unreachable or was removed", h.from)
+		return fmt.Errorf("the previous owner, region %s, is unreachable or was removed, so it can't report which rows it wrote to the sink before the failover", h.from)
 	}
 	return nil
 }

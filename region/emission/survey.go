@@ -91,10 +91,10 @@ func (e *regionError) Error() string { return fmt.Sprintf("the target in %s: %v"
 func (e *regionError) Unwrap() error { return e.error }
 
 // errUnfed says that the shard has no rows to compare.
-var errUnfed = errors.New("the last stage is not fed yet, or waits for a region")
+var errUnfed = errors.New("the last stage is not fed yet, or waits for a region: the job has no result rows to compare with its sink until its earlier stages deliver them")
 
 // errSilent says that a region is not worth waiting for.
-var errSilent = errors.New("the other region does not respond")
+var errSilent = errors.New("the other region does not respond, so its copy of the sink can't be read for the repair")
 
 // bySessions reports whether the survey relates the sessions of a key to each other.
 func (s *survey) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }
@@ -465,14 +465,14 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 	st := e.c.Replica.State()
 	g := st.Generation(q.Generation).For(q.Outlet)
 	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
-		return errors.New("the queried region has no such job generation or sink")
+		return errors.New("the queried region has no such job generation (version of the job) or sink, so it can't list the sink's rows")
 	}
 	if g.Regional() {
 		return shard.ErrRegional
 	}
 	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
 	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Sharers(g), writes) {
-		return errors.New("the queried region may still be writing to the sink, so its rows can't be listed yet")
+		return errors.New("the queried region (asked for its sink's rows during a repair) may still be writing to the sink, so its rows can't be listed yet")
 	}
 	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)
 }

@@ -18,7 +18,7 @@ import (
 // restart, can't tell which rows those are. It compares its rows with the last records in the topic instead.
 
 // errUpsertsUnread ends the first try of such a batch, before it has written anything.
-var errUpsertsUnread = errors.New("the sink's upsert topic must be read back first, to tell which rows have changed")
+var errUpsertsUnread = errors.New("the sink's upsert topic must be read back first, to tell which rows have changed; this happens automatically")
 
 // upserted is what the upsert topics of an outlet held before one batch. It lives in one leader.
 type upserted struct {

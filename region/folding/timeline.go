@@ -15,14 +15,14 @@ import (
 // handoverWithin bounds the wait for the last rows of the generation before a switch. That one may be stuck, or paused.
 const handoverWithin = 10 * time.Second
 
-var errHeld = fmt.Errorf("%w: a switch between the job's generations is being decided", errTransient)
+var errHeld = fmt.Errorf("%w: a switch between the job's generations (its old and new versions) is being decided", errTransient)
 
 // timeline returns the timeline that the outlet follows. While the job is held a shared outlet has none. The switch may be decided
 // already, and an earlier owner, which knew that, may have logged rows beyond it.
 func (s *sender) timeline(st *shard.State) (registry.Timeline, error) {
 	g := st.Generation(s.id)
 	if g == nil {
-		return nil, fmt.Errorf("%w: the job's generation was deleted", errTransient)
+		return nil, fmt.Errorf("%w: the job's generation (the version of the job that was running here) was deleted", errTransient)
 	}
 	l := st.Lineage(g)
 	if l != nil && l.Hold != nil {
@@ -76,7 +76,7 @@ func (s *sender) awaitPredecessor(snap *shard.Snapshot, confirmed election.Posit
 	}
 	h.over, err = v.Past(sent.Of(s.name), h.boundary)
 	if err == nil && !h.over {
-		err = fmt.Errorf("%w: %s has yet to write its last rows to the sink", errTransient, before.Name)
+		err = fmt.Errorf("%w: the job's previous version, %s, has yet to write its last rows to the sink", errTransient, before.Name)
 	}
 	return err
 }

@@ -245,8 +245,8 @@ func TestAHeldFoldSendsNothingToASharedSink(t *testing.T) {
 	}
 	p.hold(1)
 	p.lead(time.Hour)
-	p.awaitWait(0, "a switch between the job's generations is being decided")
-	p.awaitWait(1, "a switch between the job's generations is being decided")
+	p.awaitWait(0, "a switch between the job's generations (its old and new versions) is being decided")
+	p.awaitWait(1, "a switch between the job's generations (its old and new versions) is being decided")
 	p.decide(1, 1000)
 	p.expect(2)
 }
@@ -260,7 +260,7 @@ func TestTheNewFoldWaitsForTheLastRowsOfTheOldOneButNotForEver(t *testing.T) {
 		p.second(i%2, i/2)
 	}
 	_, stop := p.lead(time.Hour)
-	p.awaitWait(1, "chains has yet to write its last rows")
+	p.awaitWait(1, "chains, has yet to write its last rows")
 	if _, sent := p.as(0).times(1000); sent {
 		t.Error("the old fold counts as finished")
 	}

@@ -28,7 +28,7 @@ type catchUp struct {
 	goal atomic.Uint64
 }
 
-var errEndUnknown = errors.New("the Raft library did not accept the snapshot's last index as the end of its log")
+var errEndUnknown = errors.New("internal error: the Raft library did not accept the snapshot's last index as the end of its log")
 
 // deliver hands a request to Raft.
 func (c *catchUp) deliver(rpc raft.RPC) {

@@ -129,7 +129,7 @@ func (o *outlet) update(ctx context.Context, ready func() error, change func(*he
 			return err
 		}
 		if len(body) > maxHead { // no outlet could open the sink again
-			return fmt.Errorf("the file sink's commit file %s would have %d bytes for a batch of %d files, and the limit is %d: give the job a later start or a shorter retention",
+			return fmt.Errorf("the file sink's commit file %s would have %d bytes for a batch of %d files, and the limit is %d: give the job a later start or a shorter retention, so that one batch covers fewer windows",
 				o.headKey(), len(body), len(next.Moves), maxHead)
 		}
 		tag, err := o.store.Replace(ctx, o.headKey(), body, o.tag, ready)
@@ -144,5 +144,5 @@ func (o *outlet) update(ctx context.Context, ready func() error, change func(*he
 			return err
 		}
 	}
-	return fmt.Errorf("the file sink can't commit: other writers have changed %s concurrently, %d times in a row", o.headKey(), maxConflicts)
+	return fmt.Errorf("the file sink can't commit: other writers have changed %s concurrently, %d times in a row; check whether another deployment writes to the same path", o.headKey(), maxConflicts)
 }

@@ -43,7 +43,7 @@ func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) err
 	case e.Code == notNull && (column == 0 || column == 1) && row.Global():
 		return fmt.Errorf("%w: rows of a global window have null window bounds; use UNIQUE NULLS NOT DISTINCT in place of a primary key or NOT NULL", e)
 	case e.Code == notNull && column >= o.table.identity && row.Hidden:
-		return fmt.Errorf("%w: a retraction is written with null values; drop NOT NULL from the column", e)
+		return fmt.Errorf("%w: a retraction (a row that withdraws an earlier result) is written with null values; drop NOT NULL from the column", e)
 	case e.Code == notNull && e.DataTypeName == "":
 		guilty = column >= 2 && column < o.table.identity+o.table.values && e.Where == ""
 	case e.Code == checkViolated && e.DataTypeName == "":

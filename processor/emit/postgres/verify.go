@@ -27,7 +27,7 @@ func (t *table) checkMissed(command string, missed int64) error {
 	if missed <= 0 {
 		return nil
 	}
-	return fmt.Errorf("%s of table %s has missed %d of its rows: change the trigger, rule, row security policy or child table "+
+	return fmt.Errorf("%s of table %s has missed %d of its rows (PostgreSQL reports another row count than the sink expects): change the trigger, rule, row security policy or child table "+
 		"that skips, moves or repeats them", command, t, missed)
 }
 

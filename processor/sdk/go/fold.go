@@ -62,7 +62,7 @@ func Fold[State, Record, Row any](name string, version uint16, f func(state *Sta
 		return answerFold(made.takes, made.gives, f, request)
 	}
 	if slices.ContainsFunc(slices.Concat(made.takes, made.gives), func(f field) bool { return f.kind == processorv1.Type_TYPE_BYTES }) {
-		made.mistake = errors.Join(made.mistake, fmt.Errorf("fold %s: []byte fields are not supported in the events and rows of a fold", name))
+		made.mistake = errors.Join(made.mistake, fmt.Errorf("fold %s: []byte fields are not supported in the events and rows of a fold (stateful UDF): use a string", name))
 	}
 	if lost := unexported(reflect.TypeFor[State]()); lost != "" {
 		made.mistake = errors.Join(made.mistake, fmt.Errorf("%s: the state's field %s is not exported, so JSON would not keep it", name, lost))

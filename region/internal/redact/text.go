@@ -45,7 +45,7 @@ var ownPhrases = []string{
 	`no quorum of the regions has heard that this one owns the shard`,
 	`this region is joining the deployment`,
 	`no region is known to own the shard`,
-	`the last stage is not fed yet, or waits for a region`,
+	`the last stage is not fed yet, or waits for a region(?:: the job has no result rows to compare with its sink until its earlier stages deliver them)?`,
 	`it waits for its turn`,
 	`it waits for the state of a sealed source`,
 

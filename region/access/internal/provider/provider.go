@@ -177,7 +177,7 @@ func (p *Provider) UseKeys(set KeySet) error {
 		}
 	}
 	if set.Issuer != p.config.Issuer || len(fresh.usable) == 0 {
-		return errors.New("the OIDC key set is from another issuer, or has no usable public signing key")
+		return errors.New("the OIDC key set is from another issuer, or has no usable public signing key: check access.oidc.issuer, and the keys that the provider publishes")
 	}
 	p.keys.Store(fresh)
 	return nil

@@ -121,7 +121,7 @@ func (p *Provider) userOf(said claims, until time.Time) (User, error) {
 			cmp.Or(claim, strings.Join(p.nameClaims(), " or ")))
 	}
 	if p.lacksVerification(said) {
-		return User{}, fmt.Errorf("the token of %s lacks the claim email_verified: if users can't choose their addresses, set access.oidc.trust_email", name)
+		return User{}, fmt.Errorf("the token of %s lacks the claim email_verified: if users can't choose their addresses (email addresses, at the OIDC provider), set access.oidc.trust_email", name)
 	}
 	if verified, told := said["email_verified"]; told && claim == "email" && verified != true && verified != "true" {
 		return User{}, fmt.Errorf("the OIDC provider has not verified the email address %s", name)

@@ -34,7 +34,7 @@ const (
 )
 
 // ErrNotAsked says that a question was not sent: the node has just failed to answer, too many wait, or this one is closing.
-var ErrNotAsked = errors.New("request for Raft terms not sent: the other node has just failed to respond, too many requests are waiting, or this node is stopping")
+var ErrNotAsked = errors.New("request for Raft terms (a check of whether this node's disk is out of date) not sent: the other node has just failed to respond, too many requests are waiting, or this node is stopping")
 
 // TermQueries asks other nodes for the terms of groups, and answers them.
 type TermQueries struct {
