@@ -368,7 +368,7 @@ func (n *Node) GRPC() string { return n.grpc.Addr().String() }
 func (n *Node) HTTP() string { return n.http.Addr().String() }
 
 // errEnded says that a part of the node returned though nothing told it to.
-var errEnded = errors.New("a component of the node stopped unexpectedly")
+var errEnded = errors.New("a component of the node stopped unexpectedly: see the node's log, and restart the node")
 
 // Run serves until ctx ends or a part of the node fails, and closes the node: leadership is handed over first. It returns
 // nil if ctx ended it and everything closed cleanly.

@@ -46,7 +46,7 @@ type Upgradable interface {
 
 var (
 	errReplaying = errors.New("can't take a Raft snapshot yet: the replica is still replaying log entries that it applied before the restart")
-	errSkipped   = errors.New("Raft log entry skipped: the replica has already applied it")
+	errSkipped   = errors.New("Raft log entry skipped: the replica has already applied it (not a failure)")
 )
 
 // checkpointFolder, in a group's folder, holds a checkpoint until a snapshot takes it.
@@ -132,7 +132,7 @@ func (f *fsm) Restore(archive io.ReadCloser) error {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	if applied := f.machine.AppliedIndex(); applied != index {
-		return fmt.Errorf("the state restored from a Raft snapshot is at index %d, but the snapshot declares index %d", applied, index)
+		return fmt.Errorf("corrupt Raft snapshot: the state restored from a Raft snapshot is at index %d, but the snapshot declares index %d", applied, index)
 	}
 	f.lastSeen, f.skipThrough = index, index
 	f.backlog.applied(index)

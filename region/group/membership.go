@@ -159,7 +159,7 @@ func (m Membership) allows(what Alter, id string, index uint64) error {
 	seat, ok := m.Seat(id)
 	switch {
 	case index == 0 || index != m.Index:
-		return fmt.Errorf("%w: the change was made for the Raft configuration at index %d, and the current one is at index %d", ErrConfiguration, index, m.Index)
+		return fmt.Errorf("%w: the change was made for the Raft configuration at index %d, and the current one is at index %d; nothing was changed", ErrConfiguration, index, m.Index)
 	case what == AddNonvoter && ok, what != AddNonvoter && !ok,
 		what == Promote && seat.Voter, what == Demote && !seat.Voter, what < AddNonvoter || what > Remove:
 		return fmt.Errorf("%w: change %d of %s", ErrConfiguration, what, id)

@@ -30,8 +30,8 @@ const (
 )
 
 var (
-	errStaleDisk     = errors.New("this node can't vote in Raft elections: its data directory is an outdated copy")
-	errDiskUnchecked = errors.New("this node can't vote in Raft elections yet: it is waiting for the other node to confirm that its data directory is not an outdated copy")
+	errStaleDisk     = errors.New("this node can't vote in Raft elections: its data directory is an outdated copy, which lacks writes that the node has acknowledged")
+	errDiskUnchecked = errors.New("this node can't vote in Raft elections yet: it is waiting for the other node in the election to confirm that this node's data directory is not an outdated copy")
 )
 
 // StartCounter knows how often each node of the region has opened its data folder. Any goroutine may call it.

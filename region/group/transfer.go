@@ -93,7 +93,7 @@ func (g *Group) transferringTo() (transferee Member, ok bool) {
 }
 
 // errNoFollower says that a member does not campaign.
-var errNoFollower = errors.New("this node can't start a Raft election: it is already a candidate or the leader")
+var errNoFollower = errors.New("this node can't start a Raft election: it is already a candidate or the leader (no action is needed)")
 
 // refuseTransfer answers a leader that hands leadership to a member that is not a follower, and returns false for any other
 // call. Raft would accept, but a candidate does nothing then. A member that was told to campaign and lost stays a candidate

@@ -37,7 +37,7 @@ func (l *leading) sendEntries(to crdt.RegionID, m election.Message, r *ownedtabl
 			from.Position, part.Write.Last = p, p
 		}
 		if part.Write.Last == part.Write.Prev.Position {
-			return fmt.Errorf("can't replicate to another region: entry %d is missing from the shard's cross-region log", from.Position+1)
+			return fmt.Errorf("internal error: can't replicate to another region: entry %d is missing from the shard's cross-region log", from.Position+1)
 		}
 		l.o.Regions.Send(to, l.id, part, entries)
 	}

@@ -103,7 +103,7 @@ func (l *leading) fetch(from crdt.RegionID, at election.EntryID) (err error) {
 		return err
 	}
 	if ok, err := l.staged(at); !ok {
-		return errors.Join(errors.New("the shard state received from another region does not match its digest"), err)
+		return errors.Join(errors.New("the shard state received from another region does not match its digest (checksum), so it is not installed"), err)
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func (l *leading) propose(ctx context.Context) error {
 	}
 	out, results, err := l.stepFor(ctx, election.Propose{Entries: election.Position(len(list))}, l.o.Clock.Now(), entries)
 	if err == nil && out.Refused == nil && len(results) == 0 {
-		err = errors.New("a write was not appended to the shard's cross-region log")
+		err = errors.New("internal error: a write was not appended to the shard's cross-region log")
 	}
 	if err != nil {
 		for _, w := range list {

@@ -36,7 +36,7 @@ func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if n := len(j.head.Unconfirmed); n > 0 {
 		src, err := crdt.DecodeSource(j.head.Unconfirmed[0])
 		if err != nil {
-			return fmt.Errorf("%w: the id of an unconfirmed partition in the state transfer can't be decoded", ErrProtocol)
+			return fmt.Errorf("%w: the id of a partition in the state transfer can't be decoded", ErrProtocol)
 		}
 		why := errProving
 		if !j.head.Proving {

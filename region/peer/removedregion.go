@@ -138,7 +138,7 @@ func (p *puller) importEntries(ctx context.Context, list []*peerv1.Entry) (cost 
 			continue
 		}
 		if !t.Begun {
-			return cost, fmt.Errorf("shard %d is not ready to accept table writes yet", p.replica.Config().Shard)
+			return cost, fmt.Errorf("shard %d is not ready to accept table writes yet; this is temporary", p.replica.Config().Shard)
 		}
 		again := &tables.Write{Actor: t.Actor, Table: f.Op.Table, Type: f.Op.Type, Key: f.Op.Key, Op: f.Op.Op, Now: time.Now().UnixMilli(),
 			Limits: importLimits}

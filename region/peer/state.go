@@ -46,7 +46,7 @@ func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, reg
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	g := snap.Generation(id)
 	if g == nil {
-		return status.Errorf(codes.NotFound, "job generation %x is not known in this region", id)
+		return status.Errorf(codes.NotFound, "job generation %x is not known in this region: that version of the job was deleted, or has not been replicated here yet", id)
 	}
 	if g.Regional() {
 		return status.Error(codes.PermissionDenied, shard.ErrRegional.Error())
@@ -84,7 +84,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 		p, own := have[src], frontier[src]
 		switch _, ok := frontier[src]; {
 		case !ok || p.Offset > own.Offset:
-			return nil, nil, status.Errorf(codes.FailedPrecondition, "can't transfer state: this region is behind the requesting region in partition %v", src)
+			return nil, nil, status.Errorf(codes.FailedPrecondition, "can't transfer state: this region is behind the requesting region in partition %v, so it has no newer state to send yet", src)
 		case p.Mark() != own.Mark():
 			behind[src] = p
 		}
@@ -107,7 +107,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	return head, open, nil
 }
 
-var errUnconfirmed = errors.New("the other region can't confirm that this shard processed the same records as it did")
+var errUnconfirmed = errors.New("the other region can't confirm that this shard processed the same records as it did, so the shard does not copy that region's state")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
 // errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.

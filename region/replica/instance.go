@@ -129,7 +129,7 @@ func (r *Replica) BeginAs(c shard.Config) error {
 	r.renewing.Lock()
 	defer r.renewing.Unlock()
 	if !r.AwaitsAdmission() {
-		return fmt.Errorf("cannot reconfigure shard %d: its replica already has data", r.id)
+		return fmt.Errorf("internal error: cannot reconfigure shard %d: its replica already has data", r.id)
 	}
 	_, err := r.renewLocked("it begins anew", func() error {
 		r.o.Shard = c

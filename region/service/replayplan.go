@@ -55,12 +55,12 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 			return replayPlan{replay: a.withRate(running)}, nil
 		}
 		if !a.in.GetAbandon() {
-			return p, fmt.Errorf("job %s already has a replay, %s, with another %s: switch to it, or give --abandon to delete it", l.Job, running.Name, why)
+			return p, fmt.Errorf("job %s already has a replay, %s, with another %s: switch to it (watershed job switch makes it the job's serving version), or give --abandon to delete it", l.Job, running.Name, why)
 		}
 		p.abandon, l = running.ID, l.Without(running.ID)
 	}
 	if len(l.Generations) >= registry.MaxGenerations {
-		return p, fmt.Errorf("job %s has %d generations, which is the limit: delete the oldest with watershed job delete %s", l.Job, len(l.Generations), l.Generations[0].Label())
+		return p, fmt.Errorf("job %s has %d generations (versions, each with its own state), which is the limit: delete the oldest with watershed job delete %s", l.Job, len(l.Generations), l.Generations[0].Label())
 	}
 	if a.job.Needs().Processor && !a.in.GetRepeatCalls() && !a.in.GetDryRun() {
 		return p, fmt.Errorf("job %s has a fold (stateful UDF): a replay calls its function again for every event, side effects included; give --yes to allow that", l.Job)

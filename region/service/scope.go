@@ -93,9 +93,9 @@ func (s jobService) checkMove(live, j *plan.Plan) error {
 		return fmt.Errorf("%s %s is running with a different scope, and the scope can't be changed: delete it first, or apply the file under another name", j.Kind(), j.Name)
 	case slices.Equal(live.Scope.Regions, j.Scope.Regions):
 	case s.replay:
-		return fmt.Errorf("a replay runs in the same regions as its job, %s: change the regions in a separate step", live.Scope.Where())
+		return fmt.Errorf("a replay runs in the same regions as its job, %s: change the regions in a separate step, with watershed job apply", live.Scope.Where())
 	case len(l.Generations) > 1:
-		return fmt.Errorf("the regions of job %s can change only while it has one generation: watershed job show %[1]s lists those to delete", j.Name)
+		return fmt.Errorf("the regions of job %s can change only while it has one generation (version): watershed job show %[1]s lists those to delete", j.Name)
 	}
 	return nil
 }
@@ -108,11 +108,11 @@ func checkEnvelope(reader, writer *plan.Plan) error {
 			continue
 		}
 		if in.RegionalRows {
-			return fmt.Errorf("job %s would count the rows of the global job %s once per region that emits them: set envelope: rows on that source",
-				reader.Name, writer.Name)
+			return fmt.Errorf("job %s would count the rows of the global job %s once per region that emits them: set `envelope: rows` on its source for topic %s",
+				reader.Name, writer.Name, in.Topic)
 		}
-		return fmt.Errorf("in job %s, one region's rows of the regional job %s would overwrite another region's: set envelope: regional-rows on that source",
-			reader.Name, writer.Name)
+		return fmt.Errorf("in job %s, one region's rows of the regional job %s would overwrite another region's: set `envelope: regional-rows` on the source for topic %s",
+			reader.Name, writer.Name, in.Topic)
 	}
 	return nil
 }

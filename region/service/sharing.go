@@ -40,7 +40,7 @@ func (s *Server) CheckFit(ctx context.Context, l registry.Lineage, to crdt.Gener
 	files := sharing.In(s.o.Router.State(0), l)
 	j := files.Of(to)
 	if j == nil {
-		return nil, status.Errorf(codes.Unavailable, "job %s: this node has not received the target generation yet: try again", l.Job)
+		return nil, status.Errorf(codes.Unavailable, "job %s: this node has not received the target generation (the version of the job to switch to) yet: try again", l.Job)
 	}
 	if err := files.Apply(to, j); err != nil { // a file was applied while the replay began
 		return nil, refusedSinks(j, err.Error())

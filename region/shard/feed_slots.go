@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	errNotHeld = errors.New("a retraction subtracts a value that the state entry does not contain")
-	errTooWide = errors.New("the key ranges to replace contain too much state for one shard command")
+	errNotHeld = errors.New("a retraction subtracts a value that the state entry does not contain, so the upstream stage sends its state again in full")
+	errTooWide = errors.New("the key ranges to replace contain too much state for one shard command; the upstream stage retries with smaller ranges")
 )
 
 // maxReplaced bounds the bytes of slots that one Feed reads in order to replace some, with slotWeight more for each. Those of all feeding

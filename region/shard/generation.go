@@ -157,7 +157,7 @@ func records(cell []byte) uint64 {
 // generation unknown here passes: applying the command says so.
 func (c *Config) Validate(s *State, cmd Command) error {
 	if f := uint32(commandFormat(cmd)); f > s.Format {
-		return fmt.Errorf("%w: the command needs format %d, but format %d is in force", ErrInvalid, f, s.Format)
+		return fmt.Errorf("%w: the command needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, f, s.Format)
 	}
 	switch cmd := cmd.(type) {
 	case *Raise:
@@ -177,7 +177,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 				return fmt.Errorf("%w: %w", ErrInvalid, err)
 			}
 			if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
-				return fmt.Errorf("%w: job %s has a tag, which needs format 2, but format %d is in force", ErrInvalid, e.Name, s.Format)
+				return fmt.Errorf("%w: job %s has a tag (a random id), which needs format 2, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, e.Name, s.Format)
 			}
 		}
 	case *Advance:
@@ -216,7 +216,7 @@ func (c *Config) validateDeltas(s *State, x *crdt.Advance) error {
 		}
 	}
 	if named < len(x.Deltas) {
-		return fmt.Errorf("%w: %d state updates belong to no stage of the job", ErrInvalid, len(x.Deltas)-named)
+		return fmt.Errorf("%w: %d state updates belong to no stage of the job; this is an internal error in the node that sent the batch", ErrInvalid, len(x.Deltas)-named)
 	}
 	return nil
 }
@@ -230,10 +230,10 @@ func (c *Config) validateSlots(stage *plan.Stage, x *crdt.Advance) error {
 	for i, d := range x.Deltas {
 		belongs := isSweep(stage, d.Slot) || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) == c.Shard
 		if len(stage.Prefix)+len(d.Slot.Key) > keyspace.MaxUserKey || !belongs {
-			return fmt.Errorf("%w: the key of state update %d is too long, or does not belong to shard %d", ErrInvalid, i, c.Shard)
+			return fmt.Errorf("%w: the key of state update %d is too long, or does not belong to shard %d; this is an internal error in the node that sent the batch", ErrInvalid, i, c.Shard)
 		}
 		if first, last := stage.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
-			return fmt.Errorf("%w: state update %d belongs to no window (window class %d)", ErrInvalid, i, d.Slot.Class)
+			return fmt.Errorf("%w: state update %d belongs to no window (window class %d); this is an internal error in the node that sent the batch", ErrInvalid, i, d.Slot.Class)
 		}
 	}
 	return nil

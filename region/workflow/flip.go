@@ -109,7 +109,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 		v := here.View()
 		if v.Last.Epoch > note.Epoch {
 			if v.Owner != crdt.RegionID(in.GetTo()) {
-				return nil, status.Errorf(codes.Aborted, "the flip released shard %d, but region %s owns it now: the target region %s did not take over in time. Try again",
+				return nil, status.Errorf(codes.Aborted, "the flip (planned failover) released shard %d, but region %s owns it now: the target region %s did not take over in time. Try again",
 					in.GetShard(), v.Owner, in.GetTo())
 			}
 			out.Epoch, out.PauseUs = uint64(v.Epoch), time.Since(note.Since).Microseconds()
@@ -118,7 +118,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 			return out, nil
 		}
 		if !clock.Sleep(ctx, lookEvery) {
-			return nil, status.Errorf(codes.DeadlineExceeded, "the flip released shard %d, but the target region %s has not confirmed that it took over: check watershed owner show", in.GetShard(), in.GetTo())
+			return nil, status.Errorf(codes.DeadlineExceeded, "the flip (planned failover) released shard %d, but the target region %s has not confirmed that it took over: check watershed owner show", in.GetShard(), in.GetTo())
 		}
 	}
 }
@@ -157,7 +157,7 @@ func (w *Runner) force(ctx context.Context, here Owner, in *watershedv1.ForceReq
 			break
 		}
 		if !clock.Sleep(ctx, lookEvery) {
-			return nil, status.Error(codes.DeadlineExceeded, "the region has claimed the shard, but did not become its owner in time: check watershed owner show")
+			return nil, status.Error(codes.DeadlineExceeded, "the target region of the failover has claimed the shard, but did not become its owner in time: check watershed owner show")
 		}
 	}
 	return out, nil
@@ -242,7 +242,7 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 	}
 }
 
-var errNoTurn = errors.New("the log entry of this ownership change is no longer among the recent ones that the shard retains")
+var errNoTurn = errors.New("the log entry of this ownership change is no longer among the recent ones that the shard retains, so the old and the new owner's state can't be compared")
 
 func stateAt(here Owner, at election.EntryID) (*watershedv1.HeldState, error) {
 	turns, err := here.Turns()

@@ -91,7 +91,7 @@ func (w *Runner) hear(ctx context.Context, entered func(*registry.Registry) bool
 	ctx, cancel := context.WithTimeout(ctx, editedWithin)
 	defer cancel()
 	if !w.awaitRegistry(ctx, entered) {
-		return status.Errorf(codes.Unavailable, "region %s has lost contact with the region that owns the catalog", w.Region)
+		return status.Errorf(codes.Unavailable, "region %s has lost contact with the region that owns the catalog: check the connection between them, and try again", w.Region)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (w *Runner) raise(ctx context.Context, format uint32) error {
 func (w *Runner) checkWithout(without []string) error {
 	for _, name := range without {
 		if name == w.Region {
-			return status.Errorf(codes.InvalidArgument, "%s is the region whose format is being raised, so --without can't exclude it", name)
+			return status.Errorf(codes.InvalidArgument, "%s is the region whose storage format is being upgraded, so --without can't exclude it", name)
 		}
 		if _, ok := w.Member(name); !ok {
 			return status.Errorf(codes.InvalidArgument, "there is no region %q", name)

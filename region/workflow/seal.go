@@ -35,14 +35,14 @@ func roomForSeal(all []registry.Seal) error {
 		size += len(s.AppendTo(nil))
 	}
 	if size >= maxSealBytes || len(all) >= registry.MaxSources-sealAtOnce {
-		return status.Errorf(codes.ResourceExhausted, "the deployment has %d sealed partitions (%d bytes of metadata), and the limit is %d seals or %d MiB: "+
+		return status.Errorf(codes.ResourceExhausted, "the deployment has %d sealed partitions (declared ended; %d bytes of metadata), and the limit is %d seals or %d MiB: "+
 			"delete the jobs that read the partition, and apply them again", len(all), size, registry.MaxSources-sealAtOnce, maxSealBytes>>20)
 	}
 	return nil
 }
 
 // errRuns refuses a source that is healthy.
-var errRuns = status.Error(codes.FailedPrecondition, "the partition is still being read; only a stopped partition can be sealed")
+var errRuns = status.Error(codes.FailedPrecondition, "the partition is still being read; only a stopped partition can be sealed (declared ended, after its records were lost or replaced)")
 
 // logsOf parses REGION/TOPIC/PARTITION or REGION/TOPIC/PARTITION@INCARNATION; without an incarnation the current one is meant. REGION/TOPIC
 // stands for all partitions that jobs read.
@@ -68,7 +68,7 @@ func (w *Runner) logsOf(text string) (logs []crdt.Source, err error) {
 	if given {
 		n, err := strconv.ParseUint(incarnation, 10, 32)
 		if err != nil || uint32(n) > log.Incarnation {
-			return nil, status.Errorf(codes.FailedPrecondition, "the current incarnation is %d for partition %s: give that number after @, or omit it", log.Incarnation, name)
+			return nil, status.Errorf(codes.FailedPrecondition, "the current incarnation is %d for partition %s: give that number after @, or omit it (the incarnation counts a partition's lifetimes: recreating its topic starts the next)", log.Incarnation, name)
 		}
 		log.Incarnation = uint32(n)
 	}
@@ -191,7 +191,7 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	case runs:
 		return nil, errRuns
 	case left && !in.GetLost():
-		return nil, status.Errorf(codes.FailedPrecondition, "%s reads the partition again, but a seal was started, and %s accepts no more of its records until the seal is "+
+		return nil, status.Errorf(codes.FailedPrecondition, "%s reads the partition again, but a seal was started (to declare the partition ended), and %s accepts no more of its records until the seal is "+
 			"finished: give --lost to stop %[1]s as well, then give --from with the offset at which to resume", log.Region, w.Region)
 	case err != nil && in.From != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: omit --from, and that region sets the offset when it responds again", log.Region)
@@ -254,7 +254,7 @@ func begins(seal *registry.Seal, now *peerv1.HoldLogResponse, from *int64) (int6
 	first, ok := seal.Begins(now.GetStart(), now.GetReplaced())
 	if !ok {
 		return 0, status.Errorf(codes.FailedPrecondition, "the partition was read up to offset %d, and still has records below that: give --from "+
-			"with the offset of the first record that has not been read", seal.Top())
+			"with the offset of the first record that has not been read, since the partition may now hold other records at those offsets", seal.Top())
 	}
 	return first, nil
 }
@@ -332,7 +332,7 @@ func (w *Runner) checkWitnessed(ctx context.Context, log crdt.Source, regions, a
 	}
 	if owner, _ := w.Router.State(0).Owner(); !has(owner) {
 		return status.Errorf(codes.FailedPrecondition, "region %s still owns the catalog, so it may be running and only unreachable from here: "+
-			"try again after the takeover (watershed owner show)", log.Region)
+			"try again after the takeover by another region (watershed owner show)", log.Region)
 	}
 	return nil
 }
@@ -397,7 +397,7 @@ func (w *Runner) sealed(ctx context.Context, seal *registry.Seal, from *int64) (
 		first = seal.First
 	}
 	if from != nil && *from != first {
-		return nil, status.Errorf(codes.FailedPrecondition, "the partition is already sealed, and resumes at offset %d", first)
+		return nil, status.Errorf(codes.FailedPrecondition, "the partition is already sealed, and resumes at offset %d: a finished seal (which declares where the old records end) can't be changed with --from", first)
 	}
 	return seal, nil
 }

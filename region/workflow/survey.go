@@ -93,7 +93,7 @@ func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.
 	}
 	for i, answer := range answers {
 		if len(answer.GetExtents()) != len(v.Generations) {
-			return v, fmt.Errorf("region %s reports %d generations of the job, expected %d", regions[i].Name, len(answer.GetExtents()), len(v.Generations))
+			return v, fmt.Errorf("region %s reports %d generations of the job, expected %d (a generation is a version of the job): try again", regions[i].Name, len(answer.GetExtents()), len(v.Generations))
 		}
 		for k, m := range answer.GetExtents() {
 			v.Generations[k].Extent = v.Generations[k].Merge(DecodeExtent(m))
@@ -108,7 +108,7 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 	for _, g := range l.Generations {
 		e, _ := reg.Job(g.Name)
 		if e.Generation != g.ID {
-			return v, status.Errorf(codes.Aborted, "generation %s was deleted while the operation was running", g.Label())
+			return v, status.Errorf(codes.Aborted, "generation %s (a version of the job) was deleted while the operation was running", g.Label())
 		}
 		j, err := job.Load(e.Name, e.File, e.Pinned)
 		if err != nil {

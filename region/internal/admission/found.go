@@ -97,7 +97,7 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 	self, _ := c.Member(c.Region)
 	existed := func(says string) error {
 		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. An empty region under that number would "+
-			"break its consistency guarantees: restore it under a new member number, see docs/operations/restore.md", c.Region, self.Member, says)
+			"break its consistency guarantees: restore it under a new member number, see docs/operations/restore.md (a member number identifies a region in elections between regions)", c.Region, self.Member, says)
 	}
 	if n.region.Store != nil {
 		within, cancel := context.WithTimeout(ctx, storeWithin)

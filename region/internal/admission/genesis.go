@@ -40,7 +40,7 @@ type genesisRegion struct {
 	Witness bool   `json:"witness,omitempty"`
 }
 
-var errNoRegions = errors.New("the file with the deployment's initial regions is invalid: it lists no regions, or not this node's region")
+var errNoRegions = errors.New("the file with the deployment's initial regions is invalid: it must have a version of 1 or more, and list at least one region")
 
 // loadGenesis returns what the shards of the node's folder begin with. While the folder has yet to begin, that is what the configuration
 // says, which may still change.
@@ -135,7 +135,7 @@ func (n *Node) learnGenesis(ctx context.Context) (known bool, err error) {
 	asking.Wait()
 	switch {
 	case !answered:
-		return false, errors.New("no other node has reported the region's first owner and members")
+		return false, errors.New("no other node has reported the region's first owner and members (which region owned the shards at bootstrap, and which regions existed): check that the region's other nodes are running and reachable")
 	case first == nil:
 		return first != nil, nil
 	}

@@ -156,7 +156,7 @@ func (n *Node) CountStarts(ctx context.Context) error {
 func (n *Node) countStart(ctx context.Context) error {
 	c := n.o.Config
 	if table, _, err := n.region.Carrier.Table(); err != nil || table == nil || n.bootstrap.pending() {
-		return errors.Join(err, errors.New("the region has not admitted this node yet"))
+		return errors.Join(err, errors.New("the region has not admitted this node yet (the node is still joining); this is retried"))
 	}
 	at, err := n.region.Router.Points(ctx, 0, crdt.GenerationID{})
 	if err == nil {
@@ -171,7 +171,7 @@ func (n *Node) countStart(ctx context.Context) error {
 		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && leaderSaysStale(ctx, c, n.o.Conns, n.starts.Load()) {
 			return ErrStale
 		}
-		return errors.New("this node's data directory is an outdated copy, but is not discarded yet, since the other nodes may need this node for a quorum")
+		return errors.New("this node's data directory is an outdated copy, but is not discarded yet, since the other nodes may need this node for a quorum; this is checked again automatically")
 	}
 	had, _, err := datadir.ReadStarts(c.Data)
 	if err != nil {

@@ -113,7 +113,7 @@ func (a *Auditor) subjects(ctx context.Context, in *watershedv1.AuditRequest) (o
 		out = append(out, s)
 	}
 	if len(out) == 0 {
-		return nil, status.Errorf(codes.FailedPrecondition, "%s has no state to audit: it is a pipe, or has not started yet", in.GetName())
+		return nil, status.Errorf(codes.FailedPrecondition, "%s has no state to audit: it is a pipe (a stateless topic-to-topic job), or has not started yet", in.GetName())
 	}
 	return out, nil
 }

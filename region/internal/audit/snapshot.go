@@ -78,7 +78,7 @@ func (a *Auditor) snapshotOf(r *replica.Replica, id crdt.GenerationID, edge int,
 	s := &snapshot{node: a.region.Node, replica: r, id: id, edge: edge, origin: origin, trail: newTrail(r, id, origin)}
 	held, err := r.Snapshot()
 	if err == nil && (held.Generation(id) == nil || edge > len(held.Generation(id).Plan.Edges())) {
-		err = errors.Join(status.Error(codes.NotFound, "the job to audit is not present on this shard"), held.Close())
+		err = errors.Join(status.Error(codes.NotFound, "the job to audit is not present on this shard: check with `watershed job show` that it has not been changed or deleted, and run the audit again"), held.Close())
 	}
 	if err != nil {
 		s.trail.close()

@@ -111,7 +111,7 @@ var replayWrite = action{watershedv1.ClusterService_ReplayConflict_FullMethodNam
 	}
 	c, ok := lists.Find(ledger.Conflicts, func(c *watershedv1.Conflict) bool { return c.Id == id })
 	if !ok {
-		return proposal{}, status.Errorf(codes.NotFound, "The write %.50q is not in any region's conflict ledger.%s", id, unheard(ledger.Missing))
+		return proposal{}, status.Errorf(codes.NotFound, "The write %.50q is not in any region's conflict ledger (the list of writes lost in a failover).%s", id, unheard(ledger.Missing))
 	}
 	what := fmt.Sprintf("It is a %s of the key %s in table %s", c.Operation, keyText(c), c.Table)
 	if c.Operation == "put" {
@@ -169,7 +169,7 @@ var sealSource = action{watershedv1.ClusterService_SealSource_FullMethodName, fu
 			var said []string
 			for _, s := range out.GetSources() {
 				if s.Problem != "" {
-					return "", status.Errorf(codes.FailedPrecondition, "Partition %s could not be sealed: %s", s.Source, s.Problem)
+					return "", status.Errorf(codes.FailedPrecondition, "Partition %s could not be sealed (declared ended at its last ingested offset): %s", s.Source, s.Problem)
 				}
 				said = append(said, sealed(s))
 			}

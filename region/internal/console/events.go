@@ -47,7 +47,7 @@ func loadEvents(v *visit) (view, error) {
 	if before := v.FormValue("before"); before != "" {
 		ms, err := strconv.ParseInt(before, 10, 64)
 		if err != nil {
-			return view{}, status.Errorf(codes.InvalidArgument, "The parameter before is %.30q, and must be a Unix time in milliseconds.", before)
+			return view{}, status.Errorf(codes.InvalidArgument, "The parameter `before` is %.30q, and must be a Unix time in milliseconds.", before)
 		}
 		in.BeforeMs = ms
 	}

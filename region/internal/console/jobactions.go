@@ -118,7 +118,7 @@ var switchJob = action{watershedv1.LifecycleService_Switch_FullMethodName, func(
 		in.AfterMs, p.Command = new(int64(math.MinInt64)), append(p.Command, "--at", at)
 		p.Effect[0] = "Gives " + to + " all windows that it has whole. Sinks get its rows for closed windows too, and retractions of those that it lacks."
 	default:
-		return p, status.Errorf(codes.InvalidArgument, "The parameter at has the invalid value %q. Use next or earliest.", at)
+		return p, status.Errorf(codes.InvalidArgument, "The parameter `at` has the invalid value %q. Use `next` or `earliest`.", at)
 	}
 	return p, cmp.Or(noName, noGeneration)
 }}

@@ -11,7 +11,7 @@ import (
 )
 
 // errPast ends a pass whose remaining rows feed none of its slots.
-var errPast = errors.New("scan stopped early: the remaining rows affect no outdated state entry (not a failure)")
+var errPast = errors.New("scan stopped early: the remaining rows are not needed to update the downstream stage (not a failure)")
 
 // replace makes the stale slots anew from all rows that feed them, and returns the last changes, which it has not sent.
 //

@@ -63,7 +63,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 }
 
 // errBeginAgain ends a read that can't go on with another timeline. Clients retry after its code.
-var errBeginAgain = status.Error(codes.Unavailable, "the job switched to another generation during the read: try again")
+var errBeginAgain = status.Error(codes.Unavailable, "the job switched to another generation (version of the job) during the read: try again")
 
 func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error) {
 	if want := scan.GetSelection().GetTimeline(); want != nil && !bytes.Equal(want, v.id()) {

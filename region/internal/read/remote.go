@@ -76,7 +76,7 @@ func (s *Server) watchRemote(ctx context.Context, id keyspace.ShardID, in *water
 		m, err := stream.Recv()
 		switch {
 		case errors.Is(err, io.EOF):
-			err = fmt.Errorf("%w: the watch of shard %d ended", group.ErrUnavailable, id)
+			err = fmt.Errorf("%w: the watch of shard %d ended on the node that served it: start the watch again", group.ErrUnavailable, id)
 			fallthrough
 		case err != nil: // nobody knows which changes were missed, so the client begins again
 			return s.o.Router.Status(err)

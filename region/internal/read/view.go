@@ -20,7 +20,7 @@ import (
 )
 
 // errOtherTimeline says that a read was planned with a timeline that a shard, or another node, has left behind.
-var errOtherTimeline = status.Error(codes.Aborted, "the job switched to another generation during the read: try again")
+var errOtherTimeline = status.Error(codes.Aborted, "the job switched to another generation (version of the job) during the read: try again")
 
 // reasonOtherRegion tells a client that a node of another region may answer.
 const reasonOtherRegion = "other region"
@@ -84,7 +84,7 @@ func (v view) await(ctx context.Context, r *replica.Replica) (at *shard.State, e
 		return order > 0 || v.knownTo(st) && order == 0
 	})
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "shard %d has not yet received the job, or its latest generation switch: try again", r.Shard())
+		return nil, status.Errorf(codes.Unavailable, "shard %d has not yet received the job, or its latest generation switch (change of the job's serving version): try again", r.Shard())
 	}
 	return at, v.check(at)
 }
@@ -119,7 +119,7 @@ func (s *Server) view(ctx context.Context, name string) (v view, err error) {
 		return v, status.Errorf(codes.Unavailable, "shard 0 has not yet received job %q from the catalog: try again", name)
 	}
 	if err == nil && !v.serving().Spec.Needs().Shards {
-		return v, status.Errorf(codes.NotFound, "%s is a pipe, which has no state to query: read its output from topic %s", name, v.serving().Plan.Forwards())
+		return v, status.Errorf(codes.NotFound, "%s is a pipe (a stateless topic-to-topic job), which has no state to query: read its output from topic %s", name, v.serving().Plan.Forwards())
 	}
 	if err == nil {
 		err = s.checkRunsHere(v)

@@ -41,7 +41,7 @@ const (
 func (s *Server) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateService_WatchServer) error {
 	ctx := stream.Context()
 	if in.GetSelection().GetComplete() != nil {
-		return status.Error(codes.InvalidArgument, "Watch does not support the option complete: use Get or Scan")
+		return status.Error(codes.InvalidArgument, "Watch does not support the option `complete`: use Get or Scan")
 	}
 	only, err := relayed(ctx)
 	if err != nil {

@@ -112,7 +112,7 @@ func (r *Run) load() ([]byte, error) {
 		return nil, err
 	}
 	if xxh3.Hash(b) != next.sum {
-		return nil, errors.New("checksum mismatch in a block of the temporary file")
+		return nil, errors.New("checksum mismatch in a block of the temporary file of a sink repair: check the node's disk")
 	}
 	r.blocks = r.blocks[1:]
 	return b, nil

@@ -49,7 +49,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 		return d, nil
 	}
 	if len(d.Lineage.Timeline) > registry.MaxSegments {
-		return d, fmt.Errorf("the switch would divide the job's windows among more than %d time ranges: delete a replaced generation, or switch with --at earliest", registry.MaxSegments)
+		return d, fmt.Errorf("the switch to another generation (version of the job) would divide the job's windows among more than %d time ranges: delete a replaced generation, or switch with --at earliest", registry.MaxSegments)
 	}
 	sharers := v.sharers(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
@@ -105,7 +105,7 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.WholeFrom == NotBegun:
 		return 0, fmt.Errorf("generation %s has not started reading in every region: watershed job show %[1]s gives the reason", to.Label())
 	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
-		return 0, fmt.Errorf("generation %s lacks rows of a table, because the table's topic no longer has records that %s read: apply the file under another name, "+
+		return 0, fmt.Errorf("the job's new generation %s lacks rows of a table, because the table's topic no longer has records that %s read: apply the file under another name, "+
 			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
@@ -122,9 +122,9 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case err != nil:
 		return 0, err
 	case after == crdt.MaxTime:
-		return 0, errors.New("the job has closed all its windows: switch with --at earliest")
+		return 0, errors.New("the job has closed all its windows: switch with --at earliest, since no future window is left for the new version of the job to take over")
 	case after < whole:
-		return 0, fmt.Errorf("generation %s lacks records of the windows that end up to %s, and the switch would be at %s: %s", to.Label(), timeText(whole),
+		return 0, fmt.Errorf("generation %s lacks records of the windows that end up to %s, and the switch to this version of the job would be at %s: %s", to.Label(), timeText(whole),
 			timeText(after), laterOr(to, "replay it with an earlier --from if the log reaches further back"))
 	case after < kept:
 		return 0, fmt.Errorf("the windows that end up to %s are past their retention, and the switch would be at %s: %s", timeText(kept),

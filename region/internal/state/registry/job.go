@@ -116,7 +116,7 @@ func (c *JobApply) HasStart() bool {
 func (c *JobApply) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
-		return nil, errors.New("the job file is invalid, or does not match the job name and definition hash in the catalog command")
+		return nil, errors.New("the job file is invalid, or does not match the job name and definition hash in the catalog command; check that all nodes run the same version of watershed, and apply the file again")
 	}
 	c.Epoch = o.Epoch
 	if o.Format < format.Tags {
@@ -139,13 +139,13 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	live, ok := r.Serving(c.Name)
 	switch other, taken := r.Job(c.Name); {
 	case !ok && taken:
-		return other, fmt.Errorf("the name is already used by a generation of job %s: choose another name", r.LineageOf(other).Job)
+		return other, fmt.Errorf("the name is already used by a generation (version) of job %s: choose another name", r.LineageOf(other).Job)
 	case !ok && c.HasStart():
 		return Entry{}, ErrNeedsStart
 	case !ok:
 		return e, nil
 	case live.Meaning != c.Meaning:
-		return live, errors.New("a job with this name is already running with different settings that affect its results")
+		return live, errors.New("a job with this name is already running with different settings that affect its results: change it with watershed job replay, or use another name")
 	case bytes.Equal(live.File, c.File):
 		return live, NoChange{}
 	}
@@ -174,7 +174,7 @@ func (c *JobApplyTagged) ReadBody(r *Reader) {
 
 // Prepare fails: only JobApply.Prepare makes this command, after it has checked the file.
 func (c *JobApplyTagged) Prepare(Owner) (Command, error) {
-	return nil, errors.New("internal error: a job's tag may be assigned only by the region that owns the catalog")
+	return nil, errors.New("internal error: a job's tag (a random id) may be assigned only by the region that owns the catalog")
 }
 
 // Entry is that of JobApply, with the tag.

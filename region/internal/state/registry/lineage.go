@@ -128,15 +128,15 @@ func (l Lineage) check() error {
 	isLive := func(id crdt.GenerationID) bool { _, ok := l.Generation(id); return ok }
 	switch {
 	case len(l.Generations) > MaxGenerations:
-		return fmt.Errorf("a job can have at most %d generations: delete one first", MaxGenerations)
+		return fmt.Errorf("a job can have at most %d generations (versions, each with its own state): delete one first", MaxGenerations)
 	case !l.Timeline.valid():
-		return fmt.Errorf("invalid job timeline: expected 1 to %d time ranges in ascending order, each served by one generation", MaxSegments)
+		return fmt.Errorf("invalid job timeline (which version of the job serves which windows): expected 1 to %d time ranges in ascending order, each served by one version", MaxSegments)
 	case !isLive(l.Timeline.Last().Generation):
-		return errors.New("the change would leave the job without a generation that serves its future windows")
+		return errors.New("the change would leave the job without a generation that serves its future windows (a generation is a version of the job): switch to another generation first")
 	case slices.ContainsFunc(l.Timeline, func(s Segment) bool { return s.Generation != crdt.GenerationID{} && !isLive(s.Generation) }):
-		return errors.New("the change would leave some of the job's windows assigned to a generation that does not exist")
+		return errors.New("the change would leave some of the job's windows assigned to a generation that does not exist (a generation is a version of the job), so it was rejected")
 	case l.Hold != nil && !isLive(l.Hold.To):
-		return errors.New("can't delete the generation while a switch to it is in progress")
+		return errors.New("can't delete the generation while a switch to it is in progress (the job is changing over to that version): wait until the switch has ended")
 	case slices.ContainsFunc(l.Generations, func(g Generation) bool { return g.Rate < Unlimited }):
 		return errors.New("the rate limit of a job generation can't be negative")
 	}

@@ -163,7 +163,7 @@ func (r *Registry) AdmitVerdict(v Verdict) error {
 	case v.Finding == Open:
 		return r.roomForCase(v)
 	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
-		return errors.New("no decision is pending on skipping the record that crashes the UDF process")
+		return errors.New("no decision is pending on skipping the record that crashes the UDF process: the proposal to skip it was rolled back or replaced")
 	}
 	return nil
 }
