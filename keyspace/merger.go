@@ -105,7 +105,7 @@ func (s *Store) mergeNext(ctx context.Context, e *engine, cold uint64, after []b
 	// The old files go only after the new ones are whole, and a compaction that runs out of space is fatal.
 	if spare := budget.spare(); m.bytes > spare {
 		budget.postponed.Add(1)
-		return coldMerge{}, fmt.Errorf("compaction of the state store is postponed: it needs up to %d bytes of disk, and only %d are available", m.bytes, max(spare, 0))
+		return coldMerge{}, fmt.Errorf("compaction of the state store is postponed: it needs up to %d bytes of disk, and only %d are available; free some disk space", m.bytes, max(spare, 0))
 	}
 	if err := mergeFiles(ctx, e, m.keyRange); err != nil {
 		return coldMerge{}, err

@@ -92,8 +92,11 @@ func (w Window) Validate() error {
 			return fmt.Errorf("%w: a %s window needs a positive size and no slide, but has size %d ms and slide %d ms", ErrWindow, w.Kind, w.Size, w.Every)
 		}
 	case Hopping, Cumulative:
-		if w.Every <= 0 || w.Size < w.Every || w.Kind == Cumulative && w.Size%w.Every != 0 {
-			return fmt.Errorf("%w: a %s window of size %d ms can't advance every %d ms: the step must be positive and at most the size, and must divide a cumulative window's size", ErrWindow, w.Kind, w.Size, w.Every)
+		if w.Every <= 0 || w.Size < w.Every {
+			return fmt.Errorf("%w: a %s window of size %d ms can't advance every %d ms: the step must be positive and at most the size", ErrWindow, w.Kind, w.Size, w.Every)
+		}
+		if w.Kind == Cumulative && w.Size%w.Every != 0 {
+			return fmt.Errorf("%w: a %s window of size %d ms can't advance every %d ms: the size must be a multiple of the step", ErrWindow, w.Kind, w.Size, w.Every)
 		}
 		if w.slices() > MaxSlices {
 			return fmt.Errorf("%w: the %s window consists of %d slices (panes), and the limit is %d: use a larger step or a smaller size", ErrWindow, w.Kind, w.slices(), MaxSlices)

@@ -21,11 +21,11 @@ func (s Secret) Validate() error {
 	scheme, name, ok := strings.Cut(string(s), ":")
 	switch {
 	case s == "":
-		return errors.New("is missing: want a reference to a secret, env:NAME or file:PATH")
+		return errors.New("the reference to the secret is missing: want env:NAME or file:PATH")
 	case !ok || (scheme != "env" && scheme != "file"):
-		return errors.New("must be a reference to a secret (env:NAME or file:PATH), not the secret itself")
+		return errors.New("the setting must be a reference to a secret (env:NAME or file:PATH), not the secret itself")
 	case name == "":
-		return fmt.Errorf("is an incomplete secret reference: nothing follows the scheme %s; want env:NAME or file:PATH", scheme)
+		return fmt.Errorf("the reference to the secret is incomplete: nothing follows the scheme %s; want env:NAME or file:PATH", scheme)
 	}
 	return nil
 }

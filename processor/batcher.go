@@ -18,7 +18,7 @@ var (
 	// ErrMismatch stops a source: a shard's point belongs to a different history than the log that was read.
 	ErrMismatch = errors.New("the partition's records differ from those that the shard has already processed, so reading of the partition stops")
 	// ErrAnswers is returned if the log is the same, but the user function's results differ from before.
-	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records (that is, it returned different results when the records were read again): the user-defined function (UDF) must be deterministic, and needs a new version whenever its code changes")
+	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records: the job's user-defined function (UDF) returned different results on rereading. Make the UDF deterministic, and give it a new version whenever its code changes")
 	// ErrNoSource is returned for a source that the feed does not hold.
 	ErrNoSource = errors.New("internal error: the worker is not reading this partition")
 )
@@ -292,7 +292,7 @@ func (s *fed) check(before, after crdt.Point, parked []bool) error {
 		if p.Chain == after.Chain && p.Answers != after.Answers {
 			why = ErrAnswers
 		}
-		return fmt.Errorf("%w: partition %s: the hash or watermark that shard %d stored at offset %d does not match the one computed on rereading to offset %d", why, s.source, i, p.Offset, after.Offset)
+		return fmt.Errorf("%w: partition %s: shard %d stored a record hash and a watermark at offset %d, and rereading the partition to offset %d gave different values", why, s.source, i, p.Offset, after.Offset)
 	}
 	return nil
 }

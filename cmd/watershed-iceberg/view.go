@@ -46,7 +46,7 @@ func printView(ctx context.Context, w io.Writer, files, table string) error {
 		return err
 	}
 	if l.Keys == nil {
-		return fmt.Errorf("the sink's metadata in %s does not list the key columns, so no view can be generated: adapt a query from docs/guides/files.md, or give the sink a new path", p.URL(""))
+		return fmt.Errorf("the sink's metadata in %s does not list the key columns, so no SQL view can be generated. Write the view by hand (see docs/guides/files.md), or give the sink a new `path` so that it writes new metadata", p.URL(""))
 	}
 	_, err = io.WriteString(w, view(l, table))
 	return err

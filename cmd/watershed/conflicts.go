@@ -147,7 +147,7 @@ func newConflictsShow() *cobra.Command {
 			return fmt.Errorf("conflicts show: %w", err)
 		}
 		if len(answer.GetConflicts()) == 0 {
-			return fmt.Errorf("conflicts show: %s is not in the ledger of lost writes of any reachable region (the list of writes that a failover lost); `watershed conflicts list` shows the ids", args[0])
+			return fmt.Errorf("conflicts show: no reachable region lists %s among the writes that a failover lost; `watershed conflicts list` shows the ids", args[0])
 		}
 		x := answer.GetConflicts()[0]
 		out := shownConflictJSON{conflictJSON: newConflictJSON(x)}

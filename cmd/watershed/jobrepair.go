@@ -89,7 +89,7 @@ func (r *repairJSON) verdict() error {
 		case "failed":
 			return errors.New(sink.Line())
 		case "waiting":
-			return fmt.Errorf("can't read %s; if that region is permanently lost, add --without REGION", output.Printable(sink.Detail))
+			return fmt.Errorf("can't read %s; if that region is permanently lost, add --without REGION to leave it out", output.Printable(sink.Detail))
 		}
 		differences += sink.Differences()
 		compared = compared || sink.State == "done"

@@ -301,7 +301,7 @@ func stoppedAmong(ctx context.Context, cmd *cobra.Command, b batch, all []*repla
 	if len(b) == 1 || (switched == nil && replaying == nil) {
 		return err
 	}
-	return fmt.Errorf("%w\njobs replaced: %s; replaying: %s. Run the command again to replace the remaining jobs", err,
+	return fmt.Errorf("%w\njobs replaced: %s; still reprocessing their input: %s. Run the command again to replace the remaining jobs", err,
 		cmp.Or(strings.Join(switched, ", "), "none"), cmp.Or(strings.Join(replaying, ", "), "none"))
 }
 

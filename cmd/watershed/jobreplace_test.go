@@ -184,7 +184,7 @@ func TestReplaceSwitchesTheJobsOfAFileBackIfOneIsRefused(t *testing.T) {
 	n := &replayingNode{fakeNode: &fakeNode{}, caughtUp: true}
 	t.Chdir(files(t, map[string]string{"two.sql": twoViews}))
 	_, stderr, _ := watershed(t, "job", "apply", "two.sql", "--replace", "--endpoint", n.serve(t))
-	if fmt.Sprint(n.switches) != "[tips undo=false tips undo=true]" || !strings.Contains(stderr, "replaced: none; replaying: surge-v3.") {
+	if fmt.Sprint(n.switches) != "[tips undo=false tips undo=true]" || !strings.Contains(stderr, "replaced: none; still reprocessing their input: surge-v3.") {
 		t.Errorf("%v: %s", n.switches, stderr)
 	}
 }

@@ -147,7 +147,7 @@ func (x *forceRun) force(ctx context.Context, w io.Writer, f output.Format, shar
 }
 
 // errOwnersAnswer says that --all found no shard without an owner.
-var errOwnersAnswer = errors.New("no failover was forced, because the owner of each shard responds; use `owner flip` for a planned failover")
+var errOwnersAnswer = errors.New("no failover was forced, because the owner of each shard responds; use `watershed owner flip` for a planned failover")
 
 // errNotConfirmed says that the operator did not type the region's name.
 var errNotConfirmed = errors.New("not confirmed: nothing was done, because the name that the prompt asks for was not entered")

@@ -84,7 +84,7 @@ func keyOf(record []byte, fields []string) ([]byte, error) {
 		d := json.NewDecoder(bytes.NewReader(text))
 		d.UseNumber()
 		if d.Decode(&value) != nil || value == nil {
-			return nil, fmt.Errorf("the field %s of --key is null or absent", field)
+			return nil, fmt.Errorf("--key names the field %s, which is null or absent in the record", field)
 		}
 		member, err := json.Marshal(map[string]any{path[len(path)-1]: value})
 		if err != nil {

@@ -20,7 +20,7 @@ func TestProduceKeepsTheChangesOfARowInOnePartition(t *testing.T) {
 		{spreader{table: true}, upserts, "0 0"},
 		{spreader{}, changes, "0 0"},
 		{spreader{key: []string{"id"}}, changes, `-1{"id":"a"} -1{"id":"a"}`},
-		{spreader{key: []string{"id", "at.shop"}}, upserts, `-1{"id":9007199254740993,"shop":2} the field at.shop of --key is null or absent`},
+		{spreader{key: []string{"id", "at.shop"}}, upserts, `-1{"id":9007199254740993,"shop":2} --key names the field at.shop, which is null or absent in the record`},
 		{spreader{key: []string{"id"}}, []string{"1,a"}, "--key needs records that are JSON objects"},
 	} {
 		test.to.partitions = 4

@@ -116,7 +116,7 @@ func checkReady(ctx context.Context, cmd *cobra.Command, c *client.Client, to st
 		warn(cmd, to, []string{"it is not known whether it is ready: " + status.Convert(err).Message()})
 	}
 	if why := client.FlipObstacles(answer, to); len(why) > 0 {
-		return fmt.Errorf("owner flip: the failover was not started, because sink output would stall in the new region. %s Fix that, pause the job, or give --skip-check", strings.Join(why, " "))
+		return fmt.Errorf("owner flip: the failover was not started, because sink output would stall in the new region. %s Fix the sink or pause its job, and try again. To fail over anyway, give --skip-check", strings.Join(why, " "))
 	}
 	for _, r := range answer.GetRegions() {
 		for _, o := range r.GetObstacles() {

@@ -268,7 +268,7 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 	if !cfg.Job.Needs().Shards {
 		cfg.Job = cfg.Job.OverFiles()
 		if cfg.Job == nil {
-			return nil, fmt.Errorf("%s: `watershed run` supports a pipe (a topic-to-topic job) only if it has select (the `select` key of the job file); run this one with watershed dev --pipe", o.job)
+			return nil, fmt.Errorf("%s: `watershed run` can't run a topic-to-topic job that has no `select` key; run this one with `watershed dev --pipe`", o.job)
 		}
 		flat = lists.Map(cfg.Job.ValueColumns(), func(c job.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
 	}

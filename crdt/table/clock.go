@@ -47,7 +47,7 @@ func (c *Clock) Observe(t Time, now int64) error {
 
 func checkAhead(millis, now, maxAhead int64) error {
 	if millis > maxMillis || millis-now > maxAhead {
-		return fmt.Errorf("%w: by %d ms on this node's clock, and at most %d are allowed; check the clocks of the client and the nodes", ErrAhead, millis-now, maxAhead)
+		return fmt.Errorf("%w: it is %d ms ahead of this node's clock, and the limit is %d ms; check the clocks of the client and the nodes", ErrAhead, millis-now, maxAhead)
 	}
 	return nil
 }

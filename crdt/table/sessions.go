@@ -110,11 +110,11 @@ func (s *Sessions) Admit(id ID, now int64, l Limits) (held bool, err error) {
 	born := id.Session.Born
 	switch {
 	case !id.valid():
-		return false, fmt.Errorf("%w: %s is not a valid operation id (client session and sequence number)", ErrOperation, id)
+		return false, fmt.Errorf("%w: the write's id %s is not valid: it must consist of a client session and a sequence number", ErrOperation, id)
 	case born >= s.ids.floor && s.ids.has(id):
 		return true, nil
 	case born < s.closed:
-		return false, fmt.Errorf("%w: client session %s started %d ms before the expiry cutoff (the oldest start time that is still accepted); open a new session", ErrExpired, id.Session, s.closed-born)
+		return false, fmt.Errorf("%w: client session %s is too old to accept writes, by %d ms; open a new session", ErrExpired, id.Session, s.closed-born)
 	}
 	if err := checkAhead(born, now, l.MaxAhead); err != nil {
 		return false, fmt.Errorf("session %s: %w", id.Session, err)

@@ -158,7 +158,7 @@ func (x *step) raise(above Epoch) error {
 	case !x.alone():
 		return ErrNotAlone
 	case above.Next(x.Record.Self) <= above:
-		return fmt.Errorf("can't raise the shard's ownership epoch above %v: no higher epoch number exists", above)
+		return fmt.Errorf("can't fence the shard's earlier owners: that needs an epoch above %v, and no higher epoch number exists", above)
 	case x.phase == Owning && x.epoch > above:
 		return nil
 	}

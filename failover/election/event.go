@@ -79,23 +79,23 @@ var (
 	// ErrBusy says that a change of members, or the epoch itself, isn't recorded yet.
 	ErrBusy = errors.New("a change of the shard's owner or member regions is still in progress; retry shortly")
 	// ErrNoMember says that the named member does not exist, or that its role doesn't allow this.
-	ErrNoMember = errors.New("the region is not a member of the shard, or its role does not allow this operation (a witness, which only votes, can't own a shard); `watershed owner show` lists the members")
+	ErrNoMember = errors.New("the region is not a member of the shard, or its role does not allow this operation; check the member regions with `watershed owner show`")
 	// ErrIsOwner says that the member named owns the shard.
-	ErrIsOwner = errors.New("the region owns the shard, so it can't be removed or be the target of a failover: it needs no failover, and to remove it, first move the shard with `watershed owner flip`")
+	ErrIsOwner = errors.New("the region owns the shard already, so no failover to it is needed. To remove the region, first move the shard to another with `watershed owner flip`")
 	// ErrBehind says that the named member is too far behind.
 	ErrBehind = errors.New("the region is too far behind the shard's owner; retry when it has caught up")
 	// ErrUnreachable says that the named member has been silent lately.
 	ErrUnreachable = errors.New("the shard's owner has not heard from the region recently; check that it is up and reachable")
 	// ErrOwnerLives says that the owner's lease may still be in force. If the owner is lost, the lease runs out.
-	ErrOwnerLives = errors.New("the owner may be alive: its lease on the shard may not have expired yet; if the owner region is down, retry after the lease has expired")
+	ErrOwnerLives = errors.New("the shard can't be taken over yet, because the owner may be alive and hold a lease; if the owner region is down, retry after the lease has expired")
 	// ErrOut says that this member takes no part.
-	ErrOut = errors.New("this region does not take part in electing the shard's owner, so it can't take the shard over (for example, it is a witness without data, is still joining, or is behind)")
+	ErrOut = errors.New("this region is not eligible to take the shard over; choose a region that holds the shard's data and has caught up")
 	// ErrLastCopy says that no copy would be left.
 	ErrLastCopy = errors.New("the operation is refused, because no region would be left with a copy of the shard's data")
 	// ErrNotAlone says that another member may own the shard.
-	ErrNotAlone = errors.New("another region may own the shard, so this region can't raise the ownership epoch on its own (the epoch is the number that fences earlier owners)")
+	ErrNotAlone = errors.New("this region can't fence the shard's earlier owners on its own, because another region also holds the shard and may own it")
 	// errFew is ErrBusy for as long as it lasts.
-	errFew = fmt.Errorf("%w: without the region to be removed, too few regions respond to form a majority", ErrBusy)
+	errFew = fmt.Errorf("%w: the region can't be removed until a majority of the remaining regions responds", ErrBusy)
 )
 
 // NotOwnerError says that only the owner can do it, and who that is.

@@ -188,18 +188,18 @@ func TestValidateNamesTheSettingThatIsOutOfRange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, change := range map[string]func(*Settings){
-		"Lease is 0s":           func(s *Settings) { s.Lease = 0 },
-		"Margin is -1ns":        func(s *Settings) { s.Margin = -1 },
-		"Margin is 1s":          func(s *Settings) { s.Margin = s.Lease },
-		"Longest is 1ms":        func(s *Settings) { s.Longest = time.Millisecond },
-		"Longest is 1h0m0s":     func(s *Settings) { s.Longest = time.Hour },
-		"ClaimAfter is 0s":      func(s *Settings) { s.ClaimAfter = 0 },
-		"Stagger is 0s":         func(s *Settings) { s.Stagger = 0 },
-		"Alone is 0s":           func(s *Settings) { s.Alone = 0 },
-		"Flip is 0s":            func(s *Settings) { s.Flip = 0 },
-		"Resend is 0s":          func(s *Settings) { s.Resend = 0 },
-		"Batch, Unconfirmed":    func(s *Settings) { s.Batch = 0 },
-		"Span is 65536, and mu": func(s *Settings) { s.Span = s.Unconfirmed },
+		"Lease is 0s":              func(s *Settings) { s.Lease = 0 },
+		"Margin is -1ns":           func(s *Settings) { s.Margin = -1 },
+		"`ownership.margin` is 1s": func(s *Settings) { s.Margin = s.Lease },
+		"(Longest) is 1ms":         func(s *Settings) { s.Longest = time.Millisecond },
+		"(Longest) is 1h0m0s":      func(s *Settings) { s.Longest = time.Hour },
+		"ClaimAfter is 0s":         func(s *Settings) { s.ClaimAfter = 0 },
+		"Stagger is 0s":            func(s *Settings) { s.Stagger = 0 },
+		"Alone is 0s":              func(s *Settings) { s.Alone = 0 },
+		"Flip is 0s":               func(s *Settings) { s.Flip = 0 },
+		"Resend is 0s":             func(s *Settings) { s.Resend = 0 },
+		"Batch, Unconfirmed":       func(s *Settings) { s.Batch = 0 },
+		"65536 entries (Span)":     func(s *Settings) { s.Span = s.Unconfirmed },
 	} {
 		s := Default()
 		change(&s)

@@ -57,13 +57,13 @@ func (s Settings) Validate() error {
 	}
 	switch {
 	case s.Margin >= s.Lease:
-		return fmt.Errorf("owner election settings: Margin is %v, and must be below Lease (%v): lower ownership.margin, or raise ownership.lease", s.Margin, s.Lease)
+		return fmt.Errorf("owner election settings: `ownership.margin` is %v, and must be below `ownership.lease` (%v): lower the margin, or raise the lease", s.Margin, s.Lease)
 	case s.Longest < s.Lease || s.Longest > MaxLease:
-		return fmt.Errorf("internal error: owner election settings: Longest is %v (the longest lease that is granted), and must be between Lease (%v) and %v", s.Longest, s.Lease, MaxLease)
+		return fmt.Errorf("internal error: owner election settings: the maximum lease (Longest) is %v, and must be between the normal lease (%v) and %v", s.Longest, s.Lease, MaxLease)
 	case s.Batch == 0 || s.Unconfirmed == 0 || s.Lag == 0:
-		return fmt.Errorf("internal error: owner election settings: Batch, Unconfirmed and Lag must be above 0 (they are limits on numbers of log entries)")
+		return fmt.Errorf("internal error: owner election settings: the log entry limits Batch, Unconfirmed and Lag must be above 0")
 	case s.Span <= s.Unconfirmed:
-		return fmt.Errorf("internal error: owner election settings: Span is %d (the log entries kept for lagging regions), and must be above Unconfirmed (%d)", s.Span, s.Unconfirmed)
+		return fmt.Errorf("internal error: owner election settings: the log retains %d entries (Span), and must retain more than the %d that may be unacknowledged (Unconfirmed)", s.Span, s.Unconfirmed)
 	}
 	return nil
 }

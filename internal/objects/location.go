@@ -32,8 +32,11 @@ func ParseLocation(text string) (Location, error) {
 		return Location{}, fmt.Errorf("%w: the URL must not contain credentials", ErrLocation)
 	}
 	l := Location{Bucket: u.Host, Prefix: strings.Trim(u.Path, "/")}
-	if len(l.Prefix) > maxPrefix || strings.Contains(l.Prefix, "//") {
-		return Location{}, fmt.Errorf("%w: the prefix is too long, or contains // (it has %d bytes, and the limit is %d)", ErrLocation, len(l.Prefix), maxPrefix)
+	if len(l.Prefix) > maxPrefix {
+		return Location{}, fmt.Errorf("%w: the prefix is too long: it has %d bytes, and the limit is %d", ErrLocation, len(l.Prefix), maxPrefix)
+	}
+	if strings.Contains(l.Prefix, "//") {
+		return Location{}, fmt.Errorf("%w: the prefix must not contain //", ErrLocation)
 	}
 	if !utf8.ValidString(l.Prefix) || strings.ContainsFunc(l.Prefix, notInXML) {
 		return Location{}, fmt.Errorf("%w: the prefix has a control character, or is not UTF-8", ErrLocation)

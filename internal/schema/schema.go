@@ -90,7 +90,7 @@ func parse(format Format, files []File, version uint16, lenient bool) (s *Schema
 		most = MaxReferences
 	}
 	if len(files) == 0 || len(files) > most || size > MaxBytes {
-		return nil, fmt.Errorf("the schema has %d files with %d bytes: want 1 to %d with at most %d bytes in total", len(files), size, most, MaxBytes)
+		return nil, fmt.Errorf("the schema has %d files with %d bytes: want 1 to %d files with at most %d bytes in total", len(files), size, most, MaxBytes)
 	}
 	// The parsers are libraries and the text comes from outside: a bug in them must not crash the process.
 	defer func() {

@@ -190,7 +190,7 @@ func (id *Identity) stands(c *conn, k *keys, now time.Time, changed bool) error 
 
 func (id *Identity) revoked(c *x509.Certificate) error {
 	if id.o.Revoked != nil && id.o.Revoked(c) {
-		return fmt.Errorf("the certificate %s is revoked: it is listed as refused in the token file (the node's list of access tokens and revoked certificates); use a new certificate", describe(c))
+		return fmt.Errorf("the certificate %s is revoked: it is listed as refused in the node's token file; use a new certificate", describe(c))
 	}
 	return nil
 }

@@ -106,9 +106,9 @@ func (n Name) Validate() error {
 	case !slices.Contains(Roles(), n.Role):
 		return fmt.Errorf("role %.64q: expected one of %s", string(n.Role), strings.Trim(fmt.Sprint(Roles()), "[]"))
 	case n.Role == Node && n.Region == NoRegion:
-		return fmt.Errorf("a node's certificate must name a region, not %s", NoRegion)
+		return fmt.Errorf("a node's certificate must name a region, but has the placeholder %s instead", NoRegion)
 	case n.Role != Node && n.Region != NoRegion:
-		return fmt.Errorf("region %.64q: only node certificates name a region; expected %s for role %s", n.Region, NoRegion, n.Role)
+		return fmt.Errorf("region %.64q: only node certificates name a region; a certificate with the role %s must have the placeholder %s instead", n.Region, n.Role, NoRegion)
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func AvroColumns(columns []FlatColumn, record *schema.Type) (fitted []FlatColumn
 			return nil, fmt.Errorf("the field %s of the Avro schema is not a column of the sink", field.Name)
 		}
 		if !c.fitAvro(field.Type) {
-			return nil, fmt.Errorf("the field %s is %s, and its column is %s: the Avro schema must match the types of the sink's columns", field.Name, field.Type, c)
+			return nil, fmt.Errorf("the Avro schema does not match the sink: the field %s is %s, and its column is %s; give the field the column's type", field.Name, field.Type, c)
 		}
 		fitted = append(fitted, c)
 	}

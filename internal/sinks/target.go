@@ -68,7 +68,7 @@ func (t Targets) Lookup(kind, name string) (Target, error) {
 	case len(t) == 0:
 		return nil, fmt.Errorf("the node's configuration has no targets.%s: define the target %q there", kind, name)
 	}
-	return nil, fmt.Errorf("targets.%s of the node's configuration has no %q, only %s: use one of these, or add the target", kind, name, strings.Join(lists.SortedKeys(t), ", "))
+	return nil, fmt.Errorf("the sink's target %q is not defined under targets.%s in the node's configuration: add it there, or use one of %s", name, kind, strings.Join(lists.SortedKeys(t), ", "))
 }
 
 var targetPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,63}$`)

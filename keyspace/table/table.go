@@ -102,14 +102,20 @@ func (d Def) Check() error {
 		return fmt.Errorf("invalid table name %q", d.Name)
 	case !d.Type.Valid():
 		return fmt.Errorf("table %s: type %d", d.Name, d.Type)
-	case d.Type == Owned && d.Durability.String() == "", d.Type != Owned && d.Durability != 0:
-		return fmt.Errorf("table %s: durability %d is not valid for a table of type %s: tables of type owned need a durability, and other types take none", d.Name, d.Durability, d.Type)
-	case d.TTL != 0 && (d.Type != Owned || d.TTL < minTTL || d.TTL > maxTTL):
-		return fmt.Errorf("table %s: a ttl of %d ms is out of range, or not supported for type %s: only tables of type owned take a ttl, from 1 second to 100 years", d.Name, d.TTL, d.Type)
+	case d.Type == Owned && d.Durability.String() == "":
+		return fmt.Errorf("table %s: durability %d is not valid: set `durability` to a supported value, such as quorum", d.Name, d.Durability)
+	case d.Type != Owned && d.Durability != 0:
+		return fmt.Errorf("table %s: a table of type %s does not support `durability`: remove that setting", d.Name, d.Type)
+	case d.TTL != 0 && d.Type != Owned:
+		return fmt.Errorf("table %s: a table of type %s does not support `ttl`: remove that setting", d.Name, d.Type)
+	case d.TTL != 0 && (d.TTL < minTTL || d.TTL > maxTTL):
+		return fmt.Errorf("table %s: a ttl of %d ms is out of range (1 second to 100 years)", d.Name, d.TTL)
 	case d.MaxBytes < 1 || d.MaxBytes > MaxValueBytes:
 		return fmt.Errorf("table %s: a maximum value size of %d bytes is out of range (1 byte to 256 KiB)", d.Name, d.MaxBytes)
-	case d.Parts != 0 && (!d.Type.set() || d.Parts < 2 || d.Parts > MaxParts):
-		return fmt.Errorf("table %s: parts = %d is out of range, or not supported for type %s: only a set can be split into parts, from 2 to %d", d.Name, d.Parts, d.Type, MaxParts)
+	case d.Parts != 0 && !d.Type.set():
+		return fmt.Errorf("table %s: a table of type %s does not support `parts`, because only a set can be split: remove that setting", d.Name, d.Type)
+	case d.Parts != 0 && (d.Parts < 2 || d.Parts > MaxParts):
+		return fmt.Errorf("table %s: `parts` is %d, but a set can be split only into 2 to %d parts", d.Name, d.Parts, MaxParts)
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ type bounded struct{ thriftReader }
 // thriftReader has a name that does not hide its method Reader.
 type thriftReader = thrift.Reader
 
-var errUnbounded = errors.New("the archive file's Parquet footer has a Thrift set, map or oversized list, which Watershed never writes")
+var errUnbounded = errors.New("the archive file is damaged or was not written by Watershed: its Parquet footer has an unexpected Thrift set, map or oversized list")
 
 // ReadList implements thrift.Reader.
 func (b bounded) ReadList() (thrift.List, error) {

@@ -161,7 +161,7 @@ func (u unpacked) Read(p []byte) (int, error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return n, ErrTruncated
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return n, fmt.Errorf("decompress the file: %w: at most %d MiB are allowed for the zstd window; decompress the file first (zstd -d --long=31)", err, u.window>>20)
+		return n, fmt.Errorf("decompress the file: %w: the zstd window is limited to %d MiB; unpack the file yourself with `zstd -d --long=31`, and use the result", err, u.window>>20)
 	}
 	return n, fmt.Errorf("unpack: %w", err)
 }
@@ -175,7 +175,7 @@ func toUTF8(f io.Reader, declared encoding.Encoding) (io.Reader, error) {
 	case bytes.HasPrefix(mark, []byte("\xef\xbb\xbf")):
 		return whole, nil
 	case declared == nil && len(mark) >= 4 && (mark[0] == 0) != (mark[1] == 0) && (mark[2] == 0) == (mark[0] == 0) && (mark[3] == 0) == (mark[1] == 0):
-		return nil, fmt.Errorf("%w: UTF-16 without a byte order mark: declare %w, or save it as UTF-8", ErrNotText, AsUTF16)
+		return nil, fmt.Errorf("%w: the file looks like UTF-16 without a byte order mark: declare %w, or save it as UTF-8", ErrNotText, AsUTF16)
 	}
 	if declared == nil {
 		return whole, nil

@@ -33,7 +33,7 @@ func (c *Client) UseCursorTopic(ctx context.Context) error {
 	case t.Err != nil:
 		return fmt.Errorf("look up topic %s: %w", CursorTopic, t.Err)
 	case !may(kadm.OpRead, t.AuthorizedOperations):
-		return fmt.Errorf("%w: grant Read on topic %s, against which sinks commit their positions as consumer group offsets", ErrRefused, CursorTopic)
+		return fmt.Errorf("%w: grant Read on topic %s. Sinks record their progress as consumer group offsets of that topic", ErrRefused, CursorTopic)
 	}
 	c.usesCursorTopic.Store(true)
 	return nil

@@ -19,7 +19,7 @@ const (
 )
 
 // errSwitchFeed ends an attempt because the topic should be read from another cluster.
-var errSwitchFeed = errors.New("the mirror is switching to another cluster to read the topic from (back to the source cluster, which responds again); no action is needed")
+var errSwitchFeed = errors.New("the mirror is switching to another Kafka cluster to read the topic from; no action is needed")
 
 // relays reports whether another region's copy is being read.
 func (c *copier) relays() bool {

@@ -90,7 +90,7 @@ func (c Copies) reach(ctx context.Context, p log.Partition, span log.Span) (Reac
 		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the mirrored records come from %s", c.region, p, ErrOtherOrigin, o)
 	}
 	if !e.mark {
-		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the copy does not end with a progress marker (the record with which the mirror ends each transaction)", c.region, p, ErrFormat)
+		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the copy does not end with the progress marker that `watershed mirror` writes last; check that no other program writes to the topic", c.region, p, ErrFormat)
 	}
 	return Reach{
 		Position: log.Position{Partition: p, TopicID: o.TopicID, Offset: e.Offset, Last: e.Last},
@@ -243,7 +243,7 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 			return out, nil
 		}
 		if next <= from {
-			return entryRange{}, fmt.Errorf("search the mirrored partition %s: its committed end has gone back from offset %d to %d, as after a truncation or a change of leader", p, limit, from)
+			return entryRange{}, fmt.Errorf("can't search the mirrored partition %s: its last stable offset has gone back from %d to %d. The partition was probably truncated, or its leader has changed", p, limit, from)
 		}
 		from = next
 	}

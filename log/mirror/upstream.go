@@ -92,7 +92,7 @@ func (f *originUpstream) refuseCopy(ctx context.Context) error {
 			at = max(next, at+1)
 		}
 	}
-	return errors.New("the topic is empty and is named like a mirrored copy; mirroring waits until a record shows that it is not one, because copies are not mirrored again")
+	return errors.New("the topic is empty, and its name suggests a mirrored copy, which must not be mirrored again. If it is an ordinary topic, mirroring starts with its first record")
 }
 
 // find continues a copy only if the origin still holds what was copied.

@@ -125,7 +125,7 @@ func (s *Source) request() (*oauth2.Token, error) {
 }
 
 // ErrRefused says that the provider rejects the client's id, secret or scopes.
-var ErrRefused = errors.New("rejects the credentials or scopes of client")
+var ErrRefused = errors.New("the token endpoint rejects the credentials or scopes")
 
 // describe leaves out the body of the provider's answer, which may repeat the request.
 func (s *Source) describe(err error) error {
@@ -134,7 +134,7 @@ func (s *Source) describe(err error) error {
 	case !answered:
 		return fmt.Errorf("OAuth client: the token request failed: %v", err)
 	case answer.Response.StatusCode == http.StatusBadRequest || answer.Response.StatusCode == http.StatusUnauthorized:
-		return fmt.Errorf("OAuth client: %s %w %s: %.64q", s.client.TokenURL, ErrRefused, s.client.ID, answer.ErrorCode)
+		return fmt.Errorf("OAuth client: %s: %w of client %s: %.64q", s.client.TokenURL, ErrRefused, s.client.ID, answer.ErrorCode)
 	}
 	return fmt.Errorf("OAuth client: the token request failed: %s responded with %s", s.client.TokenURL, answer.Response.Status)
 }

@@ -97,7 +97,7 @@ func (c *Client) search(ctx context.Context, name string, at position) (int64, e
 		}
 	}
 	if !hit {
-		return 0, errors.New("can't determine the offset of a Pulsar entry: the admin API neither returns the entry nor finds it by message index; check that the admin API responds")
+		return 0, errors.New("can't determine the offset of a Pulsar entry: the admin API did not find the entry; check that the Pulsar admin API responds")
 	}
 	return low, nil
 }

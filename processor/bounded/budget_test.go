@@ -221,7 +221,7 @@ func TestAZstdFileMayNotAskForMoreThanTheMemoryHas(t *testing.T) {
 	if err := os.WriteFile(path, []byte("\x28\xb5\x2f\xfd"+window32MiB+emptyLastBlock), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for memory, want := range map[int64]string{plenty: "<nil>", 40 << 20: "at most 20 MiB are allowed"} {
+	for memory, want := range map[int64]string{plenty: "<nil>", 40 << 20: "limited to 20 MiB"} {
 		r, err := New(Config{Job: parse(t, "{name: j, "+jobsOfAllKinds["select"]+"}"), Inputs: []Input{{DefaultRegion, "t", path}}, Memory: memory})
 		if err == nil {
 			_, err = r.Read(t.Context())

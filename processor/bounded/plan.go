@@ -70,7 +70,7 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 	parts := make([]part, 0, len(inputs))
 	for n, in := range inputs {
 		if in.Region != inputs[0].Region && j.Plan().Scope.Regional {
-			return nil, fmt.Errorf("the job has scope: region (a setting that keeps the results of each region separate), and the inputs are from regions %s and %s: run it once for each region", inputs[0].Region, in.Region)
+			return nil, fmt.Errorf("the inputs are from regions %s and %s, but the job's setting `scope: region` keeps the results of each region separate: run it once for each region", inputs[0].Region, in.Region)
 		}
 		if in.File == Stdin && stdin {
 			return nil, fmt.Errorf("%w: standard input is given twice", ErrInputs)

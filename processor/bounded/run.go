@@ -114,7 +114,7 @@ func openWithin(in Input, sources []*job.Input, window int) (File, error) {
 // openError adds advice to the error of a file that can't be opened.
 func openError(name string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(name, "*?[") {
-		return fmt.Errorf("open input: %w (give each file its own --input: patterns are not expanded after TOPIC=)", err)
+		return fmt.Errorf("open input: %w; wildcard patterns are not expanded in --input TOPIC=FILE, so give each file its own --input", err)
 	}
 	return fmt.Errorf("open input: %w", err)
 }

@@ -25,7 +25,7 @@ import (
 const maxKept = 256 << 20
 
 // ErrUnknown is wrapped by the error for an id that the registry says it does not have.
-var ErrUnknown = errors.New("has no schema with this id")
+var ErrUnknown = errors.New("the schema registry has no schema with this id")
 
 // Catalog is one schema registry, with what was looked up in it. It is safe for concurrent use.
 type Catalog struct {
@@ -106,7 +106,7 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 func (c *Catalog) fetch(ctx context.Context, id int32) (r schema.Registered, size int, err error) {
 	s, err := c.client.SchemaByID(ctx, int(id))
 	if answer := new(sr.ResponseError); errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound && answer.ErrorCode/100 == http.StatusNotFound {
-		return r, 0, fmt.Errorf("%s %w (restore the schema; or declare the id invalid, if it will never be one, by adding it to invalid_ids in the registry's settings)", c.name, ErrUnknown)
+		return r, 0, fmt.Errorf("ask %s: %w. Restore the schema. If the id will never exist, add it to `invalid_ids` in the registry's settings to count its records as invalid", c.name, ErrUnknown)
 	}
 	if err != nil {
 		return r, 0, c.failed(err)

@@ -50,10 +50,10 @@ func (c Config) Validate() error {
 		return errors.New("the schema registry has a password and no user")
 	}
 	if err := c.Password.Validate(); c.User != "" && err != nil {
-		return fmt.Errorf("the password of the schema registry %w", err)
+		return fmt.Errorf("the password of the schema registry: %w", err)
 	}
 	if err := c.Token.Validate(); c.Token != "" && err != nil {
-		return fmt.Errorf("the token of the schema registry %w", err)
+		return fmt.Errorf("the token of the schema registry: %w", err)
 	}
 	return nil
 }

@@ -421,7 +421,7 @@ func TestAJobMayNameOnlyListedSecrets(t *testing.T) {
 	o := New(sinks.Targets{"db": {"dsn": "file:" + listed}}, nil)
 	for sink, want := range map[job.PostgresSink]string{
 		{Database: "db"}: "", {DSN: "env:A_DSN"}: "", {DSN: "file:" + listed}: "",
-		{Database: "bd"}: `has no "bd", only db`, {DSN: "file:" + other}: "is not allowed: list it under targets.postgres", {DSN: "env:NOT_SET_AT_ALL"}: "is not set",
+		{Database: "bd"}: "add it there, or use one of db", {DSN: "file:" + other}: "is not allowed: list it under targets.postgres", {DSN: "env:NOT_SET_AT_ALL"}: "is not set",
 		{DSN: "env:A_PASSWORD"}: "does not contain a DSN", {DSN: "env:BROKEN"}: "does not contain a DSN",
 	} {
 		if err := o.Check(sink); (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret-")) {

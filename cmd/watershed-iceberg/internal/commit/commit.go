@@ -167,11 +167,11 @@ func cursorOf(t *table.Table) (source.Cursor, error) {
 		return source.Cursor{}, nil
 	}
 	if !ok {
-		return source.Cursor{}, fmt.Errorf("the Iceberg table has data, but no property %s, which records the files already added: name a new table, or restore the property from the last metadata file that has it", CursorProperty)
+		return source.Cursor{}, fmt.Errorf("the Iceberg table has data, but no property %s, so it is unknown which files were already added. Name a new table, or restore the property from the last metadata file that has it", CursorProperty)
 	}
 	c, err := source.ParseCursor(text)
 	if err != nil {
-		return c, fmt.Errorf("the Iceberg table's property %s %w", CursorProperty, err)
+		return c, fmt.Errorf("the Iceberg table's property %s: %w", CursorProperty, err)
 	}
 	return c, nil
 }

@@ -30,10 +30,10 @@ type Writer struct {
 // ParseCursor reads what String wrote.
 func ParseCursor(text string) (c Cursor, err error) {
 	if err := json.Unmarshal([]byte(text), &c); err != nil {
-		return Cursor{}, fmt.Errorf("is damaged: %w", err)
+		return Cursor{}, fmt.Errorf("the record of added files is damaged: %w", err)
 	}
 	if c.Version != cursorVersion {
-		return Cursor{}, fmt.Errorf("is a commit position (the record of which files were added) that has version %d, and this build supports only version %d: upgrade watershed-iceberg", c.Version, cursorVersion)
+		return Cursor{}, fmt.Errorf("the record of added files has version %d, and this build supports only version %d: upgrade watershed-iceberg", c.Version, cursorVersion)
 	}
 	return c, nil
 }

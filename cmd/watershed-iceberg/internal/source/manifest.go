@@ -50,15 +50,15 @@ func parseManifest(text []byte) ([]listedFile, error) {
 		Files   []listedFile `json:"files"`
 	}
 	if err := json.Unmarshal(text, &m); err != nil {
-		return nil, fmt.Errorf("%w: %w", objects.ErrDamaged, err)
+		return nil, fmt.Errorf("the manifest %w: %w", objects.ErrDamaged, err)
 	}
 	if m.Version != sinkVersion {
-		return nil, fmt.Errorf("is a manifest that has version %d, and this build supports only version %d: upgrade watershed-iceberg", m.Version, sinkVersion)
+		return nil, fmt.Errorf("the manifest has version %d, and this build supports only version %d: upgrade watershed-iceberg", m.Version, sinkVersion)
 	}
 	for i, f := range m.Files {
 		hour, err := time.Parse("window_day=2006-01-02/window_hour=15", path.Dir(f.Path))
 		if !fs.ValidPath(f.Path) || err != nil && path.Dir(f.Path) != "." {
-			return nil, fmt.Errorf("%w: the manifest lists %.200q, which is not a path that a files sink writes", objects.ErrDamaged, f.Path)
+			return nil, fmt.Errorf("the manifest %w: it lists %.200q, which is not a path that a files sink writes", objects.ErrDamaged, f.Path)
 		}
 		if err == nil {
 			m.Files[i].hour = &hour
@@ -83,7 +83,7 @@ type Layout struct {
 func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
 	text, err := p.Read(ctx, layoutKey, maxManifest)
 	if errors.Is(err, objects.ErrNotFound) {
-		return l, fmt.Errorf("no files sink has written to %s yet: set --files to the target's url (under targets.files in the node's configuration) followed by the sink's path, which is the job's name by default", p.URL(""))
+		return l, fmt.Errorf("no files sink has written to %s yet: set --files to URL/PATH. URL is the `url` under `targets.files` in the node's configuration. PATH is the sink's `path`, by default the job's name", p.URL(""))
 	}
 	if err != nil {
 		return l, err

@@ -165,7 +165,7 @@ func (s Sink) files(ctx context.Context, key string) (files []File, skipped int,
 	}
 	listed, err := parseManifest(text)
 	if err != nil {
-		return nil, 0, fmt.Errorf("%s %w", s.Place.URL(key), err)
+		return nil, 0, fmt.Errorf("%s: %w", s.Place.URL(key), err)
 	}
 	for _, l := range listed {
 		f, err := open(ctx, s.Place, l.Path)
@@ -187,7 +187,7 @@ func (s Sink) files(ctx context.Context, key string) (files []File, skipped int,
 }
 
 // ErrOvertaken says that a manifest was gone after it was listed, as when another committer was faster.
-var ErrOvertaken = errors.New("the manifest was moved after it was listed, probably by another watershed-iceberg process that has already committed its files")
+var ErrOvertaken = errors.New("the manifest was moved before it could be read: another watershed-iceberg process has probably committed its files already, so no action is needed")
 
 // Release implements Source. It moves manifests out of the way, so that listings stay short and the cursor can forget their writers.
 func (s Sink) Release(ctx context.Context, c Cursor) error {
@@ -242,7 +242,7 @@ func (s Sink) Claim(ctx context.Context, c Cursor, name, uuid string) error {
 		return fmt.Errorf("%s %w: %w", s.Place.URL(claimKey), objects.ErrDamaged, err)
 	}
 	if there.UUID != uuid {
-		return fmt.Errorf("%w: %.200q with the UUID %.40s. To fill a new table, stop all watershed-iceberg processes, move the files of %s to %s, and delete %s",
+		return fmt.Errorf("%w: that table is %.200q, with the UUID %.40s. To fill a new table, stop all watershed-iceberg processes, move the files of %s to %s, and delete %s",
 			ErrClaimed, there.Table, there.UUID, s.Place.URL(committed), manifests, claimKey)
 	}
 	return nil

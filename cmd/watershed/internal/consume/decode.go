@@ -66,7 +66,7 @@ func (d *Decoder) framed(ctx context.Context, b []byte) (json.RawMessage, error)
 	case t == nil || t.Kind == schema.Map && s.Format == schema.Protobuf:
 		t = written
 	case written != nil && written != t:
-		return nil, Undecodable{fmt.Errorf("the record's header is ambiguous: it can mean Protobuf message %s or %s of schema %d, because clients number the messages after a map field differently", written, t, id)}
+		return nil, Undecodable{fmt.Errorf("the record's header is ambiguous: it can mean Protobuf message %s or %s of schema %d. Kafka clients disagree on how to number nested messages that follow a map field", written, t, id)}
 	}
 	if t == nil {
 		return nil, Undecodable{fmt.Errorf("the record's header refers to a Protobuf message that schema %d does not have", id)}
@@ -93,7 +93,7 @@ func (d *Decoder) lookUp(ctx context.Context, id int32) (*schema.Schema, error) 
 		if d.unknown == nil || len(d.unknown) == maxUnknown {
 			d.unknown = make(map[int32]error)
 		}
-		d.unknown[id] = Undecodable{fmt.Errorf("the record seems to use schema %d, and the schema registry %w", id, catalog.ErrUnknown)}
+		d.unknown[id] = Undecodable{fmt.Errorf("the record seems to use schema %d, but %w", id, catalog.ErrUnknown)}
 		return nil, d.unknown[id]
 	}
 	if err != nil {

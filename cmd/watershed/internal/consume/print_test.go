@@ -76,7 +76,7 @@ func TestRecordsAreDecodedByTheSchemasThatTheyName(t *testing.T) {
 {}
 {"base64":"AAAAAAk="}
 {"base64":"AAAAAAE="}
-! the value at t/2 offset 0 is not decoded: the record seems to use schema 9, and the schema registry has no schema with this id
+! the value at t/2 offset 0 is not decoded: the record seems to use schema 9, but the schema registry has no schema with this id
 ! 2 keys and values are not decoded
 `
 	if err != nil || got != want {

@@ -33,7 +33,7 @@ func (c *Controller) region(ctx context.Context, pods []pod) (*watershedv1.Regio
 		own = other.region
 	}
 	if own.GetPlacement().GetPlan() == 0 {
-		return nil, fmt.Errorf("the node that responded for region %s has no replica placement yet (the assignment of shard replicas to nodes); the controller retries", own.GetName())
+		return nil, fmt.Errorf("the node that responded for region %s does not know yet which nodes hold the region's replicas; the controller retries", own.GetName())
 	}
 	return own, nil
 }

@@ -187,7 +187,7 @@ func (d *Deployment) await(ctx context.Context, p *process, ready func(context.C
 		case <-p.done:
 			return fmt.Errorf("process %s has ended: %s: %s (see %s)", p.name, p.exitReason(), p.lastLogLine(), p.log)
 		case <-late.C:
-			return fmt.Errorf("%s is not ready within %s: %w; the last line of %s: %s", p.name, d.options.ReadyWithin, lacks, p.log, p.lastLogLine())
+			return fmt.Errorf("process %s is not ready within %s: %w; its log %s ends with: %s", p.name, d.options.ReadyWithin, lacks, p.log, p.lastLogLine())
 		case <-tick.C:
 		}
 	}

@@ -137,8 +137,11 @@ func (o Options) validate() error {
 		if err := crdt.RegionID(o.Witness).Validate(); err != nil {
 			return fmt.Errorf("%w: witness %q: %w", ErrOptions, o.Witness, err)
 		}
-		if len(o.Regions) == 1 || slices.Contains(o.Regions, o.Witness) {
-			return fmt.Errorf("%w: witness %s: a witness (a region that only votes in failovers) needs a name that no other region has, and two or more regions with data", ErrOptions, o.Witness)
+		if len(o.Regions) == 1 {
+			return fmt.Errorf("%w: witness %s: a witness only votes in failovers, so it needs two or more regions with data: add a region, or leave out --witness", ErrOptions, o.Witness)
+		}
+		if slices.Contains(o.Regions, o.Witness) {
+			return fmt.Errorf("%w: witness %s: a region with data already has this name: give --witness another name", ErrOptions, o.Witness)
 		}
 	}
 	if o.Nodes < 0 || o.Nodes > config.MaxNodes || o.Nodes == 2 || o.Nodes == 4 {

@@ -78,7 +78,7 @@ func (n notation) agrees(other notation, columns []*field) error {
 		for _, v := range f.values {
 			a, ok := n.read(v.Text())
 			if b, both := other.read(v.Text()); ok && both && a != b {
-				return fmt.Errorf("%q in column %s can be %s or %s: give --csv-decimal %c or --csv-decimal %c", v.Text(), scalar(f.name()),
+				return fmt.Errorf("the number %q in column %s can be %s or %s: give --csv-decimal %c or --csv-decimal %c", v.Text(), scalar(f.name()),
 					a.AppendJSON(nil), b.AppendJSON(nil), n.decimal, other.decimal)
 			}
 		}

@@ -135,7 +135,7 @@ func only(all []reading) (reading, error) {
 		}
 		if differs >= 0 && !ruledOut {
 			day := func(r reading) string { return time.UnixMilli(r.times[differs]).UTC().Format("2 January 2006") }
-			return best, fmt.Errorf("%s in field %s can be %s or %s: give %s or %s", best.values[differs].AppendJSON(nil), scalar(best.name()),
+			return best, fmt.Errorf("the date %s in field %s can be %s or %s: give %s or %s", best.values[differs].AppendJSON(nil), scalar(best.name()),
 				day(best), day(other), best.flag(), other.flag())
 		}
 	}

@@ -190,7 +190,7 @@ func tryListen(addresses ...string) error {
 		}
 		l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 		if errors.Is(err, syscall.EADDRNOTAVAIL) {
-			return fmt.Errorf("%s is not an address of this machine: correct it, or set listen (the setting for the addresses that the node binds to) in the configuration file", host)
+			return fmt.Errorf("%s is not an address of this machine: correct it in the configuration file, or set `listen` there to the addresses that the node should bind to", host)
 		} else if err != nil {
 			return err
 		}

@@ -142,5 +142,5 @@ func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 			return j.From(reg.Generation(id).Start), nil
 		}
 	}
-	return nil, fmt.Errorf("no running job has generation %x (the id of one version of a job); that version may have been replaced or deleted", id)
+	return nil, fmt.Errorf("job version %x is not running; it may have been replaced or deleted", id)
 }

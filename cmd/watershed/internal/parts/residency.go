@@ -38,7 +38,7 @@ func tryResidency(ctx context.Context, c config.Config, guard *access.Guard) err
 	impact, err := askForImpact(ctx, c, guard, found)
 	switch {
 	case err != nil && changesResidency(c):
-		return fmt.Errorf("can't determine which jobs the changed residency rules would stop (they restrict which regions may hold data): region %s may be running, but did not list its jobs: %w; "+
+		return fmt.Errorf("can't determine which jobs the changed data residency rules would stop: region %s did not list its jobs: %w; "+
 			"try again when its nodes respond, or run install.sh with --skip-check", c.Region, err)
 	case err != nil: // a region in trouble must still get the change that mends it
 		return note{fmt.Errorf("no jobs were checked, because region %s did not list them, and the residency rules are not known to change: %w", c.Region, err)}

@@ -94,7 +94,7 @@ func (l *load) awaitFirstRows(ctx context.Context) error {
 func (p *Player) sent() func() (bool, error) {
 	now := time.Now()
 	return func() (bool, error) {
-		return len(p.behind(now)) < len(p.target.Place.Data()), fmt.Errorf("the sink gets no new rows; if the job waits for a region, %s, so that it emits partial results without that region", choosePartial)
+		return len(p.behind(now)) < len(p.target.Place.Data()), fmt.Errorf("the sink gets no new rows. The job may be waiting for an unreachable region: to emit partial results without that region, %s", choosePartial)
 	}
 }
 

@@ -80,7 +80,7 @@ func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done boo
 	case !bytes.Equal(j.GetGeneration(), w.replay.GetId()):
 		return nil, false, fmt.Errorf("replay %s was deleted, and another replay now has the same name, so this command has stopped waiting for it", name)
 	case j.GetState() == "replaced" || j.GetState() == "retired":
-		return nil, false, fmt.Errorf("replay %s (a new version of the job that reprocesses its input) became the job's live version and was then replaced or retired while this command was waiting", name)
+		return nil, false, fmt.Errorf("the new job version %s went live, but was replaced or retired while this command waited for it; check the job with `watershed job show`", name)
 	case p.GetCaughtUp():
 		return nil, true, nil
 	case j.GetState() == "paused":

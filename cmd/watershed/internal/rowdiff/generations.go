@@ -54,7 +54,7 @@ func Generations(ctx context.Context, c *client.Client, in Request) (*Diff, erro
 		return nil, err
 	}
 	if bytes.Equal(d.Old.timeline, d.New.timeline) {
-		return nil, fmt.Errorf("%s and %s are the same generation (version) of the job, so there is nothing to compare", in.Old, in.New)
+		return nil, fmt.Errorf("%s and %s are the same version of the job, so there is nothing to compare", in.Old, in.New)
 	}
 	d.Nothing = d.incomparable()
 	if d.Nothing != "" {

@@ -164,7 +164,7 @@ func TestOnlyWindowsThatBothHoldAndHaveClosedAreCompared(t *testing.T) {
 	}{
 		{"j-v1", "k", Request{Old: "j", New: "j-v2"}, "j: 2 equal, map[]"},
 		{"j-v2", "k", Request{Old: "j", New: "j-v2"}, "j-v1: 2 equal, map[]"},
-		{"j-v2", "k", Request{Old: "j-v2", New: "j"}, "j-v2 and j are the same generation"},
+		{"j-v2", "k", Request{Old: "j-v2", New: "j"}, "j-v2 and j are the same version"},
 		{"j-v1", "k", Request{Old: "j", New: "j-v2", From: new(int64(4000))}, "j: 0 equal, map[]neither has a row"},
 		{"j-v1", "id", Request{Old: "j", New: "j-v2"}, "j: 0 equal, map[]j has the key [k], and j-v2 has [id]"},
 	} {

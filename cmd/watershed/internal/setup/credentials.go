@@ -63,7 +63,7 @@ func (b *builder) openIssuer() error {
 		b.issuer.trusted = text
 	}
 	if !bytes.Contains(b.issuer.trusted, bytes.TrimSpace(text)) {
-		return fmt.Errorf("the nodes don't trust the certificate authority in %s: restore the old authority, append the new certificate to %s, and install that file on the nodes first",
+		return fmt.Errorf("the nodes don't trust the certificate authority in %s: restore the old authority. To change authorities, first append the new certificate to %s and install that file on the nodes",
 			b.path(name), b.path(secure.CAFile))
 	}
 	if cert.NotAfter.Before(b.now.Add(year)) {

@@ -91,7 +91,7 @@ func (f *folder) compare(stale []string) error {
 		case bytes.Equal(old, want.text):
 			continue
 		case f.first:
-			return fmt.Errorf("%s has %s but no %s: restore that file, or choose another --out", f.Dir, name, rosterFile)
+			return fmt.Errorf("the directory %s already has %s but no %s: restore the missing file, or choose another --out", f.Dir, name, rosterFile)
 		case !want.hidden:
 			change.Lines = difference(string(old), string(want.text))
 		}
