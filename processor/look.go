@@ -70,7 +70,7 @@ type looker struct {
 
 func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k looker, err error) {
 	if int(source.Input) >= len(stage.Inputs) {
-		return k, fmt.Errorf("internal error: source %s of input %d: the job has %d inputs, so that input does not exist", source, source.Input, len(stage.Inputs))
+		return k, fmt.Errorf("internal error: partition %s belongs to input %d, but the job has only %d inputs", source, source.Input, len(stage.Inputs))
 	}
 	in := &stage.Inputs[source.Input]
 	k = looker{input: in, first: stage.FirstEvent(), maxKey: keyspace.MaxUserKey - len(stage.Prefix),

@@ -174,7 +174,7 @@ func (k *looker) nulls(p *expr.Program, failure error, l *look) bool {
 	return true
 }
 
-var errTruncate = errors.New("the source table was truncated, but the job does not apply TRUNCATE and keeps the rows: delete them one by one, or replay the job from a new topic")
+var errTruncate = errors.New("the source table was truncated, but the job does not apply TRUNCATE, so it still has the old rows. To remove them, send a delete event for each, or replay the job from a new topic")
 
 // seeVersion decodes a record into the looker's row, and reports whether it deletes its row.
 func (k *looker) seeVersion(r *log.Record, l *look) (deletes bool, err error) {

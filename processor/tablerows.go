@@ -35,9 +35,9 @@ const maxRevision = 1<<61 - 1
 const epochBits = 48
 
 var (
-	errSweep      = errors.New("the record is a sweep (a marker that voids older rows), which this job ignores, so those rows stay until they are retracted: replay the job to apply sweeps")
-	errNoRevision = errors.New("the record has no revision field, so it is not a row from a job's sink, which this source expects (a revision orders the versions of a row)")
-	errNoEpoch    = errors.New("the record's epoch field is not an integer, so it is not a valid row from a job's sink")
+	errSweep      = errors.New("the record is a sweep: it marks the upstream job's older rows as obsolete. This job ignores sweeps and keeps those rows; replay the job to apply sweeps")
+	errNoRevision = errors.New("the record has no revision field: a source with `envelope: rows` reads only records that another job's sink wrote")
+	errNoEpoch    = errors.New("the record's epoch field is not an integer: a source with `envelope: rows` reads only records that another job's sink wrote")
 	errNoRowKey   = errors.New("the record has no key, so it is not a row from a job's sink")
 )
 

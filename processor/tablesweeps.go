@@ -17,7 +17,7 @@ type sweeping struct {
 	sweeps         bool // it is a sweep
 }
 
-var errBadSweep = errors.New("the record is a malformed sweep (a marker that voids older rows): shard is missing, or sweep or window_end is not a timestamp")
+var errBadSweep = errors.New("the record marks the upstream job's older rows as obsolete, but is malformed: it needs a `shard` field, and timestamps in `sweep` and `window_end`")
 
 // globalEnd is where sweeps take a global window to end.
 var _, globalEnd = (&rows.Row{End: crdt.MaxTime}).Bounds()

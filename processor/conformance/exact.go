@@ -104,7 +104,7 @@ func ends(on, named string) func(context.Context, *trial) error {
 			return errors.New("the UDF server is still running; want it to exit with status 75")
 		}
 		if status := t.process.cmd.ProcessState.ExitCode(); status != 75 {
-			return fmt.Errorf("the UDF server's exit status is %d; want 75, which keeps pipes and folds from skipping the record, as that status tells the node that the failure is temporary and not the record's fault", status)
+			return fmt.Errorf("the UDF server's exit status is %d; want 75, which tells the node that the failure is temporary and the record must not be skipped", status)
 		}
 		said := strings.TrimSpace(t.process.output.String())
 		if last := said[strings.LastIndex(said, "\n")+1:]; !strings.Contains(strings.ToLower(last), named) {
@@ -130,7 +130,7 @@ func certain(ctx context.Context, t *trial) error {
 		return errors.Join(errors.New("no answer"), err)
 	}
 	if x := responses[0].Refusals; len(x) != 3 || x[0].Certain || !x[1].Certain || !x[2].Certain {
-		return fmt.Errorf("the UDF server rejected these records: %v; want three rejections, all but the first marked certain (the response's flag that the record itself is at fault)", x)
+		return fmt.Errorf("the UDF server returned the rejections %v; want three, with the flag `certain` set only on the last two, whose records are invalid", x)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func noEnd(ctx context.Context, t *trial) error {
 	}
 	for !strings.Contains(p.printed(), "begun") {
 		if !clock.Sleep(ctx, 10*time.Millisecond) || p.over() {
-			return errors.New("the test function did not print that it has begun: want the word begun in the UDF server's output")
+			return errors.New("the UDF server's output lacks the word `begun`: the test function must print it when it is called")
 		}
 	}
 	_, err = t.endOfInput(ctx)

@@ -38,7 +38,7 @@ func (t *trial) fold(ctx context.Context, r *processorv1.FoldRequest) (*processo
 	rows := 0
 	for i, k := range response.Keys {
 		if rows += int(k.Rows); i >= len(r.Keys) || k.Events > r.Keys[i].Events {
-			return nil, errors.New("the fold's response covers more keys or events than the request had (a fold is a stateful UDF): check the counts that the UDF server returns")
+			return nil, errors.New("the stateful UDF's response covers more keys or events than the request had: check the counts that the UDF server returns")
 		}
 	}
 	if len(response.Keys) == 0 || len(response.Times.GetInts()) != rows {
@@ -200,8 +200,11 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 			told = append(told, "a warning")
 		}
 		times := response.Times.GetInts()
-		if requests++; requests > 100 || len(response.Gives) != 2 || len(response.Gives[0].Texts) != len(times) || len(response.Gives[1].Floats) != len(times) {
-			return "", errors.New("the fold (stateful UDF) did not finish in 100 requests, or its response does not have two columns with one value per row")
+		if requests++; requests > 100 {
+			return "", errors.New("the stateful UDF has not finished the test's events and timers after 100 requests")
+		}
+		if len(response.Gives) != 2 || len(response.Gives[0].Texts) != len(times) || len(response.Gives[1].Floats) != len(times) {
+			return "", errors.New("the stateful UDF's response does not have two columns with one value per row")
 		}
 		for i, at := range times {
 			told = append(told, fmt.Sprint(at, " ", response.Gives[0].Texts[i], " ", response.Gives[1].Floats[i]))
@@ -255,7 +258,7 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 			return "", err
 		}
 		if sums := slow.Gives[1].GetFloats(); !slices.Equal(sums, []float64{1, 2}[:min(len(sums), 2)]) || len(slow.Keys) > 2 {
-			return "", fmt.Errorf("the fold (stateful UDF) returned the sums %v for %d keys; want 1 and 2, and nothing after the slow event, because a response must end after a second of work", sums, len(slow.Keys))
+			return "", fmt.Errorf("the stateful UDF must respond after one second of work, and leave later events unprocessed: it returned the sums %v for %d keys; want at most the sums [1 2] for 2 keys", sums, len(slow.Keys))
 		}
 		large, err := t.fold(ctx, scriptRequest(f, slices.Repeat([][]order{{{1, 0, "grow", 60_000}}}, 100)...))
 		if size := proto.Size(large); err == nil && size > 5<<20 {

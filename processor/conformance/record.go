@@ -144,7 +144,7 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 	for i, refusal := range response.Refusals {
 		at := int(refusal.Record)
 		if at >= len(out) || i > 0 && refusal.Record <= response.Refusals[i-1].Record || out[at].count > 0 {
-			return nil, fmt.Errorf("the UDF's response rejects record %d, which does not exist, is out of order or also produced rows: want rejected records in ascending order, each in the batch and without rows", at)
+			return nil, fmt.Errorf("the UDF's response has an invalid rejection of record %d: rejections must be in ascending order, and name only records of the batch that produced no rows", at)
 		}
 		out[at].reason = refusal.Reason
 		if out[at].reason == "" {

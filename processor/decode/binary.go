@@ -119,7 +119,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	case writer == nil:
 		return fmt.Errorf("%w: the message index in its Confluent header matches no Protobuf message of schema %d", ErrMalformed, id)
 	case other != nil && d.Reader == nil:
-		return fmt.Errorf("%w: schema %d: the message index in its header means %s or %s, depending on whether the producer counts map entry types: set schema and message in the source (two settings of the job's source) to say which Protobuf message is meant",
+		return fmt.Errorf("%w: schema %d: the message index in its header means %s or %s, depending on whether the producer counts map entry types: set `schema` and `message` in the job's source to choose one",
 			ErrMalformed, id, writer, other)
 	}
 	if err := d.read(writer, previous, record, len(record)-len(body), row); err != nil {

@@ -66,6 +66,6 @@ func (s Spec) NeedsOwnTarget() bool {
 
 // TargetTaken returns the error of an outlet that NeedsOwnTarget, and finds another region there.
 func TargetTaken(region string) error {
-	return fmt.Errorf("%w: region %s writes there too (to the same sink target), but a job with scope: region, or with stages and emit.from: every-region, "+
-		"needs a separate target in each region: configure another target on this region's nodes, or emit a global job from the owner region only", ErrShape, region)
+	return fmt.Errorf("%w: region %s writes there too, but this job needs a separate sink target in each region. Configure another target on this region's nodes. "+
+		"Regions can share a target only if the job has no `scope: region`, and does not combine `stages` with `emit.from: every-region`", ErrShape, region)
 }

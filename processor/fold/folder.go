@@ -21,7 +21,7 @@ const (
 )
 
 // ErrTooMany says that a step's rows exceed Folder.MaxBytes.
-var ErrTooMany = errors.New("emits too many rows in one step")
+var ErrTooMany = errors.New("the stateful UDF emits too many rows in one step")
 
 // Work is one key's share of a step. Folding consumes Events and updates the other fields.
 type Work struct {
@@ -66,7 +66,7 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 			return nil
 		}
 		if f.MaxBytes > 0 && size > f.MaxBytes {
-			return fmt.Errorf("%s %w, more than %d bytes: does a timer set itself again and again?", f.Job.Fold.Call(), ErrTooMany, f.MaxBytes)
+			return fmt.Errorf("%s: %w, more than %d bytes: check whether a timer sets itself again and again", f.Job.Fold.Call(), ErrTooMany, f.MaxBytes)
 		}
 		parts, of, events := f.call(work, s.most, end)
 		narrow := of[0] == s.key && parts[0].begin() <= s.until

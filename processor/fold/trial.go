@@ -25,7 +25,7 @@ var (
 	// ErrProved says that a suspect crashes processes that answer other events.
 	ErrProved = errors.New("it ends its processor, and is passed over")
 	// ErrNoWitness says that no witness is available to show that the processor is healthy. A longer step may have one.
-	ErrNoWitness = errors.New("there is no other event with which to test whether this event or the UDF server is at fault")
+	ErrNoWitness = errors.New("the failed event is not skipped yet: another event is needed to test whether the UDF server works at all")
 )
 
 // maxOthers bounds Case.Others.

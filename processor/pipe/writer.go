@@ -109,8 +109,8 @@ func begin(cursors []log.Cursor, s Start) (crdt.Point, error) {
 		}
 	}
 	if at.Offset < s.Known.Offset {
-		return at, fmt.Errorf("%w: the pipe (topic-to-topic job) had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in the job file, it "+
-			"continues from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
+		return at, fmt.Errorf("%w: the job had written up to offset %d, but Kafka has committed only offset %d. To continue from %[2]d, set `lost_cursor: resume` "+
+			"in the job file; the job may then write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
 	}
 	return at, nil
 }

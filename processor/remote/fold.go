@@ -191,7 +191,7 @@ func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.P
 			reply.Timers = append(reply.Timers, fold.Timer{Name: t.GetName(), At: t.GetAt()})
 		}
 		if int(k.GetRows()) > len(times)-row {
-			return nil, fmt.Errorf("the keys have more rows than the %d that came in the stateful UDF's response: its row counts per key are wrong", len(times))
+			return nil, fmt.Errorf("the stateful UDF's response has %d rows, but its row counts per key add up to more: this is a bug in the UDF server", len(times))
 		}
 		for end := row + int(k.GetRows()); row < end; row++ {
 			if why := rows.Refused(row); why != "" {
@@ -205,7 +205,7 @@ func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.P
 		}
 	}
 	if row != len(times) {
-		return nil, fmt.Errorf("the keys have %d rows of the %d that came in the stateful UDF's response: its row counts per key are wrong", row, len(times))
+		return nil, fmt.Errorf("the stateful UDF's response has %d rows, but its row counts per key add up to %d: this is a bug in the UDF server", len(times), row)
 	}
 	for i := 0; i < min(len(r.Warnings), maxWarnings) && len(replies) > 0; i++ {
 		replies[0].Warnings = append(replies[0].Warnings, cut(r.Warnings[i], maxWarning))

@@ -142,7 +142,7 @@ func (f *feeder) furthest(ctx context.Context, s crdt.Source) (crdt.Point, error
 	if err := errors.Join(errs...); err != nil {
 		return furthest, fmt.Errorf("no shard reports the pipe's progress: %w", err)
 	}
-	return furthest, errors.New("no shard has registered the pipe's partition yet (a pipe is a topic-to-topic job, whose progress the shards record); this is retried")
+	return furthest, errors.New("the job's progress in this partition is not known, because no shard has registered the partition yet; this is retried")
 }
 
 // publishAll tells every shard once about the committed points of sources.

@@ -52,7 +52,7 @@ func (f *feeder) fits(ctx context.Context, c log.Cluster, s Source) error {
 		}
 		p, ok := progress.Points[s.ID]
 		if !ok {
-			return errors.New("the partition can't be checked yet: not every shard has registered it as an input of the job")
+			return errors.New("the partition can't be checked for changed records yet: not every shard has registered it as an input of the job")
 		}
 		if shard == 0 || p.Offset > furthest.Offset {
 			furthest = p

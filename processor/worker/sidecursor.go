@@ -99,7 +99,7 @@ func (c expiredCursor) encode() string {
 	return base64.RawStdEncoding.EncodeToString(b)
 }
 
-var errCursor = errors.New("the stored cursor (committed position) of the side output for expired records is malformed")
+var errCursor = errors.New("the side output for expired records can't resume: its stored position is malformed")
 
 func (c expiredCursor) merge(text string) error {
 	b, err := base64.RawStdEncoding.DecodeString(text)

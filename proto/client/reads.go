@@ -53,7 +53,7 @@ func (c *Client) forgetIfPointless(selection *watershedv1.Selection, err error) 
 		return err
 	}
 	c.o.session.forget(selection.GetJob(), c.inRegion(selection).GetRegion())
-	return status.Error(codes.Unavailable, "the job has switched to a multi-stage generation (a new version of the job with several stages), so the client session's read positions were reset: try again")
+	return status.Error(codes.Unavailable, "the job has switched to a new version with several stages, so this client has reset the offsets that it tracked for the job: try again")
 }
 
 // remembering returns the selection with the points that the session has seen. A session needs the answer's points too.

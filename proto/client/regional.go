@@ -82,7 +82,7 @@ func (c *Client) settleRegion(sent *watershedv1.Selection, answer *watershedv1.C
 	case earlier == "" && c.o.regionNotice != nil:
 		c.o.regionNotice(sent.GetJob(), region)
 	case earlier != "" && earlier != region:
-		return status.Errorf(codes.Unavailable, "this client reads job %s from region %s, but the response came from region %s, which has its own results for this job: try again", sent.GetJob(), earlier, region)
+		return status.Errorf(codes.Unavailable, "this client reads job %s from region %s, but the response came from region %s. Each region has different results for this job, so the response is discarded: try again", sent.GetJob(), earlier, region)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (g *Guard) refusedAs(h *heard, u provider.User) (names []string) {
 func (g *Guard) refusalOf(u provider.User) error {
 	h := g.heard.Load()
 	if names := g.refusedAs(h, u); len(names) > 0 {
-		return fmt.Errorf("the user %s is listed as refused, by the entry %s%s", u.Name, config.RefusedUser, names[0])
+		return fmt.Errorf("the user %s is listed as refused, by the entry %s%s in the tokens file", u.Name, config.RefusedUser, names[0])
 	}
 	if len(u.Aliases) == 0 && len(h.users)+len(g.inForce().users) > 0 {
 		return errors.New("the session was issued by an older build, and can't be checked against the list of refused users: sign in again")

@@ -51,7 +51,7 @@ func CheckAlone(ctx context.Context, c config.Config, guard *access.Guard) error
 				return ctx.Err()
 			}
 			if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded || refused.Load() {
-				return fmt.Errorf("%w: region %s responds at %s. If it was lost too and is waiting to be restored, stop it until this region is serving", ErrNotLost, r.Name, address)
+				return fmt.Errorf("%w: region %s responds at %s. If that region has also lost its data, stop its nodes until this region is restored and serving", ErrNotLost, r.Name, address)
 			}
 		}
 	}
@@ -68,14 +68,14 @@ func checkRestore(ctx context.Context, c config.Config) error {
 		return nil
 	}
 	if c.Joins() {
-		return fmt.Errorf("%w: the node is not listed under nodes in its configuration file, so it copies its data from the listed nodes instead; restore only the listed nodes", ErrNoRestore)
+		return fmt.Errorf("%w: the node is not listed under `nodes` in its configuration file. Restore only the listed nodes; this node then copies its data from them", ErrNoRestore)
 	}
 	member, err := lastWriter(ctx, c)
 	if err != nil {
 		return err
 	}
 	if self, _ := c.Member(c.Region); member >= self.Member {
-		return fmt.Errorf("%w: region %s has already run as member %d. To restore it, give it a higher member number (the setting member under regions; each restore needs an unused number)", ErrNoRestore, c.Region, member)
+		return fmt.Errorf("%w: region %s has already run as member %d, and each restore needs an unused member number. Raise the region's `member` under `regions` in the configuration", ErrNoRestore, c.Region, member)
 	}
 	return nil
 }

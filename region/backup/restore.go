@@ -93,11 +93,11 @@ func renumbered(id *datadir.Identity, c config.Config, marked *datadir.Restore) 
 		return false, nil
 	}
 	if c.Checkpoints.Restore == "" {
-		return false, fmt.Errorf("contains an unfinished restore of checkpoint %s as member %d, but the region is now member %d (each restore gives a region a new member number): name the checkpoint "+
+		return false, fmt.Errorf("contains an unfinished restore of checkpoint %s as member %d, but the region's `member` setting is now %d. To start the restore again, name the checkpoint "+
 			"to restore in checkpoints.restore", marked.Which, before, self.Member)
 	}
 	if _, err := os.Stat(filepath.Join(c.Data, datadir.RaftFolder)); err == nil {
-		return false, fmt.Errorf("%w: the shards of member %d were restored from checkpoint %s, and the region now has another member number; restore into an empty directory", ErrNotEmpty, before, marked.Which)
+		return false, fmt.Errorf("%w: the region's `member` setting was %d when this directory was restored from checkpoint %s, and has changed since; restore into an empty directory", ErrNotEmpty, before, marked.Which)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}

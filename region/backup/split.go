@@ -36,8 +36,8 @@ func checkSplitOnce(ctx context.Context, c config.Config) error {
 	if self, _ := c.Member(c.Region); err != nil || member == 0 || member >= self.Member {
 		return err
 	}
-	return fmt.Errorf("checkpoints.url has checkpoints that region %s wrote as member %d (its number before this restore). To restore one of those, remove checkpoints.split and "+
-		"checkpoints.from; to split again (to restore with more shards), name a new prefix in checkpoints.url", c.Region, member)
+	return fmt.Errorf("checkpoints.url has checkpoints that region %s wrote as member %d, but a restore with more shards needs an unused prefix: name a new prefix in checkpoints.url. "+
+		"To restore one of the existing checkpoints instead, remove checkpoints.split and checkpoints.from", c.Region, member)
 }
 
 // fetchSplit is checkpoint.Fetch for a deployment that has so many parts of each shard. Every node splits all shards by itself, and gets the
@@ -82,7 +82,7 @@ func splitShard(from, dir string, first, parts, shards int) error {
 		return v.Divide(vfs.Default, into, split)
 	})
 	if errors.Is(err, shard.ErrUnsplittable) {
-		return fmt.Errorf("%w. Then make another savepoint, and restore that under the next member number (raise the region's setting member by one)", err)
+		return fmt.Errorf("%w. Then make another savepoint, raise the region's `member` setting by one, and restore the new savepoint", err)
 	}
 	for part := 0; part < parts && err == nil; part++ {
 		err = keyspace.ReadCheckpoint(vfs.Default, into[part], func(v *keyspace.View) error {

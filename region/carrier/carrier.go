@@ -127,7 +127,7 @@ func (c *Carrier) Change(ctx context.Context, change func(*placement.Table, plac
 			return nil, err
 		}
 		if table == nil {
-			return nil, fmt.Errorf("%w: the region has no placement table yet (the assignment of shards to nodes, which is created when the region first starts)", group.ErrUnavailable)
+			return nil, fmt.Errorf("%w: the region has not assigned its shards to nodes yet, which it does when it first starts: try again", group.ErrUnavailable)
 		}
 		next, err := change(table, c.Observe(ctx, table))
 		if err != nil || next == table {

@@ -104,7 +104,7 @@ func claim(ctx context.Context, store objects.Store, s *Scope, own *Lineage, vou
 		return want.Lineage, err
 	}
 	if have.Member > s.Member {
-		return "", fmt.Errorf("%w: the region was restored as member %d, but this node still runs as member %d, so it is left over from before the restore and may not write checkpoints", ErrDeposed, have.Member, s.Member)
+		return "", fmt.Errorf("%w: the region was restored as member %d, but this node's `member` setting is still %d. The node is left over from before the restore: stop it", ErrDeposed, have.Member, s.Member)
 	}
 	id := own.ID()
 	if id == "" && have.Member == s.Member && vouch(have.Lineage) {
@@ -114,8 +114,8 @@ func claim(ctx context.Context, store objects.Store, s *Scope, own *Lineage, vou
 		id = have.Lineage
 	}
 	if id != have.Lineage {
-		return "", fmt.Errorf("%w: another deployment of this name writes there (under the same prefix), or %s was wiped and "+
-			"started again; restore it, or use another prefix", ErrForeign, s.Region)
+		return "", fmt.Errorf("%w: if region %s was wiped and started again, restore it from these checkpoints. "+
+			"If another deployment of this name writes there, use another prefix", ErrForeign, s.Region)
 	}
 	if have.Member == s.Member {
 		return id, nil

@@ -30,7 +30,7 @@ var (
 	// ErrNotFit says that a checkpoint belongs to another deployment or region, or has another number of shards.
 	ErrNotFit = errors.New("the checkpoint does not match this region")
 	// ErrMember says that a region would be restored under a member number that it has already used.
-	ErrMember = errors.New("a restored region needs a new member number (the setting member under regions, which identifies it in elections)")
+	ErrMember = errors.New("a restored region needs a new member number in its `member` setting")
 	// ErrTorn says that part of a checkpoint is missing or has changed.
 	ErrTorn = errors.New("the checkpoint is incomplete")
 	// ErrNone says that there is no such checkpoint.
@@ -81,7 +81,7 @@ func Choose(ctx context.Context, store objects.Store, s *Scope, which string) (*
 		return Choose(ctx, store, s, Latest) // another node decided first, when another cut was the latest
 	}
 	if errors.Is(err, objects.ErrExists) {
-		return nil, fmt.Errorf("%w: member %d is already restored from %s; to restore %s, give the region a member number above %d", ErrMember,
+		return nil, fmt.Errorf("%w: member %d is already restored from %s; to restore %s, set `member` to a number above %d", ErrMember,
 			s.Member, pinned(ctx, store, s), which, s.Member)
 	}
 	if err != nil {
@@ -131,7 +131,7 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 		var p pin
 		switch err := decode(body, &p); {
 		case err == nil && p.Split != s.Split:
-			return "", fmt.Errorf("%w: member %d is already restored with %d shards; to restore with %d, give the region a member number above %d", ErrMember,
+			return "", fmt.Errorf("%w: member %d is already restored with %d shards; to restore with %d shards, set `member` to a number above %d", ErrMember,
 				s.Member, s.Shards*max(p.Split, 1), s.Shards*max(s.Split, 1), s.Member)
 		case which == Latest:
 			return p.Cut, err
@@ -141,8 +141,8 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 		return "", err
 	}
 	if region.Member >= s.Member && err != nil {
-		return "", fmt.Errorf("%w: region %s has written checkpoints as member %d, so set a higher number for it in every region's "+
-			"configuration; it has %d", ErrMember, s.Region, region.Member, s.Member)
+		return "", fmt.Errorf("%w: region %s has written checkpoints as member %d. Its `member` setting is %d, so set a higher number for it in every region's "+
+			"configuration", ErrMember, s.Region, region.Member, s.Member)
 	}
 	if which != Latest {
 		if id, err := strconv.ParseUint(which, 10, 64); err == nil {
@@ -172,8 +172,8 @@ func checkFits(c *Cut, s *Scope) error {
 	case !slices.Equal(c.Regions, s.Regions):
 		return fmt.Errorf("%w: the checkpoint's deployment has the regions %q, but this deployment has %q", ErrNotFit, c.Regions, s.Regions)
 	case c.Member >= s.Member:
-		return fmt.Errorf("%w: the checkpoint was written by member %d, so the region needs a number above"+
-			" that, in every region's configuration; it has %d", ErrMember, c.Member, s.Member)
+		return fmt.Errorf("%w: the checkpoint was written by member %d, and this region's `member` setting is %d."+
+			" Set it to a number above the checkpoint's, in every region's configuration", ErrMember, c.Member, s.Member)
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func Fetch(ctx context.Context, store objects.Store, p *Plan, dir string, logger
 	err := fetchCut(ctx, store, p.Cut, dir, logger, hasFile)
 	if torn, ok := errors.AsType[*damagedFile](err); ok {
 		return errors.Join(err, suggestEarlier(ctx, store, p.Cut, torn.SHA256),
-			errors.New("to restore another checkpoint, give the region its next member number (raise its setting member by one) and name that checkpoint"))
+			errors.New("to restore another checkpoint, raise the region's `member` setting by one, and name that checkpoint in `checkpoints.restore`"))
 	}
 	return err
 }

@@ -27,7 +27,7 @@ type lineageFile struct {
 }
 
 // ErrLineage says that a node belongs to another history of the region.
-var ErrLineage = errors.New("this node's data belongs to a different incarnation of the region (as when the region was wiped and started again under the same name)")
+var ErrLineage = errors.New("this node's data belongs to a different incarnation of the region, which may have been wiped and started again under the same name")
 
 // OpenLineage reads a node's file, which may be missing.
 func OpenLineage(path string) (*Lineage, error) {

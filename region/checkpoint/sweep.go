@@ -112,7 +112,7 @@ func (k *Keeper) sweepCuts(ctx context.Context) (stays []kept, now time.Time, er
 	stays = append(stays, named...)
 	for _, c := range stays {
 		if err == nil && c.damaged != nil {
-			err = fmt.Errorf("%w: until that checkpoint is deleted, cleanup removes no files that it may need, so the object store may keep growing", c.damaged)
+			err = fmt.Errorf("%w: cleanup can't tell which files this damaged checkpoint needs, so the object store may keep growing until that checkpoint is deleted", c.damaged)
 		}
 	}
 	return stays, now, err

@@ -186,7 +186,7 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 		return Part{}, err
 	}
 	if took := u.o.Now().Sub(began); took > u.o.Grace/4 {
-		return Part{}, fmt.Errorf("the checkpoint upload took %s, so long that cleanup might delete its first files; the next upload reuses the files already sent",
+		return Part{}, fmt.Errorf("the checkpoint upload took %s and is abandoned, because cleanup might delete files that old. No action is needed: the next upload reuses the files already sent",
 			took.Round(time.Second))
 	}
 	body, err := encodeManifest(m)
@@ -233,7 +233,7 @@ func (u *Uploader) refresh(ctx context.Context, s *shardUploads, o Order) error 
 		}
 	}
 	if b := s.base; b != nil && (b.Member > u.o.Member || b.Member == u.o.Member && b.Term > o.Term) {
-		return fmt.Errorf("%w: manifest %d was written by member %d in Raft term %d, and this node is member %d in term %d (a region's member number rises with each restore)", ErrDeposed, b.Number,
+		return fmt.Errorf("%w: a newer leader wrote checkpoint manifest %d (region `member` %d, Raft term %d); this node has `member` %d and term %d", ErrDeposed, b.Number,
 			b.Member, b.Term, u.o.Member, o.Term)
 	}
 	if s.there == nil || u.o.Now().Sub(s.looked) > u.o.Look {

@@ -32,7 +32,7 @@ func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.G
 	for _, in := range j.Sources() {
 		input := counterpart(serving.Plan, &in)
 		if input < 0 && !c.o.Shards.State(0).Regions().Removed(origin) { // its sources must be declared all at once
-			return nil, fmt.Errorf("topic %s is new to the job, and only region %s can list its partitions there, so the job can't be replayed from mirrored copies of that region's topics", origin, in.Topic)
+			return nil, fmt.Errorf("the job can't be replayed from mirrored copies of region %s's topics: topic %s is new to the job, and only that region can list its partitions", origin, in.Topic)
 		}
 		for has := range serving.Sources(origin) {
 			if int(has.Source.Input) != input {
@@ -70,7 +70,7 @@ func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (in
 	case span.Start > first || span.End < has.Point.Offset:
 		return 0, fmt.Errorf("the mirrored copy of partition %s has only offsets %d to %d, but the job has read %d to %d, so the job's state can't be recomputed from the copy", has.Source, span.Start, span.End, first, has.Point.Offset)
 	case seal != nil && (span.End > seal.Top() || !c.o.Shards.State(0).Regions().Removed(has.Source.Region)):
-		return 0, fmt.Errorf("partition %s was sealed (closed at a final offset), but its mirrored copy may have records beyond that offset, so the job's state can't be recomputed from the copy", has.Source)
+		return 0, fmt.Errorf("the job's state can't be recomputed from the mirrored copy of partition %s: the copy may have records beyond the final offset at which the partition was sealed", has.Source)
 	default:
 		return span.Start, nil
 	}

@@ -184,7 +184,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	for _, sr := range r.GetSources() {
 		source, err := crdt.DecodeSource(sr.GetSource())
 		if err != nil || len(sr.GetGeneration()) != len(crdt.GenerationID{}) {
-			return status.Error(codes.InvalidArgument, "the worker's report has a malformed partition or generation id (the id of a job's version)")
+			return status.Error(codes.InvalidArgument, "the worker's progress report has a malformed partition id or job version id")
 		}
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),

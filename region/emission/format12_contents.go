@@ -147,12 +147,12 @@ func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletV
 }
 
 // errRenewed ends a step that has raised the epoch.
-var errRenewed = errors.New("the region has raised its epoch (its term as the shard's owner), so writing to the sink restarts; no action is needed")
+var errRenewed = errors.New("this region has begun a new term as the shard's writer, so writing to the sink restarts; no action is needed")
 
 // renew makes the region own the shard by a higher epoch, so that the rows which it sends again are new versions.
 func (r *runner) renew(ctx context.Context, st *shard.State) error {
 	if err := r.e.owner.Raise(ctx, st.Epoch()); err != nil {
-		return fmt.Errorf("%w in a new epoch: %w", errNoQuorum, err)
+		return fmt.Errorf("%w: it can't begin a new epoch: %w", errNoQuorum, err)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 }
 
 // errOtherTimeline says that this shard or the former owner's has yet to be told of a switch, or was told while it was asked.
-var errOtherTimeline = errors.New("this region and the previous owner region disagree for now on the job's latest generation switch (a change to another version of the job); the handover of the sink is retried")
+var errOtherTimeline = errors.New("this region can't take over the sink yet: it and the region that wrote the sink before disagree on which version of the job is running; this is retried")
 
 // successor takes over what one region has sent.
 type successor struct {
@@ -80,7 +80,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	if h.sentUnnoticed(first) {
-		return fmt.Errorf("%w: region %s has not learned of the last rows that this region wrote to the sink, so it can't tell this region where to continue after the failover", shard.ErrNoHandover, h.from)
+		return fmt.Errorf("%w: this region can't resume the sink from region %s's position, because that position omits rows that this region wrote earlier", shard.ErrNoHandover, h.from)
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
@@ -166,7 +166,7 @@ func (h *successor) gone() error {
 	st := h.e.c.Replica.State()
 	switch {
 	case !h.waits(st):
-		return errors.New("this region no longer waits for the previous owner region to hand over the sink, so this handover attempt ends; no action is needed")
+		return errors.New("the attempt to take over the sink from another region is canceled, because this region no longer waits for it; no action is needed")
 	case slices.Contains(st.Unreachable, h.from) || !slices.Contains(st.Members(h.e.c.Replica.Config()), h.from):
 		return fmt.Errorf("the previous owner, region %s, is unreachable or was removed, so it can't report which rows it wrote to the sink before the failover", h.from)
 	}

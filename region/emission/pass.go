@@ -79,7 +79,7 @@ type attempts struct {
 }
 
 // errLeftOut says that an operator has left a region out.
-var errLeftOut = errors.New("an operator has excluded the region from this repair of the sink, so its target is not read")
+var errLeftOut = errors.New("the region's copy of the sink is not read, because an operator has excluded the region from this repair")
 
 func (a *attempts) blind() bool { return a.unread != nil || len(a.without) > 0 }
 

@@ -175,7 +175,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 }
 
 // errCursorBehind is the evidence of a loss, if the outlet has no other.
-var errCursorBehind = errors.New("the sink's cursor (its last committed position) is missing, or may be out of date, so the sink may have lost rows and is filled again")
+var errCursorBehind = errors.New("the sink may have lost rows: its last committed position is missing or may be out of date. The rows are written again automatically")
 
 // otherCursors returns the cursors of the regions that share the target, as far as this build can read them.
 func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {

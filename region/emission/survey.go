@@ -465,14 +465,14 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 	st := e.c.Replica.State()
 	g := st.Generation(q.Generation).For(q.Outlet)
 	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
-		return errors.New("the queried region has no such job generation (version of the job) or sink, so it can't list the sink's rows")
+		return errors.New("this region can't list the sink's rows for a repair: it does not have the requested version of the job, or that version has no such sink")
 	}
 	if g.Regional() {
 		return shard.ErrRegional
 	}
 	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
 	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Sharers(g), writes) {
-		return errors.New("the queried region (asked for its sink's rows during a repair) may still be writing to the sink, so its rows can't be listed yet")
+		return errors.New("this region can't list the sink's rows for a repair yet, because it may still be writing to the sink")
 	}
 	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)
 }

@@ -163,7 +163,7 @@ func (f *Folding) withSnapshot(do func(*shard.Snapshot) error) (err error) {
 
 // errStale says that an entry was made from a stale state: an earlier entry, whose outcome nobody saw, was applied in
 // between.
-var errStale = errors.New("the shard's cross-region log has changed since this entry was prepared; the stateful UDF's step is retried")
+var errStale = errors.New("the stateful UDF's results were computed from state that has changed since; they are discarded and computed again")
 
 // write appends an entry and returns its position.
 func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (election.EntryID, error) {
@@ -179,7 +179,7 @@ func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (el
 	case res.Code == ownedtable.CompareFailed:
 		err = errStale
 	case res.Code != ownedtable.Applied:
-		err = fmt.Errorf("the shard's cross-region log (which replicates a stateful UDF's results) rejected an entry: %v", res.Code)
+		err = fmt.Errorf("the stateful UDF's results can't be committed: the log that replicates them between regions rejected them: %v", res.Code)
 	}
 	return res.At, err
 }

@@ -176,7 +176,7 @@ func TestAnOwnerWaitsForWhatItsPredecessorHasFolded(t *testing.T) {
 	next.lead(s)
 	next.await("the owner to wait, or to go on", func() bool {
 		h, _ := next.head()
-		return strings.Contains(next.why.Load().(string), "b/events/0 only up to offset 0, and a previous owner region (which ran the stateful UDF before a failover) has processed it up to 12") || h.Done.End > 1000
+		return strings.Contains(next.why.Load().(string), "b/events/0 only up to offset 0, and the previous region had processed it up to 12") || h.Done.End > 1000
 	})
 	next.bring("b", lost...)
 	next.expect(5000, s)

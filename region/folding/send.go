@@ -64,7 +64,7 @@ func (r *runner) sender(name string) *sender {
 var errCursorUnread = errors.New("the sink's cursor (its last committed position) has not been read yet, so it is not known yet which rows the sink has")
 
 // errForgotten ends a sender. The next epoch has another.
-var errForgotten = fmt.Errorf("%w: the sink has rows that this region has no record of, so rows are written again under a higher epoch (a new term of this region as the shard's owner)", errTransient)
+var errForgotten = fmt.Errorf("%w: the sink has rows that this region has no record of, so this region writes its rows again, with a higher `epoch` field", errTransient)
 
 func (s *sender) run(ctx context.Context) {
 	defer close(s.ended)
@@ -171,7 +171,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 		for cut.more() {
 			c, by, ok, err := v.Chunk(end.Chunks)
 			if !ok {
-				s.uncertain = errors.Join(fmt.Errorf("chunk %d of the stateful UDF's pending output is no longer stored, so it is not known which rows the sink has", end.Chunks), err)
+				s.uncertain = errors.Join(fmt.Errorf("this region can't tell which of the stateful UDF's rows the sink already has: batch %d of its output is no longer stored", end.Chunks), err)
 				return s.uncertain
 			}
 			if !cut.take(&c) {

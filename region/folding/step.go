@@ -163,7 +163,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 	}
 	for _, source := range s.awaited(snap.State, g, step.To) {
 		if at, _ := g.Point(source); at.Offset < step.To.Sources[source].Offset {
-			return nil, fmt.Errorf("%w: this region has partition %s only up to offset %d, and a previous owner region (which ran the stateful UDF before a failover) has processed it up to %d", errTransient, source, at.Offset,
+			return nil, fmt.Errorf("%w: the stateful UDF waits for input after a failover: this region has partition %s only up to offset %d, and the previous region had processed it up to %d", errTransient, source, at.Offset,
 				step.To.Sources[source].Offset)
 		}
 	}
@@ -210,7 +210,7 @@ func (s *stepper) awaitSealed(st *shard.State, g *shard.Generation) error {
 		if time.Since(s.sealed) > sealedWithin {
 			return nil
 		}
-		return fmt.Errorf("%w: this region has the sealed partition %s only up to offset %d, short of its final offset (a sealed partition is one that was declared to end at that offset)", errTransient, source, at.Offset)
+		return fmt.Errorf("%w: the stateful UDF waits for the last records of partition %s, which was sealed at a final offset: this region has it only up to offset %d", errTransient, source, at.Offset)
 	}
 	s.sealed = time.Time{}
 	return nil

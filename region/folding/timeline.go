@@ -15,14 +15,14 @@ import (
 // handoverWithin bounds the wait for the last rows of the generation before a switch. That one may be stuck, or paused.
 const handoverWithin = 10 * time.Second
 
-var errHeld = fmt.Errorf("%w: a switch between the job's generations (its old and new versions) is being decided", errTransient)
+var errHeld = fmt.Errorf("%w: the job's output waits while a switch between its old and new versions is being decided", errTransient)
 
 // timeline returns the timeline that the outlet follows. While the job is held a shared outlet has none. The switch may be decided
 // already, and an earlier owner, which knew that, may have logged rows beyond it.
 func (s *sender) timeline(st *shard.State) (registry.Timeline, error) {
 	g := st.Generation(s.id)
 	if g == nil {
-		return nil, fmt.Errorf("%w: the job's generation (the version of the job that was running here) was deleted", errTransient)
+		return nil, fmt.Errorf("%w: the version of the job that was running here was deleted", errTransient)
 	}
 	l := st.Lineage(g)
 	if l != nil && l.Hold != nil {

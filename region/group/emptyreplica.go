@@ -15,7 +15,7 @@ import (
 // MarkFounder says that this node has founded its groups with the disk that it has now, after it saw every member empty.
 func (h *Host) MarkFounder() { h.founder.Store(true) }
 
-var errEmptyReplica = errors.New("the replica is empty, so it does not vote in Raft elections for a candidate that has data: it may have lost its disk, and must catch up from a leader first")
+var errEmptyReplica = errors.New("the replica is empty and may have lost its disk, so it refuses this Raft vote. It votes again after it has caught up from a leader")
 
 // isEmpty reports whether no leader has given this member anything yet, as far as it knows.
 func (g *Group) isEmpty() bool {

@@ -114,7 +114,7 @@ func (l *layout) ensureSchema(ctx context.Context, s store, key string) error {
 // a job may have different ones. Readers take the columns of a Parquet table from its first file.
 func (l *layout) fits(there schema, whose string) error {
 	if there.Format != l.Format || there.Stages != l.Stages || !slices.Equal(there.Columns, l.Columns) && (l.Format == "parquet" || !l.spec.Shared()) {
-		return fmt.Errorf("%w: %s %s, and the job writes %s; give the sink another path", emit.ErrShape, whose, there, l.schema)
+		return fmt.Errorf("%w: the schemas of the files differ: %s %s, and the job writes %s; give the sink another path", emit.ErrShape, whose, there, l.schema)
 	}
 	return nil
 }

@@ -300,7 +300,7 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 		}
 		found, ok := h.Regions[o.spec.Region]
 		if ok && found.Token != o.token {
-			return fmt.Errorf("%w: %s has another sink writer's fencing token", emit.ErrFenced, o.headKey())
+			return fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: %s has that writer's fencing token", emit.ErrFenced, o.headKey())
 		}
 		if !ok || (found.cursor() != expected && found.cursor() != cursor) { // the answer to this very write may have been lost
 			return fmt.Errorf("%w: the sink's cursor (its last committed position) in %s has moved backwards", emit.ErrLost, o.headKey())

@@ -55,7 +55,7 @@ func (o *outlet) fence(ctx context.Context, tx pgx.Tx) error {
 		ON CONFLICT (outlet, sink, region) DO UPDATE SET token = excluded.token RETURNING cursor`, o.key(o.token)...).Scan(&o.cursor)
 }
 
-var errToken = fmt.Errorf("%w: table %s has another sink writer's fencing token", emit.ErrFenced, cursorsTable)
+var errToken = fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: table %s has that writer's fencing token", emit.ErrFenced, cursorsTable)
 
 // querier is a transaction, or a pool.
 type querier interface {

@@ -34,7 +34,7 @@ func (t *table) locate(ctx context.Context, tx pgx.Tx) error {
 	case encoding != "UTF8" && encoding != "SQL_ASCII":
 		return fmt.Errorf("the database has the encoding %s; UTF8 is needed", encoding)
 	case schema == "":
-		return errors.New("the role's search_path has no schema: write table: SCHEMA.TABLE in the sink's settings, to name the schema")
+		return errors.New("the role's search_path has no schema: name one in the sink's settings, as `table: SCHEMA.TABLE`")
 	}
 	t.schema = schema
 	has, err := t.describe(ctx, tx)

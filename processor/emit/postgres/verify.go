@@ -27,8 +27,8 @@ func (t *table) checkMissed(command string, missed int64) error {
 	if missed <= 0 {
 		return nil
 	}
-	return fmt.Errorf("%s of table %s has missed %d of its rows (PostgreSQL reports another row count than the sink expects): change the trigger, rule, row security policy or child table "+
-		"that skips, moves or repeats them", command, t, missed)
+	return fmt.Errorf("%s of table %s has missed %d of its rows, according to PostgreSQL's row count. Look for a trigger, rule, row security policy or child table "+
+		"that skips, moves or repeats rows, and change it", command, t, missed)
 }
 
 // queueInsert adds the statements that write rows to a batch.

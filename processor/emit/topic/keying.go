@@ -45,7 +45,7 @@ func keyingOf(r *log.Record) (keying, error) {
 	partitioner, styles, _ := strings.Cut(string(text), ",")
 	style, ok := sinks.ParseJSONStyle(styles)
 	if !ok || !slices.Contains(sinks.Partitioners, partitioner) {
-		return keying{}, fmt.Errorf("%w: a record in the topic names the unknown partitioner or key style %.60q: upgrade the nodes, or name another topic", emit.ErrShape, text)
+		return keying{}, fmt.Errorf("%w: the sink's topic was written with the partitioner and key format %.60q, which this build does not know: upgrade the nodes, or name another topic", emit.ErrShape, text)
 	}
 	return keying{partitioner, style}, nil
 }

@@ -51,8 +51,8 @@ func keepsNumbers(stage, other *plan.Stage, sink job.KafkaSink) error {
 	for _, both := range [][2][]job.RowColumn{{stage.KeyColumns(), other.KeyColumns()}, {stage.ValueColumns(), other.ValueColumns()}} {
 		for i := range min(len(both[0]), len(both[1])) {
 			if now, was := both[0][i], both[1][i]; now != was {
-				return fmt.Errorf("%w: Protobuf numbers fields by their order, and in topic %s the job's column %s %s would take the number of the existing column %s %s: "+
-					"add and remove columns only at the end, or name another topic", emit.ErrShape, sink.Topic, now.Name, now.Type, was.Name, was.Type)
+				return fmt.Errorf("%w: in topic %s, the job's column %s %s would take the Protobuf field number of the existing column %s %s. "+
+					"Columns are numbered in order, so add and remove columns only at the end, or name another topic", emit.ErrShape, sink.Topic, now.Name, now.Type, was.Name, was.Type)
 			}
 		}
 	}

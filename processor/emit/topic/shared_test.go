@@ -90,7 +90,7 @@ func TestASchemaThatWouldMisleadConsumersDoesNotFit(t *testing.T) {
 	open(t, k, counting(t, "avro", "n", "m"))
 	for _, c := range []struct{ format, names, want string }{
 		{"json", "unwelcome", ""}, {"avro", "added n", ""}, {"avro", "n m unwelcome", `says "a new field"`},
-		{"protobuf", "n", ""}, {"protobuf", "n m added", ""}, {"protobuf", "n added m", "added int would take the number of the existing column m int"},
+		{"protobuf", "n", ""}, {"protobuf", "n m added", ""}, {"protobuf", "n added m", "added int would take the Protobuf field number of the existing column m int"},
 	} {
 		err := k.Fit(t.Context(), emittest.Successor(counting(t, c.format, "n", "m"), counting(t, c.format, strings.Fields(c.names)...).Stage))
 		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, emit.ErrShape) || !strings.Contains(err.Error(), c.want)) {

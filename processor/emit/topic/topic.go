@@ -115,7 +115,7 @@ func (o *outlet) check(ctx context.Context) error {
 		case err == nil && t.Refused == nil && t.Partitions == 0:
 			return fmt.Errorf("%w: topic %s does not exist (UNKNOWN_TOPIC_OR_PARTITION): create it", emit.ErrShape, s.Topic)
 		case s.ByShard() && t.Partitions > 0 && uint32(t.Partitions) <= o.spec.Shard:
-			return fmt.Errorf("%w: topic %s has no partition %d, where shard %[3]d writes with partition_by: shard (a sink setting that sends each shard's rows to the partition of the same number): give it a partition for each shard",
+			return fmt.Errorf("%w: topic %s has no partition %d, which shard %[3]d writes to because the sink has `partition_by: shard`: give it a partition for each shard",
 				emit.ErrShape, s.Topic, o.spec.Shard)
 		case s.Flat != nil:
 			f, err := o.opener.registerFlat(ctx, o.spec.Stage, s)

@@ -103,7 +103,7 @@ func (o *outlet) run(ctx context.Context, script *valkey.Lua, args []string) ([]
 	case "lost":
 		return nil, errLost
 	case "fenced":
-		return nil, fmt.Errorf("%w: Valkey key %s has another sink writer's fencing token", emit.ErrFenced, o.head())
+		return nil, fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: Valkey key %s has that writer's fencing token", emit.ErrFenced, o.head())
 	}
 	return answer, nil
 }

@@ -79,7 +79,7 @@ func answerFold[State, Record, Row any](takes, gives []field, fold func(*State, 
 		count += int(k.Events)
 	}
 	if times, places := len(request.Times.GetInts()), len(request.Places.GetInts()); times != count || places != count {
-		return nil, fmt.Errorf("malformed fold request: it has %d times and %d places (the times at which the events are processed) for %d events, want one of each per event", times, places, count)
+		return nil, fmt.Errorf("malformed fold request: it has %d values in `times` and %d in `places` for %d events, want one of each per event", times, places, count)
 	}
 	if err := fits(takes, &processorv1.MapRequest{Count: uint32(count), Takes: request.Takes}); err != nil {
 		return nil, err

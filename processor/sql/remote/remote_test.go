@@ -179,7 +179,7 @@ func TestAJobHasTheColumnsOfThePostgreSQLSink(t *testing.T) {
 func TestTheKeysOfAQueryAreReadFromOneTimeline(t *testing.T) {
 	n := newNode()
 	n.edits = 1
-	expect(t, run(prepare(n, `SELECT count(*) FROM rides WHERE city IN ('Basel', 'Bern') AND zone = 'x'`)), "has switched to another generation")
+	expect(t, run(prepare(n, `SELECT count(*) FROM rides WHERE city IN ('Basel', 'Bern') AND zone = 'x'`)), "has switched to another version")
 }
 
 func TestTheServingGenerationIsARelationOnceTheJobHasHadAnother(t *testing.T) {

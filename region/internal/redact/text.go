@@ -42,7 +42,7 @@ var ownPhrases = []string{
 	`the sink was removed`,
 	`cursor of another version`,
 	`another writer keeps fencing this region`,
-	`no quorum of the regions has heard that this one owns the shard`,
+	`no quorum of the regions has heard that this one owns the shard(?:, so this region does not write the shard's rows to the sink yet)?`,
 	`this region is joining the deployment`,
 	`no region is known to own the shard`,
 	`the last stage is not fed yet, or waits for a region(?:: the job has no result rows to compare with its sink until its earlier stages deliver them)?`,

@@ -37,7 +37,7 @@ func Compile(s string, reads bool) (p Pattern, err error) {
 		case !quoted && ((c|' ' >= 'a' && c|' ' <= 'z') || strings.Contains("[]{}#", f.text)):
 			size = len(s) - len(strings.TrimLeft(s, f.text))
 			if size > longest[c] || (reads && (strings.Contains("YwDE", f.text) || (c == 'y' && size != 4))) {
-				return nil, fmt.Errorf("%s in a pattern is not supported", s[:size])
+				return nil, fmt.Errorf("%s in a date and time pattern is not supported", s[:size])
 			}
 			f = field{letter: c, count: size}
 		}

@@ -42,7 +42,7 @@ func (p *Provider) client(ctx context.Context, a Attempt) (*oauth2.Config, *oidc
 	endpoints := p.endpoints
 	p.mu.Unlock()
 	if endpoints == nil || p.Trouble() != nil {
-		return nil, nil, errors.New("the OIDC provider does not respond; a token from `watershed token new` works without it")
+		return nil, nil, errors.New("the OIDC provider does not respond: try again later, or sign in with a token from `watershed token new`")
 	}
 	secret, err := p.clientSecret()
 	return &oauth2.Config{

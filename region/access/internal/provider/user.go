@@ -117,11 +117,11 @@ func (p *Provider) userOf(said claims, until time.Time) (User, error) {
 	claim := p.nameClaim(said)
 	name := said.name(claim)
 	if name == "" {
-		return User{}, fmt.Errorf("the token has no name in its claim %s: access.oidc.name_claim may list several, such as [email, sub]",
+		return User{}, fmt.Errorf("the token has no name in its claim %s: set `access.oidc.name_claim` to a claim that has the user's name, or to a list such as [email, sub]",
 			cmp.Or(claim, strings.Join(p.nameClaims(), " or ")))
 	}
 	if p.lacksVerification(said) {
-		return User{}, fmt.Errorf("the token of %s lacks the claim email_verified: if users can't choose their addresses (email addresses, at the OIDC provider), set access.oidc.trust_email", name)
+		return User{}, fmt.Errorf("the token of %s lacks the claim email_verified: set access.oidc.trust_email to accept it, but only if users can't choose their own email addresses at the OIDC provider", name)
 	}
 	if verified, told := said["email_verified"]; told && claim == "email" && verified != true && verified != "true" {
 		return User{}, fmt.Errorf("the OIDC provider has not verified the email address %s", name)

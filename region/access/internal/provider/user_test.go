@@ -12,7 +12,7 @@ import (
 func TestTheNameIsTheFirstClaimThatATokenHas(t *testing.T) {
 	r := newRig(t)
 	service := claims{"email": nil, "email_verified": nil, "sub": "Etl"}
-	r.expect(r.token(service), "may list several")
+	r.expect(r.token(service), "or to a list such as")
 	r.config.NameClaim = config.Claims{"email", "sub"}
 	r.expect(r.token(service), "Etl[pay] <nil>")
 	r.expect(r.token(claims{"email": "Ana@Example.org", "sub": "1"}), accepted)

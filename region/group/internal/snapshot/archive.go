@@ -194,7 +194,7 @@ func readManifest(r io.Reader) (index uint64, files []File, err error) {
 		return 0, nil, err
 	}
 	if version != archiveManifest {
-		return 0, nil, fmt.Errorf("%w Raft snapshot manifest: its header is that of an archive of version %d, where a manifest (a list of files) was expected", codec.ErrCorrupt, version)
+		return 0, nil, fmt.Errorf("%w Raft snapshot manifest: its header has version %d, expected %d", codec.ErrCorrupt, version, archiveManifest)
 	}
 	for range count {
 		f, err := readEntry(r, version, nil)

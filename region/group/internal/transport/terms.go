@@ -34,7 +34,7 @@ const (
 )
 
 // ErrNotAsked says that a question was not sent: the node has just failed to answer, too many wait, or this one is closing.
-var ErrNotAsked = errors.New("request for Raft terms (a check of whether this node's disk is out of date) not sent: the other node has just failed to respond, too many requests are waiting, or this node is stopping")
+var ErrNotAsked = errors.New("the other node can't be asked for its Raft term right now, so the check that this node's disk is up to date is postponed")
 
 // TermQueries asks other nodes for the terms of groups, and answers them.
 type TermQueries struct {
@@ -117,7 +117,7 @@ func readTermQuestions(r io.Reader) ([]uint32, error) {
 	}
 	n := int(binary.BigEndian.Uint16(head[:]))
 	if n == 0 || n > maxAsked {
-		return nil, fmt.Errorf("%w request for Raft terms: it names %d groups, expected 1 to %d", codec.ErrCorrupt, n, maxAsked)
+		return nil, fmt.Errorf("%w request from another node for this node's current Raft terms: it names %d Raft groups, expected 1 to %d", codec.ErrCorrupt, n, maxAsked)
 	}
 	body := make([]byte, 4*n)
 	if _, err := io.ReadFull(r, body); err != nil {
