@@ -36,8 +36,8 @@ func TestAForcedRemovalSealsTheRegionsLogsAndSaysWhatIsLost(t *testing.T) {
 		out, err = watershedv1.NewClusterServiceClient(cs[1].conn(0)).RemoveRegion(ctx, &watershedv1.RemoveRegionRequest{Region: "c", Force: true})
 		return err
 	})
-	if said := strings.Join(out.GetLost(), "\n"); !strings.HasSuffix(said, "c/events/0: can't finish the seal (declaring the partition ended): 3 records from offset 7 on, in the copy of the partition in a, "+
-		"were not ingested in time; can't finish the seal (declaring the partition ended): 3 records from offset 7 on, in the copy of the partition in b, were not ingested in time") {
+	if said := strings.Join(out.GetLost(), "\n"); !strings.HasSuffix(said, "c/events/0: can't seal the partition (mark it as ended) yet: 3 records from offset 7 on "+
+		"were not ingested in time from the partition's copy in a; can't seal the partition (mark it as ended) yet: 3 records from offset 7 on were not ingested in time from the partition's copy in b") {
 		t.Errorf("given up: %s", said)
 	}
 	for _, c := range cs[1:] {

@@ -102,7 +102,7 @@ func TestAJobKeepsItsNameThroughAReplayAndASwitch(t *testing.T) {
 	wantRefusal(t, err, codes.FailedPrecondition, "job apply FILE --replace")
 	for _, name := range []string{"toy-v1", "toy-v2"} {
 		_, err = jobs.Apply(ctx, &watershedv1.ApplyJobRequest{File: []byte(strings.Replace(toyJob, "toy", name, 1))})
-		wantRefusal(t, err, codes.InvalidArgument, "refers to a generation of job toy")
+		wantRefusal(t, err, codes.InvalidArgument, "refers to a version of job toy")
 	}
 	_, err = jobs.Delete(ctx, &watershedv1.DeleteJobRequest{Name: "toy-v2"})
 	wantRefusal(t, err, codes.FailedPrecondition, "toy-v2 is currently serving job toy")

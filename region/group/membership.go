@@ -126,7 +126,7 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 		err := g.await(ctx, func() raft.Future {
 			return g.raft.AddNonvoter(raft.ServerID(moved.ID), raft.ServerAddress(moved.Address), index, timeout)
 		})
-		return cmp.Or(g.proposeError(err), fmt.Errorf("shard %d: %w: the address was still registered to node %s, which has now been updated; try again", g.shard, ErrConfiguration, moved.ID))
+		return cmp.Or(g.proposeError(err), fmt.Errorf("shard %d: %w: the address was still registered to node %s, which has moved. That node's address is now corrected: try again", g.shard, ErrConfiguration, moved.ID))
 	}
 	server, at := raft.ServerID(id), raft.ServerAddress(address)
 	err = g.await(ctx, func() raft.Future {
@@ -159,7 +159,7 @@ func (m Membership) allows(what Alter, id string, index uint64) error {
 	seat, ok := m.Seat(id)
 	switch {
 	case index == 0 || index != m.Index:
-		return fmt.Errorf("%w: the change was made for the Raft configuration at index %d, and the current one is at index %d; nothing was changed", ErrConfiguration, index, m.Index)
+		return fmt.Errorf("%w: the change expects the Raft configuration at index %d, but the current one is at index %d. Nothing was changed: try again", ErrConfiguration, index, m.Index)
 	case what == AddNonvoter && ok, what != AddNonvoter && !ok,
 		what == Promote && seat.Voter, what == Demote && !seat.Voter, what < AddNonvoter || what > Remove:
 		return fmt.Errorf("%w: change %d of %s", ErrConfiguration, what, id)

@@ -90,14 +90,14 @@ type Options struct {
 // Errors of reads and writes.
 var (
 	// ErrNoLease says that the owner has no lease at present, so its state may be stale.
-	ErrNoLease = errors.New("the owner region has no lease: too few other regions respond to confirm that it still owns the shard; check the connections between the regions")
+	ErrNoLease = errors.New("the shard's owner region has no lease, so its data may be stale: too few other regions confirm that it still owns the shard. Check the connections between the regions")
 	// ErrRemoved says that the region was removed from the deployment: it has no part in the owned log any more.
 	ErrRemoved = errors.New("this region was removed from the deployment for good: it no longer owns shards, accepts data or writes to sinks; " +
 		"to see the writes that only it has, run watershed conflicts list (docs/operations/regions.md)")
 	// ErrClock says that the node's clock is not trusted.
-	ErrClock = errors.New("this node's clock is considered unreliable, so the node can't use ownership leases (which let it serve reads for the region that owns a shard): check the host's clock")
+	ErrClock = errors.New("this node's clock is considered unreliable, so the node can't serve reads that rely on a lease: check the host's clock")
 	// ErrNothingLost says that a force was requested although all members are responding.
-	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force (a forced takeover is for lost regions): use watershed owner flip to move ownership")
+	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force. A forced takeover is only for a lost region: use watershed owner flip to move ownership")
 )
 
 // NotOwnerError says that another region owns the shard, and which one as far as this one knows.
@@ -353,5 +353,5 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 			return err
 		}
 	}
-	return fmt.Errorf("the shard did not record that this region rejoined as member %d (its number in elections between regions): %v %s", c.As, res.Code, res.Reason)
+	return fmt.Errorf("this region can't rejoin the election of the shard's owner region: the shard rejected its new member number %d: %v %s", c.As, res.Code, res.Reason)
 }

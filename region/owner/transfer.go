@@ -18,7 +18,7 @@ const stateBytes = 1 << 20
 
 // ErrNoState means that the state at the requested entry id is not available: the log has another history, or no longer reaches
 // back that far.
-var ErrNoState = errors.New("can't transfer the shard's state at the requested entry: the cross-region log has diverged, or no longer retains that entry")
+var ErrNoState = errors.New("can't send the shard's state as of the requested log entry: this region's log does not contain that entry")
 
 // State hands out the state of the shard's owned tables at an entry id, with the digest of the whole beside each chunk. It reads
 // what this node's replica holds.

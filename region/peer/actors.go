@@ -103,7 +103,7 @@ func (s *Shard) CheckRecovered(silence time.Duration) error {
 			return fmt.Errorf("%w: this region has lost %d of its own table writes, and is recovering them from region %s", group.ErrUnavailable,
 				n, p.peer.Region)
 		case told == nil && !now.steady && time.Since(answered) < silence:
-			return fmt.Errorf("%w: region %s has not yet reported which of this region's table writes it has, which is needed to check that none were lost; this is temporary", group.ErrUnavailable, p.peer.Region)
+			return fmt.Errorf("%w: this region is waiting for region %s to confirm that none of this region's table writes were lost; this is temporary", group.ErrUnavailable, p.peer.Region)
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ func TestARegionNumbersNoWritesBeforeReachablePeersHaveReported(t *testing.T) {
 	}
 	// On a busy machine the other region may be silent in between, and is then rightly not waited for.
 	w.Await("the other region to be waited for longer than silence is told by", func() bool {
-		return ra.Shard.Peers()[0].Heard.Sub(since) > 2*silence && said("region b has not yet reported")
+		return ra.Shard.Peers()[0].Heard.Sub(since) > 2*silence && said("waiting for region b to confirm")
 	})
 	forgotten := newSession(1).op(table.Increment, "")
 	c := write(ra, table.TypeUpDown, "k", forgotten)

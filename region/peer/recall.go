@@ -136,7 +136,7 @@ func (p *puller) recall(ctx context.Context, id crdt.GenerationID, from []byte) 
 	decoded, err := shard.Decode(out.Recall)
 	c, ok := decoded.(*shard.Recall)
 	if !ok || c.Generation != id {
-		return nil, errors.Join(fmt.Errorf("%w: the response does not contain the requested deletes of the job", ErrProtocol), err)
+		return nil, errors.Join(fmt.Errorf("%w: its response does not contain the job's deleted rows, which this region requested", ErrProtocol), err)
 	}
 	return out.Next, p.takeRecall(ctx, c)
 }
@@ -178,5 +178,5 @@ func (p *puller) takeRecall(ctx context.Context, c *shard.Recall) error {
 			return ctx.Err()
 		}
 	}
-	return errors.New("can't apply the other region's deletes yet: this shard has not caught up with that region; this is temporary")
+	return errors.New("this shard can't apply another region's row deletions until it has caught up with that region; this is temporary")
 }

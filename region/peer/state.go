@@ -107,7 +107,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	return head, open, nil
 }
 
-var errUnconfirmed = errors.New("the other region can't confirm that this shard processed the same records as it did, so the shard does not copy that region's state")
+var errUnconfirmed = errors.New("this shard does not copy the other region's state: that region can't confirm that both have processed the same records")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
 // errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.

@@ -100,7 +100,8 @@ func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Dem
 		return d, err
 	}
 	if n := len(one.GetSources()); len(d.Keys) > read.MaxKeys || n > read.MaxSeen || n != len(one.GetOffsets()) || int64(one.GetShard()) >= int64(s.o.Router.Shards()) {
-		return d, status.Errorf(codes.InvalidArgument, "invalid read request: %d keys, %d partitions and %d offsets for shard %d; a count or the shard number is out of range, or the offsets do not match the partitions", len(d.Keys), n, len(one.GetOffsets()), one.GetShard())
+		return d, status.Errorf(codes.InvalidArgument, "invalid read request: it has %d keys (limit %d), %d partitions (limit %d) and %d offsets (expected one per partition), for shard %d of %d",
+			len(d.Keys), read.MaxKeys, n, read.MaxSeen, len(one.GetOffsets()), one.GetShard(), s.o.Router.Shards())
 	}
 	if d.Watch && one.GetAllShards() {
 		d.Shard = flush.AllShards

@@ -127,7 +127,7 @@ func checkStage(ctx context.Context, stage *plan.Stage) error {
 	rights := access.RightsOf(ctx)
 	for _, in := range stage.Plan.Sources() {
 		if err := rights.Need(secure.Reader, access.Topics, grantedTopic(in)); err != nil {
-			return status.Errorf(codes.PermissionDenied, "the stage %s is not the result of job %s but an intermediate step, so reading it needs a grant on the job's topics. %s",
+			return status.Errorf(codes.PermissionDenied, "the stage %s is an intermediate step of job %s, so reading it needs a grant on the job's input topics. %s",
 				stage.Label(), stage.Plan.Name, status.Convert(err).Message())
 		}
 	}

@@ -35,7 +35,7 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 		var err error
 		switch {
 		case !st.Missed(origin):
-			err = errors.New("a partition of that region was sealed (declared ended, as after its topic was recreated), so its earlier records can't be read again")
+			err = errors.New("the region's earlier records can't be read again, because one of its partitions was sealed (marked as ended)")
 		case c.Workflows.CommonFormat(ctx) < format.History:
 			err = fmt.Errorf("reading another region's records from a copy of its topic needs format %d: run watershed upgrade", format.History)
 		default:

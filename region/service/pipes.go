@@ -64,7 +64,7 @@ func (s jobService) parse(ctx context.Context, name string, file []byte) (*plan.
 	}
 	switch ref, taken := refTo(s.o.Router.State(0).Registry(), j.Name); {
 	case ref.only && !ref.plain():
-		return nil, fmt.Errorf("%s: the name %s refers to a generation of job %s: choose another name", name, j.Name, ref.lineage.Job)
+		return nil, fmt.Errorf("%s: the name %s refers to a version of job %s: choose another name", name, j.Name, ref.lineage.Job)
 	case taken && !ref.only && !s.serves(ref.entry):
 		return nil, fmt.Errorf("%s: jobs and pipes can't share a name, and %s", name, otherKind(ref, "show"))
 	}

@@ -113,7 +113,7 @@ func (c replayCall) lineage(ctx context.Context) (none registry.Lineage, _ error
 	case ref.only && ref.plain():
 		return none, status.Errorf(codes.NotFound, "there is no job %q", name)
 	case ref.only:
-		return none, status.Errorf(codes.InvalidArgument, "%s is a generation of job %s, and only a job can be replayed: give the job's name", name, ref.lineage.Job)
+		return none, status.Errorf(codes.InvalidArgument, "%s is one version of job %s, and only a job can be replayed: give the job's name", name, ref.lineage.Job)
 	case job.PinsAPipe(ref.entry.Pinned):
 		return none, status.Errorf(codes.FailedPrecondition, "%s is a pipe (a stateless topic-to-topic job), which can't be replayed: it would write its records again", name)
 	}

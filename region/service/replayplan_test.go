@@ -153,7 +153,7 @@ func TestAReplayBeginsOneRetentionBackAndNotBeforeItsFile(t *testing.T) {
 
 func TestAReplayThatWouldMisleadOrCallAgainIsRefused(t *testing.T) {
 	global := faresJob(t, "fares", "count()", "window: {global: true}")
-	newReplayWorld(t, global).refuses(global, &watershedv1.ReplayRequest{FromMs: new(int64)}, "set start in its job file")
+	newReplayWorld(t, global).refuses(global, &watershedv1.ReplayRequest{FromMs: new(int64)}, "set `start` in its job file")
 
 	fold := *faresJob(t, "fares", "count()", hourly)
 	fold.First().Body = &plan.Fold{}

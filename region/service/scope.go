@@ -108,10 +108,10 @@ func checkEnvelope(reader, writer *plan.Plan) error {
 			continue
 		}
 		if in.RegionalRows {
-			return fmt.Errorf("job %s would count the rows of the global job %s once per region that emits them: set `envelope: rows` on its source for topic %s",
+			return fmt.Errorf("job %s would count the rows of the global job %s more than once, since several regions can emit the same row. Set `envelope: rows` on its source for topic %s",
 				reader.Name, writer.Name, in.Topic)
 		}
-		return fmt.Errorf("in job %s, one region's rows of the regional job %s would overwrite another region's: set `envelope: regional-rows` on the source for topic %s",
+		return fmt.Errorf("job %s reads the rows of job %s, which computes separate rows in each region. One region's rows would overwrite another region's: set `envelope: regional-rows` on the source for topic %s",
 			reader.Name, writer.Name, in.Topic)
 	}
 	return nil

@@ -109,7 +109,7 @@ func toOwnedOp(e registry.Entry, key []byte, in *watershedv1.WriteRequest) (op o
 			return op, status.Error(codes.InvalidArgument, "the compare-and-set has no condition: give an expected version, an expected value, or absent")
 		}
 	default:
-		return op, status.Error(codes.InvalidArgument, "an owned table supports only put, compare-and-set and delete (an owned table is one whose keys are each written by a single region)")
+		return op, status.Error(codes.InvalidArgument, "this table does not support the operation: an owned table supports only put, compare-and-set and delete")
 	}
 	if n := max(len(op.Value), len(op.Expect.Value)); n > e.Table.MaxBytes {
 		return op, status.Errorf(codes.FailedPrecondition, "table %s: the value has %d bytes, and the limit is %d", e.Name, n, e.Table.MaxBytes)

@@ -155,7 +155,7 @@ func toOp(in *watershedv1.WriteRequest, of crdttable.Type) (op crdttable.Op, err
 	case *watershedv1.WriteRequest_Remove:
 		op.Kind, op.Data = crdttable.Remove, x.Remove
 	case *watershedv1.WriteRequest_CompareAndSet:
-		return op, status.Errorf(codes.InvalidArgument, "a %s does not support compare-and-set, only an owned table does", of)
+		return op, status.Errorf(codes.InvalidArgument, "a %s does not support compare-and-set: only an owned table does, since one region orders all writes to each of its keys", of)
 	default:
 		return op, status.Error(codes.InvalidArgument, "the write request specifies no operation")
 	}

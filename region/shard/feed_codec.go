@@ -227,10 +227,10 @@ func (c *Config) validateFeed(s *State, f *Feed) error {
 		for i, d := range deltas {
 			key, from, ok := keyspace.CutPart(d.Slot.Key)
 			if !ok || from != f.From || len(d.Slot.Key) > keyspace.MaxUserKey || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) != c.Shard {
-				return fmt.Errorf("%w: the key of state update %d does not come from shard %d, or does not belong to shard %d; this is an internal error in the batch from the upstream stage", ErrInvalid, i, f.From, c.Shard)
+				return fmt.Errorf("%w: internal error: entry %d of a batch between two stages of a job has an invalid key; expected a key sent by shard %d to shard %d", ErrInvalid, i, f.From, c.Shard)
 			}
 			if first, last := g.Spec.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
-				return fmt.Errorf("%w: state update %d belongs to no window (window class %d); this is an internal error in the batch from the upstream stage", ErrInvalid, i, d.Slot.Class)
+				return fmt.Errorf("%w: internal error: entry %d of a batch between two stages of a job belongs to no window (time %d, class %d)", ErrInvalid, i, d.Slot.Time, d.Slot.Class)
 			}
 			ofRows[i] = crdt.Delta{Slot: crdt.Slot{Time: int64(i), Key: key}, Cell: d.Cell} // decoding checks the order
 		}

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	errNotHeld = errors.New("a retraction subtracts a value that the state entry does not contain, so the upstream stage sends its state again in full")
-	errTooWide = errors.New("the key ranges to replace contain too much state for one shard command; the upstream stage retries with smaller ranges")
+	errNotHeld = errors.New("a stage of the job received a retraction for a value that it does not have. The upstream stage corrects this by sending its state again in full")
+	errTooWide = errors.New("a batch between two stages of a job replaces too much state at once; the upstream stage retries with smaller key ranges")
 )
 
 // maxReplaced bounds the bytes of slots that one Feed reads in order to replace some, with slotWeight more for each. Those of all feeding

@@ -177,7 +177,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 				return fmt.Errorf("%w: %w", ErrInvalid, err)
 			}
 			if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
-				return fmt.Errorf("%w: job %s has a tag (a random id), which needs format 2, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, e.Name, s.Format)
+				return fmt.Errorf("%w: job %s needs format 2 to store its random id, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, e.Name, s.Format)
 			}
 		}
 	case *Advance:
@@ -233,7 +233,7 @@ func (c *Config) validateSlots(stage *plan.Stage, x *crdt.Advance) error {
 			return fmt.Errorf("%w: the key of state update %d is too long, or does not belong to shard %d; this is an internal error in the node that sent the batch", ErrInvalid, i, c.Shard)
 		}
 		if first, last := stage.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
-			return fmt.Errorf("%w: state update %d belongs to no window (window class %d); this is an internal error in the node that sent the batch", ErrInvalid, i, d.Slot.Class)
+			return fmt.Errorf("%w: internal error in the node that sent a batch: state update %d belongs to no window of the job (time %d, class %d)", ErrInvalid, i, d.Slot.Time, d.Slot.Class)
 		}
 	}
 	return nil

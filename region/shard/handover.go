@@ -36,7 +36,7 @@ type SinkRead struct {
 // Check fails if the handover contradicts itself or is too big for an Inherit.
 func (a *Handover) Check() error {
 	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
-		return fmt.Errorf("%w: the sink handover (the previous owner region's report of what it wrote to the sink) is inconsistent or too large (sink cursors %d and %d, %d partitions, %d changed rows)", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
+		return fmt.Errorf("%w: the previous owner region's report of what it wrote to the sink is inconsistent or too large (sink positions %d and %d, %d partitions, %d changed rows)", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
 	for _, m := range a.Dirty {
 		if len(m.Key) > outbox.MaxDirtyKey {
@@ -63,7 +63,7 @@ func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, a
 	case s.Epoch() < next:
 		return nil, fmt.Errorf("%w: the previous owner region has not yet learned of ownership epoch %v (the new owner's term)", ErrHandoverLater, next)
 	case g == nil || g.Outbox.Until != next:
-		return nil, fmt.Errorf("%w: it keeps that record only for its direct successor, and the owner in epoch %v is not that successor", ErrNoHandover, next)
+		return nil, fmt.Errorf("%w: a region keeps its sink progress only for the shard's next owner, and the owner in epoch %v did not directly follow it", ErrNoHandover, next)
 	case g.Outbox.Open != nil:
 		return nil, fmt.Errorf("%w: batch %d is still being written", ErrHandoverLater, g.Outbox.Last)
 	case !g.Reached(at):

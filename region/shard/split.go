@@ -38,7 +38,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	for _, g := range st.Generations() {
 		for outlet, box := range g.Outboxes() {
 			if g.Plan.Revises() && !box.Compares(st.Format) {
-				return nil, fmt.Errorf("%w: job %s has several stages, and after a split its outdated rows in the sink %s would never be removed: "+
+				return nil, fmt.Errorf("%w: job %s has several stages. After a split, its outdated rows in the sink %s would never be removed: "+
 					"first apply it without that sink", ErrUnsplittable, g.Name, outlet)
 			}
 		}

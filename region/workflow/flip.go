@@ -109,7 +109,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 		v := here.View()
 		if v.Last.Epoch > note.Epoch {
 			if v.Owner != crdt.RegionID(in.GetTo()) {
-				return nil, status.Errorf(codes.Aborted, "the flip (planned failover) released shard %d, but region %s owns it now: the target region %s did not take over in time. Try again",
+				return nil, status.Errorf(codes.Aborted, "the planned failover of shard %[1]d failed: the target region %[3]s did not take over in time, and region %[2]s owns it now. Try again",
 					in.GetShard(), v.Owner, in.GetTo())
 			}
 			out.Epoch, out.PauseUs = uint64(v.Epoch), time.Since(note.Since).Microseconds()
@@ -242,7 +242,7 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 	}
 }
 
-var errNoTurn = errors.New("the log entry of this ownership change is no longer among the recent ones that the shard retains, so the old and the new owner's state can't be compared")
+var errNoTurn = errors.New("can't compare the state of the shard's old and new owner regions: the shard no longer retains the log entry of the ownership change")
 
 func stateAt(here Owner, at election.EntryID) (*watershedv1.HeldState, error) {
 	turns, err := here.Turns()

@@ -35,14 +35,14 @@ func roomForSeal(all []registry.Seal) error {
 		size += len(s.AppendTo(nil))
 	}
 	if size >= maxSealBytes || len(all) >= registry.MaxSources-sealAtOnce {
-		return status.Errorf(codes.ResourceExhausted, "the deployment has %d sealed partitions (declared ended; %d bytes of metadata), and the limit is %d seals or %d MiB: "+
+		return status.Errorf(codes.ResourceExhausted, "no more partitions can be sealed (marked as ended): the deployment has %d seals in %d bytes, and the limit is %d seals or %d MiB. Instead, "+
 			"delete the jobs that read the partition, and apply them again", len(all), size, registry.MaxSources-sealAtOnce, maxSealBytes>>20)
 	}
 	return nil
 }
 
 // errRuns refuses a source that is healthy.
-var errRuns = status.Error(codes.FailedPrecondition, "the partition is still being read; only a stopped partition can be sealed (declared ended, after its records were lost or replaced)")
+var errRuns = status.Error(codes.FailedPrecondition, "can't seal the partition (mark it as ended): the partition is still being read. Seal only a stopped partition, whose records were lost or replaced")
 
 // logsOf parses REGION/TOPIC/PARTITION or REGION/TOPIC/PARTITION@INCARNATION; without an incarnation the current one is meant. REGION/TOPIC
 // stands for all partitions that jobs read.
@@ -68,7 +68,7 @@ func (w *Runner) logsOf(text string) (logs []crdt.Source, err error) {
 	if given {
 		n, err := strconv.ParseUint(incarnation, 10, 32)
 		if err != nil || uint32(n) > log.Incarnation {
-			return nil, status.Errorf(codes.FailedPrecondition, "the current incarnation is %d for partition %s: give that number after @, or omit it (the incarnation counts a partition's lifetimes: recreating its topic starts the next)", log.Incarnation, name)
+			return nil, status.Errorf(codes.FailedPrecondition, "the number after @ is not a lifetime that partition %[2]s has had: the current incarnation is %[1]d. Give that number, or omit it", log.Incarnation, name)
 		}
 		log.Incarnation = uint32(n)
 	}
@@ -191,10 +191,10 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	case runs:
 		return nil, errRuns
 	case left && !in.GetLost():
-		return nil, status.Errorf(codes.FailedPrecondition, "%s reads the partition again, but a seal was started (to declare the partition ended), and %s accepts no more of its records until the seal is "+
-			"finished: give --lost to stop %[1]s as well, then give --from with the offset at which to resume", log.Region, w.Region)
+		return nil, status.Errorf(codes.FailedPrecondition, "an earlier attempt to seal the partition (mark it as ended) is unfinished. %s reads the partition again, but %s accepts no more of its records until the seal is "+
+			"finished. Give --lost to stop %[1]s as well, then give --from with the offset at which to resume", log.Region, w.Region)
 	case err != nil && in.From != nil:
-		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: omit --from, and that region sets the offset when it responds again", log.Region)
+		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: omit --from. That region chooses the offset at which to resume when it responds again", log.Region)
 	}
 	if err := roomForSeal(reg.Seals()); err != nil { // before any shard promises what only a seal ends
 		return nil, err
@@ -253,8 +253,8 @@ func begins(seal *registry.Seal, now *peerv1.HoldLogResponse, from *int64) (int6
 	}
 	first, ok := seal.Begins(now.GetStart(), now.GetReplaced())
 	if !ok {
-		return 0, status.Errorf(codes.FailedPrecondition, "the partition was read up to offset %d, and still has records below that: give --from "+
-			"with the offset of the first record that has not been read, since the partition may now hold other records at those offsets", seal.Top())
+		return 0, status.Errorf(codes.FailedPrecondition, "the partition was read up to offset %d, but the records that it now holds below that offset may be different ones: give --from "+
+			"with the offset of the first record that has not been read", seal.Top())
 	}
 	return first, nil
 }
@@ -331,8 +331,8 @@ func (w *Runner) checkWitnessed(ctx context.Context, log crdt.Source, regions, a
 		return status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions and witnesses respond, but a majority must agree", n, len(all))
 	}
 	if owner, _ := w.Router.State(0).Owner(); !has(owner) {
-		return status.Errorf(codes.FailedPrecondition, "region %s still owns the catalog, so it may be running and only unreachable from here: "+
-			"try again after the takeover by another region (watershed owner show)", log.Region)
+		return status.Errorf(codes.FailedPrecondition, "can't treat region %s as lost: it still owns the catalog, so it may be running and only unreachable from here; "+
+			"try again when `watershed owner show` reports that another region has taken over", log.Region)
 	}
 	return nil
 }
@@ -397,7 +397,7 @@ func (w *Runner) sealed(ctx context.Context, seal *registry.Seal, from *int64) (
 		first = seal.First
 	}
 	if from != nil && *from != first {
-		return nil, status.Errorf(codes.FailedPrecondition, "the partition is already sealed, and resumes at offset %d: a finished seal (which declares where the old records end) can't be changed with --from", first)
+		return nil, status.Errorf(codes.FailedPrecondition, "the partition is already sealed (its old records are marked as ended), and resumes at offset %d: --from can't change that offset", first)
 	}
 	return seal, nil
 }

@@ -66,7 +66,7 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 		case err != nil || !forecast.Changed:
 			return Switched{Decision: forecast, After: standingBoundary(l, h)}, err
 		case holds == holdsPerCall:
-			return Switched{}, status.Errorf(codes.Aborted, "not every region paused the windows of job %s within %v, so nothing has changed: run the switch again (all regions must briefly stop closing windows to agree where the job's new version takes over)", l.Job, surveyWithin)
+			return Switched{}, status.Errorf(codes.Aborted, "job %s did not switch to the other version: not every region paused the closing of windows within %v, so nothing has changed. Run the switch again", l.Job, surveyWithin)
 		}
 		next, err := w.hold(ctx, l, h)
 		if errors.Is(err, errEdited) {
@@ -108,15 +108,15 @@ func (w *Runner) unheld(ctx context.Context, name string) (l registry.Lineage, e
 	case !known:
 		return l, status.Errorf(codes.NotFound, "there is no job %s", name)
 	case only != nil:
-		return l, status.Errorf(codes.InvalidArgument, "%s is a generation (one version of a job), not a job: run watershed job switch %s --to %[1]s", name, l.Job)
+		return l, status.Errorf(codes.InvalidArgument, "%s is one version of a job, not a job: run watershed job switch %s --to %[1]s", name, l.Job)
 	case job.PinsAPipe(e.Pinned):
 		return l, refuse("%s is a pipe, which has no windows to switch: watershed pipe apply changes it", name)
 	case ctx.Err() != nil:
 		return l, ctx.Err()
 	case !ended:
 		owner, _ := w.Router.State(0).Owner()
-		return l, status.Errorf(codes.Aborted, "a switch of job %s is being decided by region %s, which owns the catalog, and %s has not received "+
-			"the outcome: watershed job show %[1]s shows it once they are connected", name, owner, w.Region)
+		return l, status.Errorf(codes.Aborted, "a version switch of job %s is being decided by region %s, and region %s has not received "+
+			"the outcome: run `watershed job show %[1]s` once the two regions are connected", name, owner, w.Region)
 	}
 	return l, nil
 }
@@ -146,7 +146,7 @@ func (w *Runner) holdFor(l registry.Lineage, in *watershedv1.SwitchRequest) (h r
 	case w.Router.State(0).Format < format.Lineages:
 		return h, refuse("a switch needs format %d, which is not in force: run watershed upgrade", format.Lineages)
 	case !in.GetUndo() && !known:
-		return h, status.Errorf(codes.NotFound, "job %s has no generation %.128q, only %v: watershed job replay %[1]s starts a new one (a generation is a version of the job)", l.Job, in.GetTo(),
+		return h, status.Errorf(codes.NotFound, "job %s has no version %.128q, only %v: watershed job replay %[1]s starts a new one", l.Job, in.GetTo(),
 			lists.Map(l.Generations, registry.Generation.Label))
 	case !in.GetUndo():
 		h.To = to.ID

@@ -137,11 +137,11 @@ func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peer
 		tell.Fill(r, r.ChangedAt(registry.VerdictEntered))
 		return r.Holds(binary.BigEndian.Uint64(id), binary.BigEndian.Uint64(id[8:]))
 	}) {
-		return nil, status.Error(codes.Unavailable, "this region has not yet received the proposal to skip a record that crashes the UDF process")
+		return nil, status.Error(codes.Unavailable, "this region has not yet received the proposal to skip a record that crashes the UDF process: try again")
 	}
 	i := slices.IndexFunc(tell.Verdicts, func(v registry.Verdict) bool { return v.Case == crdt.GenerationID(id) })
 	if i < 0 {
-		return nil, status.Error(codes.NotFound, "the job of the record that crashes the UDF process no longer exists")
+		return nil, status.Error(codes.NotFound, "the record that crashed the UDF process no longer needs to be skipped: its job no longer exists")
 	}
 	v := tell.Verdicts[i]
 	return w.stopShards(ctx, from, tell, func(id keyspace.ShardID) ([]registry.ShardPoint, error) {

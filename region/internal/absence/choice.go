@@ -24,7 +24,7 @@ func ParseDefaults(text string) (registry.Defaults, error) {
 	after, ok := strings.CutPrefix(text, "partial=")
 	ms, err := strict.ParseDuration(after)
 	if !ok || err != nil || ms < 0 {
-		return registry.Defaults{}, fmt.Errorf("the setting `unreachable` has the invalid value %q; expected wait, or a duration as in %s", strict.Shorten(text), Advised)
+		return registry.Defaults{}, fmt.Errorf("the setting `unreachable` has the invalid value %q; expected `wait`, or `partial=` followed by a duration, such as %s", strict.Shorten(text), Advised)
 	}
 	return registry.Defaults{Partial: true, PartialAfter: ms}, nil
 }

@@ -83,7 +83,7 @@ func (n *Node) askFounders(ctx context.Context, permit bool) (founded bool, err 
 	case founded:
 		return true, nil
 	case len(silent) > 0:
-		return false, status.Errorf(codes.Unavailable, "can't bootstrap region %s: a node that does not respond may already have its data; no response from %s",
+		return false, status.Errorf(codes.Unavailable, "can't bootstrap region %s: no response from %s. A node that does not respond may already have the region's data: start those nodes, and try again",
 			c.Region, strings.Join(silent, ", "))
 	case len(holding) > 0:
 		return false, status.Errorf(codes.Unavailable, "region %s already has data (on %s) but no Raft leader yet: wait for the election, and try again", c.Region, strings.Join(holding, ", "))
@@ -96,8 +96,8 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 	c := n.o.Config
 	self, _ := c.Member(c.Region)
 	existed := func(says string) error {
-		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. An empty region under that number would "+
-			"break its consistency guarantees: restore it under a new member number, see docs/operations/restore.md (a member number identifies a region in elections between regions)", c.Region, self.Member, says)
+		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. A member number identifies a region in elections, so an empty region can't reuse it: "+
+			"restore it under a new member number, see docs/operations/restore.md", c.Region, self.Member, says)
 	}
 	if n.region.Store != nil {
 		within, cancel := context.WithTimeout(ctx, storeWithin)

@@ -135,7 +135,7 @@ func (n *Node) learnGenesis(ctx context.Context) (known bool, err error) {
 	asking.Wait()
 	switch {
 	case !answered:
-		return false, errors.New("no other node has reported the region's first owner and members (which region owned the shards at bootstrap, and which regions existed): check that the region's other nodes are running and reachable")
+		return false, errors.New("this node needs the deployment's initial list of regions, and no other node has sent it: check that the region's other nodes are running and reachable")
 	case first == nil:
 		return first != nil, nil
 	}

@@ -171,7 +171,7 @@ func (n *Node) countStart(ctx context.Context) error {
 		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && leaderSaysStale(ctx, c, n.o.Conns, n.starts.Load()) {
 			return ErrStale
 		}
-		return errors.New("this node's data directory is an outdated copy, but is not discarded yet, since the other nodes may need this node for a quorum; this is checked again automatically")
+		return errors.New("this node's data directory is an outdated copy. It is not discarded yet, since the other nodes may need this node for a quorum. This is checked again automatically")
 	}
 	had, _, err := datadir.ReadStarts(c.Data)
 	if err != nil {

@@ -54,7 +54,7 @@ func (a *Auditor) Recount(ctx context.Context, in *watershedv1.AuditRequest, abr
 				case slices.Contains(a.others(), origin):
 					err = a.recountThere(ctx, origin, in, out)
 				default:
-					err = errors.New("can't recount the records: their region of origin was removed")
+					err = errors.New("the audit can't recount these records: they came from a region that was removed from the deployment")
 				}
 				if err != nil {
 					out.gap(&watershedv1.AuditGap{Generation: in.GetName(), Origin: string(origin), Against: theLog, Reason: reason(err)})

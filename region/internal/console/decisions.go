@@ -169,7 +169,7 @@ var sealSource = action{watershedv1.ClusterService_SealSource_FullMethodName, fu
 			var said []string
 			for _, s := range out.GetSources() {
 				if s.Problem != "" {
-					return "", status.Errorf(codes.FailedPrecondition, "Partition %s could not be sealed (declared ended at its last ingested offset): %s", s.Source, s.Problem)
+					return "", status.Errorf(codes.FailedPrecondition, "Partition %s could not be sealed (marked as ended): %s", s.Source, s.Problem)
 				}
 				said = append(said, sealed(s))
 			}

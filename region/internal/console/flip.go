@@ -71,7 +71,7 @@ var flip = action{watershedv1.ClusterService_Flip_FullMethodName, func(v *visit)
 func (v *visit) checkReady(to string) error {
 	answer, err := watershedv1.NewOverviewServiceClient(v.api).Readiness(v.ctx, &watershedv1.ReadinessRequest{})
 	if why := client.FlipObstacles(answer, to); len(why) > 0 {
-		return status.Errorf(codes.FailedPrecondition, "No shard was flipped (moved to another owner region), because output to sinks would stall after the switchover. %s To flip anyway, add --skip-check to the command.",
+		return status.Errorf(codes.FailedPrecondition, "No shard was moved to the other region, because output to sinks would stall there. %s To move the shards anyway, add --skip-check to the command.",
 			strings.Join(why, " "))
 	}
 	return err
@@ -109,7 +109,7 @@ func (v *visit) flipOne(shard uint32, to string) (moved bool, _ error) {
 		return false, nil
 	}
 	if c := out.GetCertificate(); c.GetGiven() != nil && c.GetTaken() != nil && !c.Equal {
-		return true, status.Errorf(codes.DataLoss, "Shard %d has a new owner region, but the state differed between the regions: the old owner had %s, and the new owner has %s.",
+		return true, status.Errorf(codes.DataLoss, "Shard %d has a new owner region, but that region's copy of the shard's data does not match the old owner's: the old owner had %s, and the new owner has %s.",
 			shard, plural(c.Given.Rows, "row"), plural(c.Taken.Rows, "row"))
 	}
 	return err == nil, err

@@ -11,7 +11,7 @@ import (
 )
 
 // errTooMany says that marked rows can't be corrected one by one, since they don't fit in memory.
-var errTooMany = errors.New("too many changed rows to compare in memory for the downstream stage, so the affected state is sent to it again in full (not a failure)")
+var errTooMany = errors.New("too many rows changed to send only the differences to the job's next stage, so the affected state is sent in full (not a failure)")
 
 // correct deals with the marks of the windows that a cursor has. If it knows that cursor's rows, it gathers the differences, and reports
 // that. Otherwise the parts that these windows feed are stale.

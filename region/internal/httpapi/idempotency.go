@@ -60,7 +60,7 @@ var sameInEveryTry = []string{"counter", "updown", "owned"}
 
 func (c *keyedConn) replaceSession(opened *watershedv1.OpenSessionResponse) error {
 	if opened.GetSession().GetBornMs()-c.born >= opened.GetLifeMs() {
-		return status.Errorf(codes.Aborted, "the Idempotency-Key is more than %d seconds old, so an earlier attempt can't be recognized: read the value to see whether it was applied",
+		return status.Errorf(codes.Aborted, "the Idempotency-Key is more than %d seconds old, so the server can't tell whether this write was already applied: read the value to find out",
 			opened.GetLifeMs()/1000)
 	}
 	sum := c.request

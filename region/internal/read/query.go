@@ -122,5 +122,5 @@ func readable(g *shard.StageView) error {
 	if !g.Spec.Needs().Owner {
 		return nil
 	}
-	return status.Errorf(codes.FailedPrecondition, "job %s has a fold (stateful UDF), whose rows go only to its sinks and can't be queried; watershed job show reports its progress", g.Name)
+	return status.Errorf(codes.FailedPrecondition, "job %s can't be queried: it has a fold (stateful UDF), whose rows go only to its sinks. Read the rows there; `watershed job show` reports the job's progress", g.Name)
 }

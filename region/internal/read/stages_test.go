@@ -45,7 +45,7 @@ func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
 	_ = apply(&shard.Raise{Format: format.Stages})
 	_ = apply(&shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
 	feed := shard.Feed{Generation: id, Edge: 1, Cursor: shard.FeedCursor{Index: 1}}
-	if err := apply(&feed); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "shard 1 has not sent its first batch to the stage (last)") {
+	if err := apply(&feed); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "its stage (last) is still waiting for the first batch from shard 1") {
 		t.Errorf("after one Feed: %v", err)
 	}
 	feed.From = 1

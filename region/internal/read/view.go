@@ -84,7 +84,7 @@ func (v view) await(ctx context.Context, r *replica.Replica) (at *shard.State, e
 		return order > 0 || v.knownTo(st) && order == 0
 	})
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "shard %d has not yet received the job, or its latest generation switch (change of the job's serving version): try again", r.Shard())
+		return nil, status.Errorf(codes.Unavailable, "shard %d has not yet received the current version of the job: try again", r.Shard())
 	}
 	return at, v.check(at)
 }

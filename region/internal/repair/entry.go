@@ -104,7 +104,7 @@ func (e *Entry) Append(b []byte) []byte {
 }
 
 // ErrEncoding says that bytes are not entries.
-var ErrEncoding = errors.New("internal error: malformed row entries in a sink repair (the comparison of a sink with the job's rows)")
+var ErrEncoding = errors.New("internal error: a sink repair can't decode the list of rows that it is comparing")
 
 func readEntry(r *wire.Reader) Entry {
 	return Entry{

@@ -81,7 +81,7 @@ func (f Files) Replay(number uint32, j *plan.Plan) ([]registry.Sink, error) {
 			continue
 		}
 		if theirs := targets(f.Of(met[0].ID), outlet); !slices.Equal(theirs, targets(j, outlet)) {
-			return nil, fmt.Errorf("a replay (a new version of the job that recomputes its state) must write to either all or none of the job's sink topics: name exactly those of %s (%s), or only other topics; after the switch to the replay, `watershed job apply` can add and remove topics",
+			return nil, fmt.Errorf("the job's new version must write to either all or none of the sink topics of %s: name exactly those (%s), or only other topics. After you switch to the new version, `watershed job apply` can add and remove topics",
 				met[0].Label(), strings.Join(theirs, ", "))
 		}
 		i := slices.IndexFunc(all, func(s registry.Sink) bool { return s.Outlet == outlet && slices.Contains(s.Writers, met[0].Number) })
@@ -100,7 +100,7 @@ func (f Files) Replay(number uint32, j *plan.Plan) ([]registry.Sink, error) {
 func allWrite(sink registry.Sink, outlet string, list []registry.Generation) error {
 	for _, g := range list {
 		if !slices.Contains(sink.Writers, g.Number) {
-			return fmt.Errorf("generation %s (another version of the job) writes to the sink %s, and does not share it with other generations: delete that generation first, or name another target", g.Label(), outlet)
+			return fmt.Errorf("%s, another version of the job, writes to the sink %s, and does not share it: delete that version first, or name another target", g.Label(), outlet)
 		}
 	}
 	return nil

@@ -49,7 +49,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 		return d, nil
 	}
 	if len(d.Lineage.Timeline) > registry.MaxSegments {
-		return d, fmt.Errorf("the switch to another generation (version of the job) would divide the job's windows among more than %d time ranges: delete a replaced generation, or switch with --at earliest", registry.MaxSegments)
+		return d, fmt.Errorf("the job has switched versions too often: its windows would be divided into more than %d time ranges, each served by one version. Delete a replaced version, or switch with --at earliest", registry.MaxSegments)
 	}
 	sharers := v.sharers(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
@@ -105,12 +105,12 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.WholeFrom == NotBegun:
 		return 0, fmt.Errorf("generation %s has not started reading in every region: watershed job show %[1]s gives the reason", to.Label())
 	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
-		return 0, fmt.Errorf("the job's new generation %s lacks rows of a table, because the table's topic no longer has records that %s read: apply the file under another name, "+
+		return 0, fmt.Errorf("the job's new version %s lacks rows of a table: the table's topic no longer has records that the current version %s read. Either apply the file under another name, "+
 			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
 	case to.folds() && h.After != registry.NextWindow:
-		return 0, errors.New("a job with a fold (stateful UDF) can switch only with --at next, since its rows can't be retracted")
+		return 0, errors.New("the job has a fold (stateful UDF), whose rows can't be retracted, so a new version can take over only future windows: switch only with --at next")
 	}
 	whole, kept := wholeAfter(to, sharers), v.keptAfter(to, sharers)
 	if !v.undoes(h) { // which takes a seam away
@@ -122,12 +122,12 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case err != nil:
 		return 0, err
 	case after == crdt.MaxTime:
-		return 0, errors.New("the job has closed all its windows: switch with --at earliest, since no future window is left for the new version of the job to take over")
+		return 0, errors.New("the job has closed all its windows, so its new version has no future window to take over: switch with --at earliest")
 	case after < whole:
-		return 0, fmt.Errorf("generation %s lacks records of the windows that end up to %s, and the switch to this version of the job would be at %s: %s", to.Label(), timeText(whole),
+		return 0, fmt.Errorf("can't switch the job to version %[1]s at %[3]s: that version lacks records of the windows that end up to %[2]s; %[4]s", to.Label(), timeText(whole),
 			timeText(after), laterOr(to, "replay it with an earlier --from if the log reaches further back"))
 	case after < kept:
-		return 0, fmt.Errorf("the windows that end up to %s are past their retention, and the switch would be at %s: %s", timeText(kept),
+		return 0, fmt.Errorf("can't switch the job to another version at %[2]s: the windows that end up to %[1]s are past their retention; %[3]s", timeText(kept),
 			timeText(after), laterOr(to, "name a later time"))
 	}
 	return after, nil
@@ -223,9 +223,9 @@ func (v View) keptAfter(to *Generation, sharers []*Generation) int64 {
 func checkGlobal(to, serving *Generation, h registry.Hold) error {
 	switch {
 	case h.After != registry.NextWindow && h.After != Earliest:
-		return errors.New("--at can't be used with a global window, since a switch replaces all its rows: omit --at")
+		return errors.New("--at can't be used with a global window, since the job's new version replaces all rows at once: omit --at")
 	case to.WholeFrom > max(to.Start, serving.begins()):
-		return fmt.Errorf("generation %s lacks records from before %s, which the topic no longer retains: set start in its job file to that time or later, and replay it again",
+		return fmt.Errorf("job version %s lacks records from before %s, which the topic no longer retains: set `start` in its job file to that time or later, and replay it again",
 			to.Label(), timeText(to.WholeFrom))
 	}
 	return nil

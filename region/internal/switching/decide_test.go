@@ -152,7 +152,7 @@ func TestASwitchThatWouldSpoilRowsIsRefusedWithWhatToDo(t *testing.T) {
 		"a fold in the past":                {fold, fold, nil, Earliest, "only with --at next"},
 		"a fold for windows":                {tens, fold, nil, next, "only one of j-v2 and j-v1 has a fold"},
 		"a global window at a time":         {global, global, nil, 10 * second, "omit --at"},
-		"a global window that is not whole": {global, global, func(_, g *Generation) { g.WholeFrom = second }, next, "set start in its job file"},
+		"a global window that is not whole": {global, global, func(_, g *Generation) { g.WholeFrom = second }, next, "set `start` in its job file"},
 		"a correction with another key":     {tens, tens, func(_, g *Generation) { g.Job = parse(t, "other", tens) }, 10 * second, "can't retract"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,7 +13,7 @@ func (v View) Stuck(id crdt.GenerationID, began View) error {
 	if !old.folds() || old.Folded >= goal || old.Folded > began.serving().Folded {
 		return nil
 	}
-	return fmt.Errorf("the fold (stateful UDF) of generation %s (the job's serving version) is making no progress: no rows are emitted for the time from %s to %s until it continues", old.Label(), timeText(old.Folded),
+	return fmt.Errorf("the stateful UDF of the job's current version, %s, is making no progress. Until it continues, no rows are emitted for the time from %s to %s", old.Label(), timeText(old.Folded),
 		timeText(max(v.generation(id).Closed, old.Closed)))
 }
 

@@ -112,7 +112,7 @@ func (k *trunk) read() error {
 		delete(k.mu.waiting, answer.id)
 		k.mu.Unlock()
 		if !ok {
-			return fmt.Errorf("%w response on a shared Raft connection: no call with id %d is pending", codec.ErrCorrupt, answer.id)
+			return fmt.Errorf("%w response on a shared Raft connection: it answers call %d, which this node is not waiting for", codec.ErrCorrupt, answer.id)
 		}
 		if call.late.Stop(); answer.none {
 			call.done(trunkAnswer{}, errNoAnswer)

@@ -116,7 +116,7 @@ func (c *JobApply) HasStart() bool {
 func (c *JobApply) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
-		return nil, errors.New("the job file is invalid, or does not match the job name and definition hash in the catalog command; check that all nodes run the same version of watershed, and apply the file again")
+		return nil, errors.New("the job file is invalid on this node, or is read differently than on the node that submitted it: check that all nodes run the same version of watershed, and apply the file again")
 	}
 	c.Epoch = o.Epoch
 	if o.Format < format.Tags {
@@ -174,7 +174,7 @@ func (c *JobApplyTagged) ReadBody(r *Reader) {
 
 // Prepare fails: only JobApply.Prepare makes this command, after it has checked the file.
 func (c *JobApplyTagged) Prepare(Owner) (Command, error) {
-	return nil, errors.New("internal error: a job's tag (a random id) may be assigned only by the region that owns the catalog")
+	return nil, errors.New("internal error: a request to apply a job already carries the job's random id, which only the catalog may assign")
 }
 
 // Entry is that of JobApply, with the tag.

@@ -130,13 +130,13 @@ func (l Lineage) check() error {
 	case len(l.Generations) > MaxGenerations:
 		return fmt.Errorf("a job can have at most %d generations (versions, each with its own state): delete one first", MaxGenerations)
 	case !l.Timeline.valid():
-		return fmt.Errorf("invalid job timeline (which version of the job serves which windows): expected 1 to %d time ranges in ascending order, each served by one version", MaxSegments)
+		return fmt.Errorf("the change assigns the job's windows to its versions incorrectly, so it was rejected: expected 1 to %d time ranges in ascending order, each served by one version", MaxSegments)
 	case !isLive(l.Timeline.Last().Generation):
-		return errors.New("the change would leave the job without a generation that serves its future windows (a generation is a version of the job): switch to another generation first")
+		return errors.New("the change would leave the job without a version to compute its future windows: first switch to another version with `watershed job switch`")
 	case slices.ContainsFunc(l.Timeline, func(s Segment) bool { return s.Generation != crdt.GenerationID{} && !isLive(s.Generation) }):
-		return errors.New("the change would leave some of the job's windows assigned to a generation that does not exist (a generation is a version of the job), so it was rejected")
+		return errors.New("the change was rejected: it would assign some of the job's windows to a version of the job that does not exist")
 	case l.Hold != nil && !isLive(l.Hold.To):
-		return errors.New("can't delete the generation while a switch to it is in progress (the job is changing over to that version): wait until the switch has ended")
+		return errors.New("can't delete this version of the job while the job is switching to it: wait until the switch has ended")
 	case slices.ContainsFunc(l.Generations, func(g Generation) bool { return g.Rate < Unlimited }):
 		return errors.New("the rate limit of a job generation can't be negative")
 	}

@@ -88,7 +88,7 @@ func (c *JobBegin) ReadBody(r *Reader) {
 func (c *JobBegin) Prepare(o Owner) (Command, error) {
 	j, err := job.Load(c.Name, c.File, c.Pinned)
 	if err != nil || j.Name != c.Lineage.Job || j.Meaning() != c.Meaning {
-		return nil, errors.New("the job file is invalid, or does not match the job name and definition hash in the catalog command; check that all nodes run the same version of watershed, and submit the file again")
+		return nil, errors.New("the job file is invalid on this node, or is read differently than on the node that submitted it: check that all nodes run the same version of watershed, and submit the file again")
 	}
 	c.Epoch = o.Epoch
 	_, err = io.ReadFull(o.Random, c.Tag[:])
@@ -104,13 +104,13 @@ func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
 		return Entry{}, ErrEdited
 	}
 	if kept < 0 || next.Generations[kept].Name != c.Name || runs == (c.Name == next.Job) {
-		return Entry{}, errors.New("invalid generation name: the first generation (version of a job) must have the job's name, and later ones a different name")
+		return Entry{}, errors.New("invalid name for a version of the job: the first version must have the job's name, and each later one a different name")
 	}
 	if _, taken := r.live[c.Name]; taken || r.lineages[c.Name].Job != "" {
 		return Entry{}, fmt.Errorf("the name %s is already used by another job or generation", c.Name)
 	}
 	if runs && kept != len(before.Generations) {
-		return Entry{}, errors.New("internal error: the command that starts a replay can't also delete a generation (version) of the job")
+		return Entry{}, errors.New("internal error: one catalog command can't both add a version of the job and delete another")
 	}
 	next.At, next.Generations[kept].ID = e.Generation, e.Generation
 	for i, b := range next.Borrowed {

@@ -92,7 +92,7 @@ func (c *RegisterTable) Parted() bool { return c.Def.Parts > 0 }
 // Prepare checks the table's file.
 func (c *RegisterTable) Prepare(o Owner) (Command, error) {
 	if d, err := table.Parse(c.Def.Name, c.File); err != nil || d != c.Def {
-		return nil, errors.New("the table file is invalid, or does not match the table definition in the catalog command; check that all nodes run the same version of watershed, and submit the file again")
+		return nil, errors.New("the table file is invalid on this node, or is read differently than on the node that submitted it: check that all nodes run the same version of watershed, and submit the file again")
 	}
 	c.Epoch = o.Epoch
 	return c, nil

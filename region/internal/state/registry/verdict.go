@@ -153,7 +153,7 @@ func (c *EnterVerdict) Entry(r *Registry, _ Deployment) (Entry, error) {
 // later decision on its record.
 func (r *Registry) AdmitVerdict(v Verdict) error {
 	if !slices.ContainsFunc(r.Jobs(), func(e Entry) bool { return e.Generation == v.Generation }) {
-		return errors.New("the job of the record that crashes the UDF process no longer exists")
+		return errors.New("the record that crashed the UDF process no longer needs to be skipped: its job no longer exists")
 	}
 	list := r.VerdictsOf(v.Generation)
 	i, known := slices.BinarySearchFunc(list, v, CompareVerdicts)
@@ -163,7 +163,7 @@ func (r *Registry) AdmitVerdict(v Verdict) error {
 	case v.Finding == Open:
 		return r.roomForCase(v)
 	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
-		return errors.New("no decision is pending on skipping the record that crashes the UDF process: the proposal to skip it was rolled back or replaced")
+		return errors.New("the regions' decision on skipping a record that crashes the UDF process is ignored: the proposal to skip it was rolled back or replaced")
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (r *Registry) roomForCase(v Verdict) error {
 			continue
 		}
 		if x.Finding == Open {
-			return fmt.Errorf("the regions have not yet agreed on whether to skip the earlier crashing record at offset %d", x.Offset)
+			return fmt.Errorf("can't skip another record that crashes the UDF process: the regions have not yet agreed on whether to skip the one at offset %d", x.Offset)
 		}
 		if age := v.Time - x.Time; max(age, -age) < time.Hour.Milliseconds() {
 			lately++
