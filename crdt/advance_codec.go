@@ -225,17 +225,6 @@ func DecodeAdvanceHead(b []byte) (*Advance, error) {
 	return a, nil
 }
 
-// AdvanceOrigin returns the origin of an encoded Advance without reading further, or "" if the encoding is invalid up to there.
-func AdvanceOrigin(b []byte) RegionID {
-	r := open(b)
-	r.pointVersion()
-	r.Take(len(GenerationID{}))
-	if origin := r.region(); !r.Failed() {
-		return RegionID(origin)
-	}
-	return ""
-}
-
 func (r *reader) advanceHead() *Advance {
 	a := new(Advance)
 	version := r.pointVersion()

@@ -174,9 +174,6 @@ func FuzzDecodeAdvance(f *testing.F) {
 	f.Add(testAdvance().AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		head, headErr := DecodeAdvanceHead(b)
-		if origin := AdvanceOrigin(b); headErr == nil && origin != head.Origin {
-			t.Fatalf("the origin of %x is %q, and by its head %q", b, origin, head.Origin)
-		}
 		a, err := DecodeAdvance(b)
 		if err != nil {
 			return

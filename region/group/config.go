@@ -67,7 +67,7 @@ type Config struct {
 	// a quarter of it, since heartbeats come no more often than every fifth (default half of it).
 	LeaderLeaseTimeout time.Duration
 	// CommitTimeout is how long the leader of an idle group waits before it repeats its commit index (default 1 s). It has
-	// told it before, right after the last entry.
+	// told it before, at most half a second after the last entry.
 	CommitTimeout time.Duration
 	// TransportTimeout bounds one remote call (default 5 s); a snapshot gets it once per 256 KiB.
 	TransportTimeout time.Duration

@@ -182,8 +182,8 @@ type Status struct {
 	Applied  uint64 // last command that the machine has applied
 	FirstLog uint64 // first entry still held, 0 when the log is empty
 	LastLog  uint64
-	// Staleness is how long ago this node heard from its leader, whose commit index it knows since: 0 on the leader
-	// itself, within its lease, and the greatest Duration when it never did.
+	// Staleness is how long ago this node heard from its leader: 0 on the leader itself, within its lease, and the greatest
+	// Duration when it never did. The commit index can be older; see UpdateFollowers.
 	Staleness time.Duration
 	Empty     bool // no leader has given this node anything yet
 	// LeaderCommit is the highest commit index that this node has heard of. It is above Commit while the log here lacks entries.

@@ -99,6 +99,7 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 			if err := s.shard.awaitTimely(ctx, c); err != nil {
 				return n, err
 			}
+			s.came.add(raw)
 			underWay = append(underWay, proposal{c, e.Index, s.submit(ctx, c, raw, len(underWay) == 0)})
 			size += len(raw)
 		}

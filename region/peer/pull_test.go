@@ -52,6 +52,30 @@ func TestTwoRegionsConverge(t *testing.T) {
 	t.Log(w.AwaitAlike(j))
 }
 
+// Region b reads one of a's partitions, as it does when that part of a's log has failed. Its Advance waits behind any echoes.
+func TestARegionGetsWhatAnotherHasReadForItButNoEchoes(t *testing.T) {
+	w := peertest.New(t, peertest.Options{}, "a", "b")
+	a, b := w.Region("a"), w.Region("b")
+	j := peertest.NewJob(t, 1, peertest.File())
+	for _, r := range w.Regions {
+		r.Must(j.Add, j.Sources("a", 2), j.Sources("b", 1))
+	}
+	for _, r := range w.Regions {
+		w.Await("a stream", func() bool { return r.Shard.Peers()[0].Connected })
+	}
+	const advances = 20
+	live, failed := peertest.Source("a", 0), peertest.Source("a", 1)
+	for i := range int64(advances) {
+		a.Must(j.Step(live, "x", i, i+1, "k"))
+	}
+	b.AwaitOffset(j, live, advances)
+	b.Must(j.Step(failed, "x", 0, 1, "k"))
+	a.AwaitOffset(j, failed, 1)
+	if v := a.Shard.Peers()[0]; v.Joined > 0 || v.Entries >= advances {
+		t.Errorf("region a took %d commands and %d bytes of state from b, which has read one record for it", v.Entries, v.Joined)
+	}
+}
+
 // Two regions that cannot see each other converge through a third.
 func TestTwoRegionsConvergeThroughAThird(t *testing.T) {
 	long.Test(t, "it waits for regions to converge")

@@ -35,6 +35,7 @@ type puller struct {
 	entries, bytes, joined, gaps, refusals, early atomic.Uint64
 
 	waiting atomic.Int64 // bytes of entries that came and are yet to be proposed
+	came    received
 
 	// Of the goroutine that runs:
 	cursor  uint64                       // the peer has told everything up to here of its log

@@ -27,8 +27,8 @@ const (
 type schedule struct {
 	replica  Replica
 	self     crdt.RegionID
-	puller   crdt.RegionID
-	began    uint64 // the shard's index when the stream began
+	echoes   *received // what came from the puller
+	began    uint64    // the shard's index when the stream began
 	forward  time.Duration
 	reported *peerSummaries // what the puller told
 	queue    *limit.Limit   // bytes that wait for pullers, of the whole node
@@ -242,8 +242,8 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, commandHead, error) {
 	case !ok:
 		o.beyond = true
 		return nil, commandHead{}, nil
-	case out.Index > o.began && shard.IsAdvanceOf(raw, o.puller):
-		return nil, commandHead{}, nil // the puller's shard has committed it; a shard that loses its state also loses its streams
+	case out.Index > o.began && out.Kind == shard.PeerAdvance && o.echoes.has(raw):
+		return nil, commandHead{}, nil // the puller's shard has it: a shard that loses its state also loses its streams
 	}
 	c, err := shard.DecodeHead(raw) // for a new leader there, this goes through the whole log
 	if err != nil {

@@ -143,31 +143,6 @@ func TestAdvancesAreForwardedUncut(t *testing.T) {
 	}
 }
 
-// The puller reports nothing here. It may have been restored, so it does get those of its Advances that were applied before the stream began.
-func TestAPullerIsNotSentItsOwnNewAdvances(t *testing.T) {
-	r, j := lonely(t, peer.Timing{Forward: time.Nanosecond})
-	a, b := peertest.Source("a", 0), peertest.Source("b", 0)
-	earlier, later, own := j.Step(b, "x", 0, 1, "k"), j.Step(b, "x", 1, 2, "k"), j.Step(a, "x", 0, 1, "k")
-	r.Must(earlier)
-	stream := ask(t, r, &peerv1.PullRequest{Hello: hello(), Credit: 1 << 20})
-	if got := entries(t, stream, 3)[2].Command; !bytes.Equal(got, shard.Encode(earlier)) {
-		t.Error("the puller's earlier Advance does not follow the two lists of sources")
-	}
-	r.Must(later, own)
-	for applied := uint64(0); applied < r.Replica.State().Index; {
-		m, err := stream.Recv()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, e := range m.Entries {
-			if !bytes.Equal(e.Command, shard.Encode(own)) {
-				t.Error("the puller is sent its own new Advance")
-			}
-		}
-		applied = max(applied, m.Applied)
-	}
-}
-
 // Nothing is sent beyond the credit, and it goes on when there is more.
 func TestCreditBoundsWhatIsSent(t *testing.T) {
 	r, j := lonely(t, peer.Timing{})

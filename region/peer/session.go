@@ -36,7 +36,7 @@ type session struct {
 	watch    *watchdog
 	silent   atomic.Bool    // it was given up for its silence
 	short    atomic.Bool    // the peer takes short summaries
-	skips    atomic.Bool    // it does not send this region's own Advances back
+	skips    atomic.Bool    // it does not send back the Advances that came from here
 	reported *peerSummaries // of this stream; by puller.mu
 	news     uint64         // how often the peer told summaries; by puller.mu
 	settled  bool           // the shard held all of them when it last compared, and they have not changed since; by puller.mu
@@ -139,7 +139,7 @@ func (s *session) sendRequest(m *peerv1.PullRequest) error {
 }
 
 // reportsPromptly reports whether the peer holds Advances back until it knows what this shard has: those of a third region, and in an
-// older build this region's own. Otherwise the summaries go only with the keepalives.
+// older build those that came from here. Otherwise the summaries go only with the keepalives.
 func (s *session) reportsPromptly() bool { return len(s.shard.pullers) > 1 || !s.skips.Load() }
 
 // sendKeepalives sends keepalives while the working goroutine is busy, because a peer that hears nothing ends the stream. The

@@ -3,8 +3,6 @@ package shard
 import (
 	"sort"
 	"sync"
-
-	"github.com/watershed-db/watershed/crdt"
 )
 
 // recentPeerEntries is how many of the latest peer entries are kept in memory.
@@ -54,15 +52,4 @@ func (m *Machine) LatestPeerEntries(index uint64, limit int) (list []PeerEntry, 
 		return append(list, rest...), rest[limit-1].Index, true
 	}
 	return append(list, rest...), max(o.last, index), true
-}
-
-// IsAdvanceOf reports whether an encoded command is an Advance of a region's sources. It reads only the first bytes.
-func IsAdvanceOf(command []byte, origin crdt.RegionID) bool {
-	if KindOf(command) != KindAdvance {
-		return false
-	}
-	r := readerOf(command[commandHead:])
-	readArrived(r)
-	readExpiry(r)
-	return crdt.AdvanceOrigin(r.Rest()) == origin
 }

@@ -431,7 +431,7 @@ type PullResponse struct {
 	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it dropped the marks of finished actors
 	MoreStandings  bool                   `protobuf:"varint,12,opt,name=more_standings,json=moreStandings,proto3" json:"more_standings,omitempty"`   // the standings count only together with those of the next message
 	TakesShort     bool                   `protobuf:"varint,13,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`            // in the first message with standings: the peer understands Standing.moves
-	SkipsEchoes    bool                   `protobuf:"varint,15,opt,name=skips_echoes,json=skipsEchoes,proto3" json:"skips_echoes,omitempty"`         // in the same message: the peer does not send back the puller's own new Advances, whatever the puller reports
+	SkipsEchoes    bool                   `protobuf:"varint,15,opt,name=skips_echoes,json=skipsEchoes,proto3" json:"skips_echoes,omitempty"`         // in the same message: the peer does not send back the Advances that came from the puller, whatever the puller reports
 	Heartbeat      *Heartbeat             `protobuf:"bytes,14,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`                                 // if set, nothing else is
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
