@@ -14,7 +14,7 @@ import (
 const UniqueRowsPin = "unique_rows"
 
 // FixedEpochPin is pinned by a job that every region has always emitted. The epoch in its topics does not follow the owners of its shards.
-// A job never gains it, and loses it for good once an owner emits its rows, since no later row could outrank those.
+// A job never gains it, and loses it once an owner emits its rows or those of a replay, since no later row could outrank those.
 const FixedEpochPin = "fixed_epoch"
 
 // SkipsDuplicates reports whether an input leaves a row that every region writes to the row's home region. A table and `unique` merge

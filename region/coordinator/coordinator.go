@@ -270,8 +270,8 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 		switch {
 		case g == nil:
 			todo = append(todo, addGeneration(e))
-		case !slices.Equal(g.Plan.File, e.File):
-			todo = append(todo, &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
+		case outdated(g, e):
+			todo = append(todo, updateGeneration(e))
 		}
 		todo = append(todo, addBorrowed(reg, e, g, self)...)
 		if lacksSources(g, decided, self) {
@@ -307,7 +307,7 @@ func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
 	}
 	todo = append(todo, lineagesOf(tells)...)
 	for _, e := range reg.Jobs() {
-		todo = append(todo, addGeneration(e), &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
+		todo = append(todo, addGeneration(e), updateGeneration(e))
 		todo = append(todo, addBorrowed(reg, e, nil, self)...)
 		if decided := reg.Decided(e.Generation); len(decided) > 0 {
 			todo = append(todo, addSources(e.Generation, self, decided))
@@ -340,7 +340,7 @@ func Settled(reg *registry.Registry, states []*shard.State) uint64 {
 			slices.ContainsFunc(state.Generations(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) ||
 			slices.ContainsFunc(reg.Jobs(), func(live registry.Entry) bool {
 				g := state.Generation(live.Generation)
-				return g == nil || !slices.Equal(g.Plan.File, live.File)
+				return g == nil || outdated(g, live)
 			}))
 	}
 	if slices.ContainsFunc(states, behind) {
@@ -351,6 +351,15 @@ func Settled(reg *registry.Registry, states []*shard.State) uint64 {
 
 func addGeneration(e registry.Entry) shard.Command {
 	return &shard.AddGeneration{ID: e.Generation, Name: e.Name, File: e.File, Meaning: e.Meaning, Pinned: e.Pinned}
+}
+
+// outdated reports whether a shard's generation needs updateGeneration.
+func outdated(g *shard.Generation, e registry.Entry) bool {
+	return !slices.Equal(g.Plan.File, e.File) || registry.HasFixedEpoch(g.Pinned) != registry.HasFixedEpoch(e.Pinned)
+}
+
+func updateGeneration(e registry.Entry) shard.Command {
+	return &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning, FixedEpoch: registry.HasFixedEpoch(e.Pinned)}
 }
 
 func addSources(id crdt.GenerationID, origin crdt.RegionID, decided []registry.Decided) shard.Command {

@@ -23,9 +23,6 @@ func withSharedSinks(newest []job.Pinned, serving registry.Entry, replay *plan.P
 		return newest
 	}
 	pins := slices.Clone(newest)
-	if !registry.HasFixedEpoch(serving.Pinned) {
-		pins = registry.WithoutFixedEpoch(pins)
-	}
 	for _, sink := range replay.Emit.Sinks {
 		if !before.Revises() && slices.ContainsFunc(before.Emit.Sinks, func(s job.Sink) bool { return s.Target() == sink.Target() }) {
 			// Its revisions count a row's versions, so deletes must stay.

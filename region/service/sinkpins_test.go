@@ -40,26 +40,3 @@ func TestASinkKeepsItsVersionAndANewOneGetsTheNewest(t *testing.T) {
 		t.Errorf("the sink needs format %d", needs)
 	}
 }
-
-func TestAReplayHasAFixedEpochOnlyIfTheServingGenerationHasOne(t *testing.T) {
-	load := func(from string, pins []job.Pinned) *plan.Plan {
-		j, err := job.Load("j", []byte(`{name: j, window: {tumbling: 1m}, emit: {from: `+from+`, sinks: [{kafka: {topic: out}}]},
-  sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count()}}]}`), pins)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return j
-	}
-	newest := job.Announced()
-	for running, want := range map[*plan.Plan]bool{
-		load("every-region", newest):                              true,
-		load("owner", newest):                                     false,
-		load("every-region", job.BuiltinsAt(format.FixedEpoch-1)): false,
-	} {
-		serving := registry.Entry{File: running.File, Pinned: job.BuiltinsOf(running)}
-		replay := load("every-region", withSharedSinks(newest, serving, load("every-region", newest)))
-		if got := job.BuiltinsOf(replay); registry.HasFixedEpoch(got) != want {
-			t.Errorf("after a generation with %v, a replay pins %v", serving.Pinned, got)
-		}
-	}
-}

@@ -67,11 +67,22 @@ func (c *AddGeneration) ReadBody(r *registry.Reader) {
 }
 
 func (c *UpdateGeneration) AppendBody(b []byte) []byte {
-	return append(wire.AppendBytes(append(b, c.ID[:]...), c.File), c.Meaning[:]...)
+	b = append(wire.AppendBytes(append(b, c.ID[:]...), c.File), c.Meaning[:]...)
+	if c.FixedEpoch {
+		b = wire.AppendBool(b, true)
+	}
+	return b
 }
 
 func (c *UpdateGeneration) ReadBody(r *registry.Reader) {
 	c.ID, c.File, c.Meaning = r.Take16(), r.Bytes(registry.MaxFile), r.Take32()
+	if r.Err != nil || len(r.B) == 0 {
+		return
+	}
+	c.FixedEpoch = r.Bool()
+	if !c.FixedEpoch {
+		r.Fail("a generation without a fixed epoch has the field for one")
+	}
 }
 
 func (c *DropGeneration) AppendBody(b []byte) []byte { return append(b, c.ID[:]...) }

@@ -43,7 +43,7 @@ func examples(tb testing.TB) []Command {
 	tableEntry := registry.Entry{Epoch: 1, Position: 3, Op: registry.TableAdded, Generation: id, Name: "drivers", File: []byte("f"), Table: drivers.Def}
 	return append([]Command{
 		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, job.BuiltinsOf(j)},
-		&UpdateGeneration{id, []byte("file"), [32]byte{3}},
+		&UpdateGeneration{id, []byte("file"), [32]byte{3}, false},
 		&DropGeneration{id},
 		&AddSources{id, "a", points},
 		&Advance{advance},
@@ -79,6 +79,16 @@ func examples(tb testing.TB) []Command {
 		&Hide{id, -5},
 		&Trim{id, "b", [][]byte{{1}, {2, 3}}},
 		&PinEras{id, "a", "b", 300, false})...)...)
+}
+
+func TestOnlyAnUpdateWithAFixedEpochNeedsItsFormat(t *testing.T) {
+	for fixed, want := range map[bool]byte{false: 1, true: format.FixedEpoch} {
+		c := &UpdateGeneration{File: []byte("file"), FixedEpoch: fixed}
+		raw := Encode(c)
+		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, c) || raw[1] != want {
+			t.Errorf("%+v has format %d, and came back as %+v, %v", c, raw[1], got, err)
+		}
+	}
 }
 
 func TestEveryEncodedCommandDecodesToItself(t *testing.T) {

@@ -98,11 +98,13 @@ type AddGeneration struct {
 	Pinned  []job.Pinned // versions of the built-ins that the job uses
 }
 
-// UpdateGeneration replaces a generation's file by one of the same meaning.
+// UpdateGeneration replaces a generation's file by one of the same meaning, and gives it the fixed epoch or takes that away.
 type UpdateGeneration struct {
 	ID      crdt.GenerationID
 	File    []byte
 	Meaning [32]byte
+	// FixedEpoch says whether the generation has plan.FixedEpochPin from now on. None has it before format.FixedEpoch.
+	FixedEpoch bool
 }
 
 // DropGeneration removes a generation with all its state.

@@ -30,6 +30,9 @@ func commandFormat(c Command) byte {
 	if delivers(c) {
 		return format.Delivery
 	}
+	if x, ok := c.(*UpdateGeneration); ok && x.FixedEpoch {
+		return format.FixedEpoch
+	}
 	if x, ok := c.(*SourceStopped); ok && x.Cause != "" {
 		return format.StopCauses
 	}

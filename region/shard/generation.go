@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -42,7 +41,6 @@ func (a *applier) addGeneration(c *AddGeneration) {
 	}
 	a.fitOutlets(g)
 	a.enterGeneration(g)
-	a.followOwners(j.Name)
 	a.followTimelines()
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
@@ -57,11 +55,12 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	case g.Meaning != c.Meaning:
 		a.end(Refused, "another meaning is another generation")
 		return
-	case bytes.Equal(g.Plan.File, c.File):
+	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch:
 		a.end(Duplicate, "")
 		return
 	}
-	j, err := job.Load(g.Name, bytes.Clone(c.File), g.Pinned)
+	pins := registry.SetFixedEpoch(g.Pinned, c.FixedEpoch)
+	j, err := job.Load(g.Name, bytes.Clone(c.File), pins)
 	if err != nil {
 		a.end(Malformed, "%v", err)
 		return
@@ -82,12 +81,12 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	triggered = triggered || ahead
 	before := g.Plan
 	g = a.edit(c.ID)
+	g.Pinned = pins
 	g.setPlan(j, a.cfg)
 	if ahead {
 		a.tick(g)
 	}
 	a.fitOutlets(g)
-	a.followOwners(j.Name)
 	a.followTimelines()
 	for box := range a.outboxes(g) {
 		if box.Feeds == 0 && (box.Emits && !emitted[box.Outlet] || triggered || !box.Delivery.KeepsOutbox(before.DeliveryOf(box.Outlet))) {
@@ -97,20 +96,6 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	}
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
-}
-
-// followOwners takes the fixed epoch from all generations of a job once any of them sends under the epochs of owners. They may share a
-// topic, in which a row under the fixed epoch could not correct those.
-func (a *applier) followOwners(name string) {
-	all := lists.Filter(a.st.Generations(), func(g *Generation) bool { return g.Plan.Name == name })
-	if lists.All(all, func(g *Generation) bool { return g.Plan.SendsBeside() && registry.HasFixedEpoch(g.Pinned) }) {
-		return
-	}
-	for _, g := range all {
-		if registry.HasFixedEpoch(g.Pinned) {
-			a.edit(g.ID).Pinned = registry.WithoutFixedEpoch(g.Pinned)
-		}
-	}
 }
 
 func (a *applier) dropGeneration(c *DropGeneration) {

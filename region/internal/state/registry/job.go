@@ -58,19 +58,11 @@ func Updated(live, file []job.Pinned) []job.Pinned {
 			pins = append(pins, p)
 		}
 	}
-	slices.SortFunc(pins, func(a, b job.Pinned) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(pins, comparePins)
 	return pins
 }
 
-func isFixedEpoch(p job.Pinned) bool { return p.Name == plan.FixedEpochPin }
-
-// HasFixedEpoch reports whether some pins have plan.FixedEpochPin.
-func HasFixedEpoch(pins []job.Pinned) bool { return slices.ContainsFunc(pins, isFixedEpoch) }
-
-// WithoutFixedEpoch returns a copy of some pins that lacks it.
-func WithoutFixedEpoch(pins []job.Pinned) []job.Pinned {
-	return slices.DeleteFunc(slices.Clone(pins), isFixedEpoch)
-}
+func comparePins(a, b job.Pinned) int { return strings.Compare(a.Name, b.Name) }
 
 // FormatOf returns the first format whose builds all have the versions.
 func FormatOf(pins []job.Pinned) uint32 {
@@ -151,7 +143,7 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	}
 	e.Op, e.Name, e.Generation, e.Pinned = JobUpdated, live.Name, live.Generation, Updated(live.Pinned, c.Pinned)
 	if !HasFixedEpoch(c.Pinned) {
-		e.Pinned = WithoutFixedEpoch(e.Pinned)
+		e.Pinned = SetFixedEpoch(e.Pinned, false)
 	}
 	e.Tag = live.Tag
 	return e, nil

@@ -47,7 +47,7 @@ func (x Stopped) Compare(s crdt.Source) int { return crdt.CompareSources(x.Sourc
 // handed out; callers change nothing in it.
 type Registry struct {
 	entries []Entry
-	live    map[string]Entry // name to the entry as it stands: file of the last update, Generation of the first
+	live    map[string]Entry // name to the entry as it stands: file of the last update, Generation of the first; see also unfixEpochs
 	decided map[crdt.GenerationID][]Decided
 	stopped map[crdt.GenerationID][]Stopped
 	tables  map[string]Entry // the live ones by name, each as it was added
@@ -154,6 +154,9 @@ func (r *Registry) Enter(e Entry) {
 	ops[e.Op].enter(r, e)
 	if e.Lineage != nil {
 		r.enterLineage(*e.Lineage)
+	}
+	if e.Op == JobAdded || e.Op == JobUpdated {
+		r.unfixEpochs(r.LineageOf(e))
 	}
 }
 
