@@ -84,6 +84,14 @@ func TestOnlyKnownPhrasesAreKeptOfAnError(t *testing.T) {
 	}
 }
 
+func TestTheRemedyForAnUnprovedStateIsKept(t *testing.T) {
+	const remedy = "run: watershed region resync eu-west"
+	got := Text("job pay: record 4111: records are gone; if that is so, "+remedy, Records)
+	if !strings.HasPrefix(got, "records are gone: "+remedy+" (details withheld") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestTheListsNameFieldsAndPhrasesThatExist(t *testing.T) {
 	for message, fields := range visible {
 		found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("watershed.v1").Append(message))
