@@ -13,8 +13,9 @@ import (
 )
 
 // An entry user:NAME refuses every token and session that has NAME among its aliases, in any letter case. Some tokens have nothing but
-// the provider's id of the user, their subject. So a node that has seen NAME and a subject together refuses that subject too, and tells
-// the other nodes. No other alias is followed, since a user could then edit one to have somebody else refused.
+// an id of the user: the claim sub, which may differ between applications, or the one in name_claim. Both count as subjects here. So a
+// node that has seen NAME and a subject together refuses that subject too, and tells the other nodes. No other alias is followed, since
+// a user could then edit one to have somebody else refused.
 
 // maxUsers bounds the users that a node remembers having seen, and the subjects that it refuses.
 const maxUsers = 4096
@@ -42,7 +43,7 @@ func (g *Guard) refusedAs(h *heard, u provider.User) (names []string) {
 			names = append(names, name)
 		}
 	}
-	for _, subject := range u.Subjects {
+	for _, subject := range u.IDs() {
 		if name := h.subjects[subject]; g.refusesUser(h, name) {
 			names = append(names, name)
 		}
@@ -159,7 +160,7 @@ func (g *Guard) matchUsers(h *heard) (news []string) {
 	for s, u := range g.seen.current(g.o.Now()) {
 		for _, name := range g.refusedAs(h, u) {
 			matches[match{name, u.Name, s.session}], matched[name] = true, true
-			for _, subject := range u.Subjects {
+			for _, subject := range u.IDs() {
 				g.addSubjects(h, map[string]string{subject: name})
 			}
 		}

@@ -52,12 +52,12 @@ func (i *issuer) token(more claims) string {
 }
 
 // node returns the files of a node whose staff may read, and a function that starts it.
-func (i *issuer) node() (file string, open func() *Guard) {
+func (i *issuer) node(nameClaims ...string) (file string, open func() *Guard) {
 	p := prepare(i.t, newAuthority(i.t), "a", lasting(-day, day))
 	must(i.t, secure.WriteFile(p.file("tokens.yaml"), []byte("teams: [{name: staff, role: reader, groups: [staff], users: [Cy@example.org]}]")))
 	return p.file("tokens.yaml"), func() *Guard {
 		o := p.options()
-		o.Access.OIDC = &config.OIDC{Issuer: i.url, Audience: "d", Console: &config.SignIn{ClientID: "console"}}
+		o.Access.OIDC = &config.OIDC{Issuer: i.url, Audience: "d", NameClaim: nameClaims, Console: &config.SignIn{ClientID: "console"}}
 		g, err := Open(o)
 		must(i.t, err)
 		i.t.Cleanup(g.Close)
@@ -135,6 +135,32 @@ func TestARevocationFollowsTheSubjectToOtherTokensAndNodes(t *testing.T) {
 	}
 	other.Hear(map[string]*Standing{"a/1": {Subjects: g.Standing("").Subjects}})
 	must(t, logIn(t, other, bare))
+}
+
+// Entra ID gives a user one oid, and another sub in each application.
+func TestARevocationFollowsTheNameToTokensWithAnotherSubject(t *testing.T) {
+	t.Parallel()
+	i := newIssuer(t)
+	_, open := i.node("oid")
+	_, openOther := i.node("oid")
+	g, other := open(), openOther()
+	session, err := g.provider.Session(provider.User{Name: "Oid-1", Subjects: []string{"sub1"}, Aliases: []string{"bo@example.org", "oid-1", "sub1"},
+		Groups: []string{"staff"}, Until: time.Now().Add(time.Hour)})
+	must(t, err)
+	must(t, logIn(t, g, session))
+	bo, ana := i.token(claims{"oid": "Oid-1", "sub": "sub2"}), i.token(claims{"oid": "Oid-2", "sub": "sub3"})
+	must(t, logIn(t, other, bo))
+
+	answers := refusing("bo@example.org")
+	g.Hear(answers)
+	answers["a/1"] = new(g.Standing(""))
+	other.Hear(answers)
+	for _, g := range []*Guard{g, other} {
+		must(t, says(logIn(t, g, bo), "by the entry user:bo@example.org"))
+		must(t, logIn(t, g, ana))
+		g.Hear(refusing())
+		must(t, logIn(t, g, bo))
+	}
 }
 
 func TestAUserWithTooManyGroupsIsToldSo(t *testing.T) {

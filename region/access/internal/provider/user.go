@@ -37,6 +37,11 @@ func (u User) Is(name string) bool {
 	return name != "" && (name == Canonical(u.Name) || name == u.SignInName)
 }
 
+// IDs returns the subjects and the names by which teams know the user. Unlike other aliases, users can't edit them.
+func (u User) IDs() []string {
+	return slices.DeleteFunc(append([]string{u.Name, u.SignInName}, u.Subjects...), func(id string) bool { return id == "" })
+}
+
 // Canonical returns an email address in lower case, and any other name as it is. It changes only ASCII: Unicode's rules would turn
 // the Kelvin sign into a k, and so one person's address into another's.
 func Canonical(name string) string {
