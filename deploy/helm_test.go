@@ -72,6 +72,38 @@ func TestValuesAddToTheChartsOwnRules(t *testing.T) {
 	}
 }
 
+func TestOnlyTargetsWithARegionOutdateThePods(t *testing.T) {
+	needHelm(t)
+	pods := func(targets string) string {
+		made := helm(t, "template", "helm/watershed", "--show-only", "templates/statefulset.yaml", "--set", someValues, "--set-json", "config.targets="+targets)
+		_, template, _ := strings.Cut(made, "\n  template:\n")
+		return template
+	}
+	const db, other = `{"name": "db", "dsn": "env:A", "region": "us"}`, `{"name": "other", "dsn": "env:C", "region": "eu"}`
+	seen := map[string]string{}
+	for _, alike := range [][]string{
+		{`{}`, `{"postgres": [{"name": "db", "dsn": "env:A"}]}`},
+		{`{"postgres": [` + db + `]}`, `{"postgres": [` + db + `], "files": [{"name": "lake", "url": "/a"}]}`},
+		{`{"postgres": [` + db + `, ` + other + `]}`, `{"postgres": [` + other + `, ` + db + `]}`},
+		{`{"postgres": [{"name": "db", "dsn": "env:A", "region": "eu"}]}`},
+		{`{"postgres": [{"name": "db", "dsn": "env:B", "region": "us"}]}`},
+		{`{"postgres": [{"name": "renamed", "dsn": "env:A", "region": "us"}]}`},
+		{`{"files": [{"name": "lake", "url": "/a", "region": "us"}]}`},
+		{`{"files": [{"name": "lake", "url": "/b", "region": "us"}]}`},
+	} {
+		template := pods(alike[0])
+		if earlier, found := seen[template]; found {
+			t.Errorf("a change from %s to %s replaces no pod", earlier, alike[0])
+		}
+		seen[template] = alike[0]
+		for _, targets := range alike[1:] {
+			if pods(targets) != template {
+				t.Errorf("a change from %s to %s replaces the pods", alike[0], targets)
+			}
+		}
+	}
+}
+
 func TestTheManualsValuesGiveAPrivateLoadBalancerWithoutACluster(t *testing.T) {
 	needHelm(t)
 	_, section, _ := strings.Cut(read(t, "../docs/operations/kubernetes.md"), "### GitOps\n")

@@ -203,7 +203,8 @@ kafka:
 
 # Where jobs may send rows, beside Kafka. A job names a target, never an address. Every node of every region that sends needs the same
 # names. Secrets are named, env:NAME or file:PATH, and are read again after each failure. A running node takes a new
-# target within two seconds. One that is changed or removed stays as it was until a restart.
+# target within two seconds, but a PostgreSQL target with a `region` only at a restart. One that is changed or removed stays as it was
+# until a restart.
 # A target's `region` says where it is: no other region sends it rows of topics that must stay (docs/reference/residency.md).
 #targets:
 #  postgres:                   # docs/guides/postgres.md

@@ -59,7 +59,15 @@ func (s taggingOpener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, e
 	if err := s.complete(ctx, &spec); err != nil {
 		return nil, err
 	}
-	return s.n.o.Parts.Sinks.Open(ctx, spec)
+	outlet, err := s.n.o.Parts.Sinks.Open(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkResidency(spec); err != nil { // the node may have loaded the target since the first check
+		outlet.Close()
+		return nil, err
+	}
+	return outlet, nil
 }
 
 // Read implements emit.Readable.
@@ -87,10 +95,18 @@ func (s taggingOpener) registryWith(ctx context.Context, id crdt.GenerationID) (
 	return nil, errNoEntry
 }
 
-// complete also refuses a target that the job's rows must not reach. Every outlet and every repair of the node begins here.
-func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
+// checkResidency refuses a target that the job's rows must not reach.
+func (s taggingOpener) checkResidency(spec emit.Spec) error {
 	if err := s.n.rules().CheckSinks(spec.Stage.Plan, spec.Sinks); err != nil {
 		return fmt.Errorf("%w: %w", emission.ErrResidency, err)
+	}
+	return nil
+}
+
+// complete also checks the residency. Every outlet and every repair of the node begins here.
+func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
+	if err := s.checkResidency(*spec); err != nil {
+		return err
 	}
 	r, err := s.registryWith(ctx, spec.Generation)
 	if err != nil {

@@ -3,7 +3,7 @@ package config
 import "reflect"
 
 // Follow returns what is in force on a node that runs with c once it has read a changed file: the file's processors, and its new
-// targets too. All else waits for a restart.
+// targets too, except those that may restrict a running job. All else waits for a restart.
 func (c Config) Follow(file Config) Config {
 	var targets Targets
 	for kind, list := range file.Targets {
@@ -11,6 +11,8 @@ func (c Config) Follow(file Config) Config {
 		for _, t := range list {
 			if settings, ok := had[t.Name]; ok {
 				t.Settings = settings
+			} else if t.LocatedDSN() != "" {
+				continue // only a restart checks the running jobs, and closes their open outlets
 			}
 			targets.add(kind, t)
 		}

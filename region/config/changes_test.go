@@ -48,3 +48,24 @@ func TestANodeTakesNewTargetsAndKeepsThoseItHas(t *testing.T) {
 		}
 	}
 }
+
+func TestANewTargetThatGivesARegionToADSNWaitsForARestart(t *testing.T) {
+	for _, x := range []struct {
+		kind     string
+		settings map[string]string
+		waits    bool
+	}{
+		{"postgres", map[string]string{"dsn": "env:DB", "region": "us"}, true},
+		{"postgres", map[string]string{"dsn": "env:DB"}, false},
+		{"files", map[string]string{"url": "/lake", "region": "us"}, false},
+	} {
+		file := Config{Targets: Targets{x.kind: {{Name: "new", Settings: x.settings}}}}
+		running := Config{}.Follow(file)
+		if waiting := running.Changes(file); slices.Equal(waiting, []string{"targets"}) != x.waits || (len(running.Targets) == 0) != x.waits {
+			t.Errorf("with the new target %v, it has %v, and %v wait for a restart", x.settings, running.Targets, waiting)
+		}
+		if waiting := file.Follow(file).Changes(file); waiting != nil {
+			t.Errorf("after a restart with %v, %v still wait", x.settings, waiting)
+		}
+	}
+}

@@ -26,6 +26,15 @@ type Target struct {
 	Settings sinks.Target
 }
 
+// LocatedDSN returns the target's dsn if it has a region too, and "" otherwise. A sink may give that dsn in place of a target's name, so
+// the region also applies to jobs that ran before the target existed. All other sinks reach a target only by its name.
+func (t Target) LocatedDSN() string {
+	if t.Settings.Region() == "" {
+		return ""
+	}
+	return t.Settings["dsn"]
+}
+
 // kindsWithTargets returns the kinds of sinks that have targets.
 func kindsWithTargets() []*sinks.Kind {
 	return slices.DeleteFunc(slices.Clone(sinks.Kinds), func(k *sinks.Kind) bool { return len(k.Settings) == 0 })

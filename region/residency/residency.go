@@ -34,7 +34,7 @@ func OfConfig(c *config.Config) Rules {
 			}
 			r.targets[kind+":"+t.Name] = at
 			// Of two targets with one secret, the one that is elsewhere counts.
-			if dsn := t.Settings["dsn"]; dsn != "" && (at != c.Region || r.secrets[kind+":"+dsn] == "") {
+			if dsn := t.LocatedDSN(); dsn != "" && (at != c.Region || r.secrets[kind+":"+dsn] == "") {
 				r.secrets[kind+":"+dsn] = at
 			}
 		}

@@ -82,7 +82,7 @@ func (b *builder) addMachine(r *region, n *node) error {
 		b.note("the unit of systemd hides %s from the node (ProtectHome, PrivateTmp): choose a directory such as one in /srv or /mnt", place)
 	}
 	unit := extend(fill("watershed.service", nil), places)
-	b.addService(n.ID, dir+"/watershed", unit, environment, append(fixed(n.file), memory...), []byte(strconv.Itoa(r.entry.Retargeted)))
+	b.addService(n.ID, dir+"/watershed", unit, environment, slices.Concat(fixed(n.file), []byte(memory), fixedTargets(n)), []byte(strconv.Itoa(r.entry.Retargeted)))
 
 	if mirror := b.mirrorFile(r, n, r.entry.GRPC); mirror != nil && slices.Index(r.nodes, n) < mirrors {
 		if _, err := b.certify(path.Join(dir, mirrorTLS), mirrorName(r), n.Host); err != nil {
@@ -123,6 +123,20 @@ func fixed(file *yaml.Node) []byte {
 			n.Content = slices.Concat(slices.SortedFunc(slices.Chunk(n.Content, 2), byName)...)
 		}
 	}))
+}
+
+// fixedTargets names the targets that a running node does not load even when they are new, whatever their order.
+func fixedTargets(n *node) []byte {
+	var names []string
+	for kind, targets := range n.config.Targets {
+		for _, t := range targets {
+			if t.LocatedDSN() != "" {
+				names = append(names, kind+":"+t.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return []byte(strings.Join(names, "\n"))
 }
 
 // mirrorUnit returns a unit with the restrictions of a node's.

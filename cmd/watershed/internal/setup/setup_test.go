@@ -172,6 +172,16 @@ func TestASecondRunChangesOnlyWhatItMust(t *testing.T) {
 	same(t, "a renewal", changed(d.run()), "secrets.yaml", "tls.crt", "tls.key")
 }
 
+func TestANewTargetThatGivesARegionToADSNRestartsTheNodes(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.run()
+	const list = "  postgres:\n"
+	same(t, "restarts without a region", d.run(list, list+"    - {name: a, dsn: \"env:A\"}\n").Restarts)
+	same(t, "restarts with one", d.run(list, list+"    - {name: b, dsn: \"env:B\", region: us-east}\n").Restarts, "us-east-1", "us-east-2", "us-east-3")
+	same(t, "restarts for the same file", d.run().Restarts)
+}
+
 func TestNamesAndNumbersAreGivenOnce(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)

@@ -59,6 +59,20 @@ lowered only past those that are not ready, as a removed node is. */}}
 {{ list .Chart.Version (omit .Values "secrets") | toJson | sha256sum | trunc 16 }}
 {{- end }}
 
+{{/* A hash of the targets that name a region, or nothing if none does. They are data residency settings, so a change of them needs
+new pods, and the controller's check before that. */}}
+{{- define "watershed.locatedTargets" -}}
+{{- $located := dict }}
+{{- range $kind, $targets := .Values.config.targets }}
+  {{- range $targets }}
+    {{- if .region }}
+      {{- $_ := set $located (printf "%s:%v" $kind .name) (pick . "region" "dsn" "url") }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- with $located }}{{ toJson . | sha256sum }}{{ end }}
+{{- end }}
+
 {{/* What becomes of aws-load-balancer-internal, which makes a load balancer private where AWS's own controller does not run.
 A load balancer can't change that and keep its address, so only a new one gets it:
   given   the values decide

@@ -35,6 +35,9 @@ spec:
       {{- with omit .Values.config "targets" "processors" }}
       {{- $_ := set $annotations "watershed/config" (toYaml . | sha256sum) }}
       {{- end }}
+      {{- with include "watershed.locatedTargets" . }}
+      {{- $_ := set $annotations "watershed/targets" . }}
+      {{- end }}
       {{- with $annotations }}
       annotations: {{ toJson . }}
       {{- end }}
