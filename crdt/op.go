@@ -133,7 +133,7 @@ func Check(op Op, v Value) (Value, error) {
 	case v.kind == KindNull || v.kind == KindRaw && v.text == "":
 		return Null(), nil
 	case v.kind == KindBig:
-		return Value{}, fmt.Errorf("%w: %s of an integer beyond 64 bits", ErrArgument, op)
+		return Value{}, fmt.Errorf("%w: the aggregate %s does not accept an integer beyond 64 bits", ErrArgument, op)
 	case takes.Ranks() || v.kind == KindList:
 		return checkList(op, takes, v)
 	case takes == aggregate.Number:
@@ -151,9 +151,9 @@ func checkList(op Op, takes aggregate.Argument, v Value) (Value, error) {
 	case takes == aggregate.Number:
 		return Value{}, fmt.Errorf("%w: %s of a list", ErrArgument, op)
 	case takes.Ranks() && !isEntry(op, v):
-		return Value{}, fmt.Errorf("%w: the aggregate %s takes its arguments packed into one list, and got a different value", ErrArgument, op)
+		return Value{}, fmt.Errorf("%w: internal error: the aggregate %s expects its arguments packed into one list, and got a different value", ErrArgument, op)
 	case !v.isList(maxListDepth):
-		return Value{}, fmt.Errorf("%w: %s of lists that nest deeper than %d", ErrArgument, op, maxListDepth)
+		return Value{}, fmt.Errorf("%w: the aggregate %s does not accept lists that nest deeper than %d levels", ErrArgument, op, maxListDepth)
 	case takes == aggregate.Canonical:
 		return v.Canonical(), nil
 	}
@@ -170,7 +170,7 @@ func checkNumber(op Op, v Value) (Value, error) {
 			return Value{}, fmt.Errorf("%w: %w", ErrArgument, notNumber(v.text))
 		}
 		if n.kind == KindBig {
-			return Value{}, fmt.Errorf("%w: %s of an integer beyond 64 bits", ErrArgument, op)
+			return Value{}, fmt.Errorf("%w: the aggregate %s does not accept an integer beyond 64 bits", ErrArgument, op)
 		}
 		return n, nil
 	case KindBool:

@@ -6,7 +6,7 @@ import (
 	"math/big"
 )
 
-var errNotHeld = errors.New("internal error: subtract a partial aggregate: the total does not contain the values to subtract")
+var errNotHeld = errors.New("internal error: can't subtract a partial aggregate from a total that it was never added to")
 
 // Subtract takes away an encoded cell of the same Schema that was merged before. The cell is then as if it never had been. The Schema
 // must have no Spans, and only counts, sums, means, deviations and quantiles may have taken values.
@@ -21,7 +21,7 @@ func (c *Cell) Subtract(encoded []byte) error {
 	case err != nil:
 		return err
 	case len(c.cols) != len(o.cols) || c.spans || o.spans:
-		return fmt.Errorf("internal error: subtract a partial aggregate: %w: the two aggregates have different columns, or one belongs to a session window", ErrEncoding)
+		return fmt.Errorf("internal error: %w: a partial aggregate can be subtracted only from a total with the same columns, and not in a session window", ErrEncoding)
 	case o.Records > c.Records:
 		return errNotHeld
 	}

@@ -120,7 +120,7 @@ func (w *Writes) check() error {
 		switch op.kind {
 		case writeAdd, writeReplace, writeCut:
 			if len(op.copy.Origin) > maxOrigin {
-				return fmt.Errorf("%w: the region name is too long (%d bytes)", ErrKey, len(op.copy.Origin))
+				return fmt.Errorf("%w: the region name is too long: it has %d bytes, and the limit is %d", ErrKey, len(op.copy.Origin), maxOrigin)
 			}
 			for j := range op.deltas {
 				if n := len(op.deltas[j].Slot.Key); n > MaxUserKey {

@@ -16,9 +16,9 @@ import (
 
 var (
 	// ErrMismatch stops a source: a shard's point belongs to a different history than the log that was read.
-	ErrMismatch = errors.New("the partition's records differ from those that the shard has already processed, so reading of the partition stops")
+	ErrMismatch = errors.New("reading of the partition stops, because it now has different records than those that the job has already processed")
 	// ErrAnswers is returned if the log is the same, but the user function's results differ from before.
-	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records: the job's user-defined function (UDF) returned different results on rereading. Make the UDF deterministic, and give it a new version whenever its code changes")
+	ErrAnswers = errors.New("the job's user-defined function (UDF) returned different results for the same records (its function answers otherwise than when a shard took the same records). Make the UDF deterministic, and give it a new version whenever its code changes")
 	// ErrNoSource is returned for a source that the feed does not hold.
 	ErrNoSource = errors.New("internal error: the worker is not reading this partition")
 )
@@ -133,11 +133,11 @@ func (f *Batcher) least(source crdt.Source, points []crdt.Point) (crdt.Point, er
 		}
 	}
 	if least.Offset < 0 {
-		return least, fmt.Errorf("partition %s can't be read for now: none of the shards is accepting writes", source)
+		return least, fmt.Errorf("partition %s can't be read for now: none of the shards is accepting writes; reading resumes when one does", source)
 	}
 	for i, p := range points {
 		if !f.parked[i] && p.Offset == least.Offset && p != least {
-			return least, fmt.Errorf("%w: two shards have different record hashes for partition %s at offset %d", ErrMismatch, source, p.Offset)
+			return least, fmt.Errorf("%w: two shards have processed different records of partition %s up to offset %d", ErrMismatch, source, p.Offset)
 		}
 	}
 	return least, nil
@@ -292,7 +292,7 @@ func (s *fed) check(before, after crdt.Point, parked []bool) error {
 		if p.Chain == after.Chain && p.Answers != after.Answers {
 			why = ErrAnswers
 		}
-		return fmt.Errorf("%w: partition %s: shard %d stored a record hash and a watermark at offset %d, and rereading the partition to offset %d gave different values", why, s.source, i, p.Offset, after.Offset)
+		return fmt.Errorf("%w: partition %s: the checksum and watermark that shard %d saved at offset %d don't match those from rereading the partition to offset %d", why, s.source, i, p.Offset, after.Offset)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func (k *looker) entry(a *composed) (crdt.Value, error) {
 		}
 		v, err := k.eval(p)
 		if v.Kind() == crdt.KindBig { // an untyped text spelled it, and no list can hold it
-			return crdt.Null(), expr.Refuse(p, v, fmt.Errorf("%w: %s of an integer beyond 64 bits", crdt.ErrArgument, a.Op))
+			return crdt.Null(), expr.Refuse(p, v, fmt.Errorf("%w: the aggregate %s does not accept an integer beyond 64 bits", crdt.ErrArgument, a.Op))
 		}
 		if items = append(items, expr.Item(v)); err != nil || items[0].IsNull() {
 			return crdt.Null(), err

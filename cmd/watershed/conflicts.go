@@ -147,7 +147,7 @@ func newConflictsShow() *cobra.Command {
 			return fmt.Errorf("conflicts show: %w", err)
 		}
 		if len(answer.GetConflicts()) == 0 {
-			return fmt.Errorf("conflicts show: no reachable region lists %s among the writes that a failover lost; `watershed conflicts list` shows the ids", args[0])
+			return fmt.Errorf("conflicts show: no reachable region lists a conflict with the id %s; `watershed conflicts list` shows the ids", args[0])
 		}
 		x := answer.GetConflicts()[0]
 		out := shownConflictJSON{conflictJSON: newConflictJSON(x)}
@@ -181,7 +181,7 @@ func newConflictsReplay() *cobra.Command {
 			return fmt.Errorf("conflicts replay: %w", err)
 		}
 		if !answer.GetApplied() {
-			return fmt.Errorf("conflicts replay: the write was not applied by region %s: %s", answer.GetOwner(), answer.GetVerdict())
+			return fmt.Errorf("conflicts replay: the write was not applied, because region %s, which owns its key, rejected it: %s", answer.GetOwner(), answer.GetVerdict())
 		}
 		return nil
 	})

@@ -379,7 +379,7 @@ func (o *replaceOptions) switchOver(ctx context.Context, cmd *cobra.Command, c *
 	defer cancel()
 	r.Switch, err = switchJob(patient, cmd, c, in, true)
 	if err != nil {
-		return fmt.Errorf("%w; the replay continues; run the same command again to finish", err)
+		return fmt.Errorf("%w; the new job version keeps reprocessing its input in the background: run the same command again to switch to it", err)
 	}
 	r.switched = true
 	if f == output.Table {

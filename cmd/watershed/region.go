@@ -104,7 +104,7 @@ func newRegionCheck() *cobra.Command {
 			return err
 		}
 		if len(out.GetLost()) > 0 {
-			return errors.New("region check: removing the region would lose data")
+			return errors.New("region check: removing the region would lose data that no other region has; the report above lists it")
 		}
 		return nil
 	})

@@ -200,7 +200,7 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 	}
 	// In YAML that null is what derive promises, and scripts rely on it.
 	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); o.strict && ok && sqljob.IsSQL(o.job) {
-		return fmt.Errorf("--strict: an expression failed to evaluate in stage %s", l.Stage)
+		return fmt.Errorf("--strict: an expression failed to evaluate in stage %s of the job; correct the SQL or the input, or leave out --strict to accept NULL as its result", l.Stage)
 	}
 	return nil
 }
@@ -268,7 +268,7 @@ func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqlj
 	if !cfg.Job.Needs().Shards {
 		cfg.Job = cfg.Job.OverFiles()
 		if cfg.Job == nil {
-			return nil, fmt.Errorf("%s: `watershed run` can't run a topic-to-topic job that has no `select` key; run this one with `watershed dev --pipe`", o.job)
+			return nil, fmt.Errorf("%s: the job forwards whole records from topic to topic, which `watershed run` does not support: list the output columns under `select`, or run the job with `watershed dev --pipe`", o.job)
 		}
 		flat = lists.Map(cfg.Job.ValueColumns(), func(c job.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
 	}

@@ -26,7 +26,7 @@ func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
 	case !j.Needs().Processor:
 		return nil
 	case len(started) == 0:
-		return fmt.Errorf("the job calls the fold %s (a stateful UDF), but no UDF server is given: add --processor FILE.py", j.Fold.Call())
+		return fmt.Errorf("the job calls the stateful UDF %s, but no program that implements it is given: add --processor FILE.py", j.Fold.Call())
 	}
 	return started.CheckFold(ctx, j.Fold)
 }

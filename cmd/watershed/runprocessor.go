@@ -119,7 +119,7 @@ func startProcessors(ctx context.Context, names []string, j *job.Job, once bool,
 	}
 	for _, in := range j.Sources() {
 		if in.Process != nil && p.bySignature[in.Process.Signature()] == nil {
-			return nil, cmp.Or(unfit[in.Process], fmt.Errorf("the job calls the UDF %s, but no UDF server given with --processor is named %s", in.Process.Call(), in.Process.Processor))
+			return nil, cmp.Or(unfit[in.Process], fmt.Errorf("the job calls the UDF %s on the UDF server %s, which was not started: give that server's program with --processor", in.Process.Call(), in.Process.Processor))
 		}
 	}
 	return p, nil

@@ -18,7 +18,7 @@ var (
 	// ErrFull marks an operation of a new session while too many are open.
 	ErrFull = errors.New("too many open client sessions for table writes")
 	// ErrGaps marks an operation of a session that has too many operations beyond a missing one.
-	ErrGaps = errors.New("the client session has too many out-of-order writes")
+	ErrGaps = errors.New("the table write is rejected, because its client session has too many out-of-order writes")
 )
 
 // maxMillis is the latest time that a session or a stamp may have, in the year 10889.

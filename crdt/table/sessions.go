@@ -114,7 +114,7 @@ func (s *Sessions) Admit(id ID, now int64, l Limits) (held bool, err error) {
 	case born >= s.ids.floor && s.ids.has(id):
 		return true, nil
 	case born < s.closed:
-		return false, fmt.Errorf("%w: client session %s is too old to accept writes, by %d ms; open a new session", ErrExpired, id.Session, s.closed-born)
+		return false, fmt.Errorf("%w: client session %s expired %d ms ago, and accepts no more writes; open a new session", ErrExpired, id.Session, s.closed-born)
 	}
 	if err := checkAhead(born, now, l.MaxAhead); err != nil {
 		return false, fmt.Errorf("session %s: %w", id.Session, err)

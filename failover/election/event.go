@@ -79,9 +79,9 @@ var (
 	// ErrBusy says that a change of members, or the epoch itself, isn't recorded yet.
 	ErrBusy = errors.New("a change of the shard's owner or member regions is still in progress; retry shortly")
 	// ErrNoMember says that the named member does not exist, or that its role doesn't allow this.
-	ErrNoMember = errors.New("the region is not a member of the shard, or its role does not allow this operation; check the member regions with `watershed owner show`")
+	ErrNoMember = errors.New("the region is not a member of the shard's replication group in a role that allows this operation; `watershed owner show` lists the member regions")
 	// ErrIsOwner says that the member named owns the shard.
-	ErrIsOwner = errors.New("the region owns the shard already, so no failover to it is needed. To remove the region, first move the shard to another with `watershed owner flip`")
+	ErrIsOwner = errors.New("the region owns the shard already, so it can be neither the target of a failover nor removed; `watershed owner flip` moves the shard to another region")
 	// ErrBehind says that the named member is too far behind.
 	ErrBehind = errors.New("the region is too far behind the shard's owner; retry when it has caught up")
 	// ErrUnreachable says that the named member has been silent lately.
@@ -93,7 +93,7 @@ var (
 	// ErrLastCopy says that no copy would be left.
 	ErrLastCopy = errors.New("the operation is refused, because no region would be left with a copy of the shard's data")
 	// ErrNotAlone says that another member may own the shard.
-	ErrNotAlone = errors.New("this region can't fence the shard's earlier owners on its own, because another region also holds the shard and may own it")
+	ErrNotAlone = errors.New("this region can't raise the shard's ownership epoch on its own: that is safe only if no other region holds the shard, and another region still may")
 	// errFew is ErrBusy for as long as it lasts.
 	errFew = fmt.Errorf("%w: the region can't be removed until a majority of the remaining regions responds", ErrBusy)
 )

@@ -14,7 +14,7 @@ type Division struct {
 // that was kept aside has keys of all parts.
 func (r *Reader) Divide(parts int, spread func(t TableID, key []byte, row Row, keep func(part int, row Row)) error) (*Division, error) {
 	if n := r.local.unsettled; n > 0 {
-		return nil, fmt.Errorf("the shard can't be split while it has unresolved lost writes from a failover (%d): find them with `watershed conflicts list`, then replay or discard each", n)
+		return nil, fmt.Errorf("the shard can't be split yet: a failover lost %d of its writes, and they are still unresolved. List them with `watershed conflicts list`, then replay or discard each", n)
 	}
 	d := &Division{r: r, spread: spread}
 	for range parts {

@@ -108,7 +108,7 @@ func (h holdings) isNode(chain []*x509.Certificate) error {
 		listed = listed || strings.HasSuffix(line, "/") && strings.HasPrefix(uri, line)
 	}
 	if !listed {
-		return fmt.Errorf("the certificate %s is not listed in the file %s, which names the trusted nodes", describe(leaf), NodesFile)
+		return fmt.Errorf("the certificate %s is not listed in the file %s, which names the trusted nodes: if it belongs to a node, add its URI there", describe(leaf), NodesFile)
 	}
 	name, err := ParseName(uri)
 	if err != nil {

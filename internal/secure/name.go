@@ -106,9 +106,9 @@ func (n Name) Validate() error {
 	case !slices.Contains(Roles(), n.Role):
 		return fmt.Errorf("role %.64q: expected one of %s", string(n.Role), strings.Trim(fmt.Sprint(Roles()), "[]"))
 	case n.Role == Node && n.Region == NoRegion:
-		return fmt.Errorf("a node's certificate must name a region, but has the placeholder %s instead", NoRegion)
+		return fmt.Errorf("a node's certificate must name a region in its URI, but has %q, which means no region: issue it for the node's region", NoRegion)
 	case n.Role != Node && n.Region != NoRegion:
-		return fmt.Errorf("region %.64q: only node certificates name a region; a certificate with the role %s must have the placeholder %s instead", n.Region, n.Role, NoRegion)
+		return fmt.Errorf("region %.64q: only node certificates name a region, and this one has the role %s: issue it without a region, which its URI shows as %q", n.Region, n.Role, NoRegion)
 	}
 	return nil
 }

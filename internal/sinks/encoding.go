@@ -143,7 +143,7 @@ func AvroColumns(columns []FlatColumn, record *schema.Type) (fitted []FlatColumn
 	for _, field := range record.Fields {
 		c, ok := lists.Find(columns, func(c FlatColumn) bool { return SchemaName(c.Name) == field.Name })
 		if !ok {
-			return nil, fmt.Errorf("the field %s of the Avro schema is not a column of the sink", field.Name)
+			return nil, fmt.Errorf("the field %s of the Avro schema is not a column of the sink: give each field the name of one of the sink's columns", field.Name)
 		}
 		if !c.fitAvro(field.Type) {
 			return nil, fmt.Errorf("the Avro schema does not match the sink: the field %s is %s, and its column is %s; give the field the column's type", field.Name, field.Type, c)

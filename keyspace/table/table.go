@@ -103,7 +103,7 @@ func (d Def) Check() error {
 	case !d.Type.Valid():
 		return fmt.Errorf("table %s: type %d", d.Name, d.Type)
 	case d.Type == Owned && d.Durability.String() == "":
-		return fmt.Errorf("table %s: durability %d is not valid: set `durability` to a supported value, such as quorum", d.Name, d.Durability)
+		return fmt.Errorf("table %s: durability %d is not valid: set `durability` to `quorum` or `region`", d.Name, d.Durability)
 	case d.Type != Owned && d.Durability != 0:
 		return fmt.Errorf("table %s: a table of type %s does not support `durability`: remove that setting", d.Name, d.Type)
 	case d.TTL != 0 && d.Type != Owned:

@@ -26,7 +26,7 @@ func (c *cursor) next(ctx context.Context, f *file, limit int) ([]log.Record, er
 	}
 	read := max(c.at.Offset, c.at.Read)
 	if f.Lost && needs(c.at) < f.Next {
-		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, according to %w %s",
+		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, so they can't be read; the gap is recorded in %w %s",
 			log.ErrRecordsGone, f.From, f.Next-1, log.ErrArchiveFile, c.path(f.From))
 	}
 	if !f.Lost && read <= f.Next && !c.follows(f.lastBelow(read)) {

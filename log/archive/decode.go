@@ -34,7 +34,7 @@ type page struct {
 // maxPageHeaderBytes bounds the header of a page.
 const maxPageHeaderBytes = 256
 
-var errPage = errors.New("a Parquet page of the archive file can't be decoded")
+var errPage = errors.New("corrupt archive file: a Parquet page can't be decoded")
 
 // decode reads what encode has written, and no other Parquet. The library's reader would trust the sizes that a file claims, and
 // copy every value.

@@ -155,7 +155,7 @@ func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
 			return fmt.Errorf("%w: the partition now ends at offset %d, but ended at offset %d before", log.ErrDoubtful, at, span.End)
 		}
 		if len(records) > 0 && records[0].Offset < d.Next {
-			return fmt.Errorf("%w: the partition now has a record at offset %d, where it had none before", log.ErrRewritten, records[0].Offset)
+			return fmt.Errorf("%w: the Kafka partition now has a record at offset %d, where it had none when it was archived, so it no longer matches its archive", log.ErrRewritten, records[0].Offset)
 		}
 		n := 0
 		for ; n < len(records); n++ {

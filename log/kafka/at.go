@@ -41,7 +41,7 @@ var (
 	// errInRange is an offset that the broker calls out of range, though it lies within the log: the leader does not know yet
 	// what its remote storage holds.
 	errInRange = errors.New("the broker reports the offset as out of range although the partition includes it: a new leader may still be loading its tiered storage metadata; the read is retried")
-	errUnasked = errors.New("the broker's response does not match the request: it is not for the one partition that was requested")
+	errUnasked = errors.New("invalid response from the Kafka broker: one partition was requested, and the response does not contain exactly that partition")
 )
 
 // At returns the committed record at exactly offset; the caller owns it. If there is none, the error says why: the log begins

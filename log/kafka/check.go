@@ -36,7 +36,7 @@ func (c *Client) Check(ctx context.Context, pos log.Position) (log.TopicID, erro
 			return log.TopicID{}, fmt.Errorf("check %s at %d: %w", pos.Partition, pos.Offset, err)
 		}
 		if !clock.Sleep(ctx, proofPause) {
-			return log.TopicID{}, fmt.Errorf("check %s at offset %d: %w before a suspected problem could be confirmed: %v", pos.Partition, pos.Offset, ctx.Err(), err)
+			return log.TopicID{}, fmt.Errorf("the check of partition %s at offset %d was interrupted (%w), so its last finding is unconfirmed: %v", pos.Partition, pos.Offset, ctx.Err(), err)
 		}
 	}
 }

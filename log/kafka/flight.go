@@ -298,7 +298,7 @@ func (f *flight) unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (l
 			}
 			continue
 		case a.ErrorCode == kerr.MessageTooLarge.Code || a.ErrorCode == kerr.RecordListTooLarge.Code:
-			why = fmt.Errorf("%w (one record of %d bytes, %d after compression)", kerr.ErrorForCode(a.ErrorCode), b.next.bytes, len(b.sealed))
+			why = fmt.Errorf("%w (one record of %d bytes, %d after compression): raise the topic's `max.message.bytes`", kerr.ErrorForCode(a.ErrorCode), b.next.bytes, len(b.sealed))
 			if b.shrink(f.identity, f.shared.client.compression) {
 				left = append(left, b)
 				continue

@@ -121,7 +121,7 @@ func (c *Client) compareMarks(ctx context.Context, earlier map[string]log.Extent
 			case !answered || end.Err != nil:
 				delete(marks, log.Partition{Topic: topic, Index: index})
 			case end.EndOffset >= 0 && end.EndOffset < reached:
-				truncated[topic] = fmt.Errorf("%w: in partition %d, leader epoch %d now ends at offset %d, but had reached offset %d", log.ErrTruncated, index, epoch,
+				truncated[topic] = fmt.Errorf("%w: partition %d has lost records: its leader epoch %d now ends at offset %d, but had reached offset %d", log.ErrTruncated, index, epoch,
 					end.EndOffset, reached)
 			}
 		}

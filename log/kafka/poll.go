@@ -162,7 +162,7 @@ func (r *Consumer) accept(f *fetched) error {
 	case a.isOther(f.topicID):
 		return fmt.Errorf("%w: the topic's id is now %s, but was %s", log.ErrDoubtful, f.topicID, a.topicID)
 	case first < a.next:
-		return fmt.Errorf("%w: the broker returned offset %d after offset %d", log.ErrDoubtful, first, a.next-1)
+		return fmt.Errorf("%w: the offsets went backwards: the broker returned offset %d after offset %d", log.ErrDoubtful, first, a.next-1)
 	case first > a.next && f.LogStartOffset > a.next:
 		return fmt.Errorf("%w: the partition now starts at offset %d, past the next offset to read, %d", log.ErrDoubtful, f.LogStartOffset, a.next)
 	}

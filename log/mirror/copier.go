@@ -155,7 +155,7 @@ func (c *copier) stop(i int32, err error) {
 // noPartitions says that no partition is left to copy.
 func (c *copier) noPartitions() error {
 	if c.relays() {
-		return fmt.Errorf("the source cluster does not respond, and mirroring can't continue from the topic's copy in region %s either; the mirror keeps retrying", c.upstream.region())
+		return fmt.Errorf("the topic can't be mirrored for now: the source cluster does not respond, and the fallback copy in region %s can't be used either; the mirror keeps retrying", c.upstream.region())
 	}
 	return fmt.Errorf("%w: mirroring has stopped for every partition of the topic; the mirror's log has the reason for each", errTopic)
 }

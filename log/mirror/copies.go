@@ -21,7 +21,7 @@ var ErrNoCopy = errors.New("no mirrored copy")
 // ErrForeign says that a program other than a mirror, such as MirrorMaker 2, wrote the last records of a partition. These
 // don't carry their offsets in the origin's log, and some may be duplicates or were never committed, so nothing can
 // continue from them. It is an ErrNoCopy.
-var ErrForeign = fmt.Errorf("%w, the records there were written by another program, such as MirrorMaker 2, and lack their original offsets", ErrNoCopy)
+var ErrForeign = fmt.Errorf("%w is usable: the topic's records were written by another program, such as MirrorMaker 2, and lack their original offsets. Only `watershed mirror` may write to this topic", ErrNoCopy)
 
 // foreignRecords is how many records of another program at the end of a partition make it foreign. A few written by hand do no
 // harm.
@@ -90,7 +90,7 @@ func (c Copies) reach(ctx context.Context, p log.Partition, span log.Span) (Reac
 		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the mirrored records come from %s", c.region, p, ErrOtherOrigin, o)
 	}
 	if !e.mark {
-		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the copy does not end with the progress marker that `watershed mirror` writes last; check that no other program writes to the topic", c.region, p, ErrFormat)
+		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the last record is not a progress marker of `watershed mirror`; check that no other program writes to the topic", c.region, p, ErrFormat)
 	}
 	return Reach{
 		Position: log.Position{Partition: p, TopicID: o.TopicID, Offset: e.Offset, Last: e.Last},
@@ -243,7 +243,7 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 			return out, nil
 		}
 		if next <= from {
-			return entryRange{}, fmt.Errorf("can't search the mirrored partition %s: its last stable offset has gone back from %d to %d. The partition was probably truncated, or its leader has changed", p, limit, from)
+			return entryRange{}, fmt.Errorf("can't read the mirrored partition %s: its last stable offset has gone back from %d to %d, probably after a truncation or a leader change", p, limit, from)
 		}
 		from = next
 	}

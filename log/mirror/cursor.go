@@ -10,7 +10,7 @@ import (
 )
 
 // ErrOtherOrigin says that a copy is of a different log than expected.
-var ErrOtherOrigin = errors.New("the mirrored topic is a copy of a different partition")
+var ErrOtherOrigin = errors.New("the mirrored partition can't be used, because it is a copy of a different partition than the expected one")
 
 // cursor follows an origin's log through the entries of its copy, from a position of the origin. It decides which entries are
 // the next records, and whether the copy fits the position. It is pure.
@@ -73,7 +73,7 @@ func (c *cursor) bind(text []byte) error {
 		c.want.TopicID = o.TopicID
 	}
 	if o.TopicID != c.want.TopicID {
-		return fmt.Errorf("%w: the mirrored copy continues with records of topic id %s, but the id was %s before", log.ErrTopicReplaced, o.TopicID, c.want.TopicID)
+		return fmt.Errorf("%w: the source topic was deleted and recreated: its mirrored records now have the topic id %s, but the id was %s before", log.ErrTopicReplaced, o.TopicID, c.want.TopicID)
 	}
 	c.origin = append(c.origin[:0], text...)
 	return nil

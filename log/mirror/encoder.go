@@ -39,7 +39,7 @@ func resumeEncoder(region crdt.RegionID, r Reach) *encoder {
 // record appends the entry for the origin's next record. The entry shares the record's bytes, and is valid until reset.
 func (t *encoder) record(to []log.Message, r *log.Record) ([]log.Message, error) {
 	if t.isCopy(r) {
-		return to, fmt.Errorf("%w: the topic's record at offset %d was mirrored from %.100s", ErrCopy, r.Offset, r.Headers[len(r.Headers)-2].Value)
+		return to, fmt.Errorf("%w: the topic's record at offset %d was mirrored from %.100s; mirror the original topic instead", ErrCopy, r.Offset, r.Headers[len(r.Headers)-2].Value)
 	}
 	if r.Offset < t.next {
 		return to, nil // reading began between the last record and next

@@ -33,7 +33,7 @@ const (
 const FormatVersion = 1
 
 // ErrFormat says that headers don't have this format, or have a version that this build does not read.
-var ErrFormat = errors.New("a record of the mirrored topic is not in the mirror's format")
+var ErrFormat = errors.New("a record of the mirrored topic is corrupt, or was not written by this version of `watershed mirror`")
 
 // Topic returns the name of the copy of a region's topic.
 func Topic(region crdt.RegionID, topic string) string { return string(region) + "." + topic }
@@ -59,7 +59,7 @@ func (o Origin) Append(b []byte) []byte {
 // ParseOrigin parses an OriginHeader.
 func ParseOrigin(b []byte) (Origin, error) {
 	if version, _, _ := bytes.Cut(b, []byte(" ")); string(version) != strconv.Itoa(FormatVersion) {
-		return Origin{}, fmt.Errorf("%w: the mirrored record has format version %.20q, but this build reads only version %d", ErrFormat, version, FormatVersion)
+		return Origin{}, fmt.Errorf("%w: the mirrored record has format version %.20q, but this build reads only version %d; if the mirror is newer, upgrade watershed", ErrFormat, version, FormatVersion)
 	}
 	var o Origin
 	fields := strings.Split(string(b), " ")
@@ -181,7 +181,7 @@ func parseCopyRecord(r *log.Record) (e copyRecord, ok bool, err error) {
 		}
 		e.mark, e.from, e.next, e.Progress = true, m.From, m.Next, m
 	default:
-		return copyRecord{}, false, fmt.Errorf("%w: the record header %s is followed by the unexpected header %.100q", ErrFormat, OriginHeader, last.Key)
+		return copyRecord{}, false, fmt.Errorf("%w: the record header %s is followed by the unexpected header %.100q; expected %s or %s", ErrFormat, OriginHeader, last.Key, RecordHeader, MarkHeader)
 	}
 	return e, true, nil
 }

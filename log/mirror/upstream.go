@@ -56,7 +56,7 @@ func (f *originUpstream) describe(ctx context.Context) (int32, map[string]string
 	case topic.Refused != nil:
 		return 0, nil, fmt.Errorf("topic %s of %s: %w", f.topic, f.config.From.Region, topic.Refused)
 	case topic.Compacted:
-		return 0, nil, fmt.Errorf("%w: the source topic is compacted, and compaction removes earlier records", errTopic)
+		return 0, nil, fmt.Errorf("%w: the source topic is compacted, and only topics with `cleanup.policy=delete` are supported", errTopic)
 	}
 	f.id = topic.ID
 	if err := f.refuseCopy(ctx); err != nil {
@@ -92,7 +92,7 @@ func (f *originUpstream) refuseCopy(ctx context.Context) error {
 			at = max(next, at+1)
 		}
 	}
-	return errors.New("the topic is empty, and its name suggests a mirrored copy, which must not be mirrored again. If it is an ordinary topic, mirroring starts with its first record")
+	return errors.New("the topic is empty, and is named like a mirrored copy. Copies are not mirrored again, so the mirror waits for the first record to tell whether it is one; no action is needed")
 }
 
 // find continues a copy only if the origin still holds what was copied.

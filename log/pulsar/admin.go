@@ -35,7 +35,7 @@ func newAdmin(e endpoint) *admin {
 		// A broker refers to the topic's owner, which needs the token too.
 		CheckRedirect: func(r *http.Request, via []*http.Request) error {
 			if len(via) > 10 || via[0].URL.Scheme == "https" && r.URL.Scheme != "https" {
-				return errors.New("the Pulsar admin API redirected too many times, or from HTTPS to HTTP; check the admin URL and the addresses that the brokers advertise")
+				return errors.New("a redirect of the Pulsar admin API was refused: at most 10 are followed, and none from HTTPS to HTTP; check the admin URL and the addresses that the brokers advertise")
 			}
 			r.Header["Authorization"] = via[0].Header["Authorization"]
 			return nil

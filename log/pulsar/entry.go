@@ -65,7 +65,7 @@ func (c *Client) extent(ctx context.Context, b *bounds, at position, first bool)
 		return extent{index, index}, err
 	}
 	if silent && m.size > 1 { // it is no chunk, and may be of a transaction
-		return extent{}, errors.New("the Pulsar admin API did not return the entry in time, so its offsets can't be determined; check that the admin API responds")
+		return extent{}, errors.New("can't determine the offsets of a Pulsar message batch: the request to the Pulsar admin API timed out; check that the admin API responds")
 	}
 	return extent{max(index-m.size+1, 0), index}, nil
 }
@@ -97,7 +97,7 @@ func (c *Client) search(ctx context.Context, name string, at position) (int64, e
 		}
 	}
 	if !hit {
-		return 0, errors.New("can't determine the offset of a Pulsar entry: the admin API did not find the entry; check that the Pulsar admin API responds")
+		return 0, errors.New("can't determine the offset of a Pulsar message: the Pulsar admin API did not find the message by its index; check that the admin API responds")
 	}
 	return low, nil
 }

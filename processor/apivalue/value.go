@@ -95,10 +95,10 @@ func readList(list *watershedv1.List) (crdt.Value, error) {
 			return crdt.Null(), err
 		}
 		if v.Kind() == crdt.KindBig {
-			return crdt.Null(), fmt.Errorf("a list can't hold %.20s, an integer beyond 64 bits", v.Text())
+			return crdt.Null(), fmt.Errorf("the list item %.20s is an integer beyond 64 bits, which a list can't hold: send it as text", v.Text())
 		}
 		if list.GetObject() && i%2 == 0 && (v.Kind() != crdt.KindText || i == len(items)-1) {
-			return crdt.Null(), errors.New("invalid object value in the request: the items of an object must alternate between field names and values")
+			return crdt.Null(), errors.New("invalid object value: its `items` must be pairs of a field name (text) and a value; correct the program that sent it")
 		}
 		items[i] = v
 	}

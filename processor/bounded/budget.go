@@ -114,16 +114,16 @@ func (r *Run) explain(stage *job.Job, err error) error {
 	}
 	switch {
 	case large:
-		return fmt.Errorf("%w: %sthe state of %s has grown to %d KiB, and can't be split. If the job counts distinct values, use `approx_distinct`, which needs much less memory",
+		return fmt.Errorf("%w: %sthe state of %s has grown to %d KiB, and the state of one key must fit in memory. If the job counts distinct values, use `approx_distinct`, which needs much less memory",
 			ErrMemory, where, rows.Describe(stage.KeyNames, cell.Slot.Key, endOf(stage, cell.Slot)), cell.Size>>10)
 	case errors.Is(err, fold.ErrTooMany):
 		return fmt.Errorf("%w: %w", ErrMemory, err)
 	case !errors.Is(err, errFull):
 		return err
 	case stage.Needs().Processor:
-		return fmt.Errorf("%w: the job's stateful UDF must keep the state and timers of all its keys in memory, along with about %d events", ErrMemory, stepEvents)
+		return fmt.Errorf("%w: a stateful UDF can't spill to disk: the state and timers of all its keys, and about %d events, must fit in memory", ErrMemory, stepEvents)
 	}
-	return fmt.Errorf("%w: %sthe job needs more memory for the records that are being read, or for the open windows of a single key", ErrMemory, where)
+	return fmt.Errorf("%w: %sthe job needs more memory even with spilling to disk: the records that are being read and the open windows of a single key must fit in memory", ErrMemory, where)
 }
 
 // endOf returns the end of a slot's window, or crdt.MaxTime if it is in several.

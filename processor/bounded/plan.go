@@ -86,7 +86,7 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 				return nil, fmt.Errorf("%w: topic %s has the format %s in one source and %s in another", ErrInputs, in.Topic, p.format, f)
 			}
 			if p.sources != nil && !sources[p.sources[0].Input].CSV.Equal(&sources[i].CSV) {
-				return nil, fmt.Errorf("%w: topic %s has two sources with different csv options", ErrInputs, in.Topic)
+				return nil, fmt.Errorf("%w: topic %s has two sources with different csv options, but its input file is parsed only once: give both the same `csv` settings", ErrInputs, in.Topic)
 			}
 			p.format, fed[i] = sources[i].Format, true
 			p.sources = append(p.sources, crdt.Source{Input: uint16(i), Region: in.Region, Topic: in.Topic,

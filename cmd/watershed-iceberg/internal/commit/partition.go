@@ -37,8 +37,8 @@ func partitionOf(t *table.Table, schema *iceberg.Schema, f source.File) (iceberg
 			return spec, values, nil
 		}
 	}
-	return iceberg.PartitionSpec{}, nil, errors.New("the files don't fit the Iceberg table's partitioning. For --files, partition the table only by the year, month, day or hour of window_start. " +
-		"For --archive, partition it by region, topic, topic_id and partition")
+	return iceberg.PartitionSpec{}, nil, errors.New("the files don't fit the Iceberg table's partitioning: change the table's partition spec. With --files, partition the table only by the year, month, day or hour of window_start. " +
+		"With --archive, partition it by region, topic, topic_id and partition")
 }
 
 func valuesOf(spec iceberg.PartitionSpec, schema *iceberg.Schema, f source.File) (map[int]any, bool) {

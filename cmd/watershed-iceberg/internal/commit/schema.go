@@ -15,7 +15,7 @@ import (
 func schemaOf(f source.File) (*iceberg.Schema, error) {
 	for i := range f.Footer.Schema.NumColumns() {
 		if c := f.Footer.Schema.Column(i); c.LogicalType().Equals(parquet.JSONLogicalType{}) {
-			return nil, fmt.Errorf("the column %q is of type json, which Iceberg lacks: in the job file, give the column another type, such as text, under the sink's `types`, and give the sink a new `path`", c.Name())
+			return nil, fmt.Errorf("the column %q is of type json, which Iceberg lacks. Set another type for it, such as text, in the sink's `types` in the job file. Also give the sink a new `path`, because the existing files keep the old type", c.Name())
 		}
 	}
 	arrow, err := pqarrow.FromParquet(f.Footer.Schema, nil, nil)

@@ -44,7 +44,7 @@ func (a Archive) Next(ctx context.Context, c Cursor, _ time.Time) (Batch, error)
 		return b, err
 	}
 	if len(partitions) == 0 {
-		return b, fmt.Errorf("%s has no archive yet, or none of the selected topics: set --archive to the URL to which `watershed mirror` archives the Kafka topics", a.Place.URL(""))
+		return b, fmt.Errorf("%s has no archive yet of the selected Kafka topics: check that --archive is the URL that `watershed mirror` archives them to", a.Place.URL(""))
 	}
 	chains, errs := make([]chain, len(partitions)), make([]error, len(partitions))
 	var g errgroup.Group

@@ -33,7 +33,7 @@ func ParseCursor(text string) (c Cursor, err error) {
 		return Cursor{}, fmt.Errorf("the record of added files is damaged: %w", err)
 	}
 	if c.Version != cursorVersion {
-		return Cursor{}, fmt.Errorf("the record of added files has version %d, and this build supports only version %d: upgrade watershed-iceberg", c.Version, cursorVersion)
+		return Cursor{}, fmt.Errorf("the record of which files were added to the Iceberg table has format version %d, and this build supports only version %d: upgrade watershed-iceberg", c.Version, cursorVersion)
 	}
 	return c, nil
 }

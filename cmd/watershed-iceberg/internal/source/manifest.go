@@ -83,7 +83,7 @@ type Layout struct {
 func ReadLayout(ctx context.Context, p place.Place) (l Layout, err error) {
 	text, err := p.Read(ctx, layoutKey, maxManifest)
 	if errors.Is(err, objects.ErrNotFound) {
-		return l, fmt.Errorf("no files sink has written to %s yet: set --files to URL/PATH. URL is the `url` under `targets.files` in the node's configuration. PATH is the sink's `path`, by default the job's name", p.URL(""))
+		return l, fmt.Errorf("no files sink has written to %s yet: check that --files is the sink's output directory. That is the `url` under `targets.files` in the node's configuration, followed by the sink's `path` (by default the job's name)", p.URL(""))
 	}
 	if err != nil {
 		return l, err

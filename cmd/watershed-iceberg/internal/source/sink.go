@@ -242,11 +242,11 @@ func (s Sink) Claim(ctx context.Context, c Cursor, name, uuid string) error {
 		return fmt.Errorf("%s %w: %w", s.Place.URL(claimKey), objects.ErrDamaged, err)
 	}
 	if there.UUID != uuid {
-		return fmt.Errorf("%w: that table is %.200q, with the UUID %.40s. To fill a new table, stop all watershed-iceberg processes, move the files of %s to %s, and delete %s",
+		return fmt.Errorf("%w, %.200q (UUID %.40s). To add them to a new table instead: (1) stop all watershed-iceberg processes, (2) move the files of %s to %s, (3) delete %s",
 			ErrClaimed, there.Table, there.UUID, s.Place.URL(committed), manifests, claimKey)
 	}
 	return nil
 }
 
 // ErrClaimed says that a source's files go to another table.
-var ErrClaimed = errors.New("the files belong to another table in Iceberg, or to one that was dropped")
+var ErrClaimed = errors.New("the sink's files can be added to only one Iceberg table, and they already belong to another table")

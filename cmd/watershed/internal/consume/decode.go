@@ -66,10 +66,10 @@ func (d *Decoder) framed(ctx context.Context, b []byte) (json.RawMessage, error)
 	case t == nil || t.Kind == schema.Map && s.Format == schema.Protobuf:
 		t = written
 	case written != nil && written != t:
-		return nil, Undecodable{fmt.Errorf("the record's header is ambiguous: it can mean Protobuf message %s or %s of schema %d. Kafka clients disagree on how to number nested messages that follow a map field", written, t, id)}
+		return nil, Undecodable{fmt.Errorf("can't decode the record: its message index can mean Protobuf message %s or %s of schema %d, because Kafka clients number nested messages differently after a map field", written, t, id)}
 	}
 	if t == nil {
-		return nil, Undecodable{fmt.Errorf("the record's header refers to a Protobuf message that schema %d does not have", id)}
+		return nil, Undecodable{fmt.Errorf("can't decode the record: its message index refers to a Protobuf message that schema %d does not have; check the producer's serializer", id)}
 	}
 	text, err := decode.ToJSON(s.Format, t, body)
 	if err != nil {

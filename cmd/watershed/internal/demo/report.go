@@ -146,7 +146,7 @@ func instant(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3
 func (r *run) balance(region string, v workload.View) error {
 	for _, s := range r.traffic.sources {
 		if got := v.Counts[s.id()]; got != s.counts {
-			return fmt.Errorf("the demo's check failed: region %s reports the record counts %v for partition %s/%s/%d, but the demo sent %v. The counts are, in order: counted, filtered out, late, implausible timestamp, invalid", region, got,
+			return fmt.Errorf("the demo's check failed: region %s reports the wrong record counts %v for partition %s/%s/%d; expected %v (processed, filtered out, late, implausible timestamp, invalid)", region, got,
 				s.region, s.topic, s.partition, s.counts)
 		}
 	}

@@ -177,7 +177,7 @@ func (l *layout) check(name string) error {
 
 func (l *layout) fits(name string, o Options) error {
 	differs := func(what string, is, want any) error {
-		return fmt.Errorf("%s holds a deployment with %s %v, not %v; use another directory with --data", o.Data, what, is, want)
+		return fmt.Errorf("the data directory %s holds a deployment with %s %v, not %v as requested. This can't be changed later: use another directory with --data", o.Data, what, is, want)
 	}
 	names, witness := l.dataRegions(), l.witness()
 	switch nodes := len(l.Regions[0].Nodes); {

@@ -138,7 +138,7 @@ func (o Options) validate() error {
 			return fmt.Errorf("%w: witness %q: %w", ErrOptions, o.Witness, err)
 		}
 		if len(o.Regions) == 1 {
-			return fmt.Errorf("%w: witness %s: a witness only votes in failovers, so it needs two or more regions with data: add a region, or leave out --witness", ErrOptions, o.Witness)
+			return fmt.Errorf("%w: witness %s: a witness needs two or more regions with data, and there is only one: add a region, or leave out --witness", ErrOptions, o.Witness)
 		}
 		if slices.Contains(o.Regions, o.Witness) {
 			return fmt.Errorf("%w: witness %s: a region with data already has this name: give --witness another name", ErrOptions, o.Witness)

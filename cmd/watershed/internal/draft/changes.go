@@ -56,7 +56,7 @@ func (c changes) primaryKey(names []string) (key []*field, err error) {
 		return []*field{id}, nil
 	}
 	if names == nil {
-		return nil, fmt.Errorf("the records are Debezium change events: name the table's primary key among %s with --key", namesOf(c.row.fields))
+		return nil, fmt.Errorf("the records are Debezium change events, and the table's primary key is unknown: name it with --key. The columns are %s", namesOf(c.row.fields))
 	}
 	for _, name := range names {
 		f, err := c.row.find("--key", strings.TrimPrefix(strings.TrimPrefix(name, "payload."), "after."))

@@ -146,7 +146,7 @@ func TestWhatHasTwoMeaningsOrNoneIsAskedFor(t *testing.T) {
 		{sample: lines("2026-03-@,a", "01", "02"), want: "has no header line"},
 		{sample: `{"hour":2026030109}`, want: `or 1 March 2026: give --time-unit s or --time-layout "2006010215"`},
 		{sample: "ts,n\n" + lines("20260301@,1", "22", "23", "24"), want: `--time-layout "2006010215"`},
-		{sample: `{"op":"c","after":{"sku":1,"qty":2}}`, want: "name the table's primary key among sku, qty with --key"},
+		{sample: `{"op":"c","after":{"sku":1,"qty":2}}`, want: "name it with --key. The columns are sku, qty"},
 		{sample: "{oops\n", want: "no record of the sample is valid json: record 1: "},
 		{sample: "at,n\n", want: "the sample has no records"},
 		{sample: " \n", want: "sample is empty"},

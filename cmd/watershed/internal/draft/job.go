@@ -35,7 +35,7 @@ func (s *Sample) Draft(o Options) (*Job, error) {
 	case s.records == 0 && s.problem != nil:
 		return nil, fmt.Errorf("no record of the sample is valid %s: %w; use --format to choose another format", s.Format, s.problem)
 	case s.records == 0 && s.Cut:
-		return nil, fmt.Errorf("the first %d MiB of the sample contain no complete record", MaxBytes>>20)
+		return nil, fmt.Errorf("the first %d MiB of the sample contain no complete record: check --format, or use a sample with smaller records", MaxBytes>>20)
 	case s.records == 0:
 		return nil, errors.New("the sample has no records")
 	}

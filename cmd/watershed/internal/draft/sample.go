@@ -74,7 +74,7 @@ func (t Text) Read(text []byte) (*Sample, error) {
 	r, err := file.OpenText(t.Name, text, options)
 	switch {
 	case errors.Is(err, file.AsAvro):
-		return nil, fmt.Errorf("%s: %w: an Avro file: give --format avro", t.Name, file.ErrNotText)
+		return nil, fmt.Errorf("%s: %w: this is an Avro file: give --format avro", t.Name, file.ErrNotText)
 	case errors.Is(err, file.AsUTF16):
 		return nil, fmt.Errorf("%s: %w: UTF-16 without a byte order mark: give --csv-encoding utf-16le, or save it as UTF-8", t.Name, file.ErrNotText)
 	case err != nil:

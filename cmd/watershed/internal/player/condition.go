@@ -99,7 +99,7 @@ func (p *Player) eachShard(ctx context.Context, ok func(views []*watershedv1.Sha
 func isOwned(owner, by string) error {
 	switch {
 	case owner == "":
-		return errors.New("no region reports that it owns the shard")
+		return errors.New("the drill is waiting for the shard to get an owner: no region reports that it owns the shard")
 	case by != "" && by != owner:
 		return fmt.Errorf("%s owns it", owner)
 	}

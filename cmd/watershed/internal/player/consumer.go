@@ -86,7 +86,7 @@ func (l *load) awaitFirstRows(ctx context.Context) error {
 	now := time.Now()
 	return workload.Await(ctx, "start the canary job", func() (bool, error) {
 		behind := l.player.behind(now)
-		return len(behind) == 0, fmt.Errorf("no result rows arrive for the events of %s; %s", strings.Join(behind, ", "), nodesNeed)
+		return len(behind) == 0, fmt.Errorf("no result rows arrive for the drill's test events from %s; check the Kafka ACLs: %s", strings.Join(behind, ", "), nodesNeed)
 	})
 }
 

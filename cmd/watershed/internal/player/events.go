@@ -180,7 +180,7 @@ func (s *stream) read(ctx context.Context, c *client.Client) (map[int]drill.Tota
 	out := map[int]drill.Total{}
 	_, err := workload.Scan(ctx, c, &watershedv1.Selection{Job: s.name}, func(_ *watershedv1.Columns, row *watershedv1.Row) error {
 		if len(row.GetKey()) != 1 || len(row.GetValues()) != 2 {
-			return errors.New("a row of the drill's job has unexpected columns")
+			return errors.New("internal error: a row of the drill's job has unexpected columns; expected one key column and two value columns")
 		}
 		writer, err := strconv.Atoi(row.GetKey()[0].GetText())
 		if err != nil {

@@ -106,7 +106,7 @@ func (l *load) prepare(ctx context.Context) (err error) {
 			return fmt.Errorf("make a table: %w", err)
 		}
 		if len(out.GetMissing()) > 0 {
-			return fmt.Errorf("create the drill's table: it did not reach these regions: %s", strings.Join(out.GetMissing(), ", "))
+			return fmt.Errorf("create the drill's table: its definition did not reach the regions %s; check that they are up, and run the drill again", strings.Join(out.GetMissing(), ", "))
 		}
 	}
 	if l.wants.Events {
@@ -249,7 +249,7 @@ func (l *load) after() func() (bool, error) {
 	return func() (bool, error) {
 		for _, w := range l.writers {
 			if w.latest.Load() < now && !w.ended.Load() && !l.player.needsOneOf(w, l.player.withoutKafka()) {
-				why := errors.New("no response has arrived yet")
+				why := errors.New("the drill's test write has not been acknowledged yet")
 				if last := w.lastErr.Load(); last != nil {
 					why = *last
 				}

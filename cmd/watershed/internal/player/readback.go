@@ -207,7 +207,7 @@ func (l *load) readLedgers(ctx context.Context, table string, keys map[string]bo
 			return fmt.Errorf("list the writes lost in failovers (conflicts): %w", err)
 		}
 		if len(list.GetMissing()) > 0 {
-			return fmt.Errorf("list the writes lost in failovers (conflicts): no response from %s", strings.Join(list.GetMissing(), ", "))
+			return fmt.Errorf("the drill can't list the writes lost in failovers: no response from the regions %s; check that they are up", strings.Join(list.GetMissing(), ", "))
 		}
 		settled := 0
 		for _, x := range list.GetConflicts() {

@@ -91,7 +91,7 @@ func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done boo
 	}
 	losing := now.Sub(w.gained)
 	if losing >= w.giveUpAfter {
-		return nil, false, fmt.Errorf("%s has made no progress for %v: %s; the replay continues, and watershed job delete %[1]s stops it", name, w.giveUpAfter, why(j))
+		return nil, false, fmt.Errorf("%s has made no progress for %v: %s. This command has stopped waiting, but the replay continues; to cancel it, run `watershed job delete %[1]s`", name, w.giveUpAfter, why(j))
 	}
 	if now.Sub(w.told) >= tellEvery {
 		w.told, lines = now, []string{name + ": " + jobview.Describe(p)}

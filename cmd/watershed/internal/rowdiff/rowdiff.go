@@ -60,7 +60,7 @@ type Result struct {
 }
 
 // ErrOrder says that a scan's keys are not in the order of its columns.
-var ErrOrder = errors.New("the rows to compare are not sorted by key")
+var ErrOrder = errors.New("the rows of the two job versions can't be compared, because they are not sorted by the same key columns")
 
 // Compare reads both scans to the end of the windows, and keeps up to samples rows of each kind. Their keys must have the same members.
 func Compare(old, next Scan, w Windows, samples int) (*Result, error) {
@@ -175,7 +175,7 @@ func (c *cursor) next() (err error) {
 
 func read(list []*watershedv1.Value, columns int) (values []crdt.Value, err error) {
 	if len(list) != columns {
-		return nil, fmt.Errorf("a row to compare has %d values for %d columns", len(list), columns)
+		return nil, fmt.Errorf("internal error: the node returned a row with %d values for %d columns, so it can't be compared", len(list), columns)
 	}
 	values = make([]crdt.Value, columns)
 	for i, v := range list {
