@@ -45,7 +45,7 @@ const (
 
 // ErrConfiguration says that a change was made for another configuration than the group has, or makes no sense for it.
 // Nothing was changed.
-var ErrConfiguration = errors.New("the Raft membership change does not apply to the group's current members")
+var ErrConfiguration = errors.New("the Raft membership change was rejected")
 
 // configurations remembers the last configuration that was applied.
 type configurations struct {
@@ -114,7 +114,7 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 		return fmt.Errorf("shard %d: %w", g.shard, err)
 	}
 	if what == Remove && id == g.host.cfg.NodeID {
-		return fmt.Errorf("shard %d: %w: the leader can't remove itself, and must transfer leadership first", g.shard, ErrConfiguration)
+		return fmt.Errorf("shard %d: %w: the leader can't remove itself: transfer leadership to another node first", g.shard, ErrConfiguration)
 	}
 	if seat, ok := now.Seat(id); ok {
 		address = seat.Address

@@ -31,7 +31,7 @@ const (
 
 var (
 	errStaleDisk     = errors.New("this node can't vote in Raft elections: its data directory is an outdated copy, which lacks writes that the node has acknowledged")
-	errDiskUnchecked = errors.New("this node can't vote in Raft elections yet: its data directory could be an outdated copy. It votes once the other node in the election confirms that the directory is current")
+	errDiskUnchecked = errors.New("this node can't vote in Raft elections yet: it is waiting for another node to confirm that its data directory is not an outdated copy; this is temporary")
 )
 
 // StartCounter knows how often each node of the region has opened its data folder. Any goroutine may call it.

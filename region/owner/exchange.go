@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -206,12 +207,12 @@ func (x *Exchange) dropInvalid(from crdt.RegionID, err error) {
 
 func checkEntries(m election.Message, list [][]byte) error {
 	if m.Kind != election.Entries && len(list) > 0 {
-		return errors.New("invalid message from another region: it carries log entries, but its type allows none")
+		return errors.New("replication protocol violation by another region: it sent log entries in a message type that can't carry any")
 	}
 	size := 0
 	for _, e := range list {
 		if size += len(e); len(e) > ownedtable.MaxEntry || size > ownedlog.MaxBytes {
-			return errors.New("invalid message from another region: its log entries exceed the size limit")
+			return fmt.Errorf("replication protocol violation by another region: its log entries exceed the size limit of %d bytes each, or %d per message", ownedtable.MaxEntry, ownedlog.MaxBytes)
 		}
 	}
 	return nil

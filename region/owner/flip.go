@@ -128,7 +128,7 @@ func (s *Shard) awaitRegistry(ctx context.Context, region crdt.RegionID) error {
 			return nil
 		}
 		if err == nil {
-			err = fmt.Errorf("the region can't take over the shard yet: its copy of the catalog is behind, at position %d of %d; try again", position, registry.Position())
+			err = fmt.Errorf("the failover's target region can't take over the shard yet: it has replicated the job and table catalog only up to position %d of %d; try again", position, registry.Position())
 		}
 		if !clock.Sleep(ctx, registryPause) {
 			return fmt.Errorf("region %s: %w", region, err)

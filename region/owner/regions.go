@@ -53,7 +53,7 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 	for _, m := range held {
 		in.Held = append(in.Held, &peerv1.OwnMark{Epoch: uint64(m.Epoch), Position: uint64(m.Position)})
 	}
-	err = errors.New("can't join the shard's owner election: no address of another region is known")
+	err = errors.New("this region can't join the election of the shard's owner region: no address of another region is known; check the region addresses in the configuration file")
 	for _, region := range x.o.Directory.Regions() {
 		for node := range x.nodes(region) {
 			try, cancel := context.WithTimeout(ctx, askWithin)
@@ -62,7 +62,7 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 			if e == nil && answer.GetMember() > 0 && answer.GetMember() < 1<<16 {
 				return Admission{election.MemberID(answer.GetMember()), election.Position(answer.GetStands()), election.Epoch(answer.GetEpoch())}, nil
 			}
-			if err = cmp.Or(e, fmt.Errorf("region %s responded to the join request with the invalid member number %d", region, answer.GetMember())); status.Code(err) != codes.Unavailable {
+			if err = cmp.Or(e, fmt.Errorf("protocol violation: region %s assigned this region the invalid member number %d for elections; expected 1 to 65535", region, answer.GetMember())); status.Code(err) != codes.Unavailable {
 				break // the region has answered
 			}
 		}
@@ -120,7 +120,7 @@ func receiveState(ctx context.Context, node peerv1.PeerServiceClient, in *peerv1
 			return err
 		}
 		if len(m.GetDigest()) != len(ownedtable.Digest{}) {
-			return fmt.Errorf("invalid state transfer from another region: its digest has an invalid length of %d bytes", len(m.GetDigest()))
+			return fmt.Errorf("corrupt state transfer from another region: its checksum has %d bytes, expected %d", len(m.GetDigest()), len(ownedtable.Digest{}))
 		}
 		if err := take(ownedtable.Digest(m.GetDigest()), m.GetRows()); err != nil {
 			return err

@@ -90,7 +90,7 @@ type Options struct {
 // Errors of reads and writes.
 var (
 	// ErrNoLease says that the owner has no lease at present, so its state may be stale.
-	ErrNoLease = errors.New("the shard's owner region has no lease, so its data may be stale: too few other regions confirm that it still owns the shard. Check the connections between the regions")
+	ErrNoLease = errors.New("the shard's owner region has no lease: too few other regions confirm that it still owns the shard. Its data may therefore be stale. Check the connections between the regions")
 	// ErrRemoved says that the region was removed from the deployment: it has no part in the owned log any more.
 	ErrRemoved = errors.New("this region was removed from the deployment for good: it no longer owns shards, accepts data or writes to sinks; " +
 		"to see the writes that only it has, run watershed conflicts list (docs/operations/regions.md)")
@@ -353,5 +353,5 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 			return err
 		}
 	}
-	return fmt.Errorf("this region can't rejoin the election of the shard's owner region: the shard rejected its new member number %d: %v %s", c.As, res.Code, res.Reason)
+	return fmt.Errorf("this region can't rejoin the election of the shard's owner region: the command to store the region's new voter id, %d, was rejected: %v %s", c.As, res.Code, res.Reason)
 }

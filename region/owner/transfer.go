@@ -18,7 +18,7 @@ const stateBytes = 1 << 20
 
 // ErrNoState means that the state at the requested entry id is not available: the log has another history, or no longer reaches
 // back that far.
-var ErrNoState = errors.New("can't send the shard's state as of the requested log entry: this region's log does not contain that entry")
+var ErrNoState = errors.New("can't send a snapshot of the shard to another region: the requested log entry is not in this region's log, which was truncated or has diverged")
 
 // State hands out the state of the shard's owned tables at an entry id, with the digest of the whole beside each chunk. It reads
 // what this node's replica holds.
@@ -103,7 +103,7 @@ func (l *leading) fetch(from crdt.RegionID, at election.EntryID) (err error) {
 		return err
 	}
 	if ok, err := l.staged(at); !ok {
-		return errors.Join(errors.New("the shard state received from another region does not match its digest (checksum), so it is not installed"), err)
+		return errors.Join(errors.New("corrupt shard state received from another region: it does not match its digest (checksum), so it is not installed"), err)
 	}
 	return nil
 }

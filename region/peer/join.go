@@ -40,7 +40,7 @@ func (j *stateJoin) check(have crdt.Frontier) (err error) {
 		}
 		why := errProving
 		if !j.head.Proving {
-			why = fmt.Errorf("%.400s; if the topic no longer has the records to verify that both regions processed the same ones, run: watershed region resync %s",
+			why = fmt.Errorf("%.400s. If the topic no longer retains the records that this check needs, run: watershed region resync %s",
 				cmp.Or(j.head.Why, "the other region's version can't reread the topic to verify this: upgrade it first"), j.shard.o.Self)
 		}
 		return fmt.Errorf("%w: %v at offset %d (%d partitions in total): %w", errUnconfirmed, src, have[src].Offset, n, why)

@@ -128,7 +128,7 @@ func TestAWaiverHoldsOnlyForItsPoints(t *testing.T) {
 	})
 	for number := range 2 {
 		o.cut()
-		o.awaitReason("records are gone; if the topic no longer has the records to verify that both regions processed the same ones, run: watershed region resync b")
+		o.awaitReason("records are gone. If the topic no longer retains the records that this check needs, run: watershed region resync b")
 		o.b.Must(peer.Waiver(o.job.ID, "a", number, o.b.Replica.State().Generation(o.job.ID).OriginPoints("a")))
 		o.AwaitAlike(o.job)
 		o.Await("the reason to go", func() bool { return o.b.Shard.Peers()[0].Unproved == "" })

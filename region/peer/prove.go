@@ -55,8 +55,8 @@ type proofRange struct {
 
 var (
 	errProving      = errors.New("the log is being read again to verify that both regions processed the same records; this is temporary")
-	errOtherHistory = errors.New("the log shows that the histories differ: the two regions processed different records at the same offsets of the partition")
-	errNoProver     = errors.New("the node has no access to the topic, so it can't verify that both regions processed the same records")
+	errOtherHistory = errors.New("the log shows that the histories differ: the two regions processed different records at the same offsets of the partition, so one can't copy the other's state")
+	errNoProver     = errors.New("can't verify that both regions processed the same records before copying state between them: the sending node has no access to the topic")
 )
 
 // verify reads the log between the claimed mark and one of this shard's. It returns nil if one leads to the other.

@@ -60,7 +60,7 @@ func (s *Shard) read(id crdt.GenerationID, f func(*shard.Snapshot, *shard.Genera
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	g := snap.Generation(id)
 	if g == nil {
-		return status.Errorf(codes.NotFound, "job generation %x is not known in this region: that version of the job was deleted, or has not been replicated here yet", id)
+		return status.Errorf(codes.NotFound, "the job version %x is not known in this region: it was deleted, or has not been replicated here yet", id)
 	}
 	if g.Regional() {
 		return status.Error(codes.PermissionDenied, shard.ErrRegional.Error())

@@ -48,7 +48,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 		return nil
 	case fresh[0].Position > position || fresh[len(fresh)-1].Epoch > epoch:
 	case sizeOf(fresh) > maxParted:
-		err := fmt.Errorf("this region's catalog has diverged from another region's, and can't be replaced with it: the entries to copy exceed the limit of %d bytes", maxParted)
+		err := fmt.Errorf("this region's catalog of jobs and tables has diverged from another region's. It can't be repaired automatically: the entries to copy exceed the limit of %d bytes", maxParted)
 		if s.warned.Due("registry") {
 			s.logger.Error("the registry of a region is not taken", "error", err)
 		}

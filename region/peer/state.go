@@ -46,7 +46,7 @@ func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, reg
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	g := snap.Generation(id)
 	if g == nil {
-		return status.Errorf(codes.NotFound, "job generation %x is not known in this region: that version of the job was deleted, or has not been replicated here yet", id)
+		return status.Errorf(codes.NotFound, "the job version %x is not known in this region: it was deleted, or has not been replicated here yet", id)
 	}
 	if g.Regional() {
 		return status.Error(codes.PermissionDenied, shard.ErrRegional.Error())
@@ -84,7 +84,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 		p, own := have[src], frontier[src]
 		switch _, ok := frontier[src]; {
 		case !ok || p.Offset > own.Offset:
-			return nil, nil, status.Errorf(codes.FailedPrecondition, "can't transfer state: this region is behind the requesting region in partition %v, so it has no newer state to send yet", src)
+			return nil, nil, status.Errorf(codes.FailedPrecondition, "can't transfer state: this region is behind the requesting region in partition %v, and must catch up first; this is temporary", src)
 		case p.Mark() != own.Mark():
 			behind[src] = p
 		}
@@ -107,7 +107,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	return head, open, nil
 }
 
-var errUnconfirmed = errors.New("this shard does not copy the other region's state: that region can't confirm that both have processed the same records")
+var errUnconfirmed = errors.New("can't catch up by copying the job's state from the other region: it can't confirm that both regions have processed the same records")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
 // errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.

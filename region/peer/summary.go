@@ -170,7 +170,7 @@ func (b *peerSummaries) takeTips(encoded []byte, index uint64, head tableHead) e
 	}
 	m, err := table.DecodeTips(encoded)
 	if err != nil || min(head.floor, head.swept) < 0 || max(head.floor, head.swept) > maxMillis {
-		return errors.Join(fmt.Errorf("%w: it sent a malformed or out-of-range report of its table replication progress (retention boundary %d)", ErrProtocol, head.floor), err)
+		return errors.Join(fmt.Errorf("%w: its report of table replication progress is corrupt: it can't be decoded, or has a timestamp out of range (timestamps %d and %d)", ErrProtocol, head.floor, head.swept), err)
 	}
 	b.tips, b.tipsAt, b.tables = m, index, head
 	return nil

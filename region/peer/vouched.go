@@ -75,7 +75,7 @@ func (s *Shard) Timely(c shard.Command) error {
 	if time.Now().UnixNano() < s.vouched.holds.Load() || !slices.ContainsFunc(g.Idle(), own) {
 		return nil
 	}
-	return fmt.Errorf("%w: this region must first check whether its idle source partitions have new records; this is temporary", group.ErrUnavailable)
+	return fmt.Errorf("%w: this region is still checking whether its source partitions that are marked idle have received new records; this is temporary", group.ErrUnavailable)
 }
 
 // withdrawIdleFlags removes a generation's idle flags for the regions that are silent. Waiting for region/upkeep to do so would let

@@ -27,7 +27,7 @@ var (
 	// ErrReplication says that a region can't have that number of replicas.
 	ErrReplication = errors.New("invalid number of replicas")
 	// ErrFewer says that a region has more replicas than were asked for.
-	ErrFewer = errors.New("the number of replicas can't be lowered")
+	ErrFewer = errors.New("the number of replicas can't be lowered, only raised")
 )
 
 // Add returns the table with a node admitted: it takes part as soon as it runs and has caught up. For an id that the table

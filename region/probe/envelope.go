@@ -37,7 +37,7 @@ const (
 )
 
 // errUnsigned says that a datagram lacks the signature of the node that it names, as far as that node's key is known.
-var errUnsigned = errors.New("the health probe lacks a valid signature of the node that it claims to come from")
+var errUnsigned = errors.New("a health probe packet was ignored: it lacks a valid signature of the node that it names as its sender")
 
 func newKey() []byte {
 	key := make([]byte, KeySize)

@@ -31,7 +31,7 @@ func CheckVersion(ctx context.Context, method string) error {
 	for _, said := range incoming.Get(versionKey) {
 		v, err := strconv.ParseUint(said, 10, 32)
 		if err != nil {
-			return status.Error(codes.InvalidArgument, "the protocol version in the metadata of a call between nodes is not a number")
+			return status.Errorf(codes.InvalidArgument, "malformed request from another node: the protocol version %.20q in its gRPC metadata is not a number", said)
 		}
 		if v > Version {
 			return status.Error(codes.FailedPrecondition,

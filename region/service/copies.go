@@ -42,7 +42,7 @@ func (s *Server) copiesToStart(j *plan.Plan, before ...*plan.Plan) (list []copyi
 		} else if !p.Scope.Covers(j.Scope) {
 			_, unedited := copying{in, p.Scope}.pipe()
 			if !bytes.Equal(p.File, unedited) {
-				return nil, fmt.Errorf("this job needs the copy of topic %[2]s in all its regions, but pipe %[1]s copies the topic only in %[3]s: first add the job's other regions to that pipe", p.Name, in.CopyOf, p.Scope.Where())
+				return nil, fmt.Errorf("this job needs the copy of topic %[2]s in all its regions, but the topic-to-topic job %[1]s copies the topic only in %[3]s: first add the missing regions to %[1]s", p.Name, in.CopyOf, p.Scope.Where())
 			}
 			list = append(list, copying{in, p.Scope.Widened(j.Scope)})
 		}

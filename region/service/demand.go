@@ -67,7 +67,7 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 		return nil, err
 	}
 	if n := len(in.GetReads()); n > router.MaxAsked {
-		return nil, status.Errorf(codes.InvalidArgument, "the request names %d reads, and the limit is %d", n, router.MaxAsked)
+		return nil, status.Errorf(codes.InvalidArgument, "internal error: another node sent a batch of %d read requests, and the limit is %d", n, router.MaxAsked)
 	}
 	if in.GetFollowed() && !slices.ContainsFunc(in.GetReads(), (*regionv1.UnflushedRequest_Read).GetWatch) { // an older build names no job
 		s.o.Router.DemandHere(ctx, flush.Demand{Shard: flush.AllShards, Watch: true})

@@ -96,7 +96,7 @@ func (s jobService) deleteGeneration(ctx context.Context, name string, force boo
 	l, err := s.Workflows.EditLineage(ctx, name, func(l *registry.Lineage, only *registry.Generation) error {
 		switch {
 		case only == nil:
-			return status.Errorf(codes.Aborted, "nothing was deleted: %s named one version of a job when the deletion began, but now names a whole job. Check with `watershed job list`", name)
+			return status.Errorf(codes.Aborted, "nothing was deleted: the job changed during the deletion, and %s now names the whole job instead of one version of it. Check with `watershed job list`", name)
 		case only.ID == l.Serving().ID:
 			return status.Errorf(codes.FailedPrecondition, "generation %s is currently serving job %s (it is the job's active version): switch to another generation first, or delete the whole job by its name", name, l.Job)
 		case !force:

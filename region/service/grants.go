@@ -36,7 +36,7 @@ func (s *Server) grantsOf(ctx context.Context) *grants {
 }
 
 // errNoRule keeps teams from a method that check or narrow has not been taught.
-var errNoRule = status.Error(codes.PermissionDenied, "per-resource grants do not cover this method: it requires a deployment-wide role")
+var errNoRule = status.Error(codes.PermissionDenied, "this API method requires a deployment-wide role: grants on individual resources are not enough")
 
 // check refuses a request about a job or table on which the caller lacks the method's role.
 func (g *grants) check(method string, in any) error {

@@ -35,7 +35,7 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 		var err error
 		switch {
 		case !st.Missed(origin):
-			err = errors.New("the region's earlier records can't be read again, because one of its partitions was sealed (marked as ended)")
+			err = errors.New("the replay can't reread that region's earlier records: one of its partitions was sealed, which marks its old records as ended")
 		case c.Workflows.CommonFormat(ctx) < format.History:
 			err = fmt.Errorf("reading another region's records from a copy of its topic needs format %d: run watershed upgrade", format.History)
 		default:

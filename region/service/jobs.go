@@ -93,10 +93,10 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if needs := j.Review.SinkFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job's output configuration needs format %d, which is not in force in every region: run watershed upgrade. The settings concerned are `emit.sinks`, `side_outputs`, and a window's `every` and `count`", name, needs)}
+		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs format %d, which is not in force in every region: run watershed upgrade to raise the storage format", name, needs)}
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job file uses syntax that needs format %d, which is not in force in every region: run watershed upgrade. That syntax is: YAML aliases, expressions beyond %d bytes, `scope` and `retention: forever`", name, needs, job.MaxExpressionBytes)}
+		return nil, tooNew{fmt.Errorf("%s: the job file uses YAML aliases, an expression beyond %d bytes, `scope` or `retention: forever`. That needs format %d, which is not in force in every region: run watershed upgrade to raise the storage format", name, job.MaxExpressionBytes, needs)}
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)

@@ -88,7 +88,7 @@ func (s peerService) HoldLog(ctx context.Context, in *peerv1.HoldLogRequest) (*p
 	}
 	log, err := crdt.DecodeSource(in.GetLog())
 	if err != nil || log.Input != 0 {
-		return nil, status.Error(codes.InvalidArgument, "the partition id in the request can't be decoded")
+		return nil, status.Error(codes.InvalidArgument, "malformed request from another node: its partition id can't be decoded")
 	}
 	return s.Workflows.HoldLog(ctx, log, in)
 }

@@ -128,7 +128,7 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 	}
 	switch slices.Sort(all); {
 	case len(all) == 0:
-		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s can't be repaired: a repair needs a sink, and stored rows to compare it with. The job has no sinks, or stores no rows because it has a fold (stateful UDF)", ref.name())
+		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s can't be repaired: it has no sinks, or its rows come from a stateful UDF. Such rows are not stored, so a sink can't be compared with them", ref.name())
 	case len(orders) == 0:
 		return nil, nil, status.Errorf(codes.InvalidArgument, "job %s has no sink %.64q, only %q", ref.name(), in.GetSink(), slices.Compact(all))
 	}

@@ -41,7 +41,7 @@ func (p replayPlan) begins() bool { return p.replay.ID == crdt.GenerationID{} }
 // plan decides a request for a job with a Lineage.
 func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Last().Window.Kind == keyspace.Global && a.job.Needs().Queries {
-		return p, fmt.Errorf("--from can't be used for job %s, since the rows of its global window would lack the earlier records: set `start` in its job file instead", l.Job)
+		return p, fmt.Errorf("--from can't be used for job %s, since its global window aggregates over all time, and would lack the earlier records: set `start` in its job file instead", l.Job)
 	}
 	if a.job.Needs().Owner != a.serving.Plan.Needs().Owner {
 		return p, fmt.Errorf("a replay can't add or remove the fold (stateful UDF) of job %s: apply the file under another name", l.Job)
@@ -55,7 +55,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 			return replayPlan{replay: a.withRate(running)}, nil
 		}
 		if !a.in.GetAbandon() {
-			return p, fmt.Errorf("job %s already has a replay, %s, with another %s. Switch to it with `watershed job switch`, or give --abandon to delete it", l.Job, running.Name, why)
+			return p, fmt.Errorf("job %s already has a replay, %s, with another %s than you requested. Switch to that replay with `watershed job switch`, or give --abandon to delete it", l.Job, running.Name, why)
 		}
 		p.abandon, l = running.ID, l.Without(running.ID)
 	}

@@ -42,7 +42,7 @@ func (s *Server) replica(deployment string, id uint32) (*replica.Replica, error)
 
 func generationID(b []byte) (id crdt.GenerationID, err error) {
 	if len(b) != len(id) {
-		return id, status.Errorf(codes.InvalidArgument, "the generation id has an invalid length of %d bytes", len(b))
+		return id, status.Errorf(codes.InvalidArgument, "malformed request: the id of the job version has %d bytes, expected %d", len(b), len(id))
 	}
 	return crdt.GenerationID(b), nil
 }

@@ -37,7 +37,7 @@ func (s jobService) translate(ctx context.Context, name string, text []byte) ([]
 		return nil, fs.ErrNotExist
 	})
 	if err == nil && wanted != "" {
-		return nil, fmt.Errorf("%s: a node can't read schema files, such as %.80q: use watershed job apply, or submit the output of watershed sql --explain", name, wanted)
+		return nil, fmt.Errorf("%s: the SQL refers to the schema file %.80q, but a node can't read schema files. Use watershed job apply where the file is, or submit the output of watershed sql --explain", name, wanted)
 	}
 	return files, err
 }

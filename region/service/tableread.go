@@ -59,7 +59,7 @@ func (s shardService) ReadTable(ctx context.Context, in *regionv1.ReadTableReque
 		return nil, err
 	}
 	if len(in.GetTable()) != len(table.ID{}) {
-		return nil, status.Errorf(codes.InvalidArgument, "the table id has an invalid length of %d bytes", len(in.GetTable()))
+		return nil, status.Errorf(codes.InvalidArgument, "malformed read request: the table id has %d bytes, expected %d", len(in.GetTable()), len(table.ID{}))
 	}
 	if !in.GetLocal() {
 		if err := r.LinearizableFor(ctx, router.Witness(ctx)); err != nil {

@@ -2,7 +2,7 @@ package service
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -23,7 +23,7 @@ func (s *Server) TryOutlet(ctx context.Context, o stepdown.Outlet) error {
 	g := st.Generation(o.Generation)
 	ref, ok := lists.Find(refsOf(st.Registry(), true), func(ref jobRef) bool { return ref.generation.ID == o.Generation })
 	if !ok || g == nil || g.Regional() || s.o.TrySink == nil || len(g.Plan.Emit.SinksOf(o.Name)) == 0 {
-		return errors.New("can't test the sink: this node does not know the job or its sink")
+		return fmt.Errorf("can't test the sink %.64q: this node does not know the job or its sink; check the job with `watershed job show`", o.Name)
 	}
 	for _, sink := range g.Plan.Emit.SinksOf(o.Name) {
 		spec := s.trialSpec(ref, g.Plan, sink)

@@ -46,7 +46,7 @@ type Config struct {
 func (c *Config) Check() error {
 	switch {
 	case c.Self.Validate() != nil || !slices.Contains(c.Regions, c.Self):
-		return fmt.Errorf("invalid shard configuration: the local region %q is not a valid member of the regions %q", c.Self, c.Regions)
+		return fmt.Errorf("invalid shard configuration: the local region %q must have a valid name, and be one of the regions %q", c.Self, c.Regions)
 	case !slices.IsSorted(c.Regions) || len(slices.Compact(slices.Clone(c.Regions))) != len(c.Regions):
 		return fmt.Errorf("invalid shard configuration: the regions %q must be sorted and unique", c.Regions)
 	case c.Shards < 1 || int(c.Shard) >= c.Shards:

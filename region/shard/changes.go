@@ -142,7 +142,7 @@ func (s *Snapshot) markedRows(g *StageView, marks []rows.ChangeMark, each func(*
 	for _, m := range marks {
 		key, start, ok := outbox.DirtyRow{Key: m.Key}.Session()
 		if !ok {
-			return fmt.Errorf("%w: the key %x of a changed row does not identify a session window", ErrInvalid, m.Key)
+			return fmt.Errorf("%w: internal error: a changed row of a job with session windows has the key %x, which is not a session's key", ErrInvalid, m.Key)
 		}
 		err := s.SessionOver(g, key, end, rows.Span{}, func(row *rows.Row) error {
 			if row.Start != start || row.End != end { // its present bounds have a mark of their own

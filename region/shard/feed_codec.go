@@ -64,7 +64,7 @@ func unpack(r *registry.Reader) {
 	}
 	size, err := s2.DecodedLen(r.B)
 	if err == nil && (size < minPacked || size > maxUnpacked) {
-		err = fmt.Errorf("the decompressed size of %d bytes is out of range for a batch between two stages of a job", size)
+		err = fmt.Errorf("corrupt batch between two stages of a job: its decompressed size is %d bytes, expected %d to %d", size, minPacked, maxUnpacked)
 	}
 	if err == nil {
 		r.B, err = s2.Decode(nil, r.B)
@@ -227,10 +227,10 @@ func (c *Config) validateFeed(s *State, f *Feed) error {
 		for i, d := range deltas {
 			key, from, ok := keyspace.CutPart(d.Slot.Key)
 			if !ok || from != f.From || len(d.Slot.Key) > keyspace.MaxUserKey || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) != c.Shard {
-				return fmt.Errorf("%w: internal error: entry %d of a batch between two stages of a job has an invalid key; expected a key sent by shard %d to shard %d", ErrInvalid, i, f.From, c.Shard)
+				return fmt.Errorf("%w: internal error: entry %d of a batch between two stages of a job has an invalid key: it is malformed, or does not belong in a batch from shard %d to shard %d", ErrInvalid, i, f.From, c.Shard)
 			}
 			if first, last := g.Spec.Window.Windows(d.Slot.Time, d.Slot.Class); first > last {
-				return fmt.Errorf("%w: internal error: entry %d of a batch between two stages of a job belongs to no window (time %d, class %d)", ErrInvalid, i, d.Slot.Time, d.Slot.Class)
+				return fmt.Errorf("%w: internal error: entry %d of a batch between two stages of a job belongs to no window of the receiving stage (state slot %d/%d)", ErrInvalid, i, d.Slot.Time, d.Slot.Class)
 			}
 			ofRows[i] = crdt.Delta{Slot: crdt.Slot{Time: int64(i), Key: key}, Cell: d.Cell} // decoding checks the order
 		}

@@ -83,7 +83,7 @@ func delivers(c Command) bool {
 // checkPins refuses pins of a format that is not in force.
 func (s *State) checkPins(name string, pins []job.Pinned) error {
 	if f := registry.FormatOf(pins); f > s.Format {
-		return fmt.Errorf("%w: job %s uses features of format %d, but format %d is in force: run watershed upgrade", ErrInvalid, name, f, s.Format)
+		return fmt.Errorf("%w: job %s uses features of format %d, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, name, f, s.Format)
 	}
 	return nil
 }

@@ -175,7 +175,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 		g := s.generations[cmd.Generation]
 		for _, sp := range cmd.Sources {
 			if g != nil && int(sp.Source.Input) >= len(g.Plan.Sources()) {
-				return fmt.Errorf("%w: partition %v refers to source number %d, which the job does not have", ErrInvalid, sp.Source, sp.Source.Input)
+				return fmt.Errorf("%w: internal error: partition %v refers to source number %d, but the job has %d sources, numbered from 0", ErrInvalid, sp.Source, sp.Source.Input, len(g.Plan.Sources()))
 			}
 		}
 	default:

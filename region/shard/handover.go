@@ -36,11 +36,11 @@ type SinkRead struct {
 // Check fails if the handover contradicts itself or is too big for an Inherit.
 func (a *Handover) Check() error {
 	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
-		return fmt.Errorf("%w: the previous owner region's report of what it wrote to the sink is inconsistent or too large (sink positions %d and %d, %d partitions, %d changed rows)", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
+		return fmt.Errorf("%w: the shard's previous owner region sent a corrupt report of what it wrote to the sink: it is inconsistent or too large (sink positions %d and %d, %d partitions, %d changed rows)", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
 	for _, m := range a.Dirty {
 		if len(m.Key) > outbox.MaxDirtyKey {
-			return fmt.Errorf("%w: the sink handover has a key of %d bytes, which exceeds the limit", ErrInvalid, len(m.Key))
+			return fmt.Errorf("%w: the shard's previous owner region sent a corrupt report of what it wrote to the sink: a key has %d bytes, and the limit is %d", ErrInvalid, len(m.Key), outbox.MaxDirtyKey)
 		}
 	}
 	return nil
@@ -61,13 +61,13 @@ func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, a
 	case s.Generation(id).Regional():
 		return nil, fmt.Errorf("%w: %w", ErrNoHandover, ErrRegional)
 	case s.Epoch() < next:
-		return nil, fmt.Errorf("%w: the previous owner region has not yet learned of ownership epoch %v (the new owner's term)", ErrHandoverLater, next)
+		return nil, fmt.Errorf("%w: it has not yet learned that the shard has a new owner, in epoch %v; this is temporary", ErrHandoverLater, next)
 	case g == nil || g.Outbox.Until != next:
-		return nil, fmt.Errorf("%w: a region keeps its sink progress only for the shard's next owner, and the owner in epoch %v did not directly follow it", ErrNoHandover, next)
+		return nil, fmt.Errorf("%w: it keeps that record only for its direct successor, and the shard's owner in epoch %v is not its direct successor", ErrNoHandover, next)
 	case g.Outbox.Open != nil:
-		return nil, fmt.Errorf("%w: batch %d is still being written", ErrHandoverLater, g.Outbox.Last)
+		return nil, fmt.Errorf("%w: batch %d is still being written to the sink; this is temporary", ErrHandoverLater, g.Outbox.Last)
 	case !g.Reached(at):
-		return nil, fmt.Errorf("%w: the previous owner region has not caught up with the new owner's offsets", ErrHandoverLater)
+		return nil, fmt.Errorf("%w: it has not caught up with the input offsets of the shard's new owner; this is temporary", ErrHandoverLater)
 	}
 	a := &Handover{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
 		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away, Theirs: &g.Outbox.Theirs}

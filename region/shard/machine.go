@@ -143,7 +143,7 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	st := m.state.Load()
 	if index <= st.Index {
-		return Result{}, Change{}, fmt.Errorf("%w: the shard has already applied Raft index %d", keyspace.ErrStale, st.Index)
+		return Result{}, Change{}, fmt.Errorf("%w: it has Raft index %d, and the shard has already applied the log up to index %d", keyspace.ErrStale, index, st.Index)
 	}
 	began := m.beginWork()
 	c, err := Decode(raw)

@@ -38,7 +38,7 @@ type Snapshot struct {
 }
 
 // ErrUnknownGeneration marks a read of a generation that the shard does not hold.
-var ErrUnknownGeneration = errors.New("the job generation (version of the job) is not present on this shard")
+var ErrUnknownGeneration = errors.New("the requested version of the job is not present on this shard: it may have been deleted, or may not have arrived yet")
 
 // share returns the snapshot for one more user, who closes it too.
 func (s *Snapshot) share() *Snapshot {

@@ -38,8 +38,8 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	for _, g := range st.Generations() {
 		for outlet, box := range g.Outboxes() {
 			if g.Plan.Revises() && !box.Compares(st.Format) {
-				return nil, fmt.Errorf("%w: job %s has several stages. After a split, its outdated rows in the sink %s would never be removed: "+
-					"first apply it without that sink", ErrUnsplittable, g.Name, outlet)
+				return nil, fmt.Errorf("%w: job %s has several stages, so after a split it could not delete its outdated rows from the sink %s: "+
+					"first apply the job without that sink", ErrUnsplittable, g.Name, outlet)
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err er
 	}
 	stage, key := g.Plan.CutPrefix(slot.Key)
 	if stage == nil {
-		return 0, false, fmt.Errorf("%w: key %.40x belongs to no stage of its job", registry.ErrState, slot.Key)
+		return 0, false, fmt.Errorf("%w: the prefix of state key %.40x matches no stage of its job", registry.ErrState, slot.Key)
 	}
 	if isSweep(stage, slot) {
 		return keyspace.AllParts, true, nil

@@ -15,7 +15,7 @@ import (
 const tapBytes = 8 << 20
 
 // ErrMissed says that a Tap can't tell what has changed: too much has, or cells were replaced. The Tap goes on from there.
-var ErrMissed = errors.New("a watch on a job's rows missed some changes: too many rows changed at once, or the shard's state was replaced")
+var ErrMissed = errors.New("a watch on a job's rows missed some changes, because too many rows changed at once or the shard's state was replaced. The rows must be read again")
 
 // Tap follows a select that is not stored, for watchers. It is to them what marks and views are to an outlet, in memory.
 // One goroutine uses it, and must close it.

@@ -216,7 +216,7 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 	op, err := ownedtable.DecodeOp(c.GetPayload())
 	switch {
 	case c.GetOperation() == "state":
-		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: it is not a single write, but a copy of the shard's tables that was set aside in a failover", in.GetId())
+		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: only a single write can be, and this entry is a copy of the shard's tables that was saved in a failover", in.GetId())
 	case c.GetSettled():
 		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s was already discarded: watershed conflicts show %[1]s gives the reason", in.GetId())
 	case err != nil:

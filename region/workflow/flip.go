@@ -118,7 +118,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 			return out, nil
 		}
 		if !clock.Sleep(ctx, lookEvery) {
-			return nil, status.Errorf(codes.DeadlineExceeded, "the flip (planned failover) released shard %d, but the target region %s has not confirmed that it took over: check watershed owner show", in.GetShard(), in.GetTo())
+			return nil, status.Errorf(codes.DeadlineExceeded, "the planned failover of shard %d is unconfirmed: the old owner released it, but the target region %s has not confirmed that it took over. Check `watershed owner show`", in.GetShard(), in.GetTo())
 		}
 	}
 }
@@ -157,7 +157,7 @@ func (w *Runner) force(ctx context.Context, here Owner, in *watershedv1.ForceReq
 			break
 		}
 		if !clock.Sleep(ctx, lookEvery) {
-			return nil, status.Error(codes.DeadlineExceeded, "the target region of the failover has claimed the shard, but did not become its owner in time: check watershed owner show")
+			return nil, status.Error(codes.DeadlineExceeded, "the failover has started, but its target region did not become the shard's owner in time: check the current owner with `watershed owner show`")
 		}
 	}
 	return out, nil
@@ -242,7 +242,7 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 	}
 }
 
-var errNoTurn = errors.New("can't compare the state of the shard's old and new owner regions: the shard no longer retains the log entry of the ownership change")
+var errNoTurn = errors.New("can't verify that the shard's old and new owner regions had the same data at the failover: the record of that failover is no longer retained")
 
 func stateAt(here Owner, at election.EntryID) (*watershedv1.HeldState, error) {
 	turns, err := here.Turns()

@@ -91,8 +91,8 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 			return nil, status.Error(codes.Unavailable, err.Error())
 		}
 		if now.Stopped != "" && len(now.Readers) > 0 && w.registry().Seal(log) == nil {
-			return nil, status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): it is stopped in one job, but %s still reads it. Records would be skipped or counted twice. Try again when it has "+
-				"stopped there as well, or delete the job in which it is stopped and apply it again",
+			return nil, status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): one job has stopped reading it, but %s still reads it, so records would be skipped or counted twice. Try again when all jobs have "+
+				"stopped reading it, or delete the stopped job and apply it again",
 				log, strings.Join(now.Readers, ", "))
 		}
 		if now.Stopped == "" && w.promised(log) { // also to jobs that were applied since
@@ -207,7 +207,7 @@ func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
 			} else if g, ok := w.pausedReader(log); ok {
 				why = ": " + g.Name + " is paused"
 			}
-			return status.Errorf(codes.Aborted, "can't seal the partition (mark it as ended) yet: %d records from offset %d on were not ingested in time from the partition's copy in %s%s", end-least,
+			return status.Errorf(codes.Aborted, "can't seal the partition (mark it as ended) yet: %d records from offset %d on must first be read from the partition's copy in %s, and that timed out%s", end-least,
 				least, w.Region, why)
 		}
 	}

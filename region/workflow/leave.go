@@ -205,7 +205,7 @@ func (w *Runner) leaveShard(ctx context.Context, in *watershedv1.RemoveRegionReq
 				return &watershedv1.RemoveRegionResponse{}, err
 			}
 			if !clock.Sleep(ctx, lookEvery) {
-				return nil, status.Errorf(codes.Unavailable, "can't remove region %s: too few regions respond to update which regions may own shard %d. If %[1]s "+
+				return nil, status.Errorf(codes.Unavailable, "can't remove region %s: too few regions respond to remove it from the voters of shard %d. If %[1]s "+
 					"is gone, run `watershed owner force --all` first", in.GetRegion(), in.GetShard())
 			}
 		}

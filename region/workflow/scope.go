@@ -31,7 +31,7 @@ func (w *Runner) checkOwnWord(log crdt.Source, voters, heard []config.Region) er
 	}
 	for _, g := range w.Router.State(0).Generations() {
 		if g.Regional() && g.Plan.Scope.RunsIn(log.Region) && slices.Contains(g.Plan.ReadTopics(), log.Topic) {
-			return status.Errorf(codes.FailedPrecondition, "can't seal partition %[3]s (mark it as ended): only region %[1]s knows how far %[2]s has read it. Try again when that region responds, or delete the %[4]s",
+			return status.Errorf(codes.FailedPrecondition, "can't seal partition %[3]s (mark it as ended): region %[1]s does not respond, and only region %[1]s knows how far %[2]s has read it. Try again when it responds, or delete the %[4]s",
 				log.Region, g.Plan.Name, nameOf(log), g.Plan.Kind())
 		}
 	}

@@ -68,7 +68,7 @@ func (w *Runner) logsOf(text string) (logs []crdt.Source, err error) {
 	if given {
 		n, err := strconv.ParseUint(incarnation, 10, 32)
 		if err != nil || uint32(n) > log.Incarnation {
-			return nil, status.Errorf(codes.FailedPrecondition, "the number after @ is not a lifetime that partition %[2]s has had: the current incarnation is %[1]d. Give that number, or omit it", log.Incarnation, name)
+			return nil, status.Errorf(codes.FailedPrecondition, "invalid number after @ for partition %[2]s. The number tells recreations of the topic apart, and the current incarnation is %[1]d: give that number, or omit it", log.Incarnation, name)
 		}
 		log.Incarnation = uint32(n)
 	}
@@ -191,8 +191,8 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	case runs:
 		return nil, errRuns
 	case left && !in.GetLost():
-		return nil, status.Errorf(codes.FailedPrecondition, "an earlier attempt to seal the partition (mark it as ended) is unfinished. %s reads the partition again, but %s accepts no more of its records until the seal is "+
-			"finished. Give --lost to stop %[1]s as well, then give --from with the offset at which to resume", log.Region, w.Region)
+		return nil, status.Errorf(codes.FailedPrecondition, "an earlier attempt to seal the partition (mark it as ended) is unfinished. Region %s reads the partition again, but region %s accepts no more of its records until the seal is "+
+			"finished. To finish it, first run the command with --lost to stop %[1]s from reading. Then run it with --from with the offset at which to resume", log.Region, w.Region)
 	case err != nil && in.From != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: omit --from. That region chooses the offset at which to resume when it responds again", log.Region)
 	}
@@ -253,7 +253,7 @@ func begins(seal *registry.Seal, now *peerv1.HoldLogResponse, from *int64) (int6
 	}
 	first, ok := seal.Begins(now.GetStart(), now.GetReplaced())
 	if !ok {
-		return 0, status.Errorf(codes.FailedPrecondition, "the partition was read up to offset %d, but the records that it now holds below that offset may be different ones: give --from "+
+		return 0, status.Errorf(codes.FailedPrecondition, "can't tell where to resume the partition: it was read up to offset %d, but its records below that offset may have been replaced since: give --from "+
 			"with the offset of the first record that has not been read", seal.Top())
 	}
 	return first, nil
@@ -331,7 +331,7 @@ func (w *Runner) checkWitnessed(ctx context.Context, log crdt.Source, regions, a
 		return status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions and witnesses respond, but a majority must agree", n, len(all))
 	}
 	if owner, _ := w.Router.State(0).Owner(); !has(owner) {
-		return status.Errorf(codes.FailedPrecondition, "can't treat region %s as lost: it still owns the catalog, so it may be running and only unreachable from here; "+
+		return status.Errorf(codes.FailedPrecondition, "can't treat region %s as lost: it still owns the catalog of jobs and tables. It may be running, and only unreachable from here; "+
 			"try again when `watershed owner show` reports that another region has taken over", log.Region)
 	}
 	return nil

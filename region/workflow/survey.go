@@ -93,7 +93,7 @@ func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.
 	}
 	for i, answer := range answers {
 		if len(answer.GetExtents()) != len(v.Generations) {
-			return v, fmt.Errorf("region %s reports %d versions of the job, expected %d: try again", regions[i].Name, len(answer.GetExtents()), len(v.Generations))
+			return v, fmt.Errorf("region %s disagrees with this region about the job's versions: it reports %d, expected %d; try again", regions[i].Name, len(answer.GetExtents()), len(v.Generations))
 		}
 		for k, m := range answer.GetExtents() {
 			v.Generations[k].Extent = v.Generations[k].Merge(DecodeExtent(m))

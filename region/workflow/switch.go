@@ -66,7 +66,7 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 		case err != nil || !forecast.Changed:
 			return Switched{Decision: forecast, After: standingBoundary(l, h)}, err
 		case holds == holdsPerCall:
-			return Switched{}, status.Errorf(codes.Aborted, "job %s did not switch to the other version: not every region paused the closing of windows within %v, so nothing has changed. Run the switch again", l.Job, surveyWithin)
+			return Switched{}, status.Errorf(codes.Aborted, "job %s did not switch to the other version: not every region was ready for the switch within %v, so nothing has changed. Run the switch again", l.Job, surveyWithin)
 		}
 		next, err := w.hold(ctx, l, h)
 		if errors.Is(err, errEdited) {

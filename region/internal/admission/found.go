@@ -54,7 +54,7 @@ func (n *Node) Found(ctx context.Context, without []string) (already bool, err e
 			return false, nil
 		}
 		if !clock.Sleep(ctx, enterEvery) {
-			return false, status.Errorf(codes.DeadlineExceeded, "the nodes of region %s have not elected a leader yet: check that they can reach each other's raft port", c.Region)
+			return false, status.Errorf(codes.DeadlineExceeded, "the nodes of region %s have not elected a leader yet: check that they can reach each other on the Raft port", c.Region)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 	c := n.o.Config
 	self, _ := c.Member(c.Region)
 	existed := func(says string) error {
-		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. A member number identifies a region in elections, so an empty region can't reuse it: "+
+		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. It can't start empty under the same member number, which is its id in elections between regions: "+
 			"restore it under a new member number, see docs/operations/restore.md", c.Region, self.Member, says)
 	}
 	if n.region.Store != nil {

@@ -17,7 +17,7 @@ func (n *Node) seed() error {
 		return datadir.Wrap(c.Data, err)
 	}
 	if mark.Cut == 0 || len(mark.Indexes) != c.Shards {
-		return fmt.Errorf("data directory %s: the restore of checkpoint %s did not finish: run the restore again", c.Data, mark.Which)
+		return fmt.Errorf("data directory %s: the restore of checkpoint %s did not finish, so the node can't start: run the restore again", c.Data, mark.Which)
 	}
 	for i, index := range mark.Indexes {
 		if !n.firstTable.Holds(c.Node, i) {

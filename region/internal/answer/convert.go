@@ -27,7 +27,7 @@ func KeyValue(v *watershedv1.Value) (crdt.Value, error) {
 		return crdt.Int(k.Int), nil
 	case *watershedv1.Value_Float:
 		if math.IsNaN(k.Float) || math.IsInf(k.Float, 0) {
-			return crdt.Value{}, fmt.Errorf("%v is not a valid key value: a number must be finite", k.Float)
+			return crdt.Value{}, fmt.Errorf("%v is not a valid key value: use a finite number, not NaN or infinity", k.Float)
 		}
 		return crdt.Float(k.Float), nil
 	case *watershedv1.Value_Text:

@@ -84,7 +84,7 @@ func begin(try context.Context, cancel context.CancelFunc, open func() error) er
 	inTime := context.AfterFunc(try, cancel)
 	err := open()
 	if !inTime() {
-		err = status.Error(codes.DeadlineExceeded, "timed out waiting for a node to respond to the audit request")
+		err = status.Error(codes.DeadlineExceeded, "timed out waiting for a node to respond to the audit request: check that the nodes are running, and run the audit again")
 	}
 	if err != nil {
 		cancel()

@@ -168,7 +168,7 @@ func (c *recount) read(ctx context.Context, r reading) error {
 				continue
 			}
 			if held.Chain == at.Chain && held.Answers != at.Answers {
-				return errors.New("the audit can't verify the job's results: the job's UDF or schema registry now returns different results than when the records were first processed")
+				return errors.New("the audit can't verify the job's results: the job's UDF or schema registry now gives different responses for the same records than when the job processed them")
 			}
 			if !differs {
 				differs = true

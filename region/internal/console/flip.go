@@ -109,7 +109,7 @@ func (v *visit) flipOne(shard uint32, to string) (moved bool, _ error) {
 		return false, nil
 	}
 	if c := out.GetCertificate(); c.GetGiven() != nil && c.GetTaken() != nil && !c.Equal {
-		return true, status.Errorf(codes.DataLoss, "Shard %d has a new owner region, but that region's copy of the shard's data does not match the old owner's: the old owner had %s, and the new owner has %s.",
+		return true, status.Errorf(codes.DataLoss, "Shard %d moved to a new owner region, and data may have been lost. The two regions' data does not match: the old owner had %s, and the new owner has %s.",
 			shard, plural(c.Given.Rows, "row"), plural(c.Taken.Rows, "row"))
 	}
 	return err == nil, err

@@ -31,7 +31,7 @@ var (
 	// ErrNoSpace says that its disk is full.
 	ErrNoSpace = errors.New("the data directory is on a full disk")
 	// ErrDamaged says that the file that names the folder's owner can't be read.
-	ErrDamaged = errors.New("the data directory has a damaged identity file")
+	ErrDamaged = errors.New("the data directory has a damaged identity file, so it is not known which node the data belongs to")
 )
 
 // Names in a data folder.
@@ -166,7 +166,7 @@ func checkFresh(dir string) error {
 		switch name := e.Name(); {
 		case slices.Contains(beforeUse[:], name), strings.HasPrefix(name, AsidePrefix):
 		default:
-			return fmt.Errorf("%w: the directory contains %s, but no identity file %s", ErrForeign, e.Name(), identityFile)
+			return fmt.Errorf("%w: it contains %s, but no identity file %s. For a new node, use an empty directory", ErrForeign, e.Name(), identityFile)
 		}
 	}
 	return nil

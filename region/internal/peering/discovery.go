@@ -212,7 +212,7 @@ func readAddresses(dir string) (addressBook, error) {
 		return book, err
 	}
 	if info.Size() > maxAddresses {
-		return book, fmt.Errorf("the file %s has %d bytes, which exceeds the limit of %d", addressesFile, info.Size(), maxAddresses)
+		return book, fmt.Errorf("corrupt file %s, which caches the addresses of other regions: it has %d bytes, which exceeds the limit of %d", addressesFile, info.Size(), maxAddresses)
 	}
 	b, err := os.ReadFile(name)
 	if err != nil {

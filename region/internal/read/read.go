@@ -106,7 +106,7 @@ func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, v view, x 
 	stop := clock.Beside(ctx, func(ctx context.Context) { s.demandRecords(ctx, r, x, w) })
 	defer stop()
 	if err := Await(ctx, r, seenWithin, reached); err != nil {
-		return status.Errorf(codes.Unavailable, "shard %d has not yet caught up with the offsets that the client has already seen, so it would return older data: try again", r.Shard())
+		return status.Errorf(codes.Unavailable, "shard %d has not yet caught up with the input offsets that the read requires, so its result would be stale: try again", r.Shard())
 	}
 	return nil
 }

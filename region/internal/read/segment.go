@@ -196,6 +196,6 @@ func (x *segment) checkRetired(st *shard.State, v view) error {
 	if st.Format < format.History {
 		advice = "run watershed upgrade"
 	}
-	return status.Errorf(codes.Unavailable, "this region has not yet copied the earlier windowed results of %s from the other regions: %s, or read --from %s",
+	return status.Errorf(codes.Unavailable, "this region has not yet copied the older windows of %s from the other regions: %s, or read only the newer windows with --from %s",
 		part.Label(), advice, time.UnixMilli(x.upTo).UTC().Format(time.RFC3339Nano))
 }

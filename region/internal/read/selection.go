@@ -57,7 +57,7 @@ func newSelection(stage *plan.Stage, in *watershedv1.Selection) (*selection, err
 		s.to = in.GetToMs()
 	}
 	if len(s.seen) > MaxSeen {
-		return nil, status.Errorf(codes.InvalidArgument, "the request names %d offsets that the result must reflect, and the limit is %d", len(s.seen), MaxSeen)
+		return nil, status.Errorf(codes.InvalidArgument, "the read request asks to wait for %d partition offsets, and the limit is %d: give fewer", len(s.seen), MaxSeen)
 	}
 	for _, f := range in.GetKey() {
 		i := slices.Index(stage.Key, f.GetName())

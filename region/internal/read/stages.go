@@ -65,7 +65,7 @@ func (q *query) checkStages() error {
 	case len(q.sel.seen) > 0 && later(q.segments[len(q.segments)-1]):
 		return router.WithReason(codes.InvalidArgument, reasonNoPoints, "the rows of job %s come from a later stage, which can't wait for points: %s", q.lineage.Job, instead)
 	case q.scan.GetSelection().GetComplete() != nil && slices.ContainsFunc(q.segments, later):
-		return status.Errorf(codes.InvalidArgument, "job %s does not support complete reads: its rows come from a downstream stage, which can't wait for all records up to an event time. Read without `complete`: %s", q.lineage.Job, instead)
+		return status.Errorf(codes.InvalidArgument, "job %s does not support complete reads, since its rows come from a downstream stage. Read without the option `complete`: %s", q.lineage.Job, instead)
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func checkFed(g *shard.StageView) error {
 		return nil
 	}
 	from, _ := g.SlowestFeeder()
-	return status.Errorf(codes.Unavailable, "job %s has no rows yet: its stage %[3]s is still waiting for the first batch from shard %[2]d. Try again, or see `watershed explain %[1]s`",
+	return status.Errorf(codes.Unavailable, "job %s has no rows yet: its stage %[3]s is still waiting for the first batch from shard %[2]d of the upstream stage. Try again, or see `watershed explain %[1]s`",
 		g.Plan.Name, from, answer.StageLabel(g.Spec))
 }
 

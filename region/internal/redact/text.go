@@ -69,9 +69,9 @@ var ownPhrases = []string{
 	`a later stage is compared where its windows are final(?: in both regions|, and the global window never is|, and with a ttl none is)?`,
 	`only its first stage is recounted`,
 	`its later stages are made of the logs of all regions, so only the first is recounted`,
-	`the regions run different jobs under this name(?:, so the audit can't compare their results)?`,
+	`the regions run different jobs under this name(?:, so the audit can't compare their results)?(?:: check the job in each region with watershed job show)?`,
 	`one region has counted records of a source that the other does not know yet(?:, so the audit can't compare them: run it again later)?`,
-	`nothing proves that the regions have read the same records(?:: the audit found no matching record hash at a common offset, so it can't compare their results)?`,
+	`nothing proves that the regions have read the same records(?:: the audit found no matching record hash at a common offset, so it can't compare their results)?(?:\. Run it again later)?`,
 }
 
 // foreignPhrases are the same for the network, Kafka, PostgreSQL, Valkey and S3.

@@ -81,7 +81,7 @@ func (f Files) Replay(number uint32, j *plan.Plan) ([]registry.Sink, error) {
 			continue
 		}
 		if theirs := targets(f.Of(met[0].ID), outlet); !slices.Equal(theirs, targets(j, outlet)) {
-			return nil, fmt.Errorf("the job's new version must write to either all or none of the sink topics of %s: name exactly those (%s), or only other topics. After you switch to the new version, `watershed job apply` can add and remove topics",
+			return nil, fmt.Errorf("the job's new version shares a sink topic with version %s, so both must have the same sink topics. Either name exactly those (%s), or only other topics. You can add and remove topics after the switch, with `watershed job apply`",
 				met[0].Label(), strings.Join(theirs, ", "))
 		}
 		i := slices.IndexFunc(all, func(s registry.Sink) bool { return s.Outlet == outlet && slices.Contains(s.Writers, met[0].Number) })

@@ -120,7 +120,7 @@ func TestABackfilledSinkKeepsItsEarlyWindowsWhenItIsShared(t *testing.T) {
 func TestTopicsAreAllSharedOrNone(t *testing.T) {
 	l := begin(t, a)
 	_, err := l.Replay(2, file(t, a+","+b))
-	refused(t, err, "all or none of the sink topics of j-v1: name exactly those (a)")
+	refused(t, err, "with version j-v1, so both must have the same sink topics. Either name exactly those (a)")
 	l.replay(a).switchTo(2, 60)
 	l.files[v(2)] = file(t, b+","+a)
 	if l.Apply(v(2), l.files[v(2)]) != nil {

@@ -49,7 +49,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 		return d, nil
 	}
 	if len(d.Lineage.Timeline) > registry.MaxSegments {
-		return d, fmt.Errorf("the job has switched versions too often: its windows would be divided into more than %d time ranges, each served by one version. Delete a replaced version, or switch with --at earliest", registry.MaxSegments)
+		return d, fmt.Errorf("the job has switched versions too often: each switch starts a new time range of results, and the limit is %d ranges. Delete a replaced version, or switch with --at earliest", registry.MaxSegments)
 	}
 	sharers := v.sharers(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
@@ -105,7 +105,7 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.WholeFrom == NotBegun:
 		return 0, fmt.Errorf("generation %s has not started reading in every region: watershed job show %[1]s gives the reason", to.Label())
 	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
-		return 0, fmt.Errorf("the job's new version %s lacks rows of a table: the table's topic no longer has records that the current version %s read. Either apply the file under another name, "+
+		return 0, fmt.Errorf("the job's new version %s lacks rows of a table that it reads, because the table's topic no longer retains all records that the current version %s read. Either apply the file under another name, "+
 			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
@@ -124,10 +124,10 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case after == crdt.MaxTime:
 		return 0, errors.New("the job has closed all its windows, so its new version has no future window to take over: switch with --at earliest")
 	case after < whole:
-		return 0, fmt.Errorf("can't switch the job to version %[1]s at %[3]s: that version lacks records of the windows that end up to %[2]s; %[4]s", to.Label(), timeText(whole),
+		return 0, fmt.Errorf("can't switch the job to version %[1]s at %[3]s: that version lacks records of the windows that end at or before %[2]s. Instead, %[4]s", to.Label(), timeText(whole),
 			timeText(after), laterOr(to, "replay it with an earlier --from if the log reaches further back"))
 	case after < kept:
-		return 0, fmt.Errorf("can't switch the job to another version at %[2]s: the windows that end up to %[1]s are past their retention; %[3]s", timeText(kept),
+		return 0, fmt.Errorf("can't switch the job to another version at %[2]s: the windows that end at or before %[1]s are past their retention. Instead, %[3]s", timeText(kept),
 			timeText(after), laterOr(to, "name a later time"))
 	}
 	return after, nil
@@ -223,7 +223,7 @@ func (v View) keptAfter(to *Generation, sharers []*Generation) int64 {
 func checkGlobal(to, serving *Generation, h registry.Hold) error {
 	switch {
 	case h.After != registry.NextWindow && h.After != Earliest:
-		return errors.New("--at can't be used with a global window, since the job's new version replaces all rows at once: omit --at")
+		return errors.New("can't switch versions at a given time: the job has a global window, which covers all time, so the new version replaces all rows at once; omit --at")
 	case to.WholeFrom > max(to.Start, serving.begins()):
 		return fmt.Errorf("job version %s lacks records from before %s, which the topic no longer retains: set `start` in its job file to that time or later, and replay it again",
 			to.Label(), timeText(to.WholeFrom))

@@ -141,11 +141,11 @@ func TestASwitchThatWouldSpoilRowsIsRefusedWithWhatToDo(t *testing.T) {
 		ask      int64
 		want     string
 	}{
-		"not whole":         {tens, tens, func(_, g *Generation) { g.WholeFrom = 11 * second }, 10 * second, "lacks records of the windows that end up to 1970-01-01T00:00:20Z"},
+		"not whole":         {tens, tens, func(_, g *Generation) { g.WholeFrom = 11 * second }, 10 * second, "lacks records of the windows that end at or before 1970-01-01T00:00:20Z"},
 		"not whole at next": {tens, tens, func(_, g *Generation) { g.Start = 40 * second }, next, "use --at earliest"},
 		"not begun":         {tens, tens, func(_, g *Generation) { g.WholeFrom = NotBegun }, next, "has not started reading"},
 		"below the old horizon": {tens, tens, func(old, _ *Generation) { old.Horizon = 20 * second }, 10 * second,
-			"up to 1970-01-01T00:00:20Z are past their retention"},
+			"at or before 1970-01-01T00:00:20Z are past their retention"},
 		"below a horizon to come":           {tens, tens, func(old, _ *Generation) { old.Closed = 125 * second }, 10 * second, "past their retention"},
 		"between boundaries":                {tens, "window: {tumbling: 4s}", nil, 30 * second, "the nearest common boundaries are 1970-01-01T00:00:20Z and 1970-01-01T00:00:40Z"},
 		"all closed":                        {tens, tens, func(old, _ *Generation) { old.Closed = crdt.MaxTime }, next, "has closed all its windows"},
@@ -214,7 +214,7 @@ func TestAFoldThatIsBehindAndMakesNoStepIsStuck(t *testing.T) {
 	if err := began.at(36*second).Stuck(v2, began); err != nil {
 		t.Errorf("after a step: %v", err)
 	}
-	if err := began.Stuck(v2, began); err == nil || !strings.Contains(err.Error(), "no rows are emitted for the time from 1970-01-01T00:00:20Z to 1970-01-01T00:00:35Z") {
+	if err := began.Stuck(v2, began); err == nil || !strings.Contains(err.Error(), "The rows for the time from 1970-01-01T00:00:20Z to 1970-01-01T00:00:35Z") {
 		t.Errorf("without a step: %v", err)
 	}
 }

@@ -13,7 +13,7 @@ func (v View) Stuck(id crdt.GenerationID, began View) error {
 	if !old.folds() || old.Folded >= goal || old.Folded > began.serving().Folded {
 		return nil
 	}
-	return fmt.Errorf("the stateful UDF of the job's current version, %s, is making no progress. Until it continues, no rows are emitted for the time from %s to %s", old.Label(), timeText(old.Folded),
+	return fmt.Errorf("the stateful UDF of the job's current version, %s, is making no progress. The rows for the time from %s to %s are delayed until it continues: check the UDF server", old.Label(), timeText(old.Folded),
 		timeText(max(v.generation(id).Closed, old.Closed)))
 }
 

@@ -34,7 +34,7 @@ const (
 )
 
 // ErrNotAsked says that a question was not sent: the node has just failed to answer, too many wait, or this one is closing.
-var ErrNotAsked = errors.New("the other node can't be asked for its Raft term right now, so the check that this node's disk is up to date is postponed")
+var ErrNotAsked = errors.New("can't check yet whether this node's data directory is an outdated copy: the node that must confirm it can't be asked right now; this is retried")
 
 // TermQueries asks other nodes for the terms of groups, and answers them.
 type TermQueries struct {

@@ -10,7 +10,7 @@ import (
 // transfereeWithin is how long a transferee may take to store the end of the log, which it was sent.
 const transfereeWithin = 500 * time.Millisecond
 
-var errTransfereeBehind = errors.New("can't transfer Raft leadership: the target node has not stored the latest log entries")
+var errTransfereeBehind = errors.New("can't transfer Raft leadership: the target node has not stored the latest log entries in time; try again when it has caught up")
 
 // TimeoutNow tells the target of a leadership transfer to campaign, once it has the whole log. Raft counts entries as
 // stored that it has only sent, and this message may overtake them. Nobody votes for a follower that campaigns without

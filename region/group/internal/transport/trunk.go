@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
-var errNoAnswer = errors.New("the Raft group is not responding on the other node")
+var errNoAnswer = errors.New("the other node is reachable, but its replica of this Raft group did not respond to a Raft message")
 
 // trunk is the end of a trunk that has dialled it.
 type trunk struct {
@@ -112,7 +112,7 @@ func (k *trunk) read() error {
 		delete(k.mu.waiting, answer.id)
 		k.mu.Unlock()
 		if !ok {
-			return fmt.Errorf("%w response on a shared Raft connection: it answers call %d, which this node is not waiting for", codec.ErrCorrupt, answer.id)
+			return fmt.Errorf("%w Raft response from another node: its request id %d matches no pending request", codec.ErrCorrupt, answer.id)
 		}
 		if call.late.Stop(); answer.none {
 			call.done(trunkAnswer{}, errNoAnswer)

@@ -39,7 +39,7 @@ func (h *Head) value(inForce uint32) ([]byte, error) {
 	if h.Open != nil {
 		sources = len(h.Open.Sources)
 	}
-	return nil, fmt.Errorf("the job's stateful UDF reads too many partitions: the stored offsets of %d partitions exceed the limit of %d MiB: %s", sources, ownedtable.MaxValue>>20, advice)
+	return nil, fmt.Errorf("the job's stateful UDF reads too many partitions (%d), whose stored offsets exceed the limit of %d MiB: %s", sources, ownedtable.MaxValue>>20, advice)
 }
 
 // unpack returns the usual encoding of a row's value.

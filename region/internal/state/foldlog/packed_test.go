@@ -20,7 +20,7 @@ func TestAStepOverManySourcesFitsIntoTheLog(t *testing.T) {
 		p.Sources[source] = fold.Reached{Offset: rand.Int64N(1 << 34), Watermark: p.End + rand.Int64N(60_000)}
 	}
 	b, j := &Batch{head: Head{Done: p}, to: p, next: []byte("k")}, &job.Job{Name: "j"}
-	if _, err := b.Entries(j.Plan(), format.PackedHeads-1); err == nil || !strings.Contains(err.Error(), "30000 partitions exceed the limit of 1 MiB: run watershed upgrade") {
+	if _, err := b.Entries(j.Plan(), format.PackedHeads-1); err == nil || !strings.Contains(err.Error(), "partitions (30000), whose stored offsets exceed the limit of 1 MiB: run watershed upgrade") {
 		t.Errorf("in an earlier format: %v", err)
 	}
 	entries, err := b.Entries(j.Plan(), format.PackedHeads)

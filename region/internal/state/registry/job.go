@@ -131,7 +131,7 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	live, ok := r.Serving(c.Name)
 	switch other, taken := r.Job(c.Name); {
 	case !ok && taken:
-		return other, fmt.Errorf("the name is already used by a generation (version) of job %s: choose another name", r.LineageOf(other).Job)
+		return other, fmt.Errorf("the name %s is already used by a version of job %s: choose another name", c.Name, r.LineageOf(other).Job)
 	case !ok && c.HasStart():
 		return Entry{}, ErrNeedsStart
 	case !ok:

@@ -130,11 +130,11 @@ func (l Lineage) check() error {
 	case len(l.Generations) > MaxGenerations:
 		return fmt.Errorf("a job can have at most %d generations (versions, each with its own state): delete one first", MaxGenerations)
 	case !l.Timeline.valid():
-		return fmt.Errorf("the change assigns the job's windows to its versions incorrectly, so it was rejected: expected 1 to %d time ranges in ascending order, each served by one version", MaxSegments)
+		return fmt.Errorf("internal error: the schedule of which job version computes which time range is invalid: expected 1 to %d time ranges in ascending order", MaxSegments)
 	case !isLive(l.Timeline.Last().Generation):
-		return errors.New("the change would leave the job without a version to compute its future windows: first switch to another version with `watershed job switch`")
+		return errors.New("can't delete the version of the job that computes its future windows: first switch to another version with `watershed job switch`")
 	case slices.ContainsFunc(l.Timeline, func(s Segment) bool { return s.Generation != crdt.GenerationID{} && !isLive(s.Generation) }):
-		return errors.New("the change was rejected: it would assign some of the job's windows to a version of the job that does not exist")
+		return errors.New("internal error: a catalog update assigns some of the job's windows to a version of the job that does not exist, so it was rejected")
 	case l.Hold != nil && !isLive(l.Hold.To):
 		return errors.New("can't delete this version of the job while the job is switching to it: wait until the switch has ended")
 	case slices.ContainsFunc(l.Generations, func(g Generation) bool { return g.Rate < Unlimited }):

@@ -59,7 +59,7 @@ func (c *SetLineage) Entry(r *Registry, _ Deployment) (Entry, error) {
 func keptFrom(before Lineage, list []Generation) error {
 	for _, g := range list {
 		if was, ok := before.Generation(g.ID); !ok || was.Number != g.Number || was.Name != g.Name || was.Start != g.Start {
-			return fmt.Errorf("%s is not an existing generation of the job", g.Label())
+			return fmt.Errorf("internal error: a catalog update refers to the job version %s, which does not match any existing version of the job", g.Label())
 		}
 	}
 	return nil
@@ -104,7 +104,7 @@ func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
 		return Entry{}, ErrEdited
 	}
 	if kept < 0 || next.Generations[kept].Name != c.Name || runs == (c.Name == next.Job) {
-		return Entry{}, errors.New("invalid name for a version of the job: the first version must have the job's name, and each later one a different name")
+		return Entry{}, fmt.Errorf("invalid name %s for a version of job %s: the first version must have the job's name, and later versions must not", c.Name, next.Job)
 	}
 	if _, taken := r.live[c.Name]; taken || r.lineages[c.Name].Job != "" {
 		return Entry{}, fmt.Errorf("the name %s is already used by another job or generation", c.Name)

@@ -163,7 +163,7 @@ func (r *Registry) AdmitVerdict(v Verdict) error {
 	case v.Finding == Open:
 		return r.roomForCase(v)
 	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
-		return errors.New("the regions' decision on skipping a record that crashes the UDF process is ignored: the proposal to skip it was rolled back or replaced")
+		return errors.New("the regions' vote on skipping a record that crashes the UDF process is outdated, and is ignored: the proposal that they voted on was rolled back or replaced")
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (r *Registry) roomForCase(v Verdict) error {
 			continue
 		}
 		if x.Finding == Open {
-			return fmt.Errorf("can't skip another record that crashes the UDF process: the regions have not yet agreed on whether to skip the one at offset %d", x.Offset)
+			return fmt.Errorf("a second record of the partition crashes the UDF process, and can't be skipped yet: the regions must first agree on whether to skip the one at offset %d", x.Offset)
 		}
 		if age := v.Time - x.Time; max(age, -age) < time.Hour.Milliseconds() {
 			lately++

@@ -225,7 +225,7 @@ func checkRowKey(b []byte) error {
 	key, _, _ := tabledef.CutPart(b)
 	_, rest, err := crdt.CutKey(key)
 	if err != nil || len(rest) > 0 {
-		return fmt.Errorf("malformed table key %x: expected exactly one encoded value", b)
+		return fmt.Errorf("malformed table key %x: the bytes are corrupt, and do not decode to exactly one value", b)
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func Check(command any, shard keyspace.ShardID, shards int) error {
 			return err
 		}
 		if at := tabledef.ShardOf(id, key, shards); at != shard {
-			return fmt.Errorf("key %x of table %s belongs to shard %d, but was sent to shard %d", key, id, at, shard)
+			return fmt.Errorf("internal error: key %x of table %s belongs to shard %d, but was sent to shard %d", key, id, at, shard)
 		}
 		return nil
 	}

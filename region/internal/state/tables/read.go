@@ -48,7 +48,7 @@ func (s View) Value(id tabledef.ID, of table.Type, key []byte) (table.Value, err
 func (s View) decode(of table.Type, row []byte, x *StagedCopy, r stored) (table.Value, error) {
 	v, ok, err := joinRows(of, s.State, x, r)
 	if err == nil && !ok {
-		err = fmt.Errorf("the stored value does not have the table's type, %s", of)
+		err = fmt.Errorf("corrupt table data: the stored value does not have the table's type, %s", of)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: value %x: %w", registry.ErrState, row, err)

@@ -202,7 +202,7 @@ func TestABrokenProcessorGetsNoMoreVerdicts(t *testing.T) {
 		if err := open(source, i, time.Duration(i)*time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		if again, other := open(source, i, 0), open(source, i+1, 0); !errors.Is(again, registry.NoChange{}) || !strings.Contains(fmt.Sprint(other), "not yet agreed") {
+		if again, other := open(source, i, 0), open(source, i+1, 0); !errors.Is(again, registry.NoChange{}) || !strings.Contains(fmt.Sprint(other), "must first agree") {
 			t.Fatalf("the same again: %v; another one: %v", again, other)
 		}
 		v := r.VerdictsOf(id)[i]
