@@ -258,7 +258,7 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	return v
 }
 
-var errNoCondition = errors.New("the where condition does not evaluate to a boolean")
+var errNoCondition = errors.New("the source's `where` condition does not evaluate to a boolean for this record: check the types of the fields that it uses")
 
 // where reports whether the looker's row passes the input's not_null and where. Null does not pass. An error makes the record invalid.
 func (k *looker) where() (passes bool, err error) {

@@ -239,7 +239,7 @@ func TestTheOnlyRegionOfAJobIsLost(t *testing.T) {
 			} else { // a repair would retract the first order's row
 				d.home.Region.Added = true
 				d.home.start()
-				d.says(d.home, "this region has lost the state behind the rows", "job", "show", "buyers")
+				d.says(d.home, "this region has lost the state from which the sink's rows were computed", "job", "show", "buyers")
 			}
 			d.search()
 		})

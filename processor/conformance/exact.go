@@ -130,7 +130,7 @@ func certain(ctx context.Context, t *trial) error {
 		return errors.Join(errors.New("no answer"), err)
 	}
 	if x := responses[0].Refusals; len(x) != 3 || x[0].Certain || !x[1].Certain || !x[2].Certain {
-		return fmt.Errorf("the UDF server returned the rejections %v; want three, with the flag `certain` set only on the last two, whose records are invalid", x)
+		return fmt.Errorf("the UDF server returned the rejections %v; want three. The last two are for invalid records, and must have the flag `certain`; the first must not", x)
 	}
 	return nil
 }

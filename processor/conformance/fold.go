@@ -204,7 +204,7 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 			return "", errors.New("the stateful UDF has not finished the test's events and timers after 100 requests")
 		}
 		if len(response.Gives) != 2 || len(response.Gives[0].Texts) != len(times) || len(response.Gives[1].Floats) != len(times) {
-			return "", errors.New("the stateful UDF's response does not have two columns with one value per row")
+			return "", errors.New("the stateful UDF's response has the wrong columns: want a text column and a float column, each with one value per row")
 		}
 		for i, at := range times {
 			told = append(told, fmt.Sprint(at, " ", response.Gives[0].Texts[i], " ", response.Gives[1].Floats[i]))
@@ -258,7 +258,7 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 			return "", err
 		}
 		if sums := slow.Gives[1].GetFloats(); !slices.Equal(sums, []float64{1, 2}[:min(len(sums), 2)]) || len(slow.Keys) > 2 {
-			return "", fmt.Errorf("the stateful UDF must respond after one second of work, and leave later events unprocessed: it returned the sums %v for %d keys; want at most the sums [1 2] for 2 keys", sums, len(slow.Keys))
+			return "", fmt.Errorf("the UDF server must respond after one second of work, and leave later events unprocessed. The test UDF returned the sums %v for %d keys; want nothing beyond the sums [1 2] for 2 keys", sums, len(slow.Keys))
 		}
 		large, err := t.fold(ctx, scriptRequest(f, slices.Repeat([][]order{{{1, 0, "grow", 60_000}}}, 100)...))
 		if size := proto.Size(large); err == nil && size > 5<<20 {

@@ -107,7 +107,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	case !framed && d.json != nil:
 		return d.json.Decode(record, row)
 	case !framed && isObject(record):
-		return fmt.Errorf("%w: it is JSON, not %s in Confluent's wire format (%w reads both)", ErrMalformed, d.Format, strict.Setting("unframed: json"))
+		return fmt.Errorf("%w: it is JSON, not %s in Confluent's wire format (to accept both, set %w in the job's source)", ErrMalformed, d.Format, strict.Setting("unframed: json"))
 	case !framed:
 		return fmt.Errorf("%w: not in Confluent's wire format, which begins with a zero byte and a schema id", ErrMalformed)
 	}
@@ -119,7 +119,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	case writer == nil:
 		return fmt.Errorf("%w: the message index in its Confluent header matches no Protobuf message of schema %d", ErrMalformed, id)
 	case other != nil && d.Reader == nil:
-		return fmt.Errorf("%w: schema %d: the message index in its header means %s or %s, depending on whether the producer counts map entry types: set `schema` and `message` in the job's source to choose one",
+		return fmt.Errorf("%w: schema %d: its Protobuf message type is ambiguous. The message index in its header means %s or %s, because producers number nested types differently: set `schema` and `message` in the job's source to choose one",
 			ErrMalformed, id, writer, other)
 	}
 	if err := d.read(writer, previous, record, len(record)-len(body), row); err != nil {

@@ -231,7 +231,7 @@ func TestRecordsThatDoNotFitTheirFramingAreRefused(t *testing.T) {
 		s            Schemas
 		record, want string
 	}{
-		{framed, `{"a":1}`, "it is JSON, not avro in Confluent's wire format (unframed: json reads both)"},
+		{framed, `{"a":1}`, "it is JSON, not avro in Confluent's wire format (to accept both, set unframed: json in the job's source)"},
 		{Schemas{Format: schema.Avro, Writers: ids, JSON: true}, `{"a":1}`, "1"},
 		{framed, "\x02", "not in Confluent's wire format"},
 		{framed, "\x00\x00\x00\x00\x00\x02", "not in Confluent's wire format"},

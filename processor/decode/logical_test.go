@@ -181,7 +181,7 @@ func TestAMessageIndexBehindAMapIsResolvedOrReportedAsAmbiguous(t *testing.T) {
 	}{
 		{0, "", "3", false}, // as Java counts
 		{2, "", "4", false}, // as the others do
-		{1, "", "schema 7: the message index in its header means R.Y or R.X", false},
+		{1, "", "schema 7: its Protobuf message type is ambiguous. The message index in its header means R.Y or R.X", false},
 		{1, "X", "3", true},
 		{1, "Y", "4", true},
 	} {

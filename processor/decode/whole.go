@@ -268,7 +268,7 @@ func (w *whole) each(t *schema.Type, found []byte, f func(value []byte)) {
 				f(one)
 			}
 		default:
-			w.fail(fmt.Errorf("field %d is not of its type: its Protobuf wire type differs from the one in the schema", number))
+			w.fail(fmt.Errorf("field %d is not of its type in the schema: the record encodes it with another Protobuf wire type. Check that the producer uses this schema", number))
 		}
 	}
 }

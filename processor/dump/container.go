@@ -83,7 +83,7 @@ func (c *container) header() (map[string]string, error) {
 		}
 		for ; count != 0; count-- {
 			if entries++; entries > maxMetadata {
-				return nil, fmt.Errorf("the Avro file's metadata has more than %d entries", maxMetadata)
+				return nil, fmt.Errorf("the Avro file's metadata has more than %d entries, which is not supported: the file may be corrupt", maxMetadata)
 			}
 			key, err := c.sized(schema.MaxBytes)
 			if err != nil {

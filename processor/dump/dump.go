@@ -58,7 +58,7 @@ func Open(path string, format schema.Format, s *schema.Schema, t *schema.Type) (
 	r, in := &Reader{path: path, closer: f}, bufio.NewReaderSize(f, 1<<16)
 	switch begin, _ := in.Peek(len(containerMagic)); {
 	case string(begin) == containerMagic && format != schema.Avro:
-		err = errors.New("the file is an Avro file, but the source's format is " + format.String())
+		err = errors.New("the file is an Avro file, but the source's format is " + format.String() + ": set `format: avro` in the source, or use another file")
 	case string(begin) == containerMagic:
 		err = r.openContainer(in)
 	case bytes.HasPrefix(begin, []byte{0}), string(begin) == "\xff\xff\xff\xff":
@@ -135,7 +135,7 @@ func (r *Reader) Lines() []file.Lines { return r.lines }
 // Close implements log.Reader.
 func (r *Reader) Close() error { return r.closer.Close() }
 
-var errBroken = errors.New("the file ends within a record: want an Avro container file, length-prefixed records, " +
+var errBroken = errors.New("the file ends within a record, so it is truncated or in an unsupported format: want an Avro container file, length-prefixed records, " +
 	"or JSON under a name that ends in .jsonl")
 
 // unexpectedEOF turns the end of a file into an error.
@@ -174,7 +174,7 @@ func readVarintPrefixed(in *bufio.Reader, b []byte) (_ []byte, null bool, err er
 // appendNext appends the next bytes. Memory grows with the bytes actually read, not with the length that the file claims.
 func appendNext(in io.Reader, b []byte, size, most uint64) ([]byte, error) {
 	if size > most {
-		return b, fmt.Errorf("a length prefix in the file claims %d bytes, more than the limit of %d", size, most)
+		return b, fmt.Errorf("a length prefix in the file claims %d bytes, more than the limit of %d: the file is corrupt, or in an unsupported format", size, most)
 	}
 	for size > 0 {
 		n := int(min(size, 1<<20))

@@ -67,5 +67,5 @@ func (s Spec) NeedsOwnTarget() bool {
 // TargetTaken returns the error of an outlet that NeedsOwnTarget, and finds another region there.
 func TargetTaken(region string) error {
 	return fmt.Errorf("%w: region %s writes there too, but this job needs a separate sink target in each region. Configure another target on this region's nodes. "+
-		"Regions can share a target only if the job has no `scope: region`, and does not combine `stages` with `emit.from: every-region`", ErrShape, region)
+		"Separate targets are needed by jobs with `scope: region`, and by jobs with both `stages` and `emit.from: every-region`", ErrShape, region)
 }

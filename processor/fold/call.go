@@ -67,7 +67,7 @@ type Reply struct {
 // check validates a reply and sorts its timers. overdue says whether the job's version has overdue timers.
 func (r *Reply) check(p *Part, overdue bool) error {
 	if r.Taken < 0 || r.Taken > len(p.Events) || len(r.State) > MaxState || len(r.Timers) > MaxTimers {
-		return fmt.Errorf("a key that exceeds a limit: %d events processed (of %d sent), a state of %d bytes (limit %d), %d timers (limit %d)",
+		return fmt.Errorf("a key whose result exceeds a limit: %d events processed (of %d sent), a state of %d bytes (limit %d), %d timers (limit %d); this is a bug in the UDF server",
 			r.Taken, len(p.Events), len(r.State), MaxState, len(r.Timers), MaxTimers)
 	}
 	begin := p.begin()
@@ -82,7 +82,7 @@ func (r *Reply) check(p *Part, overdue bool) error {
 	}
 	for _, row := range r.Rows {
 		if row.Time < begin || row.Time > last || len(row.Values) > maxValues {
-			return fmt.Errorf("an invalid output row of %d bytes at time %d: want at most %d bytes, and a time from %d to %d", len(row.Values), row.Time, maxValues, begin, last)
+			return fmt.Errorf("an invalid output row of %d bytes at time %d: want at most %d bytes, and a time from %d to %d; this is a bug in the UDF server", len(row.Values), row.Time, maxValues, begin, last)
 		}
 		begin = row.Time
 	}
@@ -109,7 +109,7 @@ func (f *Folder) checkReplies(parts []Part, replies []Reply) error {
 		}
 	}
 	if replies[0].Taken == 0 && slices.Equal(replies[0].Timers, parts[0].Timers) {
-		return fmt.Errorf("%w: the stateful UDF made no progress: it processed no event and fired no timer", ErrNoAnswer)
+		return fmt.Errorf("%w: the stateful UDF made no progress: it processed no event and fired no timer; this is a bug in the UDF server", ErrNoAnswer)
 	}
 	return nil
 }

@@ -23,9 +23,9 @@ type Case struct {
 
 var (
 	// ErrProved says that a suspect crashes processes that answer other events.
-	ErrProved = errors.New("it ends its processor, and is passed over")
+	ErrProved = errors.New("the event crashes or hangs the UDF process, and is skipped")
 	// ErrNoWitness says that no witness is available to show that the processor is healthy. A longer step may have one.
-	ErrNoWitness = errors.New("the failed event is not skipped yet: another event is needed to test whether the UDF server works at all")
+	ErrNoWitness = errors.New("it is not known yet whether this event or the UDF server is at fault. The event is not skipped yet: another event is needed to test the server")
 )
 
 // maxOthers bounds Case.Others.

@@ -25,7 +25,7 @@ type rankedRow struct {
 // Add takes the next row of a scan. It fails with ErrRow, or with an error of Each.
 func (r *Ranker) Add(row *watershedv1.Row) error {
 	if r.By < 0 || r.By >= len(row.GetValues()) {
-		return fmt.Errorf("%w: the result row lacks the column to rank by", ErrRow)
+		return fmt.Errorf("%w: internal error: the result row lacks the column to rank by", ErrRow)
 	}
 	by, err := toValue(row.GetValues()[r.By])
 	if err != nil {

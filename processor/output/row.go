@@ -28,11 +28,11 @@ func NewRows(c *watershedv1.Columns) *Rows {
 // check checks that a row has the expected number of members.
 func (r *Rows) check(row *watershedv1.Row) error {
 	if len(row.GetKey()) != len(r.keys) || !row.GetRetracted() && len(row.GetValues()) != len(r.values) {
-		return fmt.Errorf("%w: %d key parts and %d values, want %d and %d, as in the result's column list", ErrRow, len(row.GetKey()), len(row.GetValues()),
+		return fmt.Errorf("%w: internal error: a result row has %d key parts and %d values, but the result's column list has %d and %d", ErrRow, len(row.GetKey()), len(row.GetValues()),
 			len(r.keys), len(r.values))
 	}
 	if (row.WindowStartMs == nil) != (row.WindowEndMs == nil) {
-		return fmt.Errorf("%w: the result row has only one of window start and window end", ErrRow)
+		return fmt.Errorf("%w: internal error: a result row must have both a window start and a window end, or neither", ErrRow)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrCursorLost says that Kafka does not know how far a source was written: it has no cursor, or its cursor has gone back.
-var ErrCursorLost = errors.New("the pipe's cursor (its committed position in Kafka) is lost")
+var ErrCursorLost = errors.New("the position that the topic-to-topic job had committed to Kafka is lost")
 
 // Writer writes the messages of one source in transactions. Each holds a cursor: the point below which everything is
 // written. An error closes it, and the next Writer finds out whether the transaction committed. It is not
@@ -109,7 +109,7 @@ func begin(cursors []log.Cursor, s Start) (crdt.Point, error) {
 		}
 	}
 	if at.Offset < s.Known.Offset {
-		return at, fmt.Errorf("%w: the job had written up to offset %d, but Kafka has committed only offset %d. To continue from %[2]d, set `lost_cursor: resume` "+
+		return at, fmt.Errorf("%w: the job had written up to input offset %d, but the committed offset in Kafka is now %d. To continue from %[2]d, set `lost_cursor: resume` "+
 			"in the job file; the job may then write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
 	}
 	return at, nil

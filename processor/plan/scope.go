@@ -71,7 +71,7 @@ func (p *Plan) CheckResidency(region crdt.RegionID, stays func(topic string) boo
 		return nil
 	}
 	if !p.Scope.Regional {
-		return fmt.Errorf("topic %s must stay in region %s (`residency` in its nodes' configuration). A job can read it there only with %s, which keeps the job's state in that region",
+		return fmt.Errorf("topic %s must stay in region %s, according to that region's `residency` setting. To read it, give the job %s, so that the job's state stays in the region too",
 			topic, region, p.SourceMap().Either("scope: region", "scope = 'region'"))
 	}
 	// These get whole records, or their keys and headers.

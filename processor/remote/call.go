@@ -204,7 +204,7 @@ func checkResponse(r *processorv1.MapResponse, gives []sheet.Field, records int)
 	columns := make([]sheet.Column, len(r.Gives))
 	for i, c := range r.Gives {
 		if len(c.GetBlobs()) > 0 {
-			return nil, fmt.Errorf("%w: the response has a column of type bytes, which is not supported", sheet.ErrShape)
+			return nil, fmt.Errorf("%w: the response has a column of type bytes, which is not supported: make the UDF return a string instead", sheet.ErrShape)
 		}
 		columns[i] = sheet.Column{Texts: c.GetTexts(), Ints: c.GetInts(), Floats: c.GetFloats(), Bools: c.GetBools(), Nulls: c.GetNulls()}
 	}

@@ -179,7 +179,7 @@ func (f *folded) add(cell *crdt.Cell) error {
 	}
 	input := int(at.Source.Input)
 	if input >= len(f.inputs) || len(f.values) != f.inputs[input].Aggregates {
-		return fmt.Errorf("read a stored record: %w: it has %d values, which does not match source number %d of the job", crdt.ErrEncoding, len(f.values), input)
+		return fmt.Errorf("%w: corrupt job state: a stored record has %d values, which does not match the definition of the job's source number %d", crdt.ErrEncoding, len(f.values), input)
 	}
 	for i, v := range f.values {
 		cell.Add(f.inputs[input].FirstAggregate+i, v, at)

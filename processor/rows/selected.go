@@ -72,7 +72,7 @@ func (b *selection) make(r *Records) (err error) {
 		return err
 	}
 	if len(b.record) != len(b.Columns) {
-		return fmt.Errorf("%w: a stored record has %d values, which does not match the job's columns", crdt.ErrEncoding, len(b.record)-b.Keys)
+		return fmt.Errorf("%w: corrupt job state: a stored record has %d values, which does not match the job's columns", crdt.ErrEncoding, len(b.record)-b.Keys)
 	}
 	plan.Fit(b.record[b.Keys:], b.Columns[b.Keys:])
 	start := b.row.Start

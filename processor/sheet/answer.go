@@ -60,7 +60,7 @@ func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refu
 		a.ends = append(a.ends, int32(a.rows.Rows))
 	}
 	if len(a.ends) != records || len(columns) != len(gives) {
-		return nil, fmt.Errorf("%w: %d records and %d columns; want %d and %d", ErrShape, len(a.ends), len(columns), records, len(gives))
+		return nil, fmt.Errorf("%w: the response has %d records and %d columns; want %d and %d. This is a bug in the UDF server", ErrShape, len(a.ends), len(columns), records, len(gives))
 	}
 	for i := range columns {
 		if wrong := columns[i].check(gives[i].Type, a.rows.Rows); wrong != "" {

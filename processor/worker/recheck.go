@@ -52,7 +52,7 @@ func (f *feeder) fits(ctx context.Context, c log.Cluster, s Source) error {
 		}
 		p, ok := progress.Points[s.ID]
 		if !ok {
-			return errors.New("the partition can't be checked for changed records yet: not every shard has registered it as an input of the job")
+			return errors.New("it can't be checked yet whether the partition still has the records that the job read, because some shards have yet to register the partition")
 		}
 		if shard == 0 || p.Offset > furthest.Offset {
 			furthest = p

@@ -41,9 +41,9 @@ const (
 
 var (
 	// ErrTooLarge says that an Advance is larger than a shard accepts. A smaller one may fit.
-	ErrTooLarge = errors.New("a batch of state updates exceeds the shard's size limit; smaller batches are tried, and if none fits, the partition is no longer read")
+	ErrTooLarge = errors.New("a batch of state updates exceeds the shard's size limit. It is retried in smaller batches; if even the smallest is too large, the job stops reading the partition")
 	// ErrInvalid says that a shard will never accept an Advance, whoever leads it: this build or the log has a fault.
-	ErrInvalid = errors.New("the shard rejected a batch of state updates as invalid, which points to a bug or to a damaged input partition")
+	ErrInvalid = errors.New("internal error or corrupt input partition: the shard rejected a batch of state updates as invalid, and a retry can't succeed")
 )
 
 // Region is what a worker needs of its region: its coordinator and its shards, wherever they are led.

@@ -53,7 +53,7 @@ func (c *Client) forgetIfPointless(selection *watershedv1.Selection, err error) 
 		return err
 	}
 	c.o.session.forget(selection.GetJob(), c.inRegion(selection).GetRegion())
-	return status.Error(codes.Unavailable, "the job has switched to a new version with several stages, so this client has reset the offsets that it tracked for the job: try again")
+	return status.Error(codes.Unavailable, "the job has switched to a new version, for which this client can't guarantee monotonic reads. The client has forgotten what it had read of the job: try again")
 }
 
 // remembering returns the selection with the points that the session has seen. A session needs the answer's points too.

@@ -209,7 +209,7 @@ func (t *Table) write(ctx context.Context, key string, element []byte, in *water
 }
 
 // errBeginAgain marks an error after which a write may be begun under another number.
-var errBeginAgain = errors.New("the write must be sent again as a new write; the client retries a few times before it returns this error")
+var errBeginAgain = errors.New("the write was aborted and not applied; it is safe to try again")
 
 // once carries out an operation under one number.
 func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element []byte) (*watershedv1.WriteResponse, error) {

@@ -158,7 +158,7 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 		return nil
 	}
 	is := map[Relation]string{Holder: "another region", Witness: "a witness", Removed: "a region that was removed", Stranger: "a region that is not a member"}
-	return fmt.Errorf("%s is a node of %s, and may not call %s: only nodes with a different role in the deployment may", c.name, is[relation], what)
+	return fmt.Errorf("%s is a node of %s, and may not call %s: check that all nodes agree on the deployment's regions", c.name, is[relation], what)
 }
 
 // Claims returns an error status unless the call's certificate belongs to a node of the given region and name; "" is not

@@ -58,7 +58,7 @@ func (g *Guard) refusalOf(u provider.User) error {
 		return fmt.Errorf("the user %s is listed as refused, by the entry %s%s in the tokens file", u.Name, config.RefusedUser, names[0])
 	}
 	if len(u.Aliases) == 0 && len(h.users)+len(g.inForce().users) > 0 {
-		return errors.New("the session was issued by an older build, and can't be checked against the list of refused users: sign in again")
+		return errors.New("your session is from an older build, so this node can't tell whether the tokens file blocks your user: sign in again")
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrNotLost says that a region may not continue alone, because another one answers.
-var ErrNotLost = errors.New("checkpoints.alone may be set only when all other regions are lost")
+var ErrNotLost = errors.New("`checkpoints.alone` restores this region without the others, so it may be set only when all other regions are lost")
 
 // servingNode returns a node of the region that has a placement table, or "". Restoring a node beside it would found the region
 // a second time.
@@ -75,7 +75,7 @@ func checkRestore(ctx context.Context, c config.Config) error {
 		return err
 	}
 	if self, _ := c.Member(c.Region); member >= self.Member {
-		return fmt.Errorf("%w: region %s has already run as member %d, and each restore needs an unused member number. Raise the region's `member` under `regions` in the configuration", ErrNoRestore, c.Region, member)
+		return fmt.Errorf("%w: each restore needs a new number in the region's `member` setting, and region %s has already run as member %d. Set a higher number under `regions` in the configuration", ErrNoRestore, c.Region, member)
 	}
 	return nil
 }

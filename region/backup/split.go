@@ -36,7 +36,7 @@ func checkSplitOnce(ctx context.Context, c config.Config) error {
 	if self, _ := c.Member(c.Region); err != nil || member == 0 || member >= self.Member {
 		return err
 	}
-	return fmt.Errorf("checkpoints.url has checkpoints that region %s wrote as member %d, but a restore with more shards needs an unused prefix: name a new prefix in checkpoints.url. "+
+	return fmt.Errorf("a restore with more shards needs an unused prefix in checkpoints.url, but region %s has already written checkpoints there (as member %d): name a new prefix. "+
 		"To restore one of the existing checkpoints instead, remove checkpoints.split and checkpoints.from", c.Region, member)
 }
 

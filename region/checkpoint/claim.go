@@ -104,7 +104,7 @@ func claim(ctx context.Context, store objects.Store, s *Scope, own *Lineage, vou
 		return want.Lineage, err
 	}
 	if have.Member > s.Member {
-		return "", fmt.Errorf("%w: the region was restored as member %d, but this node's `member` setting is still %d. The node is left over from before the restore: stop it", ErrDeposed, have.Member, s.Member)
+		return "", fmt.Errorf("%w: this node is left over from before the region was restored, so stop it. The restored region has `member: %d`, and this node still has `member: %d`", ErrDeposed, have.Member, s.Member)
 	}
 	id := own.ID()
 	if id == "" && have.Member == s.Member && vouch(have.Lineage) {
@@ -115,7 +115,7 @@ func claim(ctx context.Context, store objects.Store, s *Scope, own *Lineage, vou
 	}
 	if id != have.Lineage {
 		return "", fmt.Errorf("%w: if region %s was wiped and started again, restore it from these checkpoints. "+
-			"If another deployment of this name writes there, use another prefix", ErrForeign, s.Region)
+			"If they belong to another deployment of this name, set another prefix in `checkpoints.url`", ErrForeign, s.Region)
 	}
 	if have.Member == s.Member {
 		return id, nil

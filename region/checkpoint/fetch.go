@@ -81,7 +81,7 @@ func Choose(ctx context.Context, store objects.Store, s *Scope, which string) (*
 		return Choose(ctx, store, s, Latest) // another node decided first, when another cut was the latest
 	}
 	if errors.Is(err, objects.ErrExists) {
-		return nil, fmt.Errorf("%w: member %d is already restored from %s; to restore %s, set `member` to a number above %d", ErrMember,
+		return nil, fmt.Errorf("%w: member %d is already restored from %s, and a number can't be used twice; to restore %s, set `member` to a number above %d", ErrMember,
 			s.Member, pinned(ctx, store, s), which, s.Member)
 	}
 	if err != nil {
@@ -141,7 +141,7 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 		return "", err
 	}
 	if region.Member >= s.Member && err != nil {
-		return "", fmt.Errorf("%w: region %s has written checkpoints as member %d. Its `member` setting is %d, so set a higher number for it in every region's "+
+		return "", fmt.Errorf("%w: region %s has written checkpoints as member %d, and its `member` setting is %d: set a higher number in every region's "+
 			"configuration", ErrMember, s.Region, region.Member, s.Member)
 	}
 	if which != Latest {
@@ -172,7 +172,7 @@ func checkFits(c *Cut, s *Scope) error {
 	case !slices.Equal(c.Regions, s.Regions):
 		return fmt.Errorf("%w: the checkpoint's deployment has the regions %q, but this deployment has %q", ErrNotFit, c.Regions, s.Regions)
 	case c.Member >= s.Member:
-		return fmt.Errorf("%w: the checkpoint was written by member %d, and this region's `member` setting is %d."+
+		return fmt.Errorf("%w: the checkpoint was written with `member: %d`, and this region now has `member: %d`."+
 			" Set it to a number above the checkpoint's, in every region's configuration", ErrMember, c.Member, s.Member)
 	}
 	return nil

@@ -406,7 +406,7 @@ func (k *Keeper) write(ctx context.Context, at time.Time, parts []Part, failed [
 	// cut needs may be gone too.
 	id, err := newest(ctx, k.o.Store, k.place.checkpoints())
 	if err == nil && id != cut.ID {
-		err = errors.Join(fmt.Errorf("checkpoint %d is discarded: %w: the newest checkpoint is now %d", cut.ID, ErrDeposed, id), k.o.Store.Delete(ctx, []string{key}))
+		err = errors.Join(fmt.Errorf("checkpoint %d is discarded: %w, and its checkpoint %d replaces this one; no action is needed", cut.ID, ErrDeposed, id), k.o.Store.Delete(ctx, []string{key}))
 	}
 	if err != nil {
 		return nil, err

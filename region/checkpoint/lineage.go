@@ -27,7 +27,7 @@ type lineageFile struct {
 }
 
 // ErrLineage says that a node belongs to another history of the region.
-var ErrLineage = errors.New("this node's data belongs to a different incarnation of the region, which may have been wiped and started again under the same name")
+var ErrLineage = errors.New("this node's data and the region's checkpoints have different histories: check whether the region was wiped and started again under the same name")
 
 // OpenLineage reads a node's file, which may be missing.
 func OpenLineage(path string) (*Lineage, error) {
@@ -68,7 +68,7 @@ func (l *Lineage) Adopt(id string) error {
 		l.id = id
 		return nil
 	}
-	return fmt.Errorf("%w: %.8s, not %.8s", ErrLineage, l.id, id)
+	return fmt.Errorf("%w (the node's history id is %.8s, the checkpoints' is %.8s)", ErrLineage, l.id, id)
 }
 
 // begin returns the node's history, and begins a new one if the node has none.

@@ -163,7 +163,7 @@ func encodeManifest(m *Manifest) ([]byte, error) {
 			len(m.Files), len(body), maxManifest)
 	}
 	if _, err := decodeManifest(body); err != nil {
-		return nil, fmt.Errorf("internal error: the new checkpoint manifest could not be restored: it %v", err) // not wrapped: nothing in the store is damaged
+		return nil, fmt.Errorf("internal error: the new checkpoint manifest is not uploaded, because it could not be restored: it %v", err) // not wrapped: nothing in the store is damaged
 	}
 	return body, nil
 }

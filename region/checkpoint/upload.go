@@ -128,7 +128,7 @@ type Order struct {
 // take. If the state has not changed since the last manifest, it sends nothing. It fails with ErrDeposed and ErrBehind.
 func (u *Uploader) Upload(ctx context.Context, o Order) (Part, error) {
 	if o.Shard < 0 || o.Shard >= len(u.shards) {
-		return Part{}, fmt.Errorf("can't upload a checkpoint of shard %d: the region has only %d shards", o.Shard, len(u.shards))
+		return Part{}, fmt.Errorf("can't upload a checkpoint of shard %d: this node's configuration has only %d shards. Check that `shards` is the same on all nodes", o.Shard, len(u.shards))
 	}
 	if err := u.o.Lineage.Adopt(o.Lineage); err != nil {
 		return Part{}, err
@@ -186,7 +186,7 @@ func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, 
 		return Part{}, err
 	}
 	if took := u.o.Now().Sub(began); took > u.o.Grace/4 {
-		return Part{}, fmt.Errorf("the checkpoint upload took %s and is abandoned, because cleanup might delete files that old. No action is needed: the next upload reuses the files already sent",
+		return Part{}, fmt.Errorf("the checkpoint upload took %s, which is too long, and is abandoned. No action is needed: the next upload reuses the files already sent",
 			took.Round(time.Second))
 	}
 	body, err := encodeManifest(m)
@@ -233,7 +233,7 @@ func (u *Uploader) refresh(ctx context.Context, s *shardUploads, o Order) error 
 		}
 	}
 	if b := s.base; b != nil && (b.Member > u.o.Member || b.Member == u.o.Member && b.Term > o.Term) {
-		return fmt.Errorf("%w: a newer leader wrote checkpoint manifest %d (region `member` %d, Raft term %d); this node has `member` %d and term %d", ErrDeposed, b.Number,
+		return fmt.Errorf("%w: a newer leader wrote checkpoint manifest %d, so this node stops its upload (the leader has `member: %d` and Raft term %d; this node has `member: %d` and term %d)", ErrDeposed, b.Number,
 			b.Member, b.Term, u.o.Member, o.Term)
 	}
 	if s.there == nil || u.o.Now().Sub(s.looked) > u.o.Look {

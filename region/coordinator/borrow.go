@@ -32,7 +32,7 @@ func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.G
 	for _, in := range j.Sources() {
 		input := counterpart(serving.Plan, &in)
 		if input < 0 && !c.o.Shards.State(0).Regions().Removed(origin) { // its sources must be declared all at once
-			return nil, fmt.Errorf("the job can't be replayed from mirrored copies of region %s's topics: topic %s is new to the job, and only that region can list its partitions", origin, in.Topic)
+			return nil, fmt.Errorf("the job can't be replayed without region %s: topic %s is new to the job, and its partitions can't be listed from a mirrored copy. Replay the job when that region is available", origin, in.Topic)
 		}
 		for has := range serving.Sources(origin) {
 			if int(has.Source.Input) != input {
@@ -57,7 +57,7 @@ func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.G
 func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (int64, error) {
 	copies, mirrored := c.o.Logs.(Mirrored)
 	if !mirrored || has.Source.Incarnation > 0 {
-		return 0, fmt.Errorf("no mirrored copy of partition %s can be read in this region", has.Source)
+		return 0, fmt.Errorf("the job's state can't be recomputed without the region that has partition %s: no mirrored copy of that partition can be read in this region", has.Source)
 	}
 	var first int64
 	if has.First != nil {
@@ -70,7 +70,7 @@ func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (in
 	case span.Start > first || span.End < has.Point.Offset:
 		return 0, fmt.Errorf("the mirrored copy of partition %s has only offsets %d to %d, but the job has read %d to %d, so the job's state can't be recomputed from the copy", has.Source, span.Start, span.End, first, has.Point.Offset)
 	case seal != nil && (span.End > seal.Top() || !c.o.Shards.State(0).Regions().Removed(has.Source.Region)):
-		return 0, fmt.Errorf("the job's state can't be recomputed from the mirrored copy of partition %s: the copy may have records beyond the final offset at which the partition was sealed", has.Source)
+		return 0, fmt.Errorf("the job's state can't be recomputed from the mirrored copy of partition %s: the partition was declared to end at a fixed offset (sealed), and the copy may have records beyond that offset", has.Source)
 	default:
 		return span.Start, nil
 	}

@@ -150,7 +150,7 @@ func unreadUntil(state *shard.State, g *shard.Generation) int64 {
 }
 
 // errUnrecorded says that shard 0 has not taken a WholeFrom.
-var errUnrecorded = errors.New("the catalog has not yet recorded the time from which the job's windows are complete; this is retried")
+var errUnrecorded = errors.New("the job's earliest windows may lack events, and the time at which its complete windows begin could not be saved yet; this is retried")
 
 // recordWhole records that a generation may lack events before a time.
 func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, until int64) error {

@@ -103,7 +103,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 	for {
 		assignment, current := c.assignment(name, now)
 		if !current {
-			return status.Error(codes.Aborted, "the worker's session has ended: it has a newer one, or was presumed to have failed")
+			return status.Error(codes.Aborted, "the worker's session with the coordinator has ended, because the worker has reconnected or was presumed to have failed. No action is needed: a running worker reconnects")
 		}
 		if assignment != nil && assignment.Revision != sent {
 			if err := sendAssignment(stream, assignment, inParts); err != nil {

@@ -11,7 +11,7 @@ import (
 // then retract every row of the records that are gone. So such a job's cursors say where its sources began.
 
 // ErrStateLost keeps a region from sending until an operator acts.
-var ErrStateLost = errors.New("this region has lost the state behind the rows in the sink. It can't be recomputed, because the input topics no longer begin at the same offsets: " +
+var ErrStateLost = errors.New("this region has lost the state from which the sink's rows were computed. The state can't be rebuilt, because the input topics no longer begin at the same offsets: " +
 	"restore the region from a checkpoint, or give the job another sink")
 
 // beginningMark stands before a cursor's Beginning.

@@ -20,7 +20,7 @@ const CursorVersion = 1
 // Errors that keep a region from emitting until an operator acts.
 var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
-	ErrNewerEpoch = errors.New("the sink holds rows of a newer epoch: another region has taken over the shard, so this region stops writing its rows")
+	ErrNewerEpoch = errors.New("this region stops writing the shard's rows, because another region has taken over the shard: the sink holds rows of a newer epoch (leader term)")
 	// ErrCursorLost: a batch is in progress, and the sink no longer says whether it has it.
 	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written")
 	// ErrCursorVersion: the cursor was written by a newer build.
@@ -29,9 +29,9 @@ var (
 	ErrStranger = errors.New("another writer keeps fencing this region's sink writer; is there another deployment of this " +
 		"name on the cluster?")
 	// errNoQuorum: the region owns the shard, and too few others have heard of it.
-	errNoQuorum = errors.New("no quorum of the regions has heard that this one owns the shard, so this region does not write the shard's rows to the sink yet")
+	errNoQuorum = errors.New("no quorum of the regions has heard that this one owns the shard, so this region does not write the shard's rows to the sink yet. If this persists, check the connections between the regions")
 	// errNoEpoch: the region was added or restored, and no owner has reached it yet.
-	errNoEpoch = errors.New("this region is joining the deployment, and writes to no sink until the region that leads the shard has contacted it")
+	errNoEpoch = errors.New("this region is joining the deployment, and writes to no sink yet. It waits to be contacted by the region that leads the shard; no action is needed if that region is running")
 )
 
 // cursor is what a sink keeps with the rows, in the same transaction: the last batch that it has.

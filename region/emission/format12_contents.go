@@ -24,10 +24,10 @@ const maxContents = 1 << 20
 const maxRetracted = 1 << 12
 
 // errNoReader says that a sink's rows can't be read back.
-var errNoReader = errors.New("this kind of sink can't list the rows that it contains, so rows that it already has may be written again")
+var errNoReader = errors.New("the sink may get duplicate rows: this kind of sink can't be read back to find out which rows it already has")
 
 // errTooMany says that a sink holds more rows than are remembered.
-var errTooMany = errors.New("the sink has too many rows to track in memory for all windows, so rows that it already has may be written again")
+var errTooMany = errors.New("the sink may get duplicate rows: it has too many rows for this node to remember which ones are already written")
 
 // sinkContents is what a generation's first sink holds. A region whose state is an old copy needs it, because it does not know
 // what it has sent since. Nil holds nothing. While it exists the sink's cursor is Behind, so the shard's next leader reads

@@ -57,7 +57,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 }
 
 // errOtherTimeline says that this shard or the former owner's has yet to be told of a switch, or was told while it was asked.
-var errOtherTimeline = errors.New("this region can't take over the sink yet: it and the region that wrote the sink before disagree on which version of the job is running; this is retried")
+var errOtherTimeline = errors.New("this region can't take over the sink from another region yet, because only one of the two has switched to the job's new version; this is retried")
 
 // successor takes over what one region has sent.
 type successor struct {
@@ -80,7 +80,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	if h.sentUnnoticed(first) {
-		return fmt.Errorf("%w: this region can't resume the sink from region %s's position, because that position omits rows that this region wrote earlier", shard.ErrNoHandover, h.from)
+		return fmt.Errorf("%w: region %s does not know of rows that this region wrote earlier. The sink is repaired or written again automatically", shard.ErrNoHandover, h.from)
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
@@ -168,7 +168,7 @@ func (h *successor) gone() error {
 	case !h.waits(st):
 		return errors.New("the attempt to take over the sink from another region is canceled, because this region no longer waits for it; no action is needed")
 	case slices.Contains(st.Unreachable, h.from) || !slices.Contains(st.Members(h.e.c.Replica.Config()), h.from):
-		return fmt.Errorf("the previous owner, region %s, is unreachable or was removed, so it can't report which rows it wrote to the sink before the failover", h.from)
+		return fmt.Errorf("region %s is unreachable or was removed, so it can't report which rows it wrote to the sink before the failover. The sink is repaired or written again automatically", h.from)
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (h *successor) propose(ctx context.Context, c *outbox.Inherit) (uint64, err
 	case h.overtaken(c):
 		return 0, errOtherTimeline
 	}
-	return 0, fmt.Errorf("the shard rejected the handover of the sink from the previous owner region: %v: %s", res.Code, res.Reason)
+	return 0, fmt.Errorf("this region can't resume the sink where the previous region stopped, so the sink is repaired or written again. The shard rejected the handover: %v: %s", res.Code, res.Reason)
 }
 
 // overtaken reports whether a step is of another timeline than the shard's, or an edit has made the region begin again.

@@ -79,7 +79,7 @@ type attempts struct {
 }
 
 // errLeftOut says that an operator has left a region out.
-var errLeftOut = errors.New("the region's copy of the sink is not read, because an operator has excluded the region from this repair")
+var errLeftOut = errors.New("the repair of the sink skips the rows in that region's target, because an operator has excluded the region")
 
 func (a *attempts) blind() bool { return a.unread != nil || len(a.without) > 0 }
 

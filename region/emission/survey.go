@@ -91,7 +91,7 @@ func (e *regionError) Error() string { return fmt.Sprintf("the target in %s: %v"
 func (e *regionError) Unwrap() error { return e.error }
 
 // errUnfed says that the shard has no rows to compare.
-var errUnfed = errors.New("the last stage is not fed yet, or waits for a region: the job has no result rows to compare with its sink until its earlier stages deliver them")
+var errUnfed = errors.New("the last stage is not fed yet, or waits for a region: the job has no result rows to compare with its sink until its earlier stages deliver them. No action is needed if all regions are running")
 
 // errSilent says that a region is not worth waiting for.
 var errSilent = errors.New("the other region does not respond, so its copy of the sink can't be read for the repair")
@@ -465,7 +465,7 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 	st := e.c.Replica.State()
 	g := st.Generation(q.Generation).For(q.Outlet)
 	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
-		return errors.New("this region can't list the sink's rows for a repair: it does not have the requested version of the job, or that version has no such sink")
+		return errors.New("another region asked for the rows of a sink in order to repair it, but this region has no such sink in that version of the job: check whether the job was just changed or deleted")
 	}
 	if g.Regional() {
 		return shard.ErrRegional

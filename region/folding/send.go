@@ -64,7 +64,7 @@ func (r *runner) sender(name string) *sender {
 var errCursorUnread = errors.New("the sink's cursor (its last committed position) has not been read yet, so it is not known yet which rows the sink has")
 
 // errForgotten ends a sender. The next epoch has another.
-var errForgotten = fmt.Errorf("%w: the sink has rows that this region has no record of, so this region writes its rows again, with a higher `epoch` field", errTransient)
+var errForgotten = fmt.Errorf("%w: the sink has rows that this region has no record of writing. This region writes the job's rows again, with a higher `epoch` field so that they supersede those rows", errTransient)
 
 func (s *sender) run(ctx context.Context) {
 	defer close(s.ended)
@@ -171,7 +171,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 		for cut.more() {
 			c, by, ok, err := v.Chunk(end.Chunks)
 			if !ok {
-				s.uncertain = errors.Join(fmt.Errorf("this region can't tell which of the stateful UDF's rows the sink already has: batch %d of its output is no longer stored", end.Chunks), err)
+				s.uncertain = errors.Join(fmt.Errorf("batch %d of the stateful UDF's output is no longer stored, so this region can't tell which of its rows the sink already has", end.Chunks), err)
 				return s.uncertain
 			}
 			if !cut.take(&c) {

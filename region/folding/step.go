@@ -210,7 +210,7 @@ func (s *stepper) awaitSealed(st *shard.State, g *shard.Generation) error {
 		if time.Since(s.sealed) > sealedWithin {
 			return nil
 		}
-		return fmt.Errorf("%w: the stateful UDF waits for the last records of partition %s, which was sealed at a final offset: this region has it only up to offset %d", errTransient, source, at.Offset)
+		return fmt.Errorf("%w: the stateful UDF waits for the last records of partition %s: the partition has ended, but this region has received it only up to offset %d", errTransient, source, at.Offset)
 	}
 	s.sealed = time.Time{}
 	return nil

@@ -15,14 +15,14 @@ import (
 // handoverWithin bounds the wait for the last rows of the generation before a switch. That one may be stuck, or paused.
 const handoverWithin = 10 * time.Second
 
-var errHeld = fmt.Errorf("%w: the job's output waits while a switch between its old and new versions is being decided", errTransient)
+var errHeld = fmt.Errorf("%w: the job writes no rows to its sinks until it is decided whether the job switches to its new version", errTransient)
 
 // timeline returns the timeline that the outlet follows. While the job is held a shared outlet has none. The switch may be decided
 // already, and an earlier owner, which knew that, may have logged rows beyond it.
 func (s *sender) timeline(st *shard.State) (registry.Timeline, error) {
 	g := st.Generation(s.id)
 	if g == nil {
-		return nil, fmt.Errorf("%w: the version of the job that was running here was deleted", errTransient)
+		return nil, fmt.Errorf("%w: this version of the job was deleted, so its sink writer stops; no action is needed", errTransient)
 	}
 	l := st.Lineage(g)
 	if l != nil && l.Hold != nil {

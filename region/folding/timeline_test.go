@@ -245,8 +245,8 @@ func TestAHeldFoldSendsNothingToASharedSink(t *testing.T) {
 	}
 	p.hold(1)
 	p.lead(time.Hour)
-	p.awaitWait(0, "a switch between its old and new versions is being decided")
-	p.awaitWait(1, "a switch between its old and new versions is being decided")
+	p.awaitWait(0, "until it is decided whether the job switches")
+	p.awaitWait(1, "until it is decided whether the job switches")
 	p.decide(1, 1000)
 	p.expect(2)
 }

@@ -21,7 +21,7 @@ var (
 	// ErrStopped says that the group was stopped here. A command that was in progress has ErrIndefinite too.
 	ErrStopped = errors.New("Raft group stopped")
 	// ErrTooLarge says that a command is larger than Config.MaxCommand. Nothing was proposed.
-	ErrTooLarge = errors.New("the command is too large for the Raft log")
+	ErrTooLarge = errors.New("the command is too large for the Raft log, and was not applied")
 
 	// ErrLocked says that another process has the node's folder open.
 	ErrLocked = errors.New("the Raft directory is in use by another process")
@@ -41,7 +41,7 @@ var (
 	ErrLogDamaged = store.ErrLogDamaged
 
 	// ErrAlone says that a group with one member has nobody to be rebuilt from.
-	ErrAlone = errors.New("the region has no other node to rebuild the replica from (the Raft group has one member)")
+	ErrAlone = errors.New("the Raft group has one member, so the region has no other node to rebuild the replica from")
 
 	// ErrStalled says that a call of the node's stores took longer than Config.StoreTimeout: all later calls fail too. Together with
 	// ErrUnavailable it says that a call has taken longer than Config.StallTimeout: until it returns, nothing is proposed or read.

@@ -246,7 +246,7 @@ func (h *Host) add(g *Group) error {
 	case h.mu.closed:
 		return ErrStopped
 	case h.mu.groups[g.shard] != nil:
-		return fmt.Errorf("the Raft group of shard %d is already running on this node", g.shard)
+		return fmt.Errorf("internal error: the Raft group of shard %d is already running on this node", g.shard)
 	}
 	h.mu.groups[g.shard] = g
 	return nil

@@ -56,7 +56,7 @@ func parseHead(body []byte) (h head, err error) {
 		return h, fmt.Errorf("%w: %w", objects.ErrDamaged, err)
 	}
 	if h.Version != headVersion {
-		return h, fmt.Errorf("is a file sink's commit file of format version %d, but this build reads only version %d", h.Version, headVersion)
+		return h, fmt.Errorf("has format version %d, but this build reads a file sink's commit files only in version %d: run the Watershed version that wrote it", h.Version, headVersion)
 	}
 	for _, m := range h.Moves {
 		if !fs.ValidPath(m.From) || !fs.ValidPath(m.To) {
@@ -129,7 +129,7 @@ func (o *outlet) update(ctx context.Context, ready func() error, change func(*he
 			return err
 		}
 		if len(body) > maxHead { // no outlet could open the sink again
-			return fmt.Errorf("the file sink's commit file %s would have %d bytes for a batch of %d files, and the limit is %d. The batch covers too many windows: give the job a later `start` or a shorter `retention`",
+			return fmt.Errorf("the file sink can't commit so many windows at once: its commit file %s would have %d bytes to list %d files, and the limit is %d. Give the job a later `start` or a shorter `retention`",
 				o.headKey(), len(body), len(next.Moves), maxHead)
 		}
 		tag, err := o.store.Replace(ctx, o.headKey(), body, o.tag, ready)

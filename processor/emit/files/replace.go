@@ -22,7 +22,7 @@ import (
 const replaceWithin = 30 * time.Second
 
 // errOvertaken says that another writer has removed this one's draft.
-var errOvertaken = errors.New("other writers keep replacing the file concurrently")
+var errOvertaken = errors.New("other writers keep replacing the file concurrently: if this persists, check whether another deployment writes to the same path")
 
 // Replace implements store. No writer waits for another, since that one may be frozen.
 //
@@ -126,7 +126,7 @@ func shareLock(ctx context.Context, path string) (*os.File, error) {
 		case !errors.Is(err, unix.EWOULDBLOCK):
 			return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), file.Close())
 		case !clock.Sleep(ctx, 5*time.Millisecond):
-			return nil, errors.Join(fmt.Errorf("a node of an older build keeps %s locked: if it is frozen, end its process", path), file.Close())
+			return nil, errors.Join(fmt.Errorf("the file sink can't commit, because a node of an older build keeps %s locked: if that node hangs, kill its process", path), file.Close())
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (o *outlet) checkFence(ctx context.Context, q querier, locking string) erro
 	case region != "" && token != o.token:
 		return errToken
 	case region == "" || !expected:
-		return fmt.Errorf("%w: the sink's cursor (its last committed position) in table %s has moved backwards, as after a failover of the database", emit.ErrLost, cursorsTable)
+		return fmt.Errorf("%w: the sink's last committed position in table %s has moved backwards: check whether the database has failed over or was restored from a backup", emit.ErrLost, cursorsTable)
 	}
 	return nil
 }

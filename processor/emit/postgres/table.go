@@ -276,7 +276,7 @@ func (t *table) checkUnaltered(ctx context.Context, tx pgx.Tx) error {
 	}
 	now, err := t.readProperties(ctx, tx)
 	if err == nil && (now != t.properties || !lists.All(t.columns, unaltered)) {
-		return fmt.Errorf("PostgreSQL table %s was altered while the sink was writing to it", t)
+		return fmt.Errorf("PostgreSQL table %s was altered while the sink was writing to it, so the current batch of rows is rolled back and retried", t)
 	}
 	return err
 }

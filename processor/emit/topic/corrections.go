@@ -31,8 +31,8 @@ func fateOf(s job.KafkaSink, row *job.Row) fate {
 
 // The reasons for which a topic that appends each row once rejects a version.
 var (
-	errCorrection = errors.New("correction: the row was appended before, and a record behind the watermark has changed it")
-	errRetraction = errors.New("correction: the row was appended before, and a record behind the watermark has removed it")
+	errCorrection = errors.New("correction: a record behind the watermark has changed a row that was appended before. The sink's topic is append-only, so the change is not written to it")
+	errRetraction = errors.New("correction: a record behind the watermark has removed a row that was appended before. The sink's topic is append-only, so the row stays in it")
 )
 
 func whyCorrected(row *job.Row) error {

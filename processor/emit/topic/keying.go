@@ -45,7 +45,7 @@ func keyingOf(r *log.Record) (keying, error) {
 	partitioner, styles, _ := strings.Cut(string(text), ",")
 	style, ok := sinks.ParseJSONStyle(styles)
 	if !ok || !slices.Contains(sinks.Partitioners, partitioner) {
-		return keying{}, fmt.Errorf("%w: the sink's topic was written with the partitioner and key format %.60q, which this build does not know: upgrade the nodes, or name another topic", emit.ErrShape, text)
+		return keying{}, fmt.Errorf("%w: this build does not know the partitioner and key format (%.60q) of the rows already in the sink's topic: upgrade the nodes, or name another topic", emit.ErrShape, text)
 	}
 	return keying{partitioner, style}, nil
 }

@@ -52,7 +52,7 @@ func keepsNumbers(stage, other *plan.Stage, sink job.KafkaSink) error {
 		for i := range min(len(both[0]), len(both[1])) {
 			if now, was := both[0][i], both[1][i]; now != was {
 				return fmt.Errorf("%w: in topic %s, the job's column %s %s would take the Protobuf field number of the existing column %s %s. "+
-					"Columns are numbered in order, so add and remove columns only at the end, or name another topic", emit.ErrShape, sink.Topic, now.Name, now.Type, was.Name, was.Type)
+					"Field numbers follow the order of the job's columns: add and remove columns only at the end, or name another topic", emit.ErrShape, sink.Topic, now.Name, now.Type, was.Name, was.Type)
 			}
 		}
 	}

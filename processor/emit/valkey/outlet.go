@@ -89,7 +89,7 @@ func (o *outlet) run(ctx context.Context, script *valkey.Lua, args []string) ([]
 		return nil, o.conn.failed(err)
 	}
 	if len(answer) < 2 {
-		return nil, fmt.Errorf("unexpected response from the Valkey server: the sink's script returned %d values, want at least 2", len(answer))
+		return nil, fmt.Errorf("internal error: unexpected response from the Valkey server: the sink's Lua script returned %d values, want at least 2", len(answer))
 	}
 	switch answer[0] {
 	case "epoch":

@@ -169,7 +169,7 @@ func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 			continue
 		}
 		o.pause(pause)
-		return fmt.Errorf("%w (attempt %d to deliver the row; retrying in %v)", err, tries, pause.Round(100*time.Millisecond))
+		return fmt.Errorf("%w (attempt %d to deliver the row to the webhook failed; retrying in %v)", err, tries, pause.Round(100*time.Millisecond))
 	}
 	return nil
 }

@@ -243,7 +243,7 @@ func TestRetryAfterIsHonouredWithinABound(t *testing.T) {
 	r := receive(t)
 	r.refuse("x", 429, "Retry-After", "120")
 	node := r.opener()
-	r.want(r.try(node, spec(t, ""), "x"), "attempt 1 to deliver the row; retrying in 2m0s")
+	r.want(r.try(node, spec(t, ""), "x"), "attempt 1 to deliver the row to the webhook failed; retrying in 2m0s")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, err := node.Open(ctx, spec(t, ""))

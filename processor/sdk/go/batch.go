@@ -106,7 +106,7 @@ func read(into reflect.Value, takes []field, columns []*processorv1.Column, null
 	for i, f := range takes {
 		if nulls[i] != nil && nulls[i][uint32(record)] {
 			if !f.nullable {
-				return Invalid(fmt.Errorf("%s is null, and declared as %s", f.name, into.Field(f.index).Type()))
+				return Invalid(fmt.Errorf("%s is null, and declared as %s in the UDF's input struct: use a pointer type to accept null", f.name, into.Field(f.index).Type()))
 			}
 			continue
 		}

@@ -159,10 +159,10 @@ func (s *server) answer(request *processorv1.MapRequest, response *processorv1.M
 	case !ok || f.answer == nil:
 		return status.Errorf(codes.FailedPrecondition, "UDF server %s has no function %s", s.name, request.Function)
 	case request.Version != uint32(f.version):
-		return status.Errorf(codes.FailedPrecondition, "%s has version %d here, and was called as version %d", name, f.version,
+		return status.Errorf(codes.FailedPrecondition, "%s has version %d here, and was called as version %d: run the version of the UDF that the job expects", name, f.version,
 			request.Version)
 	case len(request.Takes) != len(f.takes):
-		return status.Errorf(codes.FailedPrecondition, "%s takes %d fields, and was called with %d", name, len(f.takes),
+		return status.Errorf(codes.FailedPrecondition, "%s takes %d fields, and was called with %d: the UDF's input struct must match the job's call", name, len(f.takes),
 			len(request.Takes))
 	}
 	s.turn.Lock()

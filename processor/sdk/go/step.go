@@ -186,7 +186,7 @@ func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 		return err
 	}
 	if len(text) > maxState {
-		return fmt.Errorf("the state has %d bytes, more than %d", len(text), maxState)
+		return fmt.Errorf("the state has %d bytes, more than %d, the limit for one key of a stateful UDF: store less per key", len(text), maxState)
 	}
 	size, err := given(s.gives, out.Rows)
 	if err != nil {
@@ -239,7 +239,7 @@ func given[Row any](gives []field, rows []Row) (size int, err error) {
 		}
 	}
 	if size > maxGiven {
-		return 0, fmt.Errorf("gave more than %d bytes of rows", maxGiven)
+		return 0, fmt.Errorf("the stateful UDF emitted more than %d bytes of rows in one call: emit fewer or smaller rows", maxGiven)
 	}
 	return size, sound(gives, rows)
 }
@@ -260,7 +260,7 @@ func (s *step[State, Record, Row]) timed(changes map[string]int64, e Event[Recor
 		case name == "" || len(name) > maxName || !utf8.ValidString(name):
 			return nil, fmt.Errorf("a timer's name is a text of 1 to %d bytes, not %.60q", maxName, name)
 		case at <= after || at > lastTime:
-			return nil, fmt.Errorf("the timer %s is set for %d: want milliseconds after %d; the event's time is %d", name, at, after, e.Time)
+			return nil, fmt.Errorf("the timer %s is set for %d, which is out of range: want a Unix time in milliseconds after %d (the event's time is %d)", name, at, after, e.Time)
 		case s.request.Past == 0:
 			timers[name] = max(at, now)
 		default:

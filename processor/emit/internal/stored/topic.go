@@ -98,7 +98,7 @@ func (t *Topic) partitions(ctx context.Context, use func(partition) error) error
 	for _, p := range all {
 		end, ok := ends[p]
 		if !ok {
-			return fmt.Errorf("the broker returned no end offset for partition %s", p)
+			return fmt.Errorf("the sink's topic can't be read: the broker returned no end offset for partition %s. Check that the partition is online", p)
 		}
 		if err := use(partition{p, end, spans[p].Start}); err != nil {
 			return err

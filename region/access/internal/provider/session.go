@@ -50,7 +50,7 @@ func (p *Provider) Session(u User) (string, error) {
 	}
 	token, err := signed.CompactSerialize()
 	if len(token) > maxSession {
-		return "", fmt.Errorf("the %d groups of user %s don't fit into a session cookie", len(u.Groups), u.Name)
+		return "", fmt.Errorf("the %d groups of user %s don't fit into a session cookie: configure the OIDC provider to send fewer groups", len(u.Groups), u.Name)
 	}
 	return sessionPrefix + token, err
 }

@@ -140,7 +140,7 @@ func userInfo(ctx context.Context, endpoints *oidc.Provider, tokens *oauth2.Toke
 		return nil, err
 	}
 	if subject == "" || info.Subject != subject {
-		return nil, errors.New("the OIDC UserInfo response is about a different subject than the token")
+		return nil, errors.New("the OIDC provider's UserInfo response is about a different subject (`sub`) than the token, so it can't be trusted: check the provider's configuration")
 	}
 	err = info.Claims(&said)
 	return said, err

@@ -45,7 +45,7 @@ func (d *digest) UnmarshalText(text []byte) error {
 func listFiles(fsys vfs.FS, dir string) (files []File, err error) {
 	err = walk(fsys, dir, "", func(name string, info vfs.FileInfo) error {
 		if !info.Mode().IsRegular() || len(name) > maxArchiveName {
-			return fmt.Errorf("%s can't be part of a Raft snapshot: it is not a regular file, or its name is too long", name)
+			return fmt.Errorf("%s can't be part of a Raft snapshot: it is not a regular file, or its name is too long. Check whether another program writes to the node's data directory", name)
 		}
 		files = append(files, File{Name: name, Size: info.Size(), Time: info.ModTime().UTC()})
 		return nil

@@ -43,7 +43,7 @@ const (
 )
 
 // errSnapshotRefused says that a follower can't take the files of a snapshot, and why.
-var errSnapshotRefused = errors.New("the follower rejected the files of a Raft snapshot")
+var errSnapshotRefused = errors.New("the follower rejected the files of a Raft snapshot (the leader retries)")
 
 // Sender sends the snapshots of one group to its followers, and knows how much of the log they will need afterwards. It is safe
 // for concurrent use.
@@ -131,7 +131,7 @@ func (r *snapshotReader) manifest(proceed func() error) ([]byte, error) {
 	}
 	manifest := appendManifest(nil, r.index, r.sums)
 	if len(manifest) > maxManifest {
-		return nil, fmt.Errorf("the manifest of a Raft snapshot has %d bytes, the limit is %d", len(manifest), maxManifest)
+		return nil, fmt.Errorf("the shard has too many files to send as a Raft snapshot: their manifest has %d bytes, the limit is %d", len(manifest), maxManifest)
 	}
 	return manifest, nil
 }

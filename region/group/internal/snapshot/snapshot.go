@@ -246,7 +246,7 @@ func (s *Store) reap() error {
 func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if version != raft.SnapshotVersionMax {
-		return nil, fmt.Errorf("create Raft snapshot: unsupported snapshot version %d", version)
+		return nil, fmt.Errorf("internal error: the Raft library asked for the unsupported snapshot version %d", version)
 	}
 	id := fmt.Sprintf("%016x-%016x-%016x", term, index, time.Now().UnixNano())
 	sink := &snapshotSink{store: s, dir: s.fs.PathJoin(s.dir, unfinished+id), meta: Meta{
@@ -304,7 +304,7 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	return s.archive.Write(p)
 }
 
-var errNoState = errors.New("the Raft snapshot contains no shard state")
+var errNoState = errors.New("the new Raft snapshot is incomplete and is discarded: it contains no shard state")
 
 // Close makes the snapshot durable and removes older ones.
 func (s *snapshotSink) Close() error {

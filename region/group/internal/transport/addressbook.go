@@ -18,7 +18,7 @@ type AddressBook struct {
 
 var _ raft.ServerAddressProvider = (*AddressBook)(nil)
 
-var errUnknownMember = errors.New("the Raft address of the target node is not known")
+var errUnknownMember = errors.New("can't send a Raft message: this node does not know the address of the target node yet")
 
 // NewAddressBook returns an address book that knows no node.
 func NewAddressBook() *AddressBook {

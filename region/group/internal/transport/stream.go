@@ -23,7 +23,7 @@ const maxDial = time.Second
 // that ended may not have been found dead yet.
 const maxInbound = 64
 
-var errTooManyInbound = errors.New("too many inbound connections to one Raft group")
+var errTooManyInbound = errors.New("too many inbound connections to one Raft group: this one is refused, and the other node retries")
 
 // dialError says that a peer could not be reached, or would not take the connection.
 type dialError struct {
