@@ -57,6 +57,9 @@ func TestNamesThatOnlyThePlannerResolvesAreAccepted(t *testing.T) {
 		spelled + "SELECT i FROM s, UNNEST(items) AS i",
 		spelled + "SELECT items FROM (SELECT items, items[1] FROM s)",
 		"SELECT a.k FROM a AS other",
+		"SELECT one, count(*) AS n FROM TUMBLE((SELECT k, ts FROM a), ts, INTERVAL '1' HOUR) AS t(one, happened) GROUP BY one, window_start",
+		"CREATE SOURCE s (k INT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS " +
+			"SELECT id, count(*) AS n FROM TUMBLE(s, ts, INTERVAL '1' HOUR) AS t(id, happened) GROUP BY id, window_start",
 		"SELECT k FROM (SELECT k, * FROM a) AS l JOIN (SELECT k, * FROM b) AS r USING (k)",
 		"SELECT k FROM a, LATERAL (SELECT k) AS l",
 		"SELECT count(*) AS n FROM " + hourly("a") + " AS l JOIN " + hourly("b") + " AS r ON l.k = r.k AND l.hour = r.hour GROUP BY hour",

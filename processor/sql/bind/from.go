@@ -19,6 +19,11 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 	}
 	r := &Relation{name: sc.nameOf(f), declared: f.Name.Text, lookedUp: f.AsOf != nil}
 	out := &sql.From{Name: f.Name, Lateral: f.Lateral, Ordinality: f.Ordinality}
+	// In Watershed's own SQL, TUMBLE(a, ts, ...) AS t(x, y) names the columns of the windowed rows.
+	inputNames, windowedNames := f.Columns, []sql.Name(nil)
+	if sc.isNative() && f.Window != nil {
+		inputNames, windowedNames = nil, f.Columns
+	}
 	switch {
 	case f.Call != nil:
 		sc.tableCall(f, r, out)
@@ -27,7 +32,7 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 		if f.Lateral {
 			outer = sc
 		}
-		q := sc.renamed(sc.query(f.Query, sc.with, outer), f.Columns)
+		q := sc.renamed(sc.query(f.Query, sc.with, outer), inputNames)
 		out.Query = q.Select
 		r.Columns = q.Columns
 		if !f.Lateral {
@@ -41,8 +46,8 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 		r.Input = sc.read(f)
 		r.hasUnlisted = r.Input.HasUnlisted
 		out = r.Input.ReadBy(f.Name)
-		out.Columns = f.Columns
-		r.Columns = sc.underNames(r.Input.Columns, f.Columns)
+		out.Columns = inputNames
+		r.Columns = sc.underNames(r.Input.Columns, inputNames)
 		if f.AsOf == nil { // a lookup makes no row later
 			r.Arrival = r.Input.Arrival
 		}
@@ -57,6 +62,9 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 	}
 	if f.Window != nil {
 		out.Window = sc.cut(r, f.Window)
+	}
+	if windowedNames != nil {
+		out.Columns, r.Columns = windowedNames, sc.underNames(r.Columns, windowedNames)
 	}
 	if f.AsOf != nil && !sc.asWritten {
 		out.AsOf = sc.asOf(f.AsOf, r)
