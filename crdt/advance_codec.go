@@ -315,18 +315,18 @@ func (a *Advance) checkOrder() error {
 		x := &a.Ranges[i]
 		switch {
 		case x.Source.Region != a.Origin:
-			return fmt.Errorf("%w: a batch of state updates names partition %s, which is not in the batch's region %s; the batch is rejected as corrupt", ErrEncoding, x.Source, a.Origin)
+			return fmt.Errorf("%w: a batch of state updates names partition %s, but may name only partitions of its origin region, %s; the batch is corrupt and is not applied. If this repeats, report a bug", ErrEncoding, x.Source, a.Origin)
 		case i > 0 && CompareSources(a.Ranges[i-1].Source, x.Source) >= 0:
-			return fmt.Errorf("%w: a batch of state updates lists partition %s twice or out of order; the batch is rejected as corrupt", ErrEncoding, x.Source)
+			return fmt.Errorf("%w: a batch of state updates lists partition %s twice or out of order; the batch is corrupt and is not applied. If this repeats, report a bug", ErrEncoding, x.Source)
 		case x.From.Offset < 0 || x.To.Offset < x.From.Offset:
-			return fmt.Errorf("%w: a batch of state updates gives partition %s the invalid offset range %d to %d; the batch is rejected as corrupt", ErrEncoding, x.Source, x.From.Offset, x.To.Offset)
+			return fmt.Errorf("%w: a batch of state updates gives partition %s the invalid offset range %d to %d; the batch is corrupt and is not applied. If this repeats, report a bug", ErrEncoding, x.Source, x.From.Offset, x.To.Offset)
 		case x.To.Offset == x.From.Offset && x.To.Mark() != x.From:
-			return fmt.Errorf("%w: a batch of state updates gives partition %s two different record hashes at offset %d; the batch is rejected as corrupt", ErrEncoding, x.Source, x.To.Offset)
+			return fmt.Errorf("%w: a batch of state updates gives partition %s two different record hashes at offset %d; the batch is corrupt and is not applied. If this repeats, report a bug", ErrEncoding, x.Source, x.To.Offset)
 		}
 	}
 	for i := 1; i < len(a.Deltas); i++ {
 		if CompareSlots(a.Deltas[i-1].Slot, a.Deltas[i].Slot) >= 0 {
-			return fmt.Errorf("%w: entry %d of a batch of state updates is duplicated or out of order; the batch is rejected as corrupt", ErrEncoding, i)
+			return fmt.Errorf("%w: entry %d of a batch of state updates is duplicated or out of order; the batch is corrupt and is not applied. If this repeats, report a bug", ErrEncoding, i)
 		}
 	}
 	return nil

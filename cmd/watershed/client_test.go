@@ -57,8 +57,8 @@ func TestEveryCommandPrintsItsRecordedOutputInEveryFormat(t *testing.T) {
 func TestAWaitingCommandSaysWhatThePlanWaitsFor(t *testing.T) {
 	endpoint := (&fakeNode{}).serve(t)
 	for command, want := range map[string]string{
-		"node drain us-east-1":                                "plan 0 of 0 is done, node us-east-2 does not answer; it continues in the background\n",
-		"node add us-east-3 --raft h:1 --grpc h:2 --http h:3": "watershed: node add: the change did not complete within 300ms: plan 7 is written down; it continues in the background\n",
+		"node drain us-east-1":                                "plan 0 of 0 is done, node us-east-2 does not answer; the change continues in the background\n",
+		"node add us-east-3 --raft h:1 --grpc h:2 --http h:3": "watershed: node add: the change to node us-east-3 did not complete within 300ms: plan 7 is written down; the change continues in the background\n",
 	} {
 		_, stderr, status := watershed(t, append(strings.Fields(command), "--wait", "--timeout", "300ms", "--endpoint", endpoint)...)
 		if status != 1 || !strings.HasSuffix(stderr, want) || strings.Contains(stderr, "removed") {

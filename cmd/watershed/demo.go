@@ -14,7 +14,7 @@ import (
 )
 
 // errDemo says that the demo has found something wrong. The details are on standard output.
-var errDemo = errors.New("the demo failed its checks; see its report")
+var errDemo = errors.New("the demo failed its checks (the report on standard output has the details)")
 
 func newDemo() *cobra.Command {
 	var o demo.Options

@@ -23,7 +23,7 @@ import (
 )
 
 // errDrill says that a drill's expectation was not met. The report is on standard output.
-var errDrill = errors.New("the drill failed: an expectation was not met; see its report")
+var errDrill = errors.New("the drill failed: an expectation was not met (the report on standard output has the details)")
 
 func newDrill() *cobra.Command {
 	return group(&cobra.Command{

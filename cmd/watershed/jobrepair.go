@@ -89,7 +89,7 @@ func (r *repairJSON) verdict() error {
 		case "failed":
 			return errors.New(sink.Line())
 		case "waiting":
-			return fmt.Errorf("can't read %s; if that region is permanently lost, add --without REGION to leave it out", output.Printable(sink.Detail))
+			return fmt.Errorf("a sink was not fully compared with the job's results: can't read %s. Retry when the sink is reachable. If a region is permanently lost, add --without REGION to leave that region out", output.Printable(sink.Detail))
 		}
 		differences += sink.Differences()
 		compared = compared || sink.State == "done"
@@ -100,7 +100,7 @@ func (r *repairJSON) verdict() error {
 	case r.DryRun && differences > 0:
 		return fmt.Errorf("the sinks differ from the job in %d %s; `watershed job repair %s` corrects them", differences, plural(int(differences), "row"), r.Job)
 	case r.DryRun && !compared:
-		return errors.New("nothing was compared: the job has no sink that can be read back")
+		return errors.New("nothing was compared: none of the job's sinks can be read back, so --dry-run can't check their rows against the job's results")
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (a *nodeAdmin) await(ctx context.Context, cmd *cobra.Command, c *client.Cli
 			tell("the region goes on without this command: " + said)
 			return nil, ctx.Err()
 		case <-waiting.Done():
-			return nil, fmt.Errorf("the change did not complete within %s: %s; it continues in the background", a.timeout, said)
+			return nil, fmt.Errorf("the change to node %s did not complete within %s: %s; the change continues in the background", id, a.timeout, said)
 		case <-time.After(200 * time.Millisecond):
 		}
 	}

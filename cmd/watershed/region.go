@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -104,7 +103,7 @@ func newRegionCheck() *cobra.Command {
 			return err
 		}
 		if len(out.GetLost()) > 0 {
-			return errors.New("region check: removing the region would lose data that no other region has; the report above lists it")
+			return fmt.Errorf("region check: removing region %s would lose the data listed above, because no other region has that data; nothing was changed", args[0])
 		}
 		return nil
 	})

@@ -88,7 +88,7 @@ func (g *growth) run(ctx context.Context) error {
 		return g.progress()
 	})
 	if err != nil {
-		return fmt.Errorf("%w; the region continues to add replicas in the background", err)
+		return fmt.Errorf("%w; this command has stopped waiting, but the region continues to add replicas in the background", err)
 	}
 	return nil
 }

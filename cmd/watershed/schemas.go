@@ -92,7 +92,7 @@ func regionsOf(inputs []bounded.Input) (regions []string) {
 func withRegistryAdvice(err error) error {
 	switch {
 	case errors.Is(err, processor.ErrNoCatalog):
-		return fmt.Errorf("%w; give its address with --schema-registry URL", err)
+		return fmt.Errorf("%w; give the schema registry's address with --schema-registry URL", err)
 	case errors.Is(err, catalog.ErrUnknown):
 		return fmt.Errorf("%w; if that schema id will never exist, give --invalid-schema-id to count its records as invalid", err)
 	}

@@ -150,7 +150,7 @@ func TestTableCommandsSendTheirOperationOrSayWhyNot(t *testing.T) {
 		"cas drivers k new --absent":      `absent:true put:"new"`,
 		"cas drivers k new":               "needs one of --version, --value and --absent",
 		"cas drivers k a --version 7":     "want EPOCH.POSITION",
-		"cas drivers taken new --absent":  "compare-and-set failed: the key does not have the expected value: the key's current version is 65537.12",
+		"cas drivers taken new --absent":  "compare-and-set failed: the key does not have the expected value: the key's current version is 65537.12; nothing was written",
 		"decr visits":                     "takes TABLE KEY [N], not 1 arguments",
 		"delete mottos home it":           "takes TABLE KEY, not 3 arguments",
 	} {

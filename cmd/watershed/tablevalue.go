@@ -129,9 +129,9 @@ func newTableCAS() *cobra.Command {
 		stands, err := t.CompareAndSet(ctx, key, expect, []byte(args[0]))
 		switch {
 		case errors.Is(err, client.ErrCompare) && stands == nil:
-			return fmt.Errorf("%w: the key has no value", err)
+			return fmt.Errorf("%w: the key has no value; nothing was written", err)
 		case errors.Is(err, client.ErrCompare):
-			return fmt.Errorf("%w: the key's current version is %s", err, output.Version(stands))
+			return fmt.Errorf("%w: the key's current version is %s; nothing was written", err, output.Version(stands))
 		}
 		return err
 	}

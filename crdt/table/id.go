@@ -16,7 +16,7 @@ var (
 	// session lived.
 	ErrExpired = errors.New("session expired")
 	// ErrFull marks an operation of a new session while too many are open.
-	ErrFull = errors.New("too many open client sessions for table writes")
+	ErrFull = errors.New("the table write is rejected, because the shard has too many client sessions")
 	// ErrGaps marks an operation of a session that has too many operations beyond a missing one.
 	ErrGaps = errors.New("the table write is rejected, because its client session has too many out-of-order writes")
 )

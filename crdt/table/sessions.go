@@ -76,11 +76,11 @@ func (s *Sessions) Load(b []byte) error {
 	}
 	n := len(s.ids.sessions)
 	if one.Floor() > 0 || one.Len() != 1 {
-		return fmt.Errorf("load client sessions: %w: a stored entry does not hold exactly one session, so the shard's stored state is corrupt", crdt.ErrEncoding)
+		return fmt.Errorf("load client sessions: %w: a stored entry does not hold exactly one session, so this replica of the shard is corrupt; see \"A replica is damaged\" in the runbook", crdt.ErrEncoding)
 	}
 	p := one.ids.sessions[0]
 	if p.key.Born < s.ids.floor || n > 0 && s.ids.sessions[n-1].key.Compare(p.key) >= 0 {
-		return fmt.Errorf("load client sessions: %w: session %s is out of order, so the shard's stored state is corrupt", crdt.ErrEncoding, p.key)
+		return fmt.Errorf("load client sessions: %w: session %s is out of order, so this replica of the shard is corrupt; see \"A replica is damaged\" in the runbook", crdt.ErrEncoding, p.key)
 	}
 	s.ids.sessions = append(s.ids.sessions, p)
 	if p.key.Born >= s.closed {

@@ -158,7 +158,7 @@ func (x *step) raise(above Epoch) error {
 	case !x.alone():
 		return ErrNotAlone
 	case above.Next(x.Record.Self) <= above:
-		return fmt.Errorf("the shard's ownership epoch can't be raised above %v, because the number would overflow; no real failover gets that high, so the sink that reported this epoch is probably corrupt", above)
+		return fmt.Errorf("a sink reports the ownership epoch %v, and the shard's epoch can't be raised above that without overflowing. No real failover gets that high, so check the sink for corrupt data", above)
 	case x.phase == Owning && x.epoch > above:
 		return nil
 	}

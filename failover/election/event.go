@@ -85,17 +85,17 @@ var (
 	// ErrBehind says that the named member is too far behind.
 	ErrBehind = errors.New("the region is too far behind the shard's owner; retry when it has caught up")
 	// ErrUnreachable says that the named member has been silent lately.
-	ErrUnreachable = errors.New("the shard's owner has not heard from the region recently; check that it is up and reachable")
+	ErrUnreachable = errors.New("the shard's owner has not heard from the failover's target region recently; check that the target region is up and reachable, then retry")
 	// ErrOwnerLives says that the owner's lease may still be in force. If the owner is lost, the lease runs out.
 	ErrOwnerLives = errors.New("the shard can't be taken over yet, because the owner may be alive and hold a lease; if the owner region is down, retry after the lease has expired")
 	// ErrOut says that this member takes no part.
 	ErrOut = errors.New("this region is not eligible to take the shard over; choose a region that holds the shard's data and has caught up")
 	// ErrLastCopy says that no copy would be left.
-	ErrLastCopy = errors.New("the operation is refused, because no region would be left with a copy of the shard's data")
+	ErrLastCopy = errors.New("the operation is refused, because no region would be left with a copy of the shard's data; add another region with data first")
 	// ErrNotAlone says that another member may own the shard.
-	ErrNotAlone = errors.New("this region can't raise the shard's ownership epoch on its own: that is safe only if no other region holds the shard, and another region still may")
+	ErrNotAlone = errors.New("this region can't raise the shard's ownership epoch above the one found in a sink, because another region may still own the shard; if the other regions are permanently lost, remove them with `watershed region remove`")
 	// errFew is ErrBusy for as long as it lasts.
-	errFew = fmt.Errorf("%w: the region can't be removed until a majority of the remaining regions responds", ErrBusy)
+	errFew = fmt.Errorf("the region can't be removed until a majority of the remaining regions responds, so check that they are up: %w", ErrBusy)
 )
 
 // NotOwnerError says that only the owner can do it, and who that is.

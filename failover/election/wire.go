@@ -125,12 +125,12 @@ func (w Write) check() error {
 	last := w.Prev
 	if n := len(w.Control); n > 0 {
 		if w.Control[0].EntryID.Epoch < w.Prev.Epoch {
-			return errors.New("corrupt replication message from the shard's owner: its first log entry has a lower epoch than the preceding entry; the message is rejected")
+			return errors.New("corrupt replication message from the shard's owner: its first log entry has a lower epoch than the preceding entry; the message is dropped. If this repeats, report a bug")
 		}
 		last = w.Control[n-1].EntryID
 	}
 	if last.Position > w.Last || last.Epoch > w.Epoch {
-		return fmt.Errorf("corrupt replication message from the shard's owner: it says that the log ends at position %d in epoch %v, but includes the later entry %v; the message is rejected", w.Last, w.Epoch, last)
+		return fmt.Errorf("corrupt replication message from the shard's owner: it says that the log ends at position %d in epoch %v, but includes the later entry %v; the message is dropped. If this repeats, report a bug", w.Last, w.Epoch, last)
 	}
 	return nil
 }

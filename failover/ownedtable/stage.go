@@ -167,11 +167,11 @@ func checkPair(key string, value []byte) (err error) {
 	size := map[byte]int{keySession: 1 + 16, keyResult: 1 + 24, keyHead: 1}
 	switch {
 	case key == "" || value == nil:
-		return fmt.Errorf("corrupt table snapshot: entry %q has an empty key or no value; the snapshot is rejected", key)
+		return fmt.Errorf("corrupt table snapshot from the shard's owner: entry %q has an empty key or no value; this region does not install the snapshot. If this repeats, report a bug", key)
 	case key[0] == keyRow:
 		var r Row
 		if r, err = decodeRow(value); err == nil && (r.deleted || len(key) < 1+len(TableID{})) {
-			err = fmt.Errorf("corrupt table snapshot: entry %q is a tombstone, or its key is too short; the snapshot is rejected", key)
+			err = fmt.Errorf("corrupt table snapshot from the shard's owner: entry %q is a tombstone, or its key is too short; this region does not install the snapshot. If this repeats, report a bug", key)
 		}
 		return err
 	case size[key[0]] != len(key):

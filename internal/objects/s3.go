@@ -88,14 +88,14 @@ func (s *S3) Get(ctx context.Context, key string, max int) ([]byte, Tag, error) 
 	}
 	defer out.Body.Close()
 	if size := aws.ToInt64(out.ContentLength); size > int64(max) {
-		return nil, "", fmt.Errorf("read %s: %w: %d bytes, and the limit is %d", key, ErrTooBig, size, max)
+		return nil, "", fmt.Errorf("read %s in %s: %w: it has %d bytes, and the limit is %d; check that no other program has replaced the object", key, s.o.Location, ErrTooBig, size, max)
 	}
 	body, err := io.ReadAll(io.LimitReader(out.Body, int64(max)+1))
 	if err != nil {
 		return nil, "", s.fail("read", key, err)
 	}
 	if len(body) > max {
-		return nil, "", fmt.Errorf("read %s: %w: the limit is %d bytes", key, ErrTooBig, max)
+		return nil, "", fmt.Errorf("read %s in %s: %w: the limit is %d bytes; check that no other program has replaced the object", key, s.o.Location, ErrTooBig, max)
 	}
 	return body, Tag(aws.ToString(out.ETag)), nil
 }

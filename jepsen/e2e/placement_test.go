@@ -120,7 +120,7 @@ func TestNodeCommandsAreRefused(t *testing.T) {
 	// One that is admitted and never runs: who waits is told so, and may stop waiting.
 	r := admin(append([]string{"add", "m4", "--wait", "--timeout", "1s"}, other.reach()...)...)
 	if said := string(r.stderr); r.status != 1 || !strings.Contains(said, "did not complete within 1s: node m4 is joining") ||
-		!strings.Contains(said, "it continues in the background") {
+		!strings.Contains(said, "the change continues in the background") {
 		t.Errorf("status %d: %s", r.status, said)
 	}
 	interrupted(t, append(append([]string{"node", "add", "m4", "--wait"}, other.reach()...), c.endpoint(east)...)...)

@@ -78,7 +78,7 @@ func (f folder) list(prefix, after string, each func(string) bool) (more bool, e
 func (f folder) Read(ctx context.Context, key string, max int) ([]byte, error) {
 	content, size, err := f.ReadEnd(ctx, key, max)
 	if size > int64(max) {
-		return nil, fmt.Errorf("%s: %w: %d bytes, and the limit is %d", f.path(key), objects.ErrTooBig, size, max)
+		return nil, fmt.Errorf("read %s: %w: it has %d bytes, and the limit is %d; check that no other program has replaced the file", f.path(key), objects.ErrTooBig, size, max)
 	}
 	return content, err
 }

@@ -47,11 +47,11 @@ func footerSize(end []byte) int {
 func parseFooter(end []byte) (footer *metadata.FileMetaData, err error) {
 	n := footerSize(end)
 	if n == 0 || n+trailer > len(end) {
-		return nil, errors.New("the file is truncated, or is not Parquet")
+		return nil, errors.New("the file is truncated, or is not Parquet. Restore the file, or delete it and give --skip-missing to continue without its rows")
 	}
 	defer func() {
 		if r := recover(); r != nil { // the library trusts the numbers in a schema
-			footer, err = nil, fmt.Errorf("the Parquet footer can't be read: %v", r)
+			footer, err = nil, fmt.Errorf("the Parquet footer can't be read: %v. Restore the file, or delete it and give --skip-missing to continue without its rows", r)
 		}
 	}()
 	return metadata.NewFileMetaData(end[len(end)-trailer-n:len(end)-trailer], nil)

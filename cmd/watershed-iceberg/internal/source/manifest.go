@@ -58,7 +58,7 @@ func parseManifest(text []byte) ([]listedFile, error) {
 	for i, f := range m.Files {
 		hour, err := time.Parse("window_day=2006-01-02/window_hour=15", path.Dir(f.Path))
 		if !fs.ValidPath(f.Path) || err != nil && path.Dir(f.Path) != "." {
-			return nil, fmt.Errorf("the manifest %w: it lists %.200q, which is not a path that a files sink writes", objects.ErrDamaged, f.Path)
+			return nil, fmt.Errorf("the manifest %w: it lists %.200q, which is not a path that a files sink writes. Restore the manifest; until then, its files are not added to the Iceberg table", objects.ErrDamaged, f.Path)
 		}
 		if err == nil {
 			m.Files[i].hour = &hour

@@ -187,7 +187,7 @@ func (s Sink) files(ctx context.Context, key string) (files []File, skipped int,
 }
 
 // ErrOvertaken says that a manifest was gone after it was listed, as when another committer was faster.
-var ErrOvertaken = errors.New("the manifest was moved before it could be read: another watershed-iceberg process has probably committed its files already, so no action is needed")
+var ErrOvertaken = errors.New("the sink's manifest was moved before it could be read: another watershed-iceberg process has probably added the listed files to the Iceberg table already, so no action is needed")
 
 // Release implements Source. It moves manifests out of the way, so that listings stay short and the cursor can forget their writers.
 func (s Sink) Release(ctx context.Context, c Cursor) error {
@@ -242,8 +242,8 @@ func (s Sink) Claim(ctx context.Context, c Cursor, name, uuid string) error {
 		return fmt.Errorf("%s %w: %w", s.Place.URL(claimKey), objects.ErrDamaged, err)
 	}
 	if there.UUID != uuid {
-		return fmt.Errorf("%w, %.200q (UUID %.40s). To add them to a new table instead: (1) stop all watershed-iceberg processes, (2) move the files of %s to %s, (3) delete %s",
-			ErrClaimed, there.Table, there.UUID, s.Place.URL(committed), manifests, claimKey)
+		return fmt.Errorf("%w: %.200q (UUID %.40s). To add the sink's files to a new table instead: (1) stop all watershed-iceberg processes, (2) move the files of %s to %s, (3) delete %s",
+			ErrClaimed, there.Table, there.UUID, s.Place.URL(committed), s.Place.URL(manifests), s.Place.URL(claimKey))
 	}
 	return nil
 }

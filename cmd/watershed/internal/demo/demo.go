@@ -87,7 +87,7 @@ func Run(ctx context.Context, o Options) (v *Report, err error) {
 	o.Rate = cmp.Or(o.Rate, 1000)
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	ctx, cancel := context.WithDeadlineCause(ctx, started.Add(o.Duration+atMost),
-		errors.New("the demo did not finish within its time limit"))
+		fmt.Errorf("the demo did not finish within its time limit of %v; check that the machine is not overloaded, and run it again", o.Duration+atMost))
 	defer cancel()
 	dir, err := os.MkdirTemp("", "watershed-demo-")
 	if err != nil {

@@ -146,8 +146,8 @@ func instant(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3
 func (r *run) balance(region string, v workload.View) error {
 	for _, s := range r.traffic.sources {
 		if got := v.Counts[s.id()]; got != s.counts {
-			return fmt.Errorf("the demo's check failed: region %s reports the wrong record counts %v for partition %s/%s/%d; expected %v (processed, filtered out, late, implausible timestamp, invalid)", region, got,
-				s.region, s.topic, s.partition, s.counts)
+			return fmt.Errorf("the demo's check failed: region %s has miscounted the records of partition %s/%s/%d, which suggests a bug: got %v, expected %v. The counts are: processed, filtered out, late, implausible timestamp, invalid", region,
+				s.region, s.topic, s.partition, got, s.counts)
 		}
 	}
 	return nil

@@ -17,7 +17,7 @@ func (d *Deployment) Do(ctx context.Context, order string, to ...string) error {
 		want = 2
 	}
 	if len(to) != want {
-		return fmt.Errorf("dev %s: got %d node or region names, want %d", order, len(to), want)
+		return fmt.Errorf("dev %s: wrong number of arguments (names of nodes or regions): got %d, want %d", order, len(to), want)
 	}
 	switch order {
 	case "restart":
@@ -43,7 +43,7 @@ func (d *Deployment) Do(ctx context.Context, order string, to ...string) error {
 // signalKafka signals a region's embedded Kafka. While that is stopped, its connections stay open and get no response.
 func (d *Deployment) signalKafka(region string, sig syscall.Signal) error {
 	if r := d.region(region); r == nil || !d.embeds(r) {
-		return fmt.Errorf("there is no region %q with an embedded Kafka", region)
+		return fmt.Errorf("there is no region %q with an embedded Kafka: name a region whose Kafka was started by `watershed dev`", region)
 	}
 	return d.signal(kafkaName(region), sig)
 }

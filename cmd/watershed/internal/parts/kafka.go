@@ -25,7 +25,7 @@ import (
 )
 
 // errUnconnected says that no broker has accepted this node since it started.
-var errUnconnected = errors.New("no broker of the region's Kafka has responded since this node started; the node keeps retrying")
+var errUnconnected = errors.New("no Kafka broker of this node's region has responded since the node started; the node keeps retrying. If this persists, check the brokers and their addresses in the node's configuration")
 
 // loginEvery is how often a node retries a refused login.
 const loginEvery = 5 * time.Second
@@ -206,7 +206,7 @@ func (k *cluster) now() (client, error) {
 	case k.lastErr != nil:
 		return nil, k.lastErr
 	case k.pulsar != nil:
-		return nil, errors.New("no broker of the region's Pulsar has responded since this node started; the node keeps retrying")
+		return nil, errors.New("no Pulsar broker of this node's region has responded since the node started; the node keeps retrying. If this persists, check the brokers and their addresses in the node's configuration")
 	}
 	return nil, errUnconnected
 }

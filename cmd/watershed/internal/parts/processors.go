@@ -130,7 +130,7 @@ func environment(p config.Processor) []string {
 func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 	r := n.router.Load()
 	if r == nil {
-		return nil, errors.New("the node is still starting")
+		return nil, errors.New("the node is still starting and has not loaded its jobs yet; retry shortly")
 	}
 	reg := r.State(0).Registry()
 	for _, e := range reg.Jobs() {

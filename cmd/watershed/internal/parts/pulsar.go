@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 )
 
-var errNeedsKafka = errors.New("this feature is available only with Kafka, and the region uses Pulsar")
+var errNeedsKafka = errors.New("the requested operation is available only with Kafka, and this node's region uses Pulsar; see \"What needs Kafka\" in docs/reference/pulsar.md")
 
 var _ coordinator.ReadOnly = (*cluster)(nil)
 

@@ -33,7 +33,7 @@ func tryResidency(ctx context.Context, c config.Config, guard *access.Guard) err
 	found := lists.Concurrently(c.Known(), func(n config.Node) presence { return findNode(ctx, conns, c.Deployment, n.GRPC) })
 	found = lists.Filter(found, func(p presence) bool { return !p.idle })
 	if len(found) == 0 {
-		return note{fmt.Errorf("no jobs were checked: no node of region %s is running, or the region is not bootstrapped", c.Region)}
+		return note{fmt.Errorf("no jobs were checked against the data residency rules: no node of region %s is running, or the region is not bootstrapped", c.Region)}
 	}
 	impact, err := askForImpact(ctx, c, guard, found)
 	switch {

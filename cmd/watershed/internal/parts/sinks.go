@@ -47,7 +47,7 @@ func newOpeners(inForce *atomic.Pointer[config.Config], kafka *cluster, rejects 
 func (o openers) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	kind := spec.Sinks[0].Kind()
 	if o[kind] == nil {
-		return nil, fmt.Errorf("this build can't write to a %s sink", kind)
+		return nil, fmt.Errorf("this build can't write to a %s sink: upgrade this node, or give the job another kind of sink", kind)
 	}
 	return o[kind].Open(ctx, spec)
 }

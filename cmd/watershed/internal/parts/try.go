@@ -3,7 +3,6 @@ package parts
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -17,7 +16,7 @@ func (o openers) Try(ctx context.Context, spec emit.Spec) error {
 	kind := spec.Sinks[0].Kind()
 	t, ok := o[kind].(emit.Trier)
 	if !ok {
-		return fmt.Errorf("this build can't write to a %s sink", kind)
+		return fmt.Errorf("this build can't write to a %s sink: upgrade this node, or give the job another kind of sink", kind)
 	}
 	return t.Try(ctx, spec)
 }
@@ -37,7 +36,7 @@ func (k *cluster) TrySource(ctx context.Context, topic string) error {
 	}
 	found, err := k.Describe(ctx, topic)
 	if err == nil && found[topic].Partitions == 0 {
-		return cmp.Or(found[topic].Refused, errors.New("the topic does not exist"))
+		return cmp.Or(found[topic].Refused, fmt.Errorf("the topic does not exist in this region: create %s, or correct the job's source", topic))
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func (p *Player) hasLeaders(ctx context.Context) (bool, error) {
 			return false, fmt.Errorf("%s: %w", region, err)
 		}
 		if i := slices.Index(leaders, ""); i >= 0 {
-			return false, fmt.Errorf("shard %d has no leader in %s", i, region)
+			return false, fmt.Errorf("the drill is waiting for shard %d to elect a Raft leader in region %s", i, region)
 		}
 	}
 	return true, nil
@@ -101,7 +101,7 @@ func isOwned(owner, by string) error {
 	case owner == "":
 		return errors.New("the drill is waiting for the shard to get an owner: no region reports that it owns the shard")
 	case by != "" && by != owner:
-		return fmt.Errorf("%s owns it", owner)
+		return fmt.Errorf("the shard is owned by region %s, expected %s", owner, by)
 	}
 	return nil
 }
@@ -114,17 +114,17 @@ func joined(views []*watershedv1.ShardOwnership, owner string, regions []string)
 	for _, region := range regions {
 		i := slices.IndexFunc(views, func(v *watershedv1.ShardOwnership) bool { return v.GetRegion() == region })
 		if i < 0 || views[i].GetNote() != "" {
-			return fmt.Errorf("region %s does not report who owns the shard", region)
+			return fmt.Errorf("the drill is waiting for region %s to report which region owns the shard", region)
 		}
 		if views[i].GetOwner() != owner {
-			return fmt.Errorf("region %s considers %q the shard's owner, expected %s", region, views[i].GetOwner(), owner)
+			return fmt.Errorf("the drill is waiting for the regions to agree on the shard's owner: region %s reports the owner %q, expected %s", region, views[i].GetOwner(), owner)
 		}
 		for _, member := range regions {
 			full := slices.ContainsFunc(views[i].GetMembers(), func(m *watershedv1.OwnershipMember) bool {
 				return m.GetRegion() == member && !m.GetJoining() && !m.GetBehind() && !m.GetWitness()
 			})
 			if !full {
-				return fmt.Errorf("region %s is not yet a caught-up voting member of the shard, according to region %s", member, region)
+				return fmt.Errorf("the drill is waiting for region %s to catch up and become a voting member of the shard; region %s does not list it as one yet", member, region)
 			}
 		}
 	}

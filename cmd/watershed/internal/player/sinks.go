@@ -63,7 +63,7 @@ func equalRows(answer *watershedv1.RepairResponse) (rows uint64, err error) {
 	for _, s := range answer.GetSinks() {
 		switch {
 		case s.GetMissing()+s.GetDifferent()+s.GetExtra() > 0:
-			return 0, fmt.Errorf("sink %s in region %s differs from the job's results: %d rows missing, %d different, %d extra", s.GetSink(), s.GetRegion(), s.GetMissing(), s.GetDifferent(), s.GetExtra())
+			return 0, fmt.Errorf("sink %s in region %s differs from the job's results: %d rows missing, %d different, %d extra; `watershed job repair` corrects the sink", s.GetSink(), s.GetRegion(), s.GetMissing(), s.GetDifferent(), s.GetExtra())
 		case s.GetState() == "done" || s.GetState() == "open":
 			rows += s.GetEqual()
 			err = nil

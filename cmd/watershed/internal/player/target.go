@@ -202,7 +202,7 @@ func (t *Target) at(region string, without []string) (*client.Client, error) {
 		}
 	}
 	if len(addresses) == 0 {
-		return nil, fmt.Errorf("no node of %s is up", region)
+		return nil, fmt.Errorf("the drill can't send a request to region %s, because none of the region's nodes is up", region)
 	}
 	return t.client(addresses)
 }

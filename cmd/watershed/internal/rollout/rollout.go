@@ -53,7 +53,7 @@ func Check(ctx context.Context, d Deployment, files ...config.Config) (impact Im
 	}
 	for _, c := range files {
 		if topology.GetDeployment() != c.Deployment {
-			return impact, fmt.Errorf("the node that responds belongs to the deployment %s, and not to %s", topology.GetDeployment(), c.Deployment)
+			return impact, fmt.Errorf("the node that responds belongs to the deployment %s, but the configuration file is for the deployment %s: connect to a node of the file's deployment", topology.GetDeployment(), c.Deployment)
 		}
 	}
 	inForce := func(c config.Config) *watershedv1.Region {

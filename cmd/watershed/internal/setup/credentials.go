@@ -51,7 +51,7 @@ func (b *builder) openIssuer() error {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return fmt.Errorf("the CA certificate %s is missing or damaged: restore it. A new one is not created, because the nodes would reject it", b.path(name))
+		return fmt.Errorf("the CA certificate %s is missing or damaged: restore it. No new certificate authority is created, because the nodes would not trust it", b.path(name))
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
@@ -63,7 +63,7 @@ func (b *builder) openIssuer() error {
 		b.issuer.trusted = text
 	}
 	if !bytes.Contains(b.issuer.trusted, bytes.TrimSpace(text)) {
-		return fmt.Errorf("the nodes don't trust the certificate authority in %s: restore the old authority. If you mean to replace it, first append the new CA certificate to %s, and install that file on the nodes",
+		return fmt.Errorf("the nodes don't trust the certificate authority in %s: restore the previous authority's files. To change to the new authority instead, first append the new CA certificate to %s, and install that file on the nodes",
 			b.path(name), b.path(secure.CAFile))
 	}
 	if cert.NotAfter.Before(b.now.Add(year)) {
