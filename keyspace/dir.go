@@ -31,11 +31,11 @@ func dataName(number uint64) string { return fmt.Sprintf("%s%06d", dataPrefix, n
 func dataNumber(name string) (uint64, error) {
 	digits, ok := strings.CutPrefix(name, dataPrefix)
 	if !ok {
-		return 0, fmt.Errorf("%w: %q is not a valid name for a data directory", ErrCorrupt, name)
+		return 0, fmt.Errorf("%w: %q is not a valid name for a data directory of the state store; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, name)
 	}
 	n, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil || dataName(n) != name {
-		return 0, fmt.Errorf("%w: %q is not a valid name for a data directory", ErrCorrupt, name)
+		return 0, fmt.Errorf("%w: %q is not a valid name for a data directory of the state store; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, name)
 	}
 	return n, nil
 }

@@ -145,7 +145,7 @@ func checkFormat(db *pebble.DB) error {
 	case err != nil:
 		return err
 	case len(b) != 4:
-		return fmt.Errorf("%w: the format version is missing or malformed", ErrCorrupt)
+		return fmt.Errorf("%w: the state store's format version is missing or malformed; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt)
 	}
 	if v := binary.BigEndian.Uint32(b); v > formatVersion {
 		return fmt.Errorf("%w: version %d, and this build reads up to %d; upgrade watershed", ErrFormat, v, formatVersion)
@@ -179,7 +179,7 @@ func readPosition(r snapshot) (p position, err error) {
 		return p, err
 	}
 	if len(b) != 8+len(p.chain) {
-		return p, fmt.Errorf("%w: the record of the applied Raft index has an invalid length of %d bytes", ErrCorrupt, len(b))
+		return p, fmt.Errorf("%w: the record of the applied Raft index has an invalid length of %d bytes; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, len(b))
 	}
 	return position{binary.BigEndian.Uint64(b), crdt.Hash(b[8:])}, nil
 }

@@ -45,7 +45,7 @@ func (o *operand) appendHead(b []byte) []byte {
 // decodeOperand decodes a stored operand's header. The cell shares b's bytes and is not decoded. It fails with ErrCorrupt.
 func decodeOperand(b []byte) (o operand, err error) {
 	if len(b) == 0 || b[0] == 0 {
-		return o, fmt.Errorf("%w: a stored value of %d bytes has no format version", ErrCorrupt, len(b))
+		return o, fmt.Errorf("%w: a stored value of %d bytes has no format version; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, len(b))
 	}
 	if b[0] > operandVersion {
 		return o, fmt.Errorf("%w: a stored value has version %d, and this build reads up to %d; upgrade watershed", ErrFormat, b[0], operandVersion)
@@ -53,12 +53,12 @@ func decodeOperand(b []byte) (o operand, err error) {
 	parted, b := b[0] > wholeVersion, b[1:]
 	lo, n := binary.Uvarint(b)
 	if n <= 0 || lo == 0 {
-		return o, fmt.Errorf("%w: the header of a stored value has an invalid first Raft index", ErrCorrupt)
+		return o, fmt.Errorf("%w: the header of a stored value has an invalid first Raft index; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt)
 	}
 	b = b[n:]
 	width, n := binary.Uvarint(b)
 	if n <= 0 || lo+width < lo {
-		return o, fmt.Errorf("%w: the header of a stored value has an invalid last Raft index", ErrCorrupt)
+		return o, fmt.Errorf("%w: the header of a stored value has an invalid last Raft index; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt)
 	}
 	return operand{lo: lo, hi: lo + width, cell: b[n:], parted: parted}, nil
 }
@@ -135,7 +135,7 @@ func (m *valueMerger) MergeOlder(value []byte) error {
 }
 
 func (m *valueMerger) overlap(o operand) error {
-	return fmt.Errorf("%w: two updates of one state entry cover the overlapping Raft index ranges %d..%d and %d..%d", ErrCorrupt, m.lo, m.hi, o.lo, o.hi)
+	return fmt.Errorf("%w: two updates of one state entry cover the overlapping Raft index ranges %d..%d and %d..%d; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, m.lo, m.hi, o.lo, o.hi)
 }
 
 func (m *valueMerger) add(next operand) error {

@@ -70,7 +70,7 @@ func (s *Store) View() (*View, error) {
 		v.tables = append(v.tables, frozen[i])
 	}
 	if n := len(v.tables); n > 0 && v.tables[n-1].first <= written {
-		err := fmt.Errorf("%w: the database is at Raft index %d, but an unflushed memtable starts at index %d", ErrCorrupt, written, v.tables[n-1].first)
+		err := fmt.Errorf("%w: the database is at Raft index %d, but an unflushed memtable starts at index %d; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt, written, v.tables[n-1].first)
 		return nil, errors.Join(err, v.Close())
 	}
 	return v, nil
@@ -253,7 +253,7 @@ func (s *layerSum) result() (cell []byte, ok bool, err error) {
 	}
 	for i, newer := range s.parts[:len(s.parts)-1] {
 		if older := s.parts[i+1]; newer.lo <= older.hi {
-			return nil, false, fmt.Errorf("%w: two partial aggregates of one state entry cover the overlapping Raft index ranges %d..%d and %d..%d", ErrCorrupt,
+			return nil, false, fmt.Errorf("%w: two partial aggregates of one state entry cover the overlapping Raft index ranges %d..%d and %d..%d; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrCorrupt,
 				older.lo, older.hi, newer.lo, newer.hi)
 		}
 	}

@@ -103,7 +103,7 @@ func (w Window) Validate() error {
 		}
 	case Global:
 		if w.Size != 0 || w.Every != 0 {
-			return fmt.Errorf("%w: a global window has no size or slide, but got size %d ms and slide %d ms", ErrWindow, w.Size, w.Every)
+			return fmt.Errorf("%w: a global window covers all time, so it must have no size or slide, but got size %d ms and slide %d ms", ErrWindow, w.Size, w.Every)
 		}
 	default:
 		return fmt.Errorf("%w: %s", ErrWindow, w.Kind)

@@ -124,7 +124,7 @@ func (w *Writes) check() error {
 			}
 			for j := range op.deltas {
 				if n := len(op.deltas[j].Slot.Key); n > MaxUserKey {
-					return fmt.Errorf("%w: the record's key has %d bytes, and the limit is %d", ErrKey, n, MaxUserKey)
+					return fmt.Errorf("%w: the record's key has %d bytes, and the limit is %d: use a shorter key", ErrKey, n, MaxUserKey)
 				}
 			}
 		case writePut, writeOverwrite, writeDelete:

@@ -137,7 +137,7 @@ func (f *Batcher) least(source crdt.Source, points []crdt.Point) (crdt.Point, er
 	}
 	for i, p := range points {
 		if !f.parked[i] && p.Offset == least.Offset && p != least {
-			return least, fmt.Errorf("%w: two shards have processed different records of partition %s up to offset %d", ErrMismatch, source, p.Offset)
+			return least, fmt.Errorf("%w: two shards have processed different records of partition %s up to offset %d; see \"A source is stopped\" in the runbook", ErrMismatch, source, p.Offset)
 		}
 	}
 	return least, nil
@@ -292,7 +292,7 @@ func (s *fed) check(before, after crdt.Point, parked []bool) error {
 		if p.Chain == after.Chain && p.Answers != after.Answers {
 			why = ErrAnswers
 		}
-		return fmt.Errorf("%w: partition %s: the checksum and watermark that shard %d saved at offset %d don't match those from rereading the partition to offset %d", why, s.source, i, p.Offset, after.Offset)
+		return fmt.Errorf("%w: partition %s: shard %d has processed the partition up to offset %d, but rereading the partition up to offset %d gave a different checksum or watermark", why, s.source, i, p.Offset, after.Offset)
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func (n Name) Validate() error {
 	case n.Role == Node && n.Region == NoRegion:
 		return fmt.Errorf("a node's certificate must name a region in its URI, but has %q, which means no region: issue it for the node's region", NoRegion)
 	case n.Role != Node && n.Region != NoRegion:
-		return fmt.Errorf("region %.64q: only node certificates name a region, and this one has the role %s: issue it without a region, which its URI shows as %q", n.Region, n.Role, NoRegion)
+		return fmt.Errorf("region %.64q: only node certificates name a region, and this one has the role %s: issue it without a region, so that its URI has %q in place of the region", n.Region, n.Role, NoRegion)
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (n Name) Is(want Name) error {
 		{"role", string(n.Role), string(want.Role)}, {"region", n.Region, want.Region}, {"name", n.Name, want.Name},
 	} {
 		if x.want != "" && x.is != x.want && (x.what != "name" || x.is != "") {
-			return fmt.Errorf("the certificate %s was issued for %s %s, not %s", n, x.what, x.is, x.want)
+			return fmt.Errorf("the certificate %s was issued for %s %s, not %s: check that the right certificate and address are configured", n, x.what, x.is, x.want)
 		}
 	}
 	return nil

@@ -125,9 +125,9 @@ func (a authorities) verifyAt(chain []*x509.Certificate, use x509.ExtKeyUsage, a
 	case err == nil:
 		return nil
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("the certificate %s is signed by %.100q, which is not among the authorities trusted in the CA file %s", describe(leaf), leaf.Issuer.CommonName, a.file)
+		return fmt.Errorf("the certificate %s is signed by %.100q, which is not among the authorities trusted in the CA file %s: add that authority to the file, or use a certificate from a trusted one", describe(leaf), leaf.Issuer.CommonName, a.file)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Errorf("the certificate authority %.100q, which signed the certificate %s, is valid only from %s to %s", invalid.Cert.Subject.CommonName, describe(leaf),
+		return fmt.Errorf("the certificate authority %.100q, which signed the certificate %s, is valid only from %s to %s: check this machine's clock, and replace the authority if it has expired", invalid.Cert.Subject.CommonName, describe(leaf),
 			stamp(invalid.Cert.NotBefore), stamp(invalid.Cert.NotAfter))
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
 		return fmt.Errorf("the certificate %s lacks an extended key usage: clients need clientAuth; nodes and mirrors need serverAuth too", describe(leaf))

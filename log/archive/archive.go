@@ -113,7 +113,7 @@ func (c chain) load(ctx context.Context, from int64, f *file) error {
 // owns refuses a file that was written for another place.
 func (c chain) owns(s summary, from int64) error {
 	if s.Log != c.prefix || s.From != from {
-		return fmt.Errorf("%w: the archive file was written under a different name, %.300q; archive files must not be renamed or moved", errDamaged, s.Log+fileName(s.From))
+		return fmt.Errorf("%w: the archive file was written under a different name, %.300q; archive files must not be renamed or moved: move the file back", errDamaged, s.Log+fileName(s.From))
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (c chain) explain(from int64, err error) error {
 	case errors.Is(err, errDamaged):
 		return fmt.Errorf("%w: %w %s is %w", log.ErrRecordsGone, log.ErrArchiveFile, c.path(from), err)
 	case errors.Is(err, objects.ErrTooBig):
-		return c.explain(from, fmt.Errorf("%w: the archive file exceeds the limit of %d bytes", errDamaged, maxFileBytes))
+		return c.explain(from, fmt.Errorf("%w: the archive file exceeds the limit of %d bytes; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged, maxFileBytes))
 	}
 	return fmt.Errorf("%w %s: %w", log.ErrArchiveFile, c.path(from), err)
 }

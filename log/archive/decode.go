@@ -34,7 +34,7 @@ type page struct {
 // maxPageHeaderBytes bounds the header of a page.
 const maxPageHeaderBytes = 256
 
-var errPage = errors.New("corrupt archive file: a Parquet page can't be decoded")
+var errPage = errors.New("corrupt archive file: a Parquet page can't be decoded; the file's records can't be read until you restore it, for example from the bucket's old versions")
 
 // decode reads what encode has written, and no other Parquet. The library's reader would trust the sizes that a file claims, and
 // copy every value.
@@ -44,7 +44,7 @@ func (f *file) decode(content []byte) (err error) {
 		return err
 	}
 	if f.PagesEnd > len(content) || checksum(content[:f.PagesEnd]) != f.Checksum {
-		return fmt.Errorf("%w: the archive file's checksum does not match its content", errDamaged)
+		return fmt.Errorf("%w: the archive file's checksum does not match its content; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged)
 	}
 	pages, err := f.decompress(content[len(magic):f.PagesEnd])
 	if err == nil {
@@ -56,12 +56,12 @@ func (f *file) decode(content []byte) (err error) {
 	next := f.From
 	for i := range f.records {
 		if f.records[i].Offset < next || f.records[i].Offset >= f.Next {
-			return fmt.Errorf("%w: offset %d is out of order, or outside the archive file's offset range", errDamaged, f.records[i].Offset)
+			return fmt.Errorf("%w: offset %d is out of order, or outside the archive file's offset range; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged, f.records[i].Offset)
 		}
 		next = f.records[i].Offset + 1
 	}
 	if !f.Lost && f.lastBelow(f.Next) != f.Last {
-		return fmt.Errorf("%w: the archive file's last record is not the one that its footer names", errDamaged)
+		return fmt.Errorf("%w: the archive file's last record is not the one that the file's footer names; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged)
 	}
 	return nil
 }

@@ -101,24 +101,24 @@ func checksumText(summary string) string {
 func parseFooter(end []byte) (summary, error) {
 	end, ok := bytes.CutSuffix(end[max(len(end)-maxFooterBytes, 0):], []byte(magic))
 	if !ok || len(end) < 4 {
-		return summary{}, fmt.Errorf("%w: the archive file is truncated, or is not Parquet", errDamaged)
+		return summary{}, fmt.Errorf("%w: the archive file is truncated, or is not Parquet; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged)
 	}
 	size, end := binary.LittleEndian.Uint32(end[len(end)-4:]), end[:len(end)-4]
 	var footer struct {
 		Pairs []format.KeyValue `thrift:"5,optional"`
 	}
 	if size > uint32(len(end)) {
-		return summary{}, fmt.Errorf("%w: the archive file's Parquet footer has the invalid size of %d bytes", errDamaged, size)
+		return summary{}, fmt.Errorf("%w: the archive file's Parquet footer has the invalid size of %d bytes; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged, size)
 	}
 	if _, err := decodeThrift(end[len(end)-int(size):], &footer); err != nil {
-		return summary{}, fmt.Errorf("%w: the archive file's Parquet footer can't be decoded", errDamaged)
+		return summary{}, fmt.Errorf("%w: the archive file's Parquet footer can't be decoded; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged)
 	}
 	pairs := map[string]string{}
 	for _, p := range footer.Pairs {
 		pairs[p.Key] = p.Value
 	}
 	if pairs[checksumKey] != checksumText(pairs[summaryKey]) {
-		return summary{}, fmt.Errorf("%w: the archive file's footer lacks Watershed's metadata, or the metadata's checksum does not match", errDamaged)
+		return summary{}, fmt.Errorf("%w: the archive file's footer lacks Watershed's metadata, or the metadata's checksum does not match; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged)
 	}
 	return parseSummary(pairs[summaryKey])
 }
@@ -130,7 +130,7 @@ func parseSummary(text string) (s summary, err error) {
 		return summary{}, fmt.Errorf("the archive file has format version %d, and this build reads up to version %d: upgrade watershed", s.Version, FormatVersion)
 	case err != nil, s.Version < millisVersion, s.From < 0, s.Next <= s.From, s.Next > maxOffset, s.Before.After > s.From, s.Last.After > s.Next,
 		s.Rows < 0, s.Rows > maxRows, s.Lost && s.Rows > 0, s.PagesEnd < len(magic):
-		return summary{}, fmt.Errorf("%w: the metadata in the archive file's footer is inconsistent", errDamaged)
+		return summary{}, fmt.Errorf("%w: the metadata in the archive file's footer is inconsistent; the file's records can't be read until you restore it, for example from the bucket's old versions", errDamaged)
 	}
 	return s, nil
 }
@@ -148,7 +148,7 @@ type bounded struct{ thriftReader }
 // thriftReader has a name that does not hide its method Reader.
 type thriftReader = thrift.Reader
 
-var errUnbounded = errors.New("the archive file is damaged or was not written by Watershed: its Parquet footer has an unexpected Thrift set, map or oversized list")
+var errUnbounded = errors.New("the archive file is damaged or was not written by Watershed: its Parquet footer has an unexpected Thrift set, map or oversized list; the file's records can't be read until you restore it, for example from the bucket's old versions")
 
 // ReadList implements thrift.Reader.
 func (b bounded) ReadList() (thrift.List, error) {

@@ -152,10 +152,10 @@ func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
 			return err
 		}
 		if next <= at {
-			return fmt.Errorf("%w: the partition now ends at offset %d, but ended at offset %d before", log.ErrDoubtful, at, span.End)
+			return fmt.Errorf("%w: the partition now ends at offset %d, but ended at offset %d before; the mirror retries archiving automatically", log.ErrDoubtful, at, span.End)
 		}
 		if len(records) > 0 && records[0].Offset < d.Next {
-			return fmt.Errorf("%w: the Kafka partition now has a record at offset %d, where it had none when it was archived, so it no longer matches its archive", log.ErrRewritten, records[0].Offset)
+			return fmt.Errorf("%w: the Kafka partition now has a record at offset %d, where it had none when it was archived. Archiving of the partition can't continue: see \"The archive is behind\" in the runbook", log.ErrRewritten, records[0].Offset)
 		}
 		n := 0
 		for ; n < len(records); n++ {
@@ -164,7 +164,7 @@ func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
 				break
 			}
 			if size > maxWeight {
-				return fmt.Errorf("the record at offset %d is too large to archive: it has about %d bytes, and an archive file holds at most %d", records[n].Offset, size, maxWeight)
+				return fmt.Errorf("the record at offset %d is too large to archive: it has about %d bytes, and an archive file holds at most %d; archiving of the partition can't continue past this record", records[n].Offset, size, maxWeight)
 			}
 			total, d.Latest = total+size, max(d.Latest, records[n].Timestamp)
 		}

@@ -50,7 +50,7 @@ type Writer struct {
 	unanswered error // why the last round could not learn of all topics
 }
 
-var errUnconnected = errors.New("the region's Kafka has not responded since the mirror was started; `watershed mirror` keeps retrying")
+var errUnconnected = errors.New("the Kafka cluster whose topics are archived has not responded since the mirror was started; `watershed mirror` keeps retrying")
 
 // NewWriter returns a Writer that does not write yet, and says so in its metrics and on its health page.
 func NewWriter(a *Archive, c Config) *Writer {
@@ -108,7 +108,7 @@ func spansOf(ctx context.Context, from log.Cluster, t log.Topic) (map[log.Partit
 	case t.Refused != nil:
 		return nil, t.Refused
 	case t.Compacted:
-		return nil, errors.New("the topic is compacted, so it can't be archived: compaction removes earlier records")
+		return nil, errors.New("the topic is compacted, so it can't be archived: compaction removes earlier records; remove the topic from the mirror's configuration")
 	case t.ID == log.TopicID{}:
 		return nil, errors.New("the cluster does not report topic ids: Kafka 2.8 or later is required")
 	}

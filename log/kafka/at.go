@@ -41,7 +41,7 @@ var (
 	// errInRange is an offset that the broker calls out of range, though it lies within the log: the leader does not know yet
 	// what its remote storage holds.
 	errInRange = errors.New("the broker reports the offset as out of range although the partition includes it: a new leader may still be loading its tiered storage metadata; the read is retried")
-	errUnasked = errors.New("invalid response from the Kafka broker: one partition was requested, and the response does not contain exactly that partition")
+	errUnasked = errors.New("invalid response from the Kafka broker: one partition was requested, and the response does not contain exactly that partition; if this persists, check the broker and any proxy in front of it")
 )
 
 // At returns the committed record at exactly offset; the caller owns it. If there is none, the error says why: the log begins
@@ -187,9 +187,9 @@ func (c *Client) bounds(ctx context.Context, p log.Partition, offset int64) (sta
 	case err != nil:
 		return 0, fmt.Errorf("list ends: %w", asLogError(err))
 	case offset < start:
-		return start, fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted", log.ErrRecordsGone, start)
+		return start, fmt.Errorf("%w: the partition now starts at offset %d, and earlier records were deleted. A job that still needs those records stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrRecordsGone, start)
 	case offset > end:
-		return start, fmt.Errorf("%w: the partition was truncated, and now ends at offset %d", log.ErrTruncated, end)
+		return start, fmt.Errorf("%w: the partition was truncated, and now ends at offset %d. A job that has read further stops reading the partition: see \"A source is stopped\" in the runbook", log.ErrTruncated, end)
 	}
 	return start, nil
 }

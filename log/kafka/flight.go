@@ -22,7 +22,7 @@ import (
 const unknownTries = 7
 
 // errReplaced says that a topic was deleted and made again. Records of the open transaction may have gone with it.
-var errReplaced = errors.New("the topic was deleted and created again, so records of the open transaction may be lost, and the transaction can't be committed")
+var errReplaced = errors.New("the topic was deleted and created again, so records of the open transaction may be lost, and the transaction can't be committed; the write is retried in a new transaction")
 
 // flight is batches on their way, one for each partition. A Transactor has one flight at a time, so a partition gets its batches in order.
 type flight struct {
@@ -288,7 +288,7 @@ func (f *flight) unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (l
 		var why error
 		switch a := answers[b.Partition]; {
 		case a == nil:
-			why = errors.New("the broker's produce response omits the partition, so it is unknown whether the records were written")
+			why = errors.New("the broker's produce response omits the partition, so it is unknown whether the records were written; the write is retried")
 		case a.ErrorCode == 0 || a.ErrorCode == kerr.DuplicateSequenceNumber.Code:
 			if a.ErrorCode == 0 && a.BaseOffset >= 0 {
 				b.placed = widened(b.placed, log.Span{Start: a.BaseOffset, End: a.BaseOffset + int64(b.next.count)})

@@ -11,7 +11,7 @@ import (
 )
 
 // errCursorUnanswered says that a prefetched cursor got no response, so that the transaction can't be committed.
-var errCursorUnanswered = errors.New("the group coordinator has not responded to the transaction's offset commit, so the transaction can't be committed")
+var errCursorUnanswered = errors.New("the group coordinator has not responded to the transaction's offset commit, so the transaction can't be committed, and the write is retried in a new one")
 
 func isResponse(err error) bool {
 	_, ok := errors.AsType[*kerr.Error](err)

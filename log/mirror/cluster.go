@@ -11,7 +11,7 @@ import (
 )
 
 // errUnconnected says that nothing was heard from a cluster yet.
-var errUnconnected = errors.New("the region's Kafka has not responded since the mirror was started; `watershed mirror` keeps retrying")
+var errUnconnected = errors.New("the Kafka cluster has not responded since the mirror was started; `watershed mirror` keeps retrying")
 
 // Client is a cluster that the mirror copies from.
 type Client interface {

@@ -32,7 +32,7 @@ const oneBatch = 1
 
 // ErrChanged says that the copy's own log was cut, deleted or truncated by retention while it was read. That says nothing
 // about the origin's log: start reading again, and see whether the copy still fits.
-var ErrChanged = errors.New("the mirrored topic was truncated or deleted while it was being read")
+var ErrChanged = errors.New("the mirrored topic was truncated or deleted while it was being read; reading restarts automatically")
 
 // ofCopy marks an error of the copy's own log, so that it is not taken for one of the origin's.
 func ofCopy(err error) error {
@@ -87,7 +87,7 @@ func (c Copies) reach(ctx context.Context, p log.Partition, span log.Span) (Reac
 		return Reach{}, fmt.Errorf("copy of %s/%s: %w", c.region, p, err)
 	}
 	if o.Region != c.region || o.Partition != p {
-		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the mirrored records come from %s", c.region, p, ErrOtherOrigin, o)
+		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the mirrored records come from %s; check the regions and brokers in the mirror's configuration", c.region, p, ErrOtherOrigin, o)
 	}
 	if !e.mark {
 		return Reach{}, fmt.Errorf("copy of %s/%s: %w: the last record is not a progress marker of `watershed mirror`; check that no other program writes to the topic", c.region, p, ErrFormat)
@@ -172,7 +172,7 @@ func (c Copies) find(ctx context.Context, pos log.Position) (int64, error) {
 	life, id := reach.Life, reach.TopicID
 	for pos.TopicID != (log.TopicID{}) && id != pos.TopicID {
 		if life == 0 {
-			return 0, fmt.Errorf("copy of %s/%s: %w: the topic's id is now %s, but was %s when it was first read", c.region, pos.Partition,
+			return 0, fmt.Errorf("copy of %s/%s: %w: the topic's id is now %s, but was %s when it was first read. A job that has read the old topic does not continue with the new one: see \"A source is stopped\" in the runbook", c.region, pos.Partition,
 				log.ErrTopicReplaced, reach.TopicID, pos.TopicID)
 		}
 		life--
@@ -243,7 +243,7 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 			return out, nil
 		}
 		if next <= from {
-			return entryRange{}, fmt.Errorf("can't read the mirrored partition %s: its last stable offset has gone back from %d to %d, probably after a truncation or a leader change", p, limit, from)
+			return entryRange{}, fmt.Errorf("can't read the mirrored partition %s: its last stable offset has gone back from %d to %d, probably after a truncation or a leader change; the read is retried", p, limit, from)
 		}
 		from = next
 	}

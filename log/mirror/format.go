@@ -64,18 +64,18 @@ func ParseOrigin(b []byte) (Origin, error) {
 	var o Origin
 	fields := strings.Split(string(b), " ")
 	if len(fields) != 4 {
-		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, OriginHeader, b)
+		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q. The mirrored partition can't be read past this record; check that no other program writes to the topic", ErrFormat, OriginHeader, b)
 	}
 	name := strings.Split(fields[1], "/")
 	id, idErr := hex.DecodeString(fields[2])
 	life, lifeErr := strconv.ParseUint(fields[3], 10, 32)
 	if len(name) != 3 || crdt.RegionID(name[0]).Validate() != nil || name[1] == "" || idErr != nil || lifeErr != nil ||
 		len(id) != len(o.TopicID) {
-		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, OriginHeader, b)
+		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q. The mirrored partition can't be read past this record; check that no other program writes to the topic", ErrFormat, OriginHeader, b)
 	}
 	index, err := strconv.ParseInt(name[2], 10, 32)
 	if err != nil || index < 0 {
-		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, OriginHeader, b)
+		return Origin{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q. The mirrored partition can't be read past this record; check that no other program writes to the topic", ErrFormat, OriginHeader, b)
 	}
 	o.Region, o.Topic, o.Index, o.Life = crdt.RegionID(name[0]), name[1], int32(index), uint32(life)
 	copy(o.TopicID[:], id)
@@ -105,10 +105,10 @@ func parseProgress(b []byte) (Progress, error) {
 		*n, rest, ok = number(rest, ok)
 	}
 	if !ok || len(rest) != hex.EncodedLen(len(m.Last)) || m.From < 0 || m.Next < m.From || m.Offset < 0 || m.Offset > m.From {
-		return Progress{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, MarkHeader, b)
+		return Progress{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q. The mirrored partition can't be read past this record; check that no other program writes to the topic", ErrFormat, MarkHeader, b)
 	}
 	if _, err := hex.Decode(m.Last[:], rest); err != nil {
-		return Progress{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, MarkHeader, b)
+		return Progress{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q. The mirrored partition can't be read past this record; check that no other program writes to the topic", ErrFormat, MarkHeader, b)
 	}
 	return m, nil
 }
@@ -130,7 +130,7 @@ func parseRecordHeader(b []byte) (recordHeader, error) {
 	timestamp, err := strconv.ParseInt(string(rest), 10, 64)
 	p.timestamp = timestamp
 	if !ok || err != nil || p.from < 0 || p.offset < p.from || p.offset == math.MaxInt64 {
-		return recordHeader{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q", ErrFormat, RecordHeader, b)
+		return recordHeader{}, fmt.Errorf("%w: the record header %s has the invalid value %.100q. The mirrored partition can't be read past this record; check that no other program writes to the topic", ErrFormat, RecordHeader, b)
 	}
 	return p, nil
 }
@@ -181,7 +181,7 @@ func parseCopyRecord(r *log.Record) (e copyRecord, ok bool, err error) {
 		}
 		e.mark, e.from, e.next, e.Progress = true, m.From, m.Next, m
 	default:
-		return copyRecord{}, false, fmt.Errorf("%w: the record header %s is followed by the unexpected header %.100q; expected %s or %s", ErrFormat, OriginHeader, last.Key, RecordHeader, MarkHeader)
+		return copyRecord{}, false, fmt.Errorf("%w: the record header %s is followed by the unexpected header %.100q; expected %s or %s. The mirrored partition can't be read past this record; check that no other program writes to the topic", ErrFormat, OriginHeader, last.Key, RecordHeader, MarkHeader)
 	}
 	return e, true, nil
 }

@@ -92,7 +92,7 @@ func (f *originUpstream) refuseCopy(ctx context.Context) error {
 			at = max(next, at+1)
 		}
 	}
-	return errors.New("the topic is empty, and is named like a mirrored copy. Copies are not mirrored again, so the mirror waits for the first record to tell whether it is one; no action is needed")
+	return errors.New("the topic is empty, and is named like a mirrored copy. Copies are not mirrored again, so the mirror waits for the first record to tell whether the topic is a copy; no action is needed")
 }
 
 // find continues a copy only if the origin still holds what was copied.
@@ -105,7 +105,7 @@ func (f *originUpstream) find(ctx context.Context, p log.Partition, own *Reach) 
 	origin := Origin{Region: f.config.From.Region, Partition: p, TopicID: f.id}
 	if own != nil {
 		if f.config.Renewed[f.topic] != f.id {
-			return nil, at, fmt.Errorf("%w: the source topic's id is now %s, but the id of the topic mirrored so far was %s", log.ErrTopicReplaced, f.id, own.TopicID)
+			return nil, at, fmt.Errorf("%w: the source topic's id is now %s, but the id of the topic mirrored so far was %s. Mirroring of the topic stops: see \"A copy of another region's topic has stopped\" in the runbook", log.ErrTopicReplaced, f.id, own.TopicID)
 		}
 		origin.Life = own.Life + 1
 	}
@@ -125,12 +125,12 @@ func (f *originUpstream) unchanged(ctx context.Context, r *Reach) error {
 	case errors.Is(err, log.ErrRecordsGone):
 		return nil
 	case errors.Is(err, log.ErrNoRecord):
-		return fmt.Errorf("%w: the source partition no longer has the record that was mirrored from offset %d", log.ErrRewritten, r.Offset-1)
+		return fmt.Errorf("%w: the source partition no longer has the record that was mirrored from offset %d. Mirroring of the partition stops: see \"A copy of another region's topic has stopped\" in the runbook", log.ErrRewritten, r.Offset-1)
 	case err != nil:
 		return err
 	}
 	if rec.Hash(new(crdt.Hasher)) != r.Last {
-		return fmt.Errorf("%w: the source partition's record at offset %d differs from the one that was mirrored", log.ErrRewritten, r.Offset-1)
+		return fmt.Errorf("%w: the source partition's record at offset %d differs from the one that was mirrored. Mirroring of the partition stops: see \"A copy of another region's topic has stopped\" in the runbook", log.ErrRewritten, r.Offset-1)
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ func (s *Source) held() (string, error) {
 	case s.failure != nil:
 		return "", s.failure
 	}
-	return "", fmt.Errorf("OAuth client: the token endpoint %s has not issued a token yet", s.client.TokenURL)
+	return "", fmt.Errorf("OAuth client: the token endpoint %s has not issued a token yet; if this persists, check that the endpoint is reachable", s.client.TokenURL)
 }
 
 // renewIfDue never runs twice at once, and alone uses renew.

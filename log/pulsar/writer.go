@@ -91,7 +91,7 @@ func (w *Writer) Produce(ctx context.Context, messages []log.Message) error {
 // and headers.
 func (w *Writer) WriteBundle(ctx context.Context, partition int32, messages []log.Message) error {
 	if len(messages) >= offsets.PerEntry {
-		return fmt.Errorf("topic %s: %d records are too many to write as one Pulsar message; the limit is %d", w.topic, len(messages), offsets.PerEntry-1)
+		return fmt.Errorf("topic %s: %d records are too many to write as one Pulsar message; the limit is %d: write fewer records at a time", w.topic, len(messages), offsets.PerEntry-1)
 	}
 	w.bundle = w.bundle[:0]
 	for i := range messages {

@@ -83,7 +83,7 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 				continue
 			}
 			if f := sources[i].Format; p.format != 0 && p.format != f {
-				return nil, fmt.Errorf("%w: topic %s has the format %s in one source and %s in another", ErrInputs, in.Topic, p.format, f)
+				return nil, fmt.Errorf("%w: topic %s has the format %s in one source and %s in another, but its input file is parsed only once: give both sources the same `format`", ErrInputs, in.Topic, p.format, f)
 			}
 			if p.sources != nil && !sources[p.sources[0].Input].CSV.Equal(&sources[i].CSV) {
 				return nil, fmt.Errorf("%w: topic %s has two sources with different csv options, but its input file is parsed only once: give both the same `csv` settings", ErrInputs, in.Topic)

@@ -106,7 +106,7 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 func (c *Catalog) fetch(ctx context.Context, id int32) (r schema.Registered, size int, err error) {
 	s, err := c.client.SchemaByID(ctx, int(id))
 	if answer := new(sr.ResponseError); errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound && answer.ErrorCode/100 == http.StatusNotFound {
-		return r, 0, fmt.Errorf("ask %s: %w. Restore the schema in the registry. Or, to skip the records with this id as invalid, add the id to `invalid_ids` in Watershed's settings for the registry", c.name, ErrUnknown)
+		return r, 0, fmt.Errorf("ask %s: %w. Restore the schema in the registry. To skip the records with this id as invalid instead, add the id to `invalid_ids` in Watershed's settings for the registry", c.name, ErrUnknown)
 	}
 	if err != nil {
 		return r, 0, c.failed(err)

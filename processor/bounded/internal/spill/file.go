@@ -124,7 +124,7 @@ func (c *cursor) load() bool {
 	c.bytes = slices.Grow(c.bytes[:0], b.size)[:b.size]
 	_, err := c.file.ReadAt(c.bytes, b.offset)
 	if err == nil && crc32.Checksum(c.bytes, castagnoli) != b.checksum {
-		err = errors.New("corrupt temporary file: checksum mismatch in a block that was spilled to disk")
+		err = errors.New("corrupt temporary file: checksum mismatch in a block that was spilled to disk; check the disk, and run the job again")
 	}
 	if err == nil {
 		c.slots, err = decodeBlock(c.slots, c.bytes, b.first.Time)
