@@ -310,12 +310,12 @@ func (k *looker) eventTime() (int64, error) {
 		if times.InRange(v.Int()) {
 			return v.Int(), nil
 		}
-		return 0, fmt.Errorf("%s is not in the years 1 to 9999", k.input.Fields[f].Name)
+		return 0, fmt.Errorf("the time field %s is not in the years 1 to 9999", k.input.Fields[f].Name)
 	case decode.Days, decode.Millis, decode.Micros, decode.Nanos:
 		if c, ok := k.time.(*times.Clock); ok {
 			ms, err := decode.Counted(c, v.Int(), k.row.States[f])
 			if err != nil {
-				err = fmt.Errorf("%s is not in the years 1 to 9999", k.input.Fields[f].Name)
+				err = fmt.Errorf("the time field %s is not in the years 1 to 9999", k.input.Fields[f].Name)
 			}
 			return ms, err
 		}

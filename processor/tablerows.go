@@ -35,7 +35,7 @@ const maxRevision = 1<<61 - 1
 const epochBits = 48
 
 var (
-	errSweep      = errors.New("the record retracts many of the upstream job's rows at once (a sweep), but this job ignores such records and keeps the rows. To remove them, replay this job")
+	errSweep      = errors.New("the record retracts many of the upstream job's rows at once, but this job ignores such records, so its results still include the retracted rows. To remove those rows, replay this job")
 	errNoRevision = errors.New("the record has no revision field, which orders the versions of a row: a source with `envelope: rows` reads only records that another job's sink wrote")
 	errNoEpoch    = errors.New("the record's epoch field is not an integer: a source with `envelope: rows` reads only records that another job's sink wrote")
 	errNoRowKey   = errors.New("the record has no key, so it is not a row from a job's sink")

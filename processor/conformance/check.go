@@ -103,7 +103,7 @@ func oneByOne(ctx context.Context, t *trial, f *processorv1.Function) (string, e
 	}
 	for i := range all {
 		if !alone[i].same(together[i]) {
-			return "", fmt.Errorf("record %s returned %v in a batch and %v alone: a function must depend on nothing but its record", brief(all[i]), together[i], alone[i])
+			return "", fmt.Errorf("for record %s, the UDF returned %v in a batch and %v alone: a function must depend on nothing but its record", brief(all[i]), together[i], alone[i])
 		}
 	}
 	return "", nil

@@ -108,7 +108,7 @@ func (t *trial) explain(ctx context.Context, err error) error {
 		err = fmt.Errorf("%w: %w", cause, err)
 	}
 	if t.process != nil && t.process.over() {
-		err = fmt.Errorf("%w; the process has ended (%v) after printing:\n%s", err, t.process.cmd.ProcessState, t.process.printed())
+		err = fmt.Errorf("%w; the UDF server's process has ended (%v) after printing:\n%s", err, t.process.cmd.ProcessState, t.process.printed())
 	}
 	return err
 }

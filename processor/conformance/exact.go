@@ -39,7 +39,7 @@ func (t *trial) function(name string) (*processorv1.Function, error) {
 			return f, nil
 		}
 	}
-	return nil, errors.New("the UDF server lacks the test function that this check calls")
+	return nil, fmt.Errorf("the UDF server lacks the test function %s, which this check calls", name)
 }
 
 // expect calls a function and compares each record's result.
@@ -101,14 +101,14 @@ func ends(on, named string) func(context.Context, *trial) error {
 		select {
 		case <-t.process.ended:
 		case <-ctx.Done():
-			return errors.New("the UDF server is still running; want it to exit with status 75")
+			return errors.New("the UDF server is still running after a temporary failure of the test function `fail`; want the server to exit with status 75")
 		}
 		if status := t.process.cmd.ProcessState.ExitCode(); status != 75 {
 			return fmt.Errorf("the UDF server's exit status is %d; want 75, which tells the node that the failure is temporary and the record must not be skipped", status)
 		}
 		said := strings.TrimSpace(t.process.output.String())
 		if last := said[strings.LastIndex(said, "\n")+1:]; !strings.Contains(strings.ToLower(last), named) {
-			return fmt.Errorf("the last line of the UDF server's output does not name the error: %s", last)
+			return fmt.Errorf("the last line of the UDF server's output does not name the error that made the server exit: got %q, want a line that contains %q", last, named)
 		}
 		return nil
 	}
@@ -130,7 +130,7 @@ func certain(ctx context.Context, t *trial) error {
 		return errors.Join(errors.New("no answer"), err)
 	}
 	if x := responses[0].Refusals; len(x) != 3 || x[0].Certain || !x[1].Certain || !x[2].Certain {
-		return fmt.Errorf("the UDF server returned the rejections %v; want three. The last two are for invalid records, and must have the flag `certain`; the first must not", x)
+		return fmt.Errorf("the UDF server returned the rejections %v for three test records. Want one rejection without the flag `certain` (for a missing file), then two with that flag (for invalid records)", x)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (t *trial) fold(ctx context.Context, r *processorv1.FoldRequest) (*processo
 		}
 	}
 	if len(response.Keys) == 0 || len(response.Times.GetInts()) != rows {
-		return nil, fmt.Errorf("the fold's response has %d keys, %d rows and %d row timestamps; want at least one key, and one timestamp per row", len(response.Keys), rows, len(response.Times.GetInts()))
+		return nil, fmt.Errorf("the stateful UDF's response has %d keys, %d rows and %d row timestamps; want at least one key, and one timestamp per row", len(response.Keys), rows, len(response.Times.GetInts()))
 	}
 	return response, nil
 }
@@ -80,7 +80,7 @@ func (t *trial) refusedFold(ctx context.Context, f *processorv1.Function, want c
 	bad := proto.Clone(good).(*processorv1.FoldRequest)
 	spoil(bad)
 	if _, err := t.fold(ctx, bad); status.Code(err) != want {
-		return fmt.Errorf("an invalid fold request got the status %v; want %v", status.Code(err), want)
+		return fmt.Errorf("the UDF server responded to an invalid request for a stateful UDF with the gRPC status %v; want %v", status.Code(err), want)
 	}
 	if _, err := t.fold(ctx, good); err != nil {
 		return fmt.Errorf("a valid fold request failed after an invalid one: %w", err)
@@ -246,7 +246,7 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 		check(f.Name, s.name, func(ctx context.Context) (string, error) {
 			for _, most := range []int{len(s.orders), 1} {
 				if got, err := t.play(ctx, f, s.orders, most, overdue); err != nil || got != s.want {
-					return "", errors.Join(err, fmt.Errorf("with %d events per request, the fold returned %.300s; want %s", most, got, s.want))
+					return "", errors.Join(err, fmt.Errorf("with %d events per request, the stateful test UDF returned %.300s; want %s", most, got, s.want))
 				}
 			}
 			return "", nil
@@ -258,11 +258,11 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 			return "", err
 		}
 		if sums := slow.Gives[1].GetFloats(); !slices.Equal(sums, []float64{1, 2}[:min(len(sums), 2)]) || len(slow.Keys) > 2 {
-			return "", fmt.Errorf("the UDF server must respond after one second of work, and leave later events unprocessed. The test UDF returned the sums %v for %d keys; want nothing beyond the sums [1 2] for 2 keys", sums, len(slow.Keys))
+			return "", fmt.Errorf("the UDF server kept processing a request's events after one second; it must respond by then, and leave later events unprocessed (got the sums %v for %d keys; want at most the sums [1 2] for 2 keys)", sums, len(slow.Keys))
 		}
 		large, err := t.fold(ctx, scriptRequest(f, slices.Repeat([][]order{{{1, 0, "grow", 60_000}}}, 100)...))
 		if size := proto.Size(large); err == nil && size > 5<<20 {
-			err = fmt.Errorf("the fold's response has %d bytes; want at most 5 MiB", size)
+			err = fmt.Errorf("the stateful UDF's response has %d bytes; want at most 5 MiB", size)
 		}
 		return "", err
 	})

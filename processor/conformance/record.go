@@ -105,7 +105,7 @@ func (a answer) String() string {
 // answers splits a response by record; it fails if the response does not fit the function or its request.
 func answers(f *processorv1.Function, request *processorv1.MapRequest, response *processorv1.MapResponse) ([]answer, error) {
 	if response.Count != request.Count || len(response.Gives) != len(f.Gives) {
-		return nil, fmt.Errorf("the UDF's response covers %d records and has %d columns; want %d and %d", response.Count, len(response.Gives), request.Count, len(f.Gives))
+		return nil, fmt.Errorf("the UDF's response covers %d records and has %d columns; want %d records and %d columns", response.Count, len(response.Gives), request.Count, len(f.Gives))
 	}
 	counts := response.Rows
 	if len(counts) == 0 {

@@ -105,7 +105,7 @@ func (all *avroPlans) record(p *avroPlan) {
 		}
 		switch {
 		case i >= 0 && p.parts[i].want != nil:
-			p.misfit = fmt.Errorf("field %s of the record's schema matches both %s and %s of the job's schema, by name or alias", p.writer.Fields[i].Name, p.parts[i].want.Path, m.Path)
+			p.misfit = fmt.Errorf("field %s of the record's schema matches both %s and %s of the job's schema, by name or alias: change the job's aliases so that only one field matches", p.writer.Fields[i].Name, p.parts[i].want.Path, m.Path)
 		case i >= 0:
 			p.parts[i] = all.plan(p.writer.Fields[i].Type, f.Type, m)
 		case f.Default == nil:

@@ -117,9 +117,9 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	writer, other, body := d.typeOf(record)
 	switch {
 	case writer == nil:
-		return fmt.Errorf("%w: the message index in its Confluent header matches no Protobuf message of schema %d", ErrMalformed, id)
+		return fmt.Errorf("%w: the message index in the record's Confluent header matches no Protobuf message of schema %d: check the producer's serializer", ErrMalformed, id)
 	case other != nil && d.Reader == nil:
-		return fmt.Errorf("%w: schema %d: its Protobuf message type is ambiguous. The message index in its header means %s or %s, because producers number nested types differently: set `schema` and `message` in the job's source to choose one",
+		return fmt.Errorf("%w: schema %d: the record's Protobuf message type is ambiguous. The message index in the record's header means %s or %s, because producers number nested types differently: set `schema` and `message` in the job's source to choose one",
 			ErrMalformed, id, writer, other)
 	}
 	if err := d.read(writer, previous, record, len(record)-len(body), row); err != nil {

@@ -159,7 +159,7 @@ func TestProtobufIsReadAsJavaReadsIt(t *testing.T) {
 		{[]string{`syntax = "proto3"; message R { repeated E g = 1; message E { option map_entry = true; string key = 1; int32 value = 2; } }`}, nil,
 			"\x0a\x05\x0a\x01a\x10\x05", "5"},
 		{[]string{lacking}, []string{`syntax = "proto3"; package far; message In { int32 a = 2; }`, lacking}, "\x0a\x02\x10\x05", "5"},
-		{[]string{lacking}, nil, "\x0a\x02\x10\x05", "schema 7: field g is far.In, a Protobuf type which neither the registry nor the job's schema defines"},
+		{[]string{lacking}, nil, "\x0a\x02\x10\x05", "schema 7: field g is far.In, a Protobuf type which neither the registry nor the job's schema defines: add the type's definition to one of them"},
 	} {
 		s := Schemas{Format: schema.Protobuf, Writers: knownIDs{7: {Schema: parsed(t, schema.Protobuf, c.writer...)}}}
 		if c.reader != nil {
@@ -181,7 +181,7 @@ func TestAMessageIndexBehindAMapIsResolvedOrReportedAsAmbiguous(t *testing.T) {
 	}{
 		{0, "", "3", false}, // as Java counts
 		{2, "", "4", false}, // as the others do
-		{1, "", "schema 7: its Protobuf message type is ambiguous. The message index in its header means R.Y or R.X", false},
+		{1, "", "schema 7: the record's Protobuf message type is ambiguous. The message index in the record's header means R.Y or R.X", false},
 		{1, "X", "3", true},
 		{1, "Y", "4", true},
 	} {

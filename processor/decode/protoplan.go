@@ -52,7 +52,7 @@ func (p protoPlanner) message(writer, reader *schema.Type, want *schema.Want) *m
 			written = writer.Fields[i].Type
 		}
 		if moved := writer.Field(r.Name); moved != nil && moved.Number != r.Number {
-			m.misfit = fmt.Errorf("Protobuf field %s has the number %d in the record's schema, but %d in the job's schema", w.Path, moved.Number, r.Number)
+			m.misfit = fmt.Errorf("Protobuf field %s has the number %d in the record's schema, but %d in the job's schema: use the same field number in both", w.Path, moved.Number, r.Number)
 		}
 		f := p.field(m, written, r.Type, w)
 		f.number, f.optional = r.Number, r.Optional
@@ -123,7 +123,7 @@ func (p protoPlanner) misfit(writer, reader *schema.Type, want *schema.Want) err
 	}
 	switch {
 	case writer.Kind == schema.Unknown && !p.first && !want.Nothing():
-		return fmt.Errorf("field %s is %s, a Protobuf type which neither the registry nor the job's schema defines", want.Path, writer)
+		return fmt.Errorf("field %s is %s, a Protobuf type which neither the registry nor the job's schema defines: add the type's definition to one of them", want.Path, writer)
 	case wireGroup(writer) != wireGroup(reader), writer.Logical != reader.Logical && (whole(writer) || whole(reader)):
 		return misfit(want, writer, reader)
 	}

@@ -128,7 +128,7 @@ var (
 	// ErrShape says that the target can't take the job's rows until someone changes one of the two.
 	ErrShape = errors.New("the target does not fit the job's rows")
 	// ErrLossy is an ErrShape that no change of the job mends: the target has a property by which it would lose rows.
-	ErrLossy = fmt.Errorf("%w, and would lose some of them unless you change the target's definition", ErrShape)
+	ErrLossy = fmt.Errorf("%w, and some rows would be lost unless you change the definition of the sink's table", ErrShape)
 )
 
 // EpochError says that an outlet with a higher epoch was opened on the target.

@@ -113,7 +113,7 @@ func (f *Flat) IsNull(row *job.Row) bool {
 // Append appends a row's columns, without a header. It fails for a value that its column can't hold.
 func (f *Flat) Append(b []byte, row *job.Row) ([]byte, error) {
 	if f.Timestamp(row) < 0 {
-		return b, fmt.Errorf("the column %s is the record's timestamp, and can't hold a time before 1970", f.sink.Timestamp.Name)
+		return b, fmt.Errorf("the column %s is used as the Kafka record's timestamp, and can't hold a time before 1970", f.sink.Timestamp.Name)
 	}
 	return f.appendColumns(b, func(i int) crdt.Value { return f.members[i](row) })
 }

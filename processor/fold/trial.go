@@ -25,7 +25,7 @@ var (
 	// ErrProved says that a suspect crashes processes that answer other events.
 	ErrProved = errors.New("the event crashes or hangs the UDF process, and is skipped")
 	// ErrNoWitness says that no witness is available to show that the processor is healthy. A longer step may have one.
-	ErrNoWitness = errors.New("it is not known yet whether this event or the UDF server is at fault. The event is not skipped yet: another event is needed to test the server")
+	ErrNoWitness = errors.New("it is not known yet whether this event or the UDF server is at fault. The event is not skipped yet: the job retries, and needs another event to test the server with")
 )
 
 // maxOthers bounds Case.Others.

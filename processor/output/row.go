@@ -28,7 +28,7 @@ func NewRows(c *watershedv1.Columns) *Rows {
 // check checks that a row has the expected number of members.
 func (r *Rows) check(row *watershedv1.Row) error {
 	if len(row.GetKey()) != len(r.keys) || !row.GetRetracted() && len(row.GetValues()) != len(r.values) {
-		return fmt.Errorf("%w: internal error: a result row has %d key parts and %d values, but the result's column list has %d and %d", ErrRow, len(row.GetKey()), len(row.GetValues()),
+		return fmt.Errorf("%w: internal error: a result row has %d key parts and %d values, but the result's column list has %d key parts and %d values", ErrRow, len(row.GetKey()), len(row.GetValues()),
 			len(r.keys), len(r.values))
 	}
 	if (row.WindowStartMs == nil) != (row.WindowEndMs == nil) {

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrCursorLost says that Kafka does not know how far a source was written: it has no cursor, or its cursor has gone back.
-var ErrCursorLost = errors.New("the position that the topic-to-topic job had committed to Kafka is lost")
+var ErrCursorLost = errors.New("the position that the topic-to-topic job had committed to Kafka is lost, so the job can't tell where to continue")
 
 // Writer writes the messages of one source in transactions. Each holds a cursor: the point below which everything is
 // written. An error closes it, and the next Writer finds out whether the transaction committed. It is not
@@ -84,7 +84,7 @@ func checkTopics(ctx context.Context, cluster log.Cluster, j *plan.Plan, partiti
 		case t.Partitions == 0:
 			return fmt.Errorf("topic %s does not exist", name)
 		case t.ReadOnly:
-			return fmt.Errorf("this region may not write to topic %s: grant its nodes Write on the topic in Kafka's ACLs", name)
+			return fmt.Errorf("this region may not write to topic %s: in Kafka's ACLs, grant Write on the topic to the principal that Watershed's nodes use", name)
 		case name == j.Pipe.To && t.Partitions <= partition:
 			return fmt.Errorf("topic %s has no partition %d: give it as many partitions as %s has", name, partition, j.Sources()[0].Topic)
 		}

@@ -77,7 +77,7 @@ func (p *Plan) CheckResidency(region crdt.RegionID, stays func(topic string) boo
 	// These get whole records, or their keys and headers.
 	for _, out := range p.Topics(Records, SetAside) {
 		if !stays(out) {
-			return fmt.Errorf("topic %s must stay in region %s, but the job would write its records to topic %s: add %[3]s to residency.topics in that region", topic, region, out)
+			return fmt.Errorf("topic %s must stay in region %s, but the job would copy that topic's records to topic %s: add %[3]s to residency.topics in region %[2]s", topic, region, out)
 		}
 	}
 	return nil

@@ -220,7 +220,7 @@ func refusalsOf(k *processorv1.FoldedKey, p *fold.Part) (list []fold.Refusal, er
 		r := fold.Refusal{Time: x.GetAt(), Timer: cut(x.GetTimer(), fold.MaxName), Reason: cut(x.GetReason(), maxReason)}
 		if r.Timer == "" {
 			if int(x.GetEvent()) >= min(int(k.GetEvents()), len(p.Events)) {
-				return nil, fmt.Errorf("the UDF's response rejects event %d, which is not among the events that it reports as processed", x.GetEvent())
+				return nil, fmt.Errorf("the UDF's response rejects event %d, which is not among the events that the response reports as processed: this is a bug in the UDF server", x.GetEvent())
 			}
 			r.Event = &p.Events[x.GetEvent()]
 			r.Time = r.Event.Place

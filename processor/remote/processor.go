@@ -63,7 +63,7 @@ const (
 var ErrDown = errors.New("the UDF server is not running")
 
 // errUnasked says that a process exited while it had no batch.
-var errUnasked = errors.New("the UDF process exited while idle")
+var errUnasked = errors.New("the UDF process exited while idle, and is restarted")
 
 // Processor runs functions in processes that it keeps alive.
 type Processor struct {

@@ -63,7 +63,7 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 	lately := slices.DeleteFunc(p.passed[function], func(at time.Time) bool { return time.Since(at) > time.Hour })
 	p.passed[function] = lately
 	if recorded && len(lately) >= maxPassed {
-		return false, fmt.Errorf("this record is not skipped, because %d other records have crashed the UDF process within an hour and were skipped already: fix the UDF", len(lately))
+		return false, fmt.Errorf("this record is not skipped, because %d other records have crashed the UDF process within an hour and were skipped already. Processing waits at this record: fix the UDF", len(lately))
 	}
 	cfg := p.cfg
 	cfg.Processes = 1
@@ -110,7 +110,7 @@ func (q *invocation) trial(ctx context.Context, record *sheet.Sheet, witnesses [
 		}
 	}
 	if err == nil {
-		return nil, false, errors.New("the UDF may be broken: it does not respond to this record, and rejects the other records that were tried as a test. This record is not skipped: check the UDF")
+		return nil, false, errors.New("the UDF may be broken: it does not respond to this record, and rejects the other records that were tried as a test. This record is not skipped, so processing waits at it: check the UDF")
 	}
 	return nil, false, fmt.Errorf("the UDF server fails on other records too, so this record is not skipped: %w", err)
 }

@@ -69,7 +69,7 @@ func TestOnlyAnEventThatCrashesHealthyProcessesIsSkipped(t *testing.T) {
 	for acts, want := range map[string]string{ // each event is of another key
 		"live die":   "1 refused",
 		"die live":   "1 refused",
-		"die":        "another event is needed to test",
+		"die":        "needs another event to test",
 		"die die":    "fails on other events too",
 		"live later": "exit status 75",
 	} {

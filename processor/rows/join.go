@@ -20,7 +20,7 @@ const MaxPairs = 1_000_000
 const root = 1000
 
 // ErrCrowded is why such a key's rows are left out.
-var ErrCrowded = errors.New("the join key has more than a million matches in the window, which is the limit, so its rows are left out")
+var ErrCrowded = errors.New("the join key has more than a million matches in the window, which is the limit, so that key's rows are left out of the join's result")
 
 // CrowdedAdvice says what would give them.
 const CrowdedAdvice = "a key with more members, or a shorter window or join.every"

@@ -55,12 +55,12 @@ func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refu
 	for _, n := range rows {
 		a.rows.Rows += int(n)
 		if a.rows.Rows > math.MaxInt32 {
-			return nil, fmt.Errorf("%w: the response exceeds the maximum number of rows for a batch", ErrShape)
+			return nil, fmt.Errorf("%w: the response exceeds the maximum number of rows for a batch, %d: make the UDF return fewer rows", ErrShape, math.MaxInt32)
 		}
 		a.ends = append(a.ends, int32(a.rows.Rows))
 	}
 	if len(a.ends) != records || len(columns) != len(gives) {
-		return nil, fmt.Errorf("%w: the response has %d records and %d columns; want %d and %d. This is a bug in the UDF server", ErrShape, len(a.ends), len(columns), records, len(gives))
+		return nil, fmt.Errorf("%w: the response has %d records and %d columns; want %d records and %d columns. This is a bug in the UDF server", ErrShape, len(a.ends), len(columns), records, len(gives))
 	}
 	for i := range columns {
 		if wrong := columns[i].check(gives[i].Type, a.rows.Rows); wrong != "" {

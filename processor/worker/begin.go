@@ -120,7 +120,7 @@ func (t *task) points(ctx context.Context) ([]*Progress, error) {
 	for shard, err := range errs {
 		switch {
 		case out[shard] != nil && !out[shard].Known:
-			return nil, fmt.Errorf("shard %d has not registered the job yet, or is still copying its state; this is retried", shard)
+			return nil, fmt.Errorf("shard %d has not registered the job yet, or is still copying the job's state; this is retried", shard)
 		case out[shard] != nil:
 			answered++
 		case err != nil && t.only >= 0:

@@ -145,7 +145,7 @@ func (t *task) replied(r reply) error {
 				t.f.suspendForAnswers(s.Input, processor.ErrAnswers)
 				continue
 			}
-			t.f.stopSource(s, errors.New("the job stops reading this partition, because a shard has already processed different records at the same offsets: check whether the topic was truncated or recreated"))
+			t.f.stopSource(s, errors.New("the job stops reading this partition, because a shard has already processed different records at the same offsets: check whether the topic was truncated or recreated, and see \"A source is stopped\" in the runbook"))
 		}
 		return errRestart
 	}

@@ -36,7 +36,7 @@ const (
 // Tests shorten it.
 var renewEvery = time.Hour
 
-var errUnanswered = errors.New("the job can't process this partition, because its function has not answered")
+var errUnanswered = errors.New("the job can't process this partition, because its function has not answered; the call to the UDF is retried")
 
 // pipeTask works one source of a pipe: it reads, asks and writes, and has connections of its own, so that it waits for no other source. It begins at
 // the cursor in Kafka. The shards learn of its points afterwards.

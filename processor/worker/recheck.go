@@ -52,7 +52,7 @@ func (f *feeder) fits(ctx context.Context, c log.Cluster, s Source) error {
 		}
 		p, ok := progress.Points[s.ID]
 		if !ok {
-			return errors.New("it can't be checked yet whether the partition still has the records that the job read, because some shards have yet to register the partition")
+			return errors.New("the partition stays stopped for now: some shards have yet to register it, so its records can't be compared with those that the job read; this is retried")
 		}
 		if shard == 0 || p.Offset > furthest.Offset {
 			furthest = p

@@ -119,7 +119,7 @@ func (x *rereader) read(ctx context.Context, b log.Batch) error {
 	for rest := b.Records; len(rest) > 0 && len(x.stops) > 0; {
 		n := slices.IndexFunc(rest, func(r log.Record) bool { return r.Offset >= x.stops[0] })
 		if n == 0 {
-			return fmt.Errorf("%w: the partition no longer has the record that the job read at offset %d: check whether the topic was truncated, compacted or recreated", log.ErrRewritten, x.stops[0]-1)
+			return fmt.Errorf("%w: the partition no longer has the record that the job read at offset %d, so the job's input can't be read again: check whether the topic was truncated, compacted or recreated", log.ErrRewritten, x.stops[0]-1)
 		} else if n < 0 {
 			n = len(rest)
 		}

@@ -99,7 +99,7 @@ func (c expiredCursor) encode() string {
 	return base64.RawStdEncoding.EncodeToString(b)
 }
 
-var errCursor = errors.New("the side output for expired records can't resume: its stored position is corrupt")
+var errCursor = errors.New("the side output for expired records can't resume: its stored position is corrupt. Until that is fixed, no expired records are written to the side output")
 
 func (c expiredCursor) merge(text string) error {
 	b, err := base64.RawStdEncoding.DecodeString(text)

@@ -96,7 +96,9 @@ func follow(ctx context.Context, from log.Readable, s crdt.Source, start crdt.Ma
 	defer r.Close()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silence := time.AfterFunc(silentLog, func() { cancel(fmt.Errorf("partition %v has returned no record for %v", s, silentLog)) })
+	silence := time.AfterFunc(silentLog, func() {
+		cancel(fmt.Errorf("partition %v has returned no record for %v, so reading it again to verify the job's input has failed: check that the partition is online", s, silentLog))
+	})
 	defer silence.Stop()
 	if err := r.Assign(ctx, log.Position{Partition: partition(s), Offset: start.Offset})[0]; err != nil {
 		return cmp.Or(context.Cause(ctx), err)

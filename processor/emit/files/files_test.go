@@ -374,7 +374,7 @@ func TestRowsThatDoNotFitGoAside(t *testing.T) {
 	}
 	aside := string(slices.Concat(matching(all, "out/_rejected/*.jsonl")...))
 	if strings.Count(aside, "\n") != 4 || emittest.Rejected(t, l.rejects, spec) != 4 ||
-		!strings.Contains(aside, `{"reason":"column total is of type float, which can't hold 9007199254740993 exactly; declare another one in types, and give the sink a new path","row":{"window_start"`) {
+		!strings.Contains(aside, `{"reason":"column total is of type float, which can't hold 9007199254740993 exactly; declare another type for the column in the sink's types setting, and give the sink a new path","row":{"window_start"`) {
 		t.Errorf("aside are\n%s", aside)
 	}
 }

@@ -60,7 +60,7 @@ func parseHead(body []byte) (h head, err error) {
 	}
 	for _, m := range h.Moves {
 		if !fs.ValidPath(m.From) || !fs.ValidPath(m.To) {
-			return h, fmt.Errorf("%w: the sink's commit record names a file outside the sink's path", objects.ErrDamaged)
+			return h, fmt.Errorf("%w: this commit file lists a file outside the sink's path, so the sink can't use the commit file. Check whether another program has changed it", objects.ErrDamaged)
 		}
 	}
 	return h, nil
@@ -129,7 +129,7 @@ func (o *outlet) update(ctx context.Context, ready func() error, change func(*he
 			return err
 		}
 		if len(body) > maxHead { // no outlet could open the sink again
-			return fmt.Errorf("the file sink can't commit so many windows at once: its commit file %s would have %d bytes to list %d files, and the limit is %d. Give the job a later `start` or a shorter `retention`",
+			return fmt.Errorf("the file sink can't commit so many windows at once: its commit file %s would have %d bytes to list %d files, and the limit is %d. To commit fewer windows, give the job a later `start` or a shorter `retention`",
 				o.headKey(), len(body), len(next.Moves), maxHead)
 		}
 		tag, err := o.store.Replace(ctx, o.headKey(), body, o.tag, ready)

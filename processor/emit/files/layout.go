@@ -105,7 +105,7 @@ func (l *layout) ensureSchema(ctx context.Context, s store, key string) error {
 		return fmt.Errorf("%s %w: %w", key, objects.ErrDamaged, err)
 	}
 	if there.Version != headVersion {
-		return fmt.Errorf("the file sink's metadata file %s has format version %d, but this build reads only version %d", key, there.Version, headVersion)
+		return fmt.Errorf("the file sink's metadata file %s has format version %d, but this build reads only version %d: run the Watershed version that wrote the file", key, there.Version, headVersion)
 	}
 	return l.fits(there, key+" says")
 }

@@ -300,10 +300,10 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 		}
 		found, ok := h.Regions[o.spec.Region]
 		if ok && found.Token != o.token {
-			return fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: %s has that writer's fencing token", emit.ErrFenced, o.headKey())
+			return fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: %s has that writer's fencing token. No action is needed unless this repeats", emit.ErrFenced, o.headKey())
 		}
 		if !ok || (found.cursor() != expected && found.cursor() != cursor) { // the answer to this very write may have been lost
-			return fmt.Errorf("%w: the sink's last committed position in %s has moved backwards: check whether that file was deleted or restored from a backup", emit.ErrLost, o.headKey())
+			return fmt.Errorf("%w: the sink's last committed position in %s has moved backwards: check whether that file was deleted or restored from a backup. Missing rows are written again automatically, if they are within the job's `retention`", emit.ErrLost, o.headKey())
 		}
 		h.Regions[o.spec.Region], h.Moves = writer{Token: o.token, Cursor: &cursor}, o.moves
 		return nil

@@ -110,7 +110,7 @@ func (t *parquetFile) add(row *job.Row) (int, error) {
 			*c = cell{bits: math.Float64bits(v.Float()), set: true}
 		case !t.convert(c, i, v, i < len(row.KeyValues)):
 			t.text = t.text[:before]
-			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another one in types, and give the sink a new path",
+			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another type for the column in the sink's types setting, and give the sink a new path",
 				t.layout.Columns[i].Name, t.layout.Columns[i].Type, v.AppendJSON(nil))
 		}
 	}

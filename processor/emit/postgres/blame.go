@@ -41,7 +41,7 @@ func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) err
 	named := func(c column) bool { return c.name == e.ColumnName || (c.inTable != "" && c.inTable == e.ColumnName) }
 	switch column := slices.IndexFunc(o.table.columns, named); {
 	case e.Code == notNull && (column == 0 || column == 1) && row.Global():
-		return fmt.Errorf("%w: the job has a global window, which has no start or end, so its rows have null window bounds. Drop NOT NULL from the table's window columns, and replace its primary key with UNIQUE NULLS NOT DISTINCT", e)
+		return fmt.Errorf("%w: the job has a global window, which has no start or end, so the job's rows have null window bounds. Drop NOT NULL from the table's window columns, and replace the table's primary key with UNIQUE NULLS NOT DISTINCT", e)
 	case e.Code == notNull && column >= o.table.identity && row.Hidden:
 		return fmt.Errorf("%w: a retraction (a row that withdraws an earlier result) is written with null values; drop NOT NULL from the column", e)
 	case e.Code == notNull && e.DataTypeName == "":

@@ -55,7 +55,7 @@ func (o *outlet) fence(ctx context.Context, tx pgx.Tx) error {
 		ON CONFLICT (outlet, sink, region) DO UPDATE SET token = excluded.token RETURNING cursor`, o.key(o.token)...).Scan(&o.cursor)
 }
 
-var errToken = fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: table %s has that writer's fencing token", emit.ErrFenced, cursorsTable)
+var errToken = fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: table %s has that writer's fencing token. No action is needed unless this repeats", emit.ErrFenced, cursorsTable)
 
 // querier is a transaction, or a pool.
 type querier interface {
@@ -82,7 +82,7 @@ func (o *outlet) checkFence(ctx context.Context, q querier, locking string) erro
 	case region != "" && token != o.token:
 		return errToken
 	case region == "" || !expected:
-		return fmt.Errorf("%w: the sink's last committed position in table %s has moved backwards: check whether the database has failed over or was restored from a backup", emit.ErrLost, cursorsTable)
+		return fmt.Errorf("%w: the sink's last committed position in table %s has moved backwards: check whether the database has failed over or was restored from a backup. Missing rows are written again automatically, if they are within the job's `retention`", emit.ErrLost, cursorsTable)
 	}
 	return nil
 }

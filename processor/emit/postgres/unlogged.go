@@ -55,7 +55,7 @@ func (o *outlet) checkMarker(ctx context.Context) error {
 	}
 	found, err := o.tx.Exec(ctx, `SELECT FROM `+o.table.siblingName(markersTable)+` WHERE outlet = $1 AND sink = $2 AND region = $3`, o.key()...)
 	if err == nil && found.RowsAffected() == 0 {
-		return fmt.Errorf("%w: table %s is unlogged, and a crash or a failover of the database has emptied it", emit.ErrLost, o.table)
+		return fmt.Errorf("%w: table %s is unlogged, and a crash or a failover of the database has emptied it. Missing rows are written again automatically, if they are within the job's `retention`", emit.ErrLost, o.table)
 	}
 	return err
 }

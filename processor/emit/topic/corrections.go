@@ -31,8 +31,8 @@ func fateOf(s job.KafkaSink, row *job.Row) fate {
 
 // The reasons for which a topic that appends each row once rejects a version.
 var (
-	errCorrection = errors.New("correction: a record behind the watermark has changed a row that was appended before. The sink's topic is append-only, so the change is not written to it")
-	errRetraction = errors.New("correction: a record behind the watermark has removed a row that was appended before. The sink's topic is append-only, so the row stays in it")
+	errCorrection = errors.New("correction: a record behind the watermark has changed a row that was appended before. The sink's topic is append-only, so the change is not written, and consumers keep the row's old values")
+	errRetraction = errors.New("correction: a record behind the watermark has removed a row that was appended before. The sink's topic is append-only, so the removal is not written, and consumers keep the row")
 )
 
 func whyCorrected(row *job.Row) error {

@@ -170,7 +170,7 @@ func (t *flatTarget) readHeaders(r *log.Record, h *emit.Held) bool {
 	return named && ranked
 }
 
-var errName = errors.New("malformed row identifier in a record of the sink's topic: the record may be damaged, or from another producer")
+var errName = errors.New("malformed row identifier in a record of the sink's topic, so the record can't be matched to a row of the job: check whether another producer writes to the topic")
 
 // readName reads what appendName writes, and reports whether it is a window and a key of the job.
 func (t *flatTarget) readName(text []byte, row *job.Row) bool {

@@ -125,7 +125,8 @@ func (x *watch) committed(by log.Transactor) {
 			switch marks := x.extents[i].Marks; {
 			case p.Topic != t.name || t.losses != x.losses[i]:
 			case int(p.Index) < len(marks) && span.Start < marks[p.Index].End:
-				why := fmt.Errorf("%w: partition %d stored a new record at offset %d, although it had already reached offset %d, so Kafka has lost rows that the sink had written", log.ErrTruncated, p.Index, span.Start, marks[p.Index].End)
+				why := fmt.Errorf("%w: partition %d of topic %s stored a new record at offset %d, although the partition had already reached offset %d, so Kafka has lost rows that the sink had written. "+
+					"Missing rows are written again automatically, if they are within the job's `retention`", log.ErrTruncated, p.Index, p.Topic, span.Start, marks[p.Index].End)
 				x.lose(t, why, log.Extent{})
 			default:
 				t.raise(int(p.Index), log.Mark{End: span.End})

@@ -31,7 +31,7 @@ const (
 )
 
 // errLost says that the server lacks writes that it had acknowledged.
-var errLost = fmt.Errorf("%w: the Valkey server was restarted or emptied, has evicted keys, or has failed over to a replica", emit.ErrLost)
+var errLost = fmt.Errorf("%w: the Valkey server was restarted or emptied, has evicted keys, or has failed over to a replica. Missing rows are written again automatically, if they are within the job's `retention`", emit.ErrLost)
 
 // outlet writes the rows of one generation and shard.
 type outlet struct {
@@ -103,7 +103,7 @@ func (o *outlet) run(ctx context.Context, script *valkey.Lua, args []string) ([]
 	case "lost":
 		return nil, errLost
 	case "fenced":
-		return nil, fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: Valkey key %s has that writer's fencing token", emit.ErrFenced, o.head())
+		return nil, fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: Valkey key %s has that writer's fencing token. No action is needed unless this repeats", emit.ErrFenced, o.head())
 	}
 	return answer, nil
 }

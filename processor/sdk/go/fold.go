@@ -65,7 +65,7 @@ func Fold[State, Record, Row any](name string, version uint16, f func(state *Sta
 		made.mistake = errors.Join(made.mistake, fmt.Errorf("fold %s: []byte fields are not supported in the events and rows of a fold (stateful UDF): use a string", name))
 	}
 	if lost := unexported(reflect.TypeFor[State]()); lost != "" {
-		made.mistake = errors.Join(made.mistake, fmt.Errorf("%s: the state's field %s is not exported, so JSON would not keep it", name, lost))
+		made.mistake = errors.Join(made.mistake, fmt.Errorf("%s: the state's field %s is not exported, so JSON would not keep it when the state is saved: export the field", name, lost))
 	}
 	return made
 }

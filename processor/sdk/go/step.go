@@ -39,7 +39,7 @@ func (s *server) Fold(_ context.Context, request *processorv1.FoldRequest) (*pro
 	case f.fold == nil:
 		return nil, status.Errorf(codes.FailedPrecondition, "UDF server %s has no fold %s", s.name, request.Function)
 	case request.Version != uint32(f.version) || len(request.Takes) != len(f.takes):
-		return nil, status.Errorf(codes.FailedPrecondition, "%s has version %d and takes %d fields here, and was called as version %d with %d", name,
+		return nil, status.Errorf(codes.FailedPrecondition, "%s has version %d and takes %d fields here, and was called as version %d with %d fields: run the version of the UDF that the job expects", name,
 			f.version, len(f.takes), request.Version, len(request.Takes))
 	}
 	s.turn.Lock()
@@ -268,7 +268,7 @@ func (s *step[State, Record, Row]) timed(changes map[string]int64, e Event[Recor
 		}
 	}
 	if len(timers) > maxTimers {
-		return nil, fmt.Errorf("the key has more than %d timers", maxTimers)
+		return nil, fmt.Errorf("the key has more than %d timers, the limit for one key of a stateful UDF: set fewer timers", maxTimers)
 	}
 	return timers, nil
 }

@@ -166,7 +166,7 @@ func (j *job) scan(ctx context.Context, s query.Scan) error {
 		}
 	}
 	if status.Code(err) == codes.Aborted {
-		return status.Errorf(codes.Aborted, "job %s has switched to another version during the query: run it again", j.name)
+		return status.Errorf(codes.Aborted, "job %s has switched to another version during the query: run the query again", j.name)
 	}
 	return scanError(err)
 }
