@@ -297,14 +297,14 @@ func TestSwitchingFromADamagedCheckpointNeedsANewMemberNumber(t *testing.T) {
 	}
 	id := strconv.FormatUint(good.GetId(), 10)
 	refused(restore(2, checkpoint.Latest), checkpoint.ErrTorn, "looks complete is "+id)
-	refused(restore(2, id), checkpoint.ErrMember, fmt.Sprintf("member 2 is already restored from checkpoint %d", bad.GetId()))
+	refused(restore(2, id), checkpoint.ErrMember, fmt.Sprintf("with `member: 2`, the region is already restored from checkpoint %d", bad.GetId()))
 	if err := restore(3, ""); err == nil || !strings.Contains(err.Error(), "name the checkpoint") {
 		t.Errorf("the next number, and no checkpoint: %v", err)
 	}
 	if err := restore(3, id); err != nil {
 		t.Fatal(err)
 	}
-	refused(restore(3, strconv.FormatUint(bad.GetId(), 10)), checkpoint.ErrMember, "member 3 is already restored from checkpoint "+id)
+	refused(restore(3, strconv.FormatUint(bad.GetId(), 10)), checkpoint.ErrMember, "with `member: 3`, the region is already restored from checkpoint "+id)
 	for _, again := range []string{"", id, checkpoint.Latest} {
 		if err := restore(3, again); err != nil {
 			t.Errorf("%q once more: %v", again, err)

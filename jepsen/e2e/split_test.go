@@ -199,7 +199,7 @@ func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 	}
 	regions[0].Member, regions[0].More = 5, settings("six", "")
 	again := watershed(t, nil, "checkpoint", "restore", "latest", "--split", "3", "--from", proxy.Place("two"), "--replace", "--config", regions[0].nodes[0].config())
-	if !strings.Contains(string(again.stderr), "has already written checkpoints there (as member 3)") {
+	if !strings.Contains(string(again.stderr), "has already written checkpoints under this one, with `member: 3`") {
 		t.Errorf("a second split into the prefix: %s", again.stderr)
 	}
 }

@@ -153,7 +153,7 @@ func (c *Client) conn(address string) (*grpc.ClientConn, error) {
 		return conn, nil
 	}
 	if len(c.mu.conns) >= maxConns {
-		return nil, fmt.Errorf("the client can't connect to more than %d different nodes", maxConns)
+		return nil, fmt.Errorf("the client can't connect to more than %d different nodes, so it does not connect to %s: create a new client", maxConns, address)
 	}
 	dial := []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),

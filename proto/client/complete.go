@@ -10,7 +10,7 @@ import (
 
 // ErrIncomplete says that a read whose selection has Complete was not complete in time, or that the node can't wait for that. Its
 // text names the region and source that it has waited for.
-var ErrIncomplete = errors.New("the result would be incomplete: the read asked for a complete result, but not all of the job's input was processed in time")
+var ErrIncomplete = errors.New("the result would be incomplete: the read asked for a complete result, but not all of the job's input was processed in time. Try again, or allow a longer wait")
 
 // errCantWait is the error of a node that has ignored a selection's Complete.
 var errCantWait = incomplete{errors.New("the node's version does not support waiting for a complete result: upgrade it, or query another node")}

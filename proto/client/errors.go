@@ -24,7 +24,7 @@ var (
 	// ErrNoAnswer says that no node answered, or none was able to, in time. It wraps what the last one said.
 	ErrNoAnswer = errors.New("no node responded in time")
 	// ErrCutShort says that a scan broke off after some of its rows: they are not the whole answer.
-	ErrCutShort = errors.New("the response ended before all rows were received")
+	ErrCutShort = errors.New("the response ended before all rows were received, so the result is incomplete and the read must be repeated")
 	// ErrBehind says that an answer does not reflect what the session has seen before.
 	ErrBehind = errors.New("the node's result is stale: it is older than one that this client session has already seen")
 )

@@ -53,7 +53,7 @@ func (c *Client) forgetIfPointless(selection *watershedv1.Selection, err error) 
 		return err
 	}
 	c.o.session.forget(selection.GetJob(), c.inRegion(selection).GetRegion())
-	return status.Error(codes.Unavailable, "the job has switched to a new version, for which this client can't guarantee monotonic reads. The client has forgotten what it had read of the job: try again")
+	return status.Errorf(codes.Unavailable, "job %s has switched to a new version, for which this client can't guarantee monotonic reads: try again. The next result may be older than one that you have already seen", selection.GetJob())
 }
 
 // remembering returns the selection with the points that the session has seen. A session needs the answer's points too.

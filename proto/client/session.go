@@ -129,7 +129,7 @@ func (j *seenJob) behind(state *watershedv1.ShardState) error {
 	}
 	for id, p := range j.shards[state.GetShard()] {
 		if at, ok := has[id]; !ok || at < p.GetOffset() {
-			return fmt.Errorf("%w: shard %d is at offset %d of partition %s %s/%d, and was at %d before; try again when it has caught up", ErrBehind, state.GetShard(), at,
+			return fmt.Errorf("%w: shard %d is at offset %d of partition %s %s/%d, but this session has already seen offset %d; try again when the node has caught up", ErrBehind, state.GetShard(), at,
 				id.region, id.topic, id.partition, p.GetOffset())
 		}
 	}

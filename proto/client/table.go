@@ -16,7 +16,7 @@ import (
 
 var (
 	// ErrOutcomeUnknown says that a write may or may not have been applied. Making it again counts as a new write.
-	ErrOutcomeUnknown = errors.New("the outcome of the write is unknown: it may or may not have been applied")
+	ErrOutcomeUnknown = errors.New("the outcome of the write is unknown: it may or may not have been applied, so repeating it could apply it twice")
 	// ErrCompare says that a key's value was not as a compare-and-set expected; nothing was changed.
 	ErrCompare = errors.New("compare-and-set failed: the key does not have the expected value")
 )
@@ -130,7 +130,7 @@ func (t *Table) complete(ctx context.Context, v *watershedv1.TableValue) error {
 func (t *Table) Contains(ctx context.Context, key string, element []byte) (bool, error) {
 	out, err := t.c.getValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: textKey(key), Element: append([]byte{}, element...)})
 	if v := out.GetValue(); v != nil && v.GetElements() == nil {
-		return false, status.Errorf(codes.InvalidArgument, "the values of table %s are not sets", t.name)
+		return false, status.Errorf(codes.InvalidArgument, "the values of table %s are not sets, so Contains can't be used on this table", t.name)
 	}
 	_, in := slices.BinarySearchFunc(out.GetValue().GetElements().GetElements(), element, bytes.Compare)
 	return in, err

@@ -143,7 +143,7 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 		case c.role == Member && len(c.teams) == 0:
 			return fmt.Errorf("%s is in no team: add the user or one of its groups to a team in the tokens file", c.name)
 		case c.role == Member:
-			return fmt.Errorf("%s has no grant for %s, which needs %s", c.name, what, row.needs())
+			return fmt.Errorf("%s has no grant for %s: that call needs %s", c.name, what, row.needs())
 		}
 		return fmt.Errorf("%s has the role %s; %s needs %s", c.name, c.role, what, row.Least)
 	}
@@ -158,7 +158,7 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 		return nil
 	}
 	is := map[Relation]string{Holder: "another region", Witness: "a witness", Removed: "a region that was removed", Stranger: "a region that is not a member"}
-	return fmt.Errorf("%s is a node of %s, and may not call %s: check that all nodes agree on the deployment's regions", c.name, is[relation], what)
+	return fmt.Errorf("the caller %s is a node of %s, and such a node may not call %s: check that all nodes agree on the deployment's regions", c.name, is[relation], what)
 }
 
 // Claims returns an error status unless the call's certificate belongs to a node of the given region and name; "" is not

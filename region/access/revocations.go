@@ -179,7 +179,7 @@ func (g *Guard) recall() error {
 		err = json.Unmarshal(text, &m)
 	}
 	if err != nil {
-		return fmt.Errorf("can't read the saved revocations in %s: %w; give this node the newest tokens file, then delete the unreadable file", g.o.Memory, err)
+		return fmt.Errorf("can't read the saved revocations in %s: %w; make sure that this node's tokens file (`access.tokens`) is up to date, then delete %s", g.o.Memory, err, g.o.Memory)
 	}
 	g.heard.Store(g.newHeard(m))
 	if g.provider != nil {

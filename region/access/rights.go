@@ -170,7 +170,7 @@ func (r *Rights) Need(role secure.Role, on Scope, name string) error {
 
 // Refuse counts and logs the lack of a grant, and returns it as a status. That is the same whether or not the thing exists.
 func (r *Rights) Refuse(role secure.Role, on Scope, name string) error {
-	why := fmt.Errorf("%s has no grant of the role %s on the %s %.200q: ask for one in the team %s",
+	why := fmt.Errorf("%s has no grant of the role %s on the %s %.200q: ask an operator to add that grant to the team %s",
 		r.caller.name, role, on, name, strings.Join(r.caller.teamNames(), " or "))
 	return r.guard.refuse(grpcPort, r.peer, codes.PermissionDenied, why)
 }

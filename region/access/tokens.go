@@ -79,12 +79,12 @@ func watchTokens(file string) (*secure.Watched[tokens], error) {
 // holder returns the holder of the token with a SHA-256. The look-up's timing reveals only hashes, which are not secret.
 func (g *Guard) holder(sum string) (config.Token, error) {
 	if g.tokens == nil {
-		return config.Token{}, errors.New("this node accepts no tokens: its configuration has no access.tokens")
+		return config.Token{}, errors.New("this node accepts no tokens: its configuration has no access.tokens setting. Set it to the path of a tokens file, or connect with a certificate")
 	}
 	t, known := g.tokens.Get().bySum[sum]
 	switch {
 	case !known:
-		return t, errors.New("the token is not known here: it was revoked, or this node's access.tokens lacks it")
+		return t, errors.New("the token is not known here: it was revoked, or it is missing from this node's tokens file (`access.tokens`). Ask for a new token, or update that file")
 	case g.refuses(sum):
 		return t, fmt.Errorf("the token of %s was revoked", t.Name)
 	case !g.o.Now().Before(t.Until.Time):

@@ -51,7 +51,7 @@ func CheckAlone(ctx context.Context, c config.Config, guard *access.Guard) error
 				return ctx.Err()
 			}
 			if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded || refused.Load() {
-				return fmt.Errorf("%w: region %s responds at %s. If that region has also lost its data, stop its nodes until this region is restored and serving", ErrNotLost, r.Name, address)
+				return fmt.Errorf("%w: region %s responds at %s. Remove `checkpoints.alone`, unless %s has also lost its data. In that case, stop the nodes of %s until this region is restored and serving", ErrNotLost, r.Name, address, r.Name, r.Name)
 			}
 		}
 	}

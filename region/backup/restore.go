@@ -93,11 +93,11 @@ func renumbered(id *datadir.Identity, c config.Config, marked *datadir.Restore) 
 		return false, nil
 	}
 	if c.Checkpoints.Restore == "" {
-		return false, fmt.Errorf("contains an unfinished restore of checkpoint %s, which can't continue because the region's `member` setting has changed from %d to %d. To start over, name the checkpoint "+
+		return false, fmt.Errorf("the data directory contains an unfinished restore of checkpoint %s. The restore can't continue, because the region's `member` setting has changed from %d to %d. To start over, name the checkpoint "+
 			"to restore in checkpoints.restore", marked.Which, before, self.Member)
 	}
 	if _, err := os.Stat(filepath.Join(c.Data, datadir.RaftFolder)); err == nil {
-		return false, fmt.Errorf("%w: it was restored with `member: %d` from checkpoint %s. To restore again with the region's new `member` setting, use an empty directory", ErrNotEmpty, before, marked.Which)
+		return false, fmt.Errorf("%w: the directory was restored with `member: %d` from checkpoint %s. To restore again with the region's new `member` setting, use an empty directory", ErrNotEmpty, before, marked.Which)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}

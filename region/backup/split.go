@@ -36,8 +36,8 @@ func checkSplitOnce(ctx context.Context, c config.Config) error {
 	if self, _ := c.Member(c.Region); err != nil || member == 0 || member >= self.Member {
 		return err
 	}
-	return fmt.Errorf("a restore with more shards needs an unused prefix in checkpoints.url, but region %s has already written checkpoints there (as member %d): name a new prefix. "+
-		"To restore one of the existing checkpoints instead, remove checkpoints.split and checkpoints.from", c.Region, member)
+	return fmt.Errorf("a restore with more shards needs an unused prefix in `checkpoints.url`: name a new prefix. Region %s has already written checkpoints under this one, with `member: %d`. "+
+		"To restore one of the existing checkpoints instead, remove `checkpoints.split` and `checkpoints.from`", c.Region, member)
 }
 
 // fetchSplit is checkpoint.Fetch for a deployment that has so many parts of each shard. Every node splits all shards by itself, and gets the
@@ -82,7 +82,7 @@ func splitShard(from, dir string, first, parts, shards int) error {
 		return v.Divide(vfs.Default, into, split)
 	})
 	if errors.Is(err, shard.ErrUnsplittable) {
-		return fmt.Errorf("%w. Then make another savepoint, raise the region's `member` setting by one, and restore the new savepoint", err)
+		return fmt.Errorf("%w. Fix that in the original deployment, make another savepoint there, raise the region's `member` setting by one, and restore the new savepoint", err)
 	}
 	for part := 0; part < parts && err == nil; part++ {
 		err = keyspace.ReadCheckpoint(vfs.Default, into[part], func(v *keyspace.View) error {

@@ -31,7 +31,7 @@ type source struct {
 	id    keyspace.ShardID
 }
 
-var errNoReplica = errors.New("this node has no replica of the shard")
+var errNoReplica = errors.New("this node has no replica of the shard, so it can't upload the shard's checkpoint; the checkpoint is retried")
 
 // Checkpoint implements checkpoint.Source.
 func (s source) Checkpoint(dir string) (index uint64, chain []byte, err error) {
@@ -63,7 +63,7 @@ var _ checkpoint.Nodes = Uploaders{}
 func (u Uploaders) to(node string) (*grpc.ClientConn, error) {
 	address := u.Router.Address(node)
 	if address == "" {
-		return nil, fmt.Errorf("node %s: %w: it is not a member of this region", node, checkpoint.ErrNode)
+		return nil, fmt.Errorf("%w: node %s is not a member of this region", checkpoint.ErrNode, node)
 	}
 	return u.Conns.To(address)
 }

@@ -51,7 +51,7 @@ func checkPrefix(body []byte, s *Scope) error {
 	case have.Deployment != s.Deployment:
 		return fmt.Errorf("%w: the checkpoints belong to deployment %.64s, and this deployment is %s; use another prefix", ErrForeign, have.Deployment, s.Deployment)
 	case have.Shards != s.Shards:
-		return fmt.Errorf("%w: the checkpoints have %d shards, and this deployment has %d", ErrForeign, have.Shards, s.Shards)
+		return fmt.Errorf("%w: the checkpoints have %d shards, and this deployment has %d; use another prefix in `checkpoints.url`", ErrForeign, have.Shards, s.Shards)
 	}
 	return nil
 }

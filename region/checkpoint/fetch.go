@@ -32,7 +32,7 @@ var (
 	// ErrMember says that a region would be restored under a member number that it has already used.
 	ErrMember = errors.New("a restored region needs a new member number in its `member` setting")
 	// ErrTorn says that part of a checkpoint is missing or has changed.
-	ErrTorn = errors.New("the checkpoint is incomplete")
+	ErrTorn = errors.New("the checkpoint is incomplete and can't be restored")
 	// ErrNone says that there is no such checkpoint.
 	ErrNone = errors.New("no such checkpoint")
 )
@@ -81,7 +81,7 @@ func Choose(ctx context.Context, store objects.Store, s *Scope, which string) (*
 		return Choose(ctx, store, s, Latest) // another node decided first, when another cut was the latest
 	}
 	if errors.Is(err, objects.ErrExists) {
-		return nil, fmt.Errorf("%w: member %d is already restored from %s, and a number can't be used twice; to restore %s, set `member` to a number above %d", ErrMember,
+		return nil, fmt.Errorf("%w: with `member: %d`, the region is already restored from %s, and a number can't be used twice; to restore %s, set `member` to a number above %d", ErrMember,
 			s.Member, pinned(ctx, store, s), which, s.Member)
 	}
 	if err != nil {
@@ -131,7 +131,7 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 		var p pin
 		switch err := decode(body, &p); {
 		case err == nil && p.Split != s.Split:
-			return "", fmt.Errorf("%w: member %d is already restored with %d shards; to restore with %d shards, set `member` to a number above %d", ErrMember,
+			return "", fmt.Errorf("%w: with `member: %d`, the region is already restored with %d shards; to restore with %d shards, set `member` to a number above %d", ErrMember,
 				s.Member, s.Shards*max(p.Split, 1), s.Shards*max(s.Split, 1), s.Member)
 		case which == Latest:
 			return p.Cut, err
@@ -164,16 +164,16 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 func checkFits(c *Cut, s *Scope) error {
 	switch {
 	case c.Deployment != s.Deployment:
-		return fmt.Errorf("%w: the checkpoint belongs to deployment %.64s, and this deployment is %s", ErrNotFit, c.Deployment, s.Deployment)
+		return fmt.Errorf("%w: the checkpoint belongs to deployment %.64s, and this deployment is %s; check `checkpoints.url` and the deployment's name in the configuration", ErrNotFit, c.Deployment, s.Deployment)
 	case len(c.Parts) != s.Shards:
-		return fmt.Errorf("%w: the checkpoint has %d shards, but this deployment has %d", ErrNotFit, len(c.Parts), s.Shards)
+		return fmt.Errorf("%w: the checkpoint has %d shards, but this deployment has %d; check `shards` in the configuration, and `checkpoints.split` if you restore with more shards", ErrNotFit, len(c.Parts), s.Shards)
 	case c.Region != s.Region:
-		return fmt.Errorf("%w: the checkpoint belongs to region %.64s, and this region is %s", ErrNotFit, c.Region, s.Region)
+		return fmt.Errorf("%w: the checkpoint belongs to region %.64s, and this region is %s; a region can be restored only from its own checkpoints", ErrNotFit, c.Region, s.Region)
 	case !slices.Equal(c.Regions, s.Regions):
-		return fmt.Errorf("%w: the checkpoint's deployment has the regions %q, but this deployment has %q", ErrNotFit, c.Regions, s.Regions)
+		return fmt.Errorf("%w: the checkpoint's deployment has the regions %q, but this deployment has %q; to restore this checkpoint, list the same regions under `regions` in the configuration", ErrNotFit, c.Regions, s.Regions)
 	case c.Member >= s.Member:
 		return fmt.Errorf("%w: the checkpoint was written with `member: %d`, and this region now has `member: %d`."+
-			" Set it to a number above the checkpoint's, in every region's configuration", ErrMember, c.Member, s.Member)
+			" Set this region's `member` to a number above the checkpoint's, in every region's configuration", ErrMember, c.Member, s.Member)
 	}
 	return nil
 }
@@ -196,11 +196,11 @@ func checkComplete(ctx context.Context, store objects.Store, c *Cut, damaged str
 			size, there := sizes[f.SHA256]
 			switch {
 			case f.SHA256 == damaged:
-				return fmt.Errorf("%w: %s in shard %d of checkpoint %d is damaged", ErrTorn, f.Name, i, c.ID)
+				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d is damaged", ErrTorn, f.Name, i, c.ID)
 			case !there:
-				return fmt.Errorf("%w: %s in shard %d of checkpoint %d is missing", ErrTorn, f.Name, i, c.ID)
+				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d is missing", ErrTorn, f.Name, i, c.ID)
 			case size != f.Size:
-				return fmt.Errorf("%w: %s in shard %d of checkpoint %d has %d bytes, not %d", ErrTorn, f.Name, i, c.ID, size, f.Size)
+				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d has %d bytes, not %d", ErrTorn, f.Name, i, c.ID, size, f.Size)
 			}
 		}
 	}
@@ -219,7 +219,7 @@ func manifestOf(ctx context.Context, store objects.Store, c *Cut, shard int) (*M
 	case err != nil:
 		return nil, err
 	case sum != part.SHA256 || m.Index != part.Index || m.Shard != shard || m.Shards != len(c.Parts):
-		return nil, fmt.Errorf("%w: manifest %d of shard %d does not match the one that checkpoint %d refers to", ErrTorn, part.Number, shard, c.ID)
+		return nil, fmt.Errorf("%w: manifest %d of shard %d does not match the one that checkpoint %d refers to; restore another checkpoint", ErrTorn, part.Number, shard, c.ID)
 	}
 	return m, nil
 }

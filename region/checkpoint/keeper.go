@@ -19,7 +19,7 @@ import (
 )
 
 // ErrNode says that a node did not answer.
-var ErrNode = errors.New("the node that uploads the shard's checkpoint does not respond")
+var ErrNode = errors.New("the node that uploads the shard's checkpoint does not respond (the upload is retried)")
 
 // Nodes reaches the uploaders on a region's nodes.
 type Nodes interface {
@@ -406,7 +406,7 @@ func (k *Keeper) write(ctx context.Context, at time.Time, parts []Part, failed [
 	// cut needs may be gone too.
 	id, err := newest(ctx, k.o.Store, k.place.checkpoints())
 	if err == nil && id != cut.ID {
-		err = errors.Join(fmt.Errorf("checkpoint %d is discarded: %w, and its checkpoint %d replaces this one; no action is needed", cut.ID, ErrDeposed, id), k.o.Store.Delete(ctx, []string{key}))
+		err = errors.Join(fmt.Errorf("checkpoint %d is discarded: %w, and has written checkpoint %d instead; no action is needed", cut.ID, ErrDeposed, id), k.o.Store.Delete(ctx, []string{key}))
 	}
 	if err != nil {
 		return nil, err

@@ -27,7 +27,7 @@ type lineageFile struct {
 }
 
 // ErrLineage says that a node belongs to another history of the region.
-var ErrLineage = errors.New("this node's data and the region's checkpoints have different histories: check whether the region was wiped and started again under the same name")
+var ErrLineage = errors.New("this node's data and the region's checkpoints have different histories, so this node uploads no checkpoints. If the region was wiped and started again, restore it from those checkpoints, or set another prefix in `checkpoints.url`")
 
 // OpenLineage reads a node's file, which may be missing.
 func OpenLineage(path string) (*Lineage, error) {

@@ -18,7 +18,7 @@ var (
 	// ErrDamaged says that an object in the store is corrupt.
 	ErrDamaged = objects.ErrDamaged
 	// ErrVersion says that a newer version of Watershed has written an object.
-	ErrVersion = errors.New("was written by a newer version of watershed")
+	ErrVersion = errors.New("was written by a newer version of watershed, so this node must be upgraded to read the file")
 )
 
 // File is a file of a shard's checkpoint.
@@ -163,7 +163,7 @@ func encodeManifest(m *Manifest) ([]byte, error) {
 			len(m.Files), len(body), maxManifest)
 	}
 	if _, err := decodeManifest(body); err != nil {
-		return nil, fmt.Errorf("internal error: the new checkpoint manifest is not uploaded, because it could not be restored: it %v", err) // not wrapped: nothing in the store is damaged
+		return nil, fmt.Errorf("internal error: the new checkpoint manifest is not uploaded, because a restore would reject it: the manifest %v", err) // not wrapped: nothing in the store is damaged
 	}
 	return body, nil
 }

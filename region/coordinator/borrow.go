@@ -25,7 +25,7 @@ type Mirrored interface {
 // generation has read. Any node can answer.
 func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.Generation, origin crdt.RegionID) (list []registry.Borrowed, err error) {
 	if j.Needs().Owner {
-		return nil, errors.New("a fold (stateful UDF) must process events in order, so it can't be replayed from a mirrored copy of a topic")
+		return nil, errors.New("the job has a stateful UDF (a fold), which must process events in order, so the job can't be replayed from a mirrored copy of a topic. Replay the job when the topic's own region is available")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*describeWithin)
 	defer cancel()
@@ -57,7 +57,7 @@ func (c *Coordinator) Borrow(ctx context.Context, j *plan.Plan, serving *shard.G
 func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (int64, error) {
 	copies, mirrored := c.o.Logs.(Mirrored)
 	if !mirrored || has.Source.Incarnation > 0 {
-		return 0, fmt.Errorf("the job's state can't be recomputed without the region that has partition %s: no mirrored copy of that partition can be read in this region", has.Source)
+		return 0, fmt.Errorf("the job can't replay partition %s: region %s is unavailable, and no mirrored copy of the partition can be read in this region. Replay the job when %s is available", has.Source, has.Source.Region, has.Source.Region)
 	}
 	var first int64
 	if has.First != nil {
@@ -68,9 +68,9 @@ func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (in
 	case err != nil:
 		return 0, err
 	case span.Start > first || span.End < has.Point.Offset:
-		return 0, fmt.Errorf("the mirrored copy of partition %s has only offsets %d to %d, but the job has read %d to %d, so the job's state can't be recomputed from the copy", has.Source, span.Start, span.End, first, has.Point.Offset)
+		return 0, fmt.Errorf("the mirrored copy of partition %s has only offsets %d to %d, but the job has read offsets %d to %d, so a replay from the copy would miss records. Replay the job when region %s is available", has.Source, span.Start, span.End, first, has.Point.Offset, has.Source.Region)
 	case seal != nil && (span.End > seal.Top() || !c.o.Shards.State(0).Regions().Removed(has.Source.Region)):
-		return 0, fmt.Errorf("the job's state can't be recomputed from the mirrored copy of partition %s: the partition was declared to end at a fixed offset (sealed), and the copy may have records beyond that offset", has.Source)
+		return 0, fmt.Errorf("the replay leaves out the mirrored copy of partition %s: the partition was sealed, which ends it at a fixed offset, and the copy may have records beyond that offset", has.Source)
 	default:
 		return span.Start, nil
 	}

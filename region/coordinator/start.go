@@ -63,7 +63,7 @@ func (c *Coordinator) firstOffsets(ctx context.Context, j *plan.Plan, g registry
 			p := partitionOf(s)
 			span, ok := spans[p]
 			if !ok {
-				return nil, fmt.Errorf("the broker returned no start offset for partition %s", s)
+				return nil, fmt.Errorf("the broker returned no start offset for partition %s, so the job can't start reading it: check that the partition exists and has a leader", s)
 			}
 			out[s] = max(span.Start, found[p], startup[p])
 		}
@@ -150,7 +150,7 @@ func unreadUntil(state *shard.State, g *shard.Generation) int64 {
 }
 
 // errUnrecorded says that shard 0 has not taken a WholeFrom.
-var errUnrecorded = errors.New("the job's earliest windows may lack events, and the time at which its complete windows begin could not be saved yet; this is retried")
+var errUnrecorded = errors.New("the start time of the job's first complete window could not be saved yet; this is retried. Windows before that time may lack events")
 
 // recordWhole records that a generation may lack events before a time.
 func (c *Coordinator) recordWhole(ctx context.Context, g *shard.Generation, until int64) error {

@@ -67,7 +67,7 @@ func (c *Coordinator) startupOffsets(ctx context.Context, j *plan.Plan, g regist
 func (c *Coordinator) writtenEnd(ctx context.Context, p log.Partition) (int64, error) {
 	ends, err := c.o.Logs.(Groups).Ends(ctx, p)
 	if _, ok := ends[p]; err == nil && !ok {
-		err = fmt.Errorf("the broker returned no end offset for partition %s", p)
+		err = fmt.Errorf("the broker returned no end offset for partition %s: check that the partition exists and has a leader", p)
 	}
 	return ends[p].Written, err
 }

@@ -171,7 +171,7 @@ func (c *Coordinator) handOver(name string, s *session) {
 // report handles a worker's report. What the worker works already counts for the assignment.
 func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.WorkerReport) error {
 	if len(r.GetSources()) > maxSources {
-		return status.Errorf(codes.InvalidArgument, "the worker's report lists %d partitions, more than the limit of %d", len(r.GetSources()), maxSources)
+		return status.Errorf(codes.InvalidArgument, "the coordinator rejects the worker's progress report: it lists %d partitions, more than the limit of %d", len(r.GetSources()), maxSources)
 	}
 	c.mu.Lock()
 	if w := c.mu.members[name]; w != nil {
@@ -184,7 +184,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	for _, sr := range r.GetSources() {
 		source, err := crdt.DecodeSource(sr.GetSource())
 		if err != nil || len(sr.GetGeneration()) != len(crdt.GenerationID{}) {
-			return status.Error(codes.InvalidArgument, "the worker's progress report has a malformed partition id or job version id")
+			return status.Error(codes.InvalidArgument, "internal error: the coordinator rejects the worker's progress report, which has a malformed partition id or job version id")
 		}
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),

@@ -33,7 +33,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView
 		st = r.e.c.Replica.State()
 		g = r.in(st)
 		if g == nil || !st.Emits(g.Generation) {
-			return errors.New("this region no longer writes the job's rows to its sinks, as after a failover to another region or the job's deletion")
+			return errors.New("this region no longer writes the job's rows to its sinks. That is expected after a failover to another region or after the job is deleted, and needs no action")
 		}
 		return nil
 	}

@@ -22,16 +22,16 @@ var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
 	ErrNewerEpoch = errors.New("this region stops writing the shard's rows, because another region has taken over the shard: the sink holds rows of a newer epoch (leader term)")
 	// ErrCursorLost: a batch is in progress, and the sink no longer says whether it has it.
-	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written")
+	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written. Writing stops until you reset the offset of the sink's consumer group. The batch is then sent again, which may duplicate its rows")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
 	// ErrStranger: a writer that is not a leader of this shard uses this outlet's name.
-	ErrStranger = errors.New("another writer keeps fencing this region's sink writer; is there another deployment of this " +
-		"name on the cluster?")
+	ErrStranger = errors.New("another writer keeps fencing this region's sink writer, so rows are delayed. Check whether another deployment of this " +
+		"name uses the sink's Kafka cluster. If so, stop one of the two writers, then run `watershed job repair`")
 	// errNoQuorum: the region owns the shard, and too few others have heard of it.
-	errNoQuorum = errors.New("no quorum of the regions has heard that this one owns the shard, so this region does not write the shard's rows to the sink yet. If this persists, check the connections between the regions")
+	errNoQuorum = errors.New("no quorum of the regions has heard that this one owns the shard, so this region does not write the shard's rows to the sink yet. Writing starts once enough regions have confirmed this region as the shard's writer. If this persists, check the connections between the regions")
 	// errNoEpoch: the region was added or restored, and no owner has reached it yet.
-	errNoEpoch = errors.New("this region is joining the deployment, and writes to no sink yet. It waits to be contacted by the region that leads the shard; no action is needed if that region is running")
+	errNoEpoch = errors.New("this region is joining the deployment, and writes to no sink yet. Writing can begin once the region that leads the shard has contacted this one; no action is needed if the other regions are running")
 )
 
 // cursor is what a sink keeps with the rows, in the same transaction: the last batch that it has.
@@ -154,10 +154,10 @@ func parseCursor(s string) (c cursor, err error) {
 	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")
 	if v, err := strconv.Atoi(f[0]); err == nil && v != CursorVersion {
-		return c, fmt.Errorf("%w: the sink's stored cursor has format version %d, but this build reads only version %d", ErrCursorVersion, v, CursorVersion)
+		return c, fmt.Errorf("%w: the sink's cursor (its last committed position) has format version %d, but this build reads only version %d. The sink gets no rows until you return to the build that wrote the cursor", ErrCursorVersion, v, CursorVersion)
 	}
 	if len(f) != 5 && len(f) != 7 {
-		return c, fmt.Errorf("malformed sink cursor %q: it has %d fields, want 5 or 7", s, len(f))
+		return c, fmt.Errorf("malformed sink cursor %q: it has %d fields, want 5 or 7. The position stored in the sink is corrupt, so writing can't resume from it", s, len(f))
 	}
 	var n [4]uint64
 	for i := range n {
@@ -192,7 +192,7 @@ func parseCursor(s string) (c cursor, err error) {
 		return c, fmt.Errorf("cursor %q: %w", s, err)
 	}
 	if k, err := hex.DecodeString(f[6]); err != nil || copy(c.Key[:], k) != len(c.Key) || len(k) != len(c.Key) {
-		return c, fmt.Errorf("malformed sink cursor %q: its key field is not a valid hash", s)
+		return c, fmt.Errorf("malformed sink cursor %q: its key field is not a valid hash. The position stored in the sink is corrupt, so writing can't resume from it", s)
 	}
 	return c, nil
 }

@@ -57,7 +57,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 }
 
 // errOtherTimeline says that this shard or the former owner's has yet to be told of a switch, or was told while it was asked.
-var errOtherTimeline = errors.New("this region can't take over the sink from another region yet, because only one of the two has switched to the job's new version; this is retried")
+var errOtherTimeline = errors.New("this region can't take over the sink from another region yet, because the job's new version is active in only one of the two regions so far; this is retried")
 
 // successor takes over what one region has sent.
 type successor struct {
@@ -80,7 +80,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	if h.sentUnnoticed(first) {
-		return fmt.Errorf("%w: region %s does not know of rows that this region wrote earlier. The sink is repaired or written again automatically", shard.ErrNoHandover, h.from)
+		return fmt.Errorf("%w: the record kept by region %s lacks rows that this region wrote earlier. No action is needed: this region corrects the sink's rows, or writes them all again", shard.ErrNoHandover, h.from)
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
@@ -166,9 +166,9 @@ func (h *successor) gone() error {
 	st := h.e.c.Replica.State()
 	switch {
 	case !h.waits(st):
-		return errors.New("the attempt to take over the sink from another region is canceled, because this region no longer waits for it; no action is needed")
+		return fmt.Errorf("this region stops asking region %s which rows it wrote to the sink before the failover, because the answer is no longer needed; no action is needed", h.from)
 	case slices.Contains(st.Unreachable, h.from) || !slices.Contains(st.Members(h.e.c.Replica.Config()), h.from):
-		return fmt.Errorf("region %s is unreachable or was removed, so it can't report which rows it wrote to the sink before the failover. The sink is repaired or written again automatically", h.from)
+		return fmt.Errorf("region %s is unreachable or was removed, so it can't report which rows it wrote to the sink before the failover. No action is needed: this region corrects the sink's rows, or writes them all again", h.from)
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (h *successor) propose(ctx context.Context, c *outbox.Inherit) (uint64, err
 	case h.overtaken(c):
 		return 0, errOtherTimeline
 	}
-	return 0, fmt.Errorf("this region can't resume the sink where the previous region stopped, so the sink is repaired or written again. The shard rejected the handover: %v: %s", res.Code, res.Reason)
+	return 0, fmt.Errorf("after the failover, this region can't resume writing to the sink where region %s stopped, so it corrects the sink's rows or writes them all again. The shard refused to store that position: %v: %s", h.from, res.Code, res.Reason)
 }
 
 // overtaken reports whether a step is of another timeline than the shard's, or an edit has made the region begin again.

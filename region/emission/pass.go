@@ -79,7 +79,7 @@ type attempts struct {
 }
 
 // errLeftOut says that an operator has left a region out.
-var errLeftOut = errors.New("the repair of the sink skips the rows in that region's target, because an operator has excluded the region")
+var errLeftOut = errors.New("the region was excluded with `watershed job repair --without`, so its topic counts as empty, and the rows in that topic are written again")
 
 func (a *attempts) blind() bool { return a.unread != nil || len(a.without) > 0 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrResidency says that the rows must stay in the region, and that their target is elsewhere.
-var ErrResidency = errors.New("the data residency settings forbid writing these rows to a target outside the region")
+var ErrResidency = errors.New("the data residency settings forbid writing the job's rows to a target outside the region, so the sink gets no rows until its target or the `residency` setting is changed")
 
 // Wait says why the rows of an outlet wait.
 type Wait struct {

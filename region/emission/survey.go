@@ -91,10 +91,10 @@ func (e *regionError) Error() string { return fmt.Sprintf("the target in %s: %v"
 func (e *regionError) Unwrap() error { return e.error }
 
 // errUnfed says that the shard has no rows to compare.
-var errUnfed = errors.New("the last stage is not fed yet, or waits for a region: the job has no result rows to compare with its sink until its earlier stages deliver them. No action is needed if all regions are running")
+var errUnfed = errors.New("the last stage is not fed yet, or waits for a region: the sink can't be checked for missing or wrong rows until the job's earlier stages have delivered their results. No action is needed if all regions are running")
 
 // errSilent says that a region is not worth waiting for.
-var errSilent = errors.New("the other region does not respond, so its copy of the sink can't be read for the repair")
+var errSilent = errors.New("the other region does not respond, so this region can't find out which rows that region has written to the sink. Those rows may be written again")
 
 // bySessions reports whether the survey relates the sessions of a key to each other.
 func (s *survey) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }
@@ -465,14 +465,14 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 	st := e.c.Replica.State()
 	g := st.Generation(q.Generation).For(q.Outlet)
 	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
-		return errors.New("another region asked for the rows of a sink in order to repair it, but this region has no such sink in that version of the job: check whether the job was just changed or deleted")
+		return fmt.Errorf("another region asked which rows this region has written to sink %.100q, but the job has no such sink here: check whether the job was just changed or deleted", q.Outlet)
 	}
 	if g.Regional() {
 		return shard.ErrRegional
 	}
 	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
 	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Sharers(g), writes) {
-		return errors.New("this region can't list the sink's rows for a repair yet, because it may still be writing to the sink")
+		return fmt.Errorf("another region asked which rows this region has written to sink %.100q, but this region may still be writing to that sink; the other region asks again", q.Outlet)
 	}
 	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)
 }

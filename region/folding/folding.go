@@ -179,7 +179,7 @@ func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (el
 	case res.Code == ownedtable.CompareFailed:
 		err = errStale
 	case res.Code != ownedtable.Applied:
-		err = fmt.Errorf("the stateful UDF's results were not committed: the cross-region replication log rejected the write with the code %v", res.Code)
+		err = fmt.Errorf("the stateful UDF's results were not committed, and the attempt is retried: the cross-region replication log rejected the write with the code %v", res.Code)
 	}
 	return res.At, err
 }

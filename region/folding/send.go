@@ -61,7 +61,7 @@ func (r *runner) sender(name string) *sender {
 	return s
 }
 
-var errCursorUnread = errors.New("the sink's cursor (its last committed position) has not been read yet, so it is not known yet which rows the sink has")
+var errCursorUnread = errors.New("the sink's cursor (its last committed position) has not been read yet, so it is not known yet which rows the sink has. Writing begins once the cursor has been read")
 
 // errForgotten ends a sender. The next epoch has another.
 var errForgotten = fmt.Errorf("%w: the sink has rows that this region has no record of writing. This region writes the job's rows again, with a higher `epoch` field so that they supersede those rows", errTransient)
@@ -171,7 +171,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 		for cut.more() {
 			c, by, ok, err := v.Chunk(end.Chunks)
 			if !ok {
-				s.uncertain = errors.Join(fmt.Errorf("batch %d of the stateful UDF's output is no longer stored, so this region can't tell which of its rows the sink already has", end.Chunks), err)
+				s.uncertain = errors.Join(fmt.Errorf("batch %d of the stateful UDF's output is no longer stored, so this region can't tell which rows of that batch the sink already has. It reads the sink's last committed position again, and retries", end.Chunks), err)
 				return s.uncertain
 			}
 			if !cut.take(&c) {

@@ -153,7 +153,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 		return nil, err
 	}
 	if waiting := v.Written.Bytes - sent.Least(s.job.FoldOutlets()).Bytes; waiting > maxWaiting {
-		return nil, fmt.Errorf("%w: %d MiB of the stateful UDF's rows are waiting to be written to its sinks", errTransient, waiting>>20)
+		return nil, fmt.Errorf("%w: the stateful UDF pauses until its sinks catch up: %d MiB of its rows are waiting to be written", errTransient, waiting>>20)
 	}
 	step := &fold.Step{From: v.Done, First: v.Next, MaxBytes: 2 * stepBytes}
 	if v.Open != nil {

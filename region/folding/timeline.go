@@ -15,7 +15,7 @@ import (
 // handoverWithin bounds the wait for the last rows of the generation before a switch. That one may be stuck, or paused.
 const handoverWithin = 10 * time.Second
 
-var errHeld = fmt.Errorf("%w: the job writes no rows to its sinks until it is decided whether the job switches to its new version", errTransient)
+var errHeld = fmt.Errorf("%w: a switch to a new version of the job is in progress, and the job writes no rows to its sinks until that switch is completed or canceled", errTransient)
 
 // timeline returns the timeline that the outlet follows. While the job is held a shared outlet has none. The switch may be decided
 // already, and an earlier owner, which knew that, may have logged rows beyond it.

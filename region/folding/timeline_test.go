@@ -245,8 +245,8 @@ func TestAHeldFoldSendsNothingToASharedSink(t *testing.T) {
 	}
 	p.hold(1)
 	p.lead(time.Hour)
-	p.awaitWait(0, "until it is decided whether the job switches")
-	p.awaitWait(1, "until it is decided whether the job switches")
+	p.awaitWait(0, "until that switch is completed or canceled")
+	p.awaitWait(1, "until that switch is completed or canceled")
 	p.decide(1, 1000)
 	p.expect(2)
 }

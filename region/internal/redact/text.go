@@ -42,10 +42,10 @@ var ownPhrases = []string{
 	`the sink was removed`,
 	`cursor of another version`,
 	`another writer keeps fencing this region`,
-	`no quorum of the regions has heard that this one owns the shard(?:, so this region does not write the shard's rows to the sink yet(?:\. If this persists, check the connections between the regions)?)?`,
+	`no quorum of the regions has heard that this one owns the shard(?:, so this region does not write the shard's rows to the sink yet(?:\. Writing starts once enough regions have confirmed this region as the shard's writer)?(?:\. If this persists, check the connections between the regions)?)?`,
 	`this region is joining the deployment`,
 	`no region is known to own the shard`,
-	`the last stage is not fed yet, or waits for a region(?:: the job has no result rows to compare with its sink until its earlier stages deliver them(?:\. No action is needed if all regions are running)?)?`,
+	`the last stage is not fed yet, or waits for a region(?:: the sink can't be checked for missing or wrong rows until the job's earlier stages have delivered their results(?:\. No action is needed if all regions are running)?)?`,
 	`it waits for its turn`,
 	`it waits for the state of a sealed source`,
 

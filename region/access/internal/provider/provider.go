@@ -6,7 +6,6 @@ package provider
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -177,7 +176,7 @@ func (p *Provider) UseKeys(set KeySet) error {
 		}
 	}
 	if set.Issuer != p.config.Issuer || len(fresh.usable) == 0 {
-		return errors.New("the OIDC key set is from another issuer, or has no usable public signing key: check access.oidc.issuer, and the keys that the provider publishes")
+		return fmt.Errorf("the OIDC key set is ignored: it must come from the issuer %s (`access.oidc.issuer`) and contain a public signing key, but it comes from %.200q and has %d such keys", p.config.Issuer, set.Issuer, len(fresh.usable))
 	}
 	p.keys.Store(fresh)
 	return nil

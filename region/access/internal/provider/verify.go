@@ -25,7 +25,7 @@ var algorithms = []jose.SignatureAlgorithm{
 }
 
 // ErrUnknownKey is the refusal that a Refresh may end.
-var ErrUnknownKey = errors.New("the token is not signed by any key that this node has from its OIDC provider")
+var ErrUnknownKey = errors.New("the token is not signed by any key that this node has from its OIDC provider: check that the token comes from the issuer in `access.oidc.issuer`, and that the node can reach that issuer")
 
 // keys is the result of one fetch. What it has verified is forgotten with it.
 type keys struct {

@@ -51,7 +51,7 @@ func listFiles(fsys vfs.FS, dir string) (files []File, err error) {
 		return nil
 	})
 	if err == nil && len(files) > maxArchiveFiles {
-		err = fmt.Errorf("a Raft snapshot can't have as many as %d files: the limit is %d", len(files), maxArchiveFiles)
+		err = fmt.Errorf("no Raft snapshot can be made of the shard: its state has %d files, and the limit is %d", len(files), maxArchiveFiles)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the files of a Raft snapshot: %w", err)

@@ -260,7 +260,7 @@ func (s *Receiver) write(from io.Reader, f File, at int64) error {
 		return fmt.Errorf("receive %s: %w", f.Name, err)
 	}
 	if sum.digest() != f.Sum {
-		err := fmt.Errorf("%w Raft snapshot: file %s was damaged in transit (checksum mismatch)", codec.ErrCorrupt, f.Name)
+		err := fmt.Errorf("%w Raft snapshot: file %s was damaged in transit (checksum mismatch). The file is discarded, and the leader sends it again", codec.ErrCorrupt, f.Name)
 		return errors.Join(err, s.fs.Remove(part))
 	}
 	if err := s.fs.Rename(part, s.path(f)); err != nil {

@@ -131,7 +131,7 @@ func (r *snapshotReader) manifest(proceed func() error) ([]byte, error) {
 	}
 	manifest := appendManifest(nil, r.index, r.sums)
 	if len(manifest) > maxManifest {
-		return nil, fmt.Errorf("the shard has too many files to send as a Raft snapshot: their manifest has %d bytes, the limit is %d", len(manifest), maxManifest)
+		return nil, fmt.Errorf("the shard has too many files to send as a Raft snapshot: their manifest has %d bytes, the limit is %d. The follower that needs this snapshot can't catch up", len(manifest), maxManifest)
 	}
 	return manifest, nil
 }
@@ -236,7 +236,7 @@ func (s *Sender) sendFile(conn net.Conn, term uint64, r *snapshotReader, f File,
 		sum.Write(buf[:n])
 		at += int64(n)
 		if at == f.Size && sum.digest() != f.Sum { // before its last bytes go out
-			err := fmt.Errorf("%w Raft snapshot: file %s has changed since the snapshot was taken (checksum mismatch)", codec.ErrCorrupt, path)
+			err := fmt.Errorf("%w Raft snapshot: file %s has changed since the snapshot was taken (checksum mismatch). This replica is taken out of service until you run `watershed shard rebuild`", codec.ErrCorrupt, path)
 			s.damaged(err)
 			return err
 		}

@@ -304,7 +304,7 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	return s.archive.Write(p)
 }
 
-var errNoState = errors.New("the new Raft snapshot is incomplete and is discarded: it contains no shard state")
+var errNoState = errors.New("the new Raft snapshot contains no shard state, so it is discarded and any earlier snapshot stays in use")
 
 // Close makes the snapshot durable and removes older ones.
 func (s *snapshotSink) Close() error {

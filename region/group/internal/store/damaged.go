@@ -17,7 +17,7 @@ import (
 
 // ErrLogDamaged says that the node's Raft log, which all its groups share, is not what was written: the node may have
 // forgotten what it acknowledged, and must not vote under its name any more.
-var ErrLogDamaged = errors.New("the node's Raft log is damaged: remove its data directory and add the node under a new id")
+var ErrLogDamaged = errors.New("the node's Raft log is damaged: remove the node's data directory and add the node under a new id")
 
 // damagedFile in a node's Raft folder says that its log or its stable store was found damaged. The node may not read the damaged block
 // again for long. Without the file its next start would succeed, and it would vote though it has forgotten something.
@@ -43,7 +43,7 @@ func CheckDamaged(dir string) error {
 	}
 	var m damageNote
 	if err != nil || len(b) > maxDamaged || json.Unmarshal(b, &m) != nil || m.Version != damagedVersion {
-		return fmt.Errorf("%w: the damage is recorded in %s, but that file can't be read", ErrLogDamaged, path)
+		return fmt.Errorf("%w: the marker file %s shows that the damage was found earlier, but the details in that file can't be read", ErrLogDamaged, path)
 	}
 	return fmt.Errorf("%w: found at %s: %s", ErrLogDamaged, m.Time.Format(time.RFC3339), m.What)
 }

@@ -86,7 +86,7 @@ func (v prefaceReply) String() string {
 
 var (
 	errPreface        = errors.New("invalid handshake on the Raft port: the client may not be a Watershed node")
-	errPrefaceVersion = errors.New("the other node uses a different version of the Raft transport protocol")
+	errPrefaceVersion = errors.New("the other node uses a different version of the Raft transport protocol, so the connection is refused")
 )
 
 // appendTo appends the frame. The names must have at most MaxName bytes.
@@ -116,7 +116,7 @@ func readPreface(r io.Reader) (preface, error) {
 		return preface{}, errPreface
 	}
 	if header[4] != prefaceVersion {
-		return preface{}, fmt.Errorf("%w: the other node uses Raft transport version %d, and this node uses version %d", errPrefaceVersion, header[4], prefaceVersion)
+		return preface{}, fmt.Errorf("%w. Upgrade the node with the lower version: the other node uses Raft transport version %d, and this node uses version %d", errPrefaceVersion, header[4], prefaceVersion)
 	}
 	size := int(binary.BigEndian.Uint16(header[5:]))
 	if size < 8 || size > maxPrefaceBody {

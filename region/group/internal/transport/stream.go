@@ -256,7 +256,7 @@ func (s *stream) sendPreface(conn net.Conn, timeout time.Duration, kind prefaceK
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {
 			return refusal(v)
 		}
-		return fmt.Errorf("%w: the other node uses Raft transport version %d, and this node uses version %d", refusal(v), answer[0], prefaceVersion)
+		return fmt.Errorf("%w. The nodes can't connect until you upgrade the one with the lower version: the other node uses Raft transport version %d, and this node uses version %d", refusal(v), answer[0], prefaceVersion)
 	case refusedNode:
 		s.listener.expelled()
 		return refusal(v)
