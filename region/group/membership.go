@@ -126,7 +126,7 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 		err := g.await(ctx, func() raft.Future {
 			return g.raft.AddNonvoter(raft.ServerID(moved.ID), raft.ServerAddress(moved.Address), index, timeout)
 		})
-		return cmp.Or(g.proposeError(err), fmt.Errorf("shard %d: %w: the address was still registered to node %s, which has moved. That node's address is now corrected: try again", g.shard, ErrConfiguration, moved.ID))
+		return cmp.Or(g.proposeError(err), fmt.Errorf("shard %d: %w: address %s was still registered to node %s, which has moved to another address. The registration is now corrected: try again", g.shard, ErrConfiguration, address, moved.ID))
 	}
 	server, at := raft.ServerID(id), raft.ServerAddress(address)
 	err = g.await(ctx, func() raft.Future {

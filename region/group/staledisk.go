@@ -30,7 +30,7 @@ const (
 )
 
 var (
-	errStaleDisk     = errors.New("this node can't vote in Raft elections: its data directory is an outdated copy, which lacks writes that the node has acknowledged")
+	errStaleDisk     = errors.New("this node can't vote in Raft elections: its data directory is an outdated copy, which lacks writes that the node has acknowledged. Keep the other nodes running: once they have a leader, this node copies their data automatically")
 	errDiskUnchecked = errors.New("this node can't vote in Raft elections yet: it is waiting for another node to confirm that its data directory is not an outdated copy; this is temporary")
 )
 

@@ -13,7 +13,7 @@ import (
 
 // ErrFlipBack means that a planned flip could not finish. The region is still the owner, or lost the shard in some other
 // way.
-var ErrFlipBack = errors.New("the flip (planned failover) of the shard did not complete")
+var ErrFlipBack = errors.New("the flip (planned failover) of the shard did not complete, so the shard normally stays with its current owner region")
 
 const (
 	// holdRowsWithin bounds how long a sink may delay a flip.

@@ -72,7 +72,7 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead electi
 
 // Registry implements Regions.
 func (x *Exchange) Registry(ctx context.Context, region crdt.RegionID) (epoch, position uint64, err error) {
-	err = errors.New("no node address is known for the other region")
+	err = fmt.Errorf("no node address is known for region %s: check the region addresses in the configuration file", region)
 	for node := range x.nodes(region) {
 		try, cancel := context.WithTimeout(ctx, askWithin)
 		answer, e := node.Summary(try, &peerv1.SummaryRequest{Hello: x.hello(0)})
@@ -90,7 +90,7 @@ func (x *Exchange) State(ctx context.Context, id keyspace.ShardID, from crdt.Reg
 	take func(ownedtable.Digest, []byte) error,
 ) error {
 	in := &peerv1.OwnStateRequest{Hello: x.hello(id), Epoch: uint64(at.Epoch), Position: uint64(at.Position)}
-	err := fmt.Errorf("no node address is known for region %s", from)
+	err := fmt.Errorf("no node address is known for region %s: check the region addresses in the configuration file", from)
 	for node := range x.nodes(from) {
 		began := false
 		err = receiveState(ctx, node, in, func(d ownedtable.Digest, rows []byte) error {
@@ -120,7 +120,7 @@ func receiveState(ctx context.Context, node peerv1.PeerServiceClient, in *peerv1
 			return err
 		}
 		if len(m.GetDigest()) != len(ownedtable.Digest{}) {
-			return fmt.Errorf("corrupt state transfer from another region: its checksum has %d bytes, expected %d", len(m.GetDigest()), len(ownedtable.Digest{}))
+			return fmt.Errorf("corrupt state transfer from another region: the checksum has %d bytes, expected %d. The state is not installed, and the transfer is retried", len(m.GetDigest()), len(ownedtable.Digest{}))
 		}
 		if err := take(ownedtable.Digest(m.GetDigest()), m.GetRows()); err != nil {
 			return err

@@ -173,7 +173,7 @@ func (l *sender) run(ctx context.Context) {
 }
 
 // errUnheard means that a node left messages unanswered.
-var errUnheard = errors.New("the other region's node does not respond to owner election and replication messages")
+var errUnheard = errors.New("a node of another region does not respond to election and replication messages; that region's nodes are tried in turn until one responds")
 
 // stream sends to one node until it fails.
 func (l *sender) stream(ctx context.Context, address string) error {

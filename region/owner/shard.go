@@ -90,14 +90,14 @@ type Options struct {
 // Errors of reads and writes.
 var (
 	// ErrNoLease says that the owner has no lease at present, so its state may be stale.
-	ErrNoLease = errors.New("the shard's owner region has no lease: too few other regions confirm that it still owns the shard. Its data may therefore be stale. Check the connections between the regions")
+	ErrNoLease = errors.New("the shard's owner region has no lease, because too few other regions confirm its ownership. The request is rejected, since the region's data may be stale. Check the connections between the regions, and try again")
 	// ErrRemoved says that the region was removed from the deployment: it has no part in the owned log any more.
 	ErrRemoved = errors.New("this region was removed from the deployment for good: it no longer owns shards, accepts data or writes to sinks; " +
 		"to see the writes that only it has, run watershed conflicts list (docs/operations/regions.md)")
 	// ErrClock says that the node's clock is not trusted.
 	ErrClock = errors.New("this node's clock is considered unreliable, so the node can't serve reads that rely on a lease: check the host's clock")
 	// ErrNothingLost says that a force was requested although all members are responding.
-	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force. A forced takeover is only for a lost region: use watershed owner flip to move ownership")
+	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force. A forced takeover is only for a lost region. For a planned failover, use watershed owner flip")
 )
 
 // NotOwnerError says that another region owns the shard, and which one as far as this one knows.
@@ -353,5 +353,5 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 			return err
 		}
 	}
-	return fmt.Errorf("this region can't rejoin the election of the shard's owner region: the command to store the region's new voter id, %d, was rejected: %v %s", c.As, res.Code, res.Reason)
+	return fmt.Errorf("this region is rejoining the election of the shard's owner region as voter %d, and retries automatically if needed. The Raft command that stores the voter id returned: %v %s", c.As, res.Code, res.Reason)
 }

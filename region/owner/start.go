@@ -93,7 +93,7 @@ func (s *Shard) recoverRegistry(ctx context.Context, region crdt.RegionID) error
 			break
 		}
 		if !clock.Sleep(ctx, registryPause) {
-			return fmt.Errorf("shard %d: %w: this region has not yet recovered the catalog entries that region %s has; try again", s.id, group.ErrUnavailable, region)
+			return fmt.Errorf("shard %d: %w: this region is still copying missing job and table definitions from region %s; try again", s.id, group.ErrUnavailable, region)
 		}
 	}
 	return ctx.Err()

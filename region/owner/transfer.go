@@ -18,14 +18,14 @@ const stateBytes = 1 << 20
 
 // ErrNoState means that the state at the requested entry id is not available: the log has another history, or no longer reaches
 // back that far.
-var ErrNoState = errors.New("can't send a snapshot of the shard to another region: the requested log entry is not in this region's log, which was truncated or has diverged")
+var ErrNoState = errors.New("can't send a snapshot of the shard to another region: this region's log was truncated or has diverged, and lacks the requested entry")
 
 // State hands out the state of the shard's owned tables at an entry id, with the digest of the whole beside each chunk. It reads
 // what this node's replica holds.
 func (s *Shard) State(ctx context.Context, at election.EntryID, send func(digest ownedtable.Digest, rows []byte) error) error {
 	return s.readOwned(func(snap *shard.Snapshot, r *ownedtable.Reader) error {
 		if !snap.Ownership().Record.Holds(at) || at.Position < r.Begins() {
-			return fmt.Errorf("shard %d: %w: %v", s.id, ErrNoState, at)
+			return fmt.Errorf("shard %d: %w %v", s.id, ErrNoState, at)
 		}
 		x, err := r.Export(at.Position)
 		if err != nil {
@@ -103,7 +103,7 @@ func (l *leading) fetch(from crdt.RegionID, at election.EntryID) (err error) {
 		return err
 	}
 	if ok, err := l.staged(at); !ok {
-		return errors.Join(errors.New("corrupt shard state received from another region: it does not match its digest (checksum), so it is not installed"), err)
+		return errors.Join(fmt.Errorf("corrupt shard state received from region %s: the state does not match its digest (checksum). It is not installed, and the transfer is retried", from), err)
 	}
 	return nil
 }

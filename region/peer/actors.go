@@ -100,7 +100,7 @@ func (s *Shard) CheckRecovered(silence time.Duration) error {
 		switch {
 		case !s.isMember(p.peer.Region):
 		case n > 0:
-			return fmt.Errorf("%w: this region has lost %d of its own table writes, and is recovering them from region %s", group.ErrUnavailable,
+			return fmt.Errorf("%w: this region has lost %d of its own table writes, and is recovering them from region %s; try again shortly", group.ErrUnavailable,
 				n, p.peer.Region)
 		case told == nil && !now.steady && time.Since(answered) < silence:
 			return fmt.Errorf("%w: this region is waiting for region %s to confirm that none of this region's table writes were lost; this is temporary", group.ErrUnavailable, p.peer.Region)

@@ -54,7 +54,7 @@ func (s *Shard) Yielded(id crdt.GenerationID, epoch uint64) (at crdt.Frontier, o
 // for any transient failure.
 func (s *Shard) Handover(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
 	at crdt.Frontier) (*shard.Handover, error) {
-	err := fmt.Errorf("%w: no node address is known for region %s", shard.ErrHandoverLater, from)
+	err := fmt.Errorf("%w: no node address is known for region %s: check the region addresses in the configuration file", shard.ErrHandoverLater, from)
 	for _, p := range s.pullers {
 		if p.peer.Region != from {
 			continue

@@ -27,7 +27,7 @@ type stateJoin struct {
 // check reads the head, and fails if the state must not be installed.
 func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if j.head == nil {
-		return fmt.Errorf("%w: the state transfer has no header", ErrProtocol)
+		return fmt.Errorf("%w: the state transfer has no header, so the state is not installed", ErrProtocol)
 	}
 	j.to, err = crdt.DecodeFrontier(j.head.Frontier)
 	if err != nil {
@@ -36,18 +36,18 @@ func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if n := len(j.head.Unconfirmed); n > 0 {
 		src, err := crdt.DecodeSource(j.head.Unconfirmed[0])
 		if err != nil {
-			return fmt.Errorf("%w: the id of a partition in the state transfer can't be decoded", ErrProtocol)
+			return fmt.Errorf("%w: the id of a partition in the state transfer can't be decoded, so the state is not installed", ErrProtocol)
 		}
 		why := errProving
 		if !j.head.Proving {
 			why = fmt.Errorf("%.400s. If the topic no longer retains the records that this check needs, run: watershed region resync %s",
-				cmp.Or(j.head.Why, "the other region's version can't reread the topic to verify this: upgrade it first"), j.shard.o.Self)
+				cmp.Or(j.head.Why, "the other region runs a version of watershed that can't reread the topic to compare the records: upgrade it first"), j.shard.o.Self)
 		}
 		return fmt.Errorf("%w: %v at offset %d (%d partitions in total): %w", errUnconfirmed, src, have[src].Offset, n, why)
 	}
 	for src := range j.to {
 		if src.Region != j.key.origin {
-			return fmt.Errorf("%w: the state transfer for region %s includes partition %v of another region", ErrProtocol, j.key.origin, src)
+			return fmt.Errorf("%w: the state transfer for region %s includes partition %v of another region, so the state is not installed", ErrProtocol, j.key.origin, src)
 		}
 	}
 	return nil
@@ -65,7 +65,7 @@ func (j *stateJoin) fill(ctx context.Context, c *staging.Copy, next func() (*pee
 		}
 		x, err := crdt.DecodeAdvance(m.Cells)
 		if err != nil || x.Generation != j.key.generation || x.Origin != j.key.origin || len(x.Ranges) > 0 {
-			return errors.Join(fmt.Errorf("%w: a state transfer chunk is malformed, or is not for the requested job and region", ErrProtocol), err)
+			return errors.Join(fmt.Errorf("%w: a state transfer chunk is malformed, or is not for the requested job and region. The state is not installed", ErrProtocol), err)
 		}
 		if len(x.Deltas) == 0 { // the sender is at work
 			continue

@@ -54,9 +54,9 @@ type proofRange struct {
 }
 
 var (
-	errProving      = errors.New("the log is being read again to verify that both regions processed the same records; this is temporary")
-	errOtherHistory = errors.New("the log shows that the histories differ: the two regions processed different records at the same offsets of the partition, so one can't copy the other's state")
-	errNoProver     = errors.New("can't verify that both regions processed the same records before copying state between them: the sending node has no access to the topic")
+	errProving      = errors.New("the log is being read again from the source topic, to verify that two regions processed the same records before one copies the other's state; no action is needed")
+	errOtherHistory = errors.New("the log shows that the histories differ: the two regions processed different records at the same offsets of the partition, so the lagging region can't catch up. Resync the region whose results you give up (docs/runbook.md)")
+	errNoProver     = errors.New("the lagging region can't copy a job's state: the node that would send the state has no access to the topic, so it can't verify that both regions processed the same records")
 )
 
 // verify reads the log between the claimed mark and one of this shard's. It returns nil if one leads to the other.

@@ -131,11 +131,11 @@ func (f *pullStream) listen() error {
 	if now := time.Now(); len(list) > 0 {
 		f.heardAt = now
 	} else if now.Sub(f.heardAt) >= pullerSilence && err == nil {
-		err = status.Error(codes.DeadlineExceeded, "replication stream timed out: no message from the receiving region")
+		err = status.Error(codes.DeadlineExceeded, "replication stream timed out: no message from the receiving region. The stream is closed, and that region reconnects automatically")
 	}
 	for _, m := range list {
 		if m.Credit > maxCredit || f.credit+int64(m.Credit) > maxCredit {
-			return fmt.Errorf("%w: a flow control credit of %d bytes, added to the current %d, exceeds the limit", ErrProtocol, m.Credit, f.credit)
+			return fmt.Errorf("%w: a flow control credit of %d bytes, added to the current %d, exceeds the limit of %d. The replication stream is closed", ErrProtocol, m.Credit, f.credit, maxCredit)
 		}
 		f.credit += int64(m.Credit)
 		if err := errors.Join(f.out.reported.take(m.Standings, 0), f.out.reported.takeTips(m.Marks, 0, tableHead{})); err != nil {

@@ -162,7 +162,7 @@ func (p *puller) countImported(res shard.Result) error {
 	case res.Refusal == tables.RefusedOperation || res.Refusal == tables.RefusedSize:
 		p.logger.Error("a write to a table that only a removed region has can't be taken", "reason", res.Reason)
 	default:
-		return fmt.Errorf("can't recover a table write that was made in a region before its removal: the shard rejected the write: %v: %s", res.Code, res.Reason)
+		return fmt.Errorf("can't copy a table write from the removed region %s yet; this is retried. The shard rejected the write: %v: %s", p.peer.Region, res.Code, res.Reason)
 	}
 	return nil
 }

@@ -227,7 +227,7 @@ func (in *requestQueue) first(ctx context.Context, quit chan struct{}) (*peerv1.
 	select {
 	case <-in.wake:
 	case <-patience.C:
-		return nil, status.Error(codes.DeadlineExceeded, "timed out waiting for the first message of a replication stream")
+		return nil, status.Error(codes.DeadlineExceeded, "timed out waiting for the first message of a replication stream. The stream is closed, and the region that opened it reconnects automatically")
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-quit:

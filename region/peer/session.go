@@ -65,7 +65,7 @@ type session struct {
 	wake chan struct{} // has a value when the queue has changed
 }
 
-var errSilent = errors.New("replication stream timed out: no message from the other region")
+var errSilent = errors.New("replication stream timed out: no message from the sending region. This region reconnects automatically; if this persists, check the network between the regions")
 
 // comparison is the input of a comparison: the local state, what the peer reported, and how much of that was taken.
 type comparison struct{ index, news, cursor uint64 }
@@ -203,7 +203,7 @@ func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
 			return m, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: it sent progress summaries for more than %d job generations", ErrProtocol, maxGenerations)
+	return nil, fmt.Errorf("%w: it sent progress summaries for more than %d job versions. The replication stream is reopened automatically", ErrProtocol, maxGenerations)
 }
 
 func (s *session) takeSummaries(m *peerv1.PullResponse) error {
@@ -240,7 +240,7 @@ func (s *session) charge(m *peerv1.PullResponse) error {
 		s.waiting.Add(costOf(e))
 	}
 	if granted := s.granted.Load(); s.received > granted+maxBatch+router.MaxMessage {
-		return fmt.Errorf("%w: it sent %d bytes of entries, exceeding its flow control credit of %d", ErrProtocol, s.received, granted)
+		return fmt.Errorf("%w: it sent %d bytes of entries, exceeding its flow control credit of %d. The replication stream is reopened automatically", ErrProtocol, s.received, granted)
 	}
 	s.queue.Lock()
 	defer s.queue.Unlock()

@@ -106,7 +106,7 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	case len(m.GetGeneration()) != len(s.Generation):
 		return nil, fmt.Errorf("%w: a job generation id has an invalid length of %d bytes", ErrProtocol, len(m.GetGeneration()))
 	case len(m.Declared) > maxRegions || len(m.Idle) > maxSources:
-		return nil, fmt.Errorf("%w: a progress summary exceeds the limits, with %d regions and %d idle partitions", ErrProtocol, len(m.Declared), len(m.Idle))
+		return nil, fmt.Errorf("%w: a replication progress message is rejected: it lists %d regions (limit %d) and %d idle partitions (limit %d)", ErrProtocol, len(m.Declared), maxRegions, len(m.Idle), maxSources)
 	}
 	s.Generation = crdt.GenerationID(m.Generation)
 	if m.Moves == nil || len(m.Frontier) > 0 {
@@ -170,7 +170,7 @@ func (b *peerSummaries) takeTips(encoded []byte, index uint64, head tableHead) e
 	}
 	m, err := table.DecodeTips(encoded)
 	if err != nil || min(head.floor, head.swept) < 0 || max(head.floor, head.swept) > maxMillis {
-		return errors.Join(fmt.Errorf("%w: its report of table replication progress is corrupt: it can't be decoded, or has a timestamp out of range (timestamps %d and %d)", ErrProtocol, head.floor, head.swept), err)
+		return errors.Join(fmt.Errorf("%w: a corrupt message about table replication progress is rejected: it can't be decoded, or one of its timestamps (%d, %d) is outside 0 to %d ms", ErrProtocol, head.floor, head.swept, int64(maxMillis)), err)
 	}
 	b.tips, b.tipsAt, b.tables = m, index, head
 	return nil
@@ -207,7 +207,7 @@ func (b *peerSummaries) take(list []*peerv1.Standing, index uint64) error {
 		}
 		b.told[s.Generation] = s
 		if len(b.told) > maxGenerations || s.Points.Len() > maxSources {
-			return fmt.Errorf("%w: its progress summaries exceed the limits, with %d job generations and %d partitions in one job", ErrProtocol, len(b.told), s.Points.Len())
+			return fmt.Errorf("%w: a replication progress message is rejected: there are %d job versions (limit %d), and %d partitions in one job (limit %d)", ErrProtocol, len(b.told), maxGenerations, s.Points.Len(), maxSources)
 		}
 	}
 	return nil

@@ -287,7 +287,7 @@ func (n *Node) Admit(ctx context.Context, r *replica.Replica) error {
 }
 
 var (
-	errStillVoter = errors.New("this node's replica has no data, so it must not vote. It joins the Raft group as soon as the leader confirms that the node is no longer a voter")
+	errStillVoter = errors.New("this node's replica has no data, so it can't join its Raft group as a voter. The replica joins automatically once the leader confirms that this node is a non-voter")
 	// ErrDuplicate says that a replica stays out, because a second process runs under this node's name.
 	ErrDuplicate = errors.New("another process answers at this node's address, and has data: check that two nodes do not use the same configuration")
 )

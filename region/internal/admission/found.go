@@ -96,8 +96,8 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 	c := n.o.Config
 	self, _ := c.Member(c.Region)
 	existed := func(says string) error {
-		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. It can't start empty under the same member number, which is its id in elections between regions: "+
-			"restore it under a new member number, see docs/operations/restore.md", c.Region, self.Member, says)
+		return status.Errorf(codes.FailedPrecondition, "region %s has existed before as member %d, %s. A member number identifies a region in elections, and an empty region must not reuse one. "+
+			"Restore the region under a new member number: see docs/operations/restore.md", c.Region, self.Member, says)
 	}
 	if n.region.Store != nil {
 		within, cancel := context.WithTimeout(ctx, storeWithin)

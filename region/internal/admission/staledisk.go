@@ -30,7 +30,7 @@ import (
 // region has counted it, since the region may know a higher number from the node's previous folder.
 
 // ErrStale says that a data folder is an old copy of the node's. Open puts it aside.
-var ErrStale = errors.New("the data directory is an old copy: it lacks writes that the node has acknowledged")
+var ErrStale = errors.New("the data directory is an old copy: it lacks writes that the node has acknowledged. The node sets it aside when it starts, and copies the other nodes' data")
 
 const (
 	// countEvery is how often a node that runs raises its number, and countAgain is between tries.
@@ -82,7 +82,7 @@ func (n *Node) putAsideIfStale(ctx context.Context) error {
 			err = datadir.WriteIdentity(c)
 		}
 		if err != nil {
-			return datadir.Wrap(c.Data, fmt.Errorf("%v, and can't be moved aside: %w", ErrStale, err))
+			return datadir.Wrap(c.Data, fmt.Errorf("the data directory is an old copy that must be replaced, and can't be moved aside: %w", err))
 		}
 		n.o.Logger.Warn("the data folder was an old copy: what it held is kept aside, and the node gets everything from the others. Delete it "+
 			"when the node is ready", "kept", filepath.Join(c.Data, kept))
@@ -171,7 +171,7 @@ func (n *Node) countStart(ctx context.Context) error {
 		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && leaderSaysStale(ctx, c, n.o.Conns, n.starts.Load()) {
 			return ErrStale
 		}
-		return errors.New("this node's data directory is an outdated copy. It is not discarded yet, since the other nodes may need this node for a quorum. This is checked again automatically")
+		return errors.New("this node's data directory is an outdated copy. The node replaces the copy automatically once the other nodes are running and have a Raft leader. Until then, they may need the copy for a quorum")
 	}
 	had, _, err := datadir.ReadStarts(c.Data)
 	if err != nil {

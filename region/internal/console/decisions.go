@@ -126,7 +126,7 @@ var replayWrite = action{watershedv1.ClusterService_ReplayConflict_FullMethodNam
 		run: func() (string, error) {
 			out, err := v.cluster().ReplayConflict(v.ctx, &watershedv1.ReplayConflictRequest{Id: id, Anyway: anyway})
 			if err == nil && !out.Applied {
-				err = status.Errorf(codes.FailedPrecondition, "Region %s did not apply the replayed write: %s", out.Owner, out.Verdict)
+				err = status.Errorf(codes.FailedPrecondition, "The lost write %s was not replayed. Region %s, which owns its shard, rejected the write: %s", id, out.Owner, out.Verdict)
 			}
 			return fmt.Sprintf("Region %s has applied the write.", out.GetOwner()), err
 		},

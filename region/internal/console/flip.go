@@ -71,8 +71,8 @@ var flip = action{watershedv1.ClusterService_Flip_FullMethodName, func(v *visit)
 func (v *visit) checkReady(to string) error {
 	answer, err := watershedv1.NewOverviewServiceClient(v.api).Readiness(v.ctx, &watershedv1.ReadinessRequest{})
 	if why := client.FlipObstacles(answer, to); len(why) > 0 {
-		return status.Errorf(codes.FailedPrecondition, "No shard was moved to the other region, because output to sinks would stall there. %s To move the shards anyway, add --skip-check to the command.",
-			strings.Join(why, " "))
+		return status.Errorf(codes.FailedPrecondition, "No shard was moved to region %s, because output to sinks would stall there. %s To move the shards anyway, run `watershed owner flip` with --skip-check.",
+			to, strings.Join(why, " "))
 	}
 	return err
 }
@@ -109,8 +109,8 @@ func (v *visit) flipOne(shard uint32, to string) (moved bool, _ error) {
 		return false, nil
 	}
 	if c := out.GetCertificate(); c.GetGiven() != nil && c.GetTaken() != nil && !c.Equal {
-		return true, status.Errorf(codes.DataLoss, "Shard %d moved to a new owner region, and data may have been lost. The two regions' data does not match: the old owner had %s, and the new owner has %s.",
-			shard, plural(c.Given.Rows, "row"), plural(c.Taken.Rows, "row"))
+		return true, status.Errorf(codes.DataLoss, "Shard %d is now owned by region %s, but its table data there differs from the old owner's: the old owner had %s, and the new owner has %s. Writes may have been lost: check the tables before you move more shards.",
+			shard, to, plural(c.Given.Rows, "row"), plural(c.Taken.Rows, "row"))
 	}
 	return err == nil, err
 }

@@ -30,8 +30,8 @@ var (
 	ErrReadOnly = errors.New("the data directory is not writable")
 	// ErrNoSpace says that its disk is full.
 	ErrNoSpace = errors.New("the data directory is on a full disk")
-	// ErrDamaged says that the file that names the folder's owner can't be read.
-	ErrDamaged = errors.New("the data directory has a damaged identity file, so it is not known which node the data belongs to")
+	// ErrDamaged says that a metadata file, such as the one that names the folder's owner, can't be read.
+	ErrDamaged = errors.New("the node can't use its data directory, because a metadata file in the directory is damaged")
 )
 
 // Names in a data folder.
@@ -133,13 +133,13 @@ func ReadIdentity(dir string) (*Identity, error) {
 		return nil, err
 	}
 	if len(b) > maxIdentity {
-		return nil, ErrDamaged
+		return nil, fmt.Errorf("%w: %s", ErrDamaged, identityFile)
 	}
 	var head struct {
 		Version int `json:"version"`
 	}
 	if err := json.Unmarshal(b, &head); err != nil || head.Version < 1 {
-		return nil, ErrDamaged
+		return nil, fmt.Errorf("%w: %s", ErrDamaged, identityFile)
 	}
 	if head.Version > Version {
 		return nil, fmt.Errorf("%w: the directory has format %d, and this build supports up to %d", ErrNewer, head.Version, Version)
@@ -148,7 +148,7 @@ func ReadIdentity(dir string) (*Identity, error) {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&id); err != nil {
-		return nil, ErrDamaged
+		return nil, fmt.Errorf("%w: %s", ErrDamaged, identityFile)
 	}
 	return &id, nil
 }

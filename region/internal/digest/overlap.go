@@ -38,8 +38,8 @@ func (r Range) Within(o Range) Range {
 // Why two copies can't be compared at all.
 var (
 	ErrMeaning = errors.New("the regions run different jobs under this name, so the audit can't compare their results: check the job in each region with watershed job show")
-	ErrSources = errors.New("one region has counted records of a source that the other does not know yet, so the audit can't compare them: run it again later")
-	ErrHistory = errors.New("nothing proves that the regions have read the same records: the audit found no matching record hash at a common offset, so it can't compare their results. Run it again later")
+	ErrSources = errors.New("one region has counted records of a source that the other does not know yet, so their results can't be compared: run the audit again later")
+	ErrHistory = errors.New("nothing proves that the regions have read the same records: the audit found no matching record hash at a common offset, so it can't compare their results. Run the audit again later")
 )
 
 // Overlap returns the slots in which two copies must hold the same bytes. Those are above both horizons. A source that stands at

@@ -58,7 +58,7 @@ func (c Comparer) Compare(ctx context.Context, r *replica.Replica, index uint64,
 		}
 	}
 	if found == upkeep.Wrong {
-		r.Quarantine(fmt.Errorf("%w: this replica's state hash %x at Raft index %d differs from that of a majority of the replicas, so this replica is taken out of service", shard.ErrDiverged, chain, index))
+		r.Quarantine(fmt.Errorf("%w: this replica's state hash %x at Raft index %d differs from that of a majority of the replicas. This replica is taken out of service: rebuild it with `watershed shard rebuild`", shard.ErrDiverged, chain, index))
 	}
 	return found
 }

@@ -121,7 +121,7 @@ func (l *discoverer) ask(ctx context.Context, region crdt.RegionID, round int) {
 func (p *Peers) Nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
 	answer, err := AskNodes(ctx, p.id.Hello(0), address, p.o.Guard.DialOptions(string(region)))
 	if err == nil && answer.GetRegion() != string(region) {
-		return nil, fmt.Errorf("the address belongs to a node of another region, %.64q: check the region addresses in the configuration file", answer.GetRegion())
+		return nil, fmt.Errorf("the node at %s is in region %.64q, expected region %s: check the region addresses in the configuration file", address, answer.GetRegion(), region)
 	}
 	return answer, err
 }
@@ -212,7 +212,7 @@ func readAddresses(dir string) (addressBook, error) {
 		return book, err
 	}
 	if info.Size() > maxAddresses {
-		return book, fmt.Errorf("corrupt file %s, which caches the addresses of other regions: it has %d bytes, which exceeds the limit of %d", addressesFile, info.Size(), maxAddresses)
+		return book, fmt.Errorf("corrupt file %s: its size of %d bytes exceeds the limit of %d. The file only caches the addresses of other regions, so it is ignored", addressesFile, info.Size(), maxAddresses)
 	}
 	b, err := os.ReadFile(name)
 	if err != nil {

@@ -65,7 +65,7 @@ func (q *query) checkStages() error {
 	case len(q.sel.seen) > 0 && later(q.segments[len(q.segments)-1]):
 		return router.WithReason(codes.InvalidArgument, reasonNoPoints, "the rows of job %s come from a later stage, which can't wait for points: %s", q.lineage.Job, instead)
 	case q.scan.GetSelection().GetComplete() != nil && slices.ContainsFunc(q.segments, later):
-		return status.Errorf(codes.InvalidArgument, "job %s does not support complete reads, since its rows come from a downstream stage. Read without the option `complete`: %s", q.lineage.Job, instead)
+		return status.Errorf(codes.InvalidArgument, "job %s has several stages, so it does not support complete reads, which wait for all input up to a given time. Read without the option `complete`: %s", q.lineage.Job, instead)
 	}
 	return nil
 }

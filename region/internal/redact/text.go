@@ -70,8 +70,8 @@ var ownPhrases = []string{
 	`only its first stage is recounted`,
 	`its later stages are made of the logs of all regions, so only the first is recounted`,
 	`the regions run different jobs under this name(?:, so the audit can't compare their results)?(?:: check the job in each region with watershed job show)?`,
-	`one region has counted records of a source that the other does not know yet(?:, so the audit can't compare them: run it again later)?`,
-	`nothing proves that the regions have read the same records(?:: the audit found no matching record hash at a common offset, so it can't compare their results)?(?:\. Run it again later)?`,
+	`one region has counted records of a source that the other does not know yet(?:, so their results can't be compared: run the audit again later)?`,
+	`nothing proves that the regions have read the same records(?:: the audit found no matching record hash at a common offset, so it can't compare their results)?(?:\. Run the audit again later)?`,
 }
 
 // foreignPhrases are the same for the network, Kafka, PostgreSQL, Valkey and S3.

@@ -104,7 +104,7 @@ func (e *Entry) Append(b []byte) []byte {
 }
 
 // ErrEncoding says that bytes are not entries.
-var ErrEncoding = errors.New("internal error: a sink repair can't decode the list of rows that it is comparing")
+var ErrEncoding = errors.New("internal error: can't compare a sink's rows with the job's results: the list of rows can't be decoded")
 
 func readEntry(r *wire.Reader) Entry {
 	return Entry{

@@ -112,7 +112,7 @@ func (r *Run) load() ([]byte, error) {
 		return nil, err
 	}
 	if xxh3.Hash(b) != next.sum {
-		return nil, errors.New("checksum mismatch in a block of the temporary file of a sink repair: check the node's disk")
+		return nil, errors.New("can't compare a sink's rows with the job's results: checksum mismatch in a temporary file. The comparison is retried; check the node's disk")
 	}
 	r.blocks = r.blocks[1:]
 	return b, nil

@@ -81,7 +81,7 @@ func (f Files) Replay(number uint32, j *plan.Plan) ([]registry.Sink, error) {
 			continue
 		}
 		if theirs := targets(f.Of(met[0].ID), outlet); !slices.Equal(theirs, targets(j, outlet)) {
-			return nil, fmt.Errorf("the job's new version shares a sink topic with version %s, so both must have the same sink topics. Either name exactly those (%s), or only other topics. You can add and remove topics after the switch, with `watershed job apply`",
+			return nil, fmt.Errorf("the job's new version shares a sink topic with version %s, so both must have the same sink topics. Either name exactly those (%s), or only other topics. Once the job has switched to the new version, `watershed job apply` can add and remove topics",
 				met[0].Label(), strings.Join(theirs, ", "))
 		}
 		i := slices.IndexFunc(all, func(s registry.Sink) bool { return s.Outlet == outlet && slices.Contains(s.Writers, met[0].Number) })
@@ -100,7 +100,7 @@ func (f Files) Replay(number uint32, j *plan.Plan) ([]registry.Sink, error) {
 func allWrite(sink registry.Sink, outlet string, list []registry.Generation) error {
 	for _, g := range list {
 		if !slices.Contains(sink.Writers, g.Number) {
-			return fmt.Errorf("%s, another version of the job, writes to the sink %s, and does not share it: delete that version first, or name another target", g.Label(), outlet)
+			return fmt.Errorf("version %[1]s of the job already writes to the sink %[2]s, and can't share the sink with this version: delete %[1]s first, or choose another sink", g.Label(), outlet)
 		}
 	}
 	return nil

@@ -163,7 +163,7 @@ func (c Check) run(ctx context.Context) *watershedv1.Obstacle {
 		o.Text = "has had no time to try whether it can " + c.Action
 	default:
 		if trying.Err() != nil {
-			err = fmt.Errorf("the readiness check got no response within %v", checkWithin)
+			err = fmt.Errorf("the readiness check got no response within %v; the check is repeated automatically", checkWithin)
 		}
 		o.Level = "warning"
 		o.Text = summary.Clip(fmt.Sprintf("can't %s: %s", c.Action, strings.ReplaceAll(err.Error(), "\n", "; ")))

@@ -44,7 +44,7 @@ func TestTrialsFollowATargetThatBreaksAndIsMended(t *testing.T) {
 		}
 		expect(0, "has none", 0)
 		hangs.Store(true)
-		expect(every+again+checkWithin, "can't write: the readiness check got no response within 5s", 1)
+		expect(every+again+checkWithin, "can't write: the readiness check got no response within 5s; the check is repeated automatically", 1)
 		hangs.Store(false)
 		expect(again+checkWithin, "has none", 0)
 	})

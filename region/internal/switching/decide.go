@@ -49,7 +49,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 		return d, nil
 	}
 	if len(d.Lineage.Timeline) > registry.MaxSegments {
-		return d, fmt.Errorf("the job has switched versions too often: each switch starts a new time range of results, and the limit is %d ranges. Delete a replaced version, or switch with --at earliest", registry.MaxSegments)
+		return d, fmt.Errorf("the job has switched versions too often: its results can be divided among its versions into at most %d time ranges. Delete an old version of the job, or switch with --at earliest", registry.MaxSegments)
 	}
 	sharers := v.sharers(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
@@ -105,12 +105,12 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.WholeFrom == NotBegun:
 		return 0, fmt.Errorf("generation %s has not started reading in every region: watershed job show %[1]s gives the reason", to.Label())
 	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
-		return 0, fmt.Errorf("the job's new version %s lacks rows of a table that it reads, because the table's topic no longer retains all records that the current version %s read. Either apply the file under another name, "+
+		return 0, fmt.Errorf("the job's new version %s lacks rows of a table that the current version %s has, so it can't take over. The table's topic no longer retains those rows. Either apply the job file under another job name, "+
 			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
 	case to.folds() && h.After != registry.NextWindow:
-		return 0, errors.New("the job has a fold (stateful UDF), whose rows can't be retracted, so a new version can take over only future windows: switch only with --at next")
+		return 0, errors.New("a job with a stateful UDF can switch to a new version only with --at next (from the next window on), because the rows that it has already emitted can't be retracted")
 	}
 	whole, kept := wholeAfter(to, sharers), v.keptAfter(to, sharers)
 	if !v.undoes(h) { // which takes a seam away

@@ -34,7 +34,7 @@ const (
 )
 
 // ErrNotAsked says that a question was not sent: the node has just failed to answer, too many wait, or this one is closing.
-var ErrNotAsked = errors.New("can't check yet whether this node's data directory is an outdated copy: the node that must confirm it can't be asked right now; this is retried")
+var ErrNotAsked = errors.New("can't ask another node right now whether this node's data directory is an outdated copy; the check is retried automatically")
 
 // TermQueries asks other nodes for the terms of groups, and answers them.
 type TermQueries struct {

@@ -30,7 +30,7 @@ func (e Entry) CheckFormat(inForce uint32) error {
 		return fmt.Errorf("pausing, starting or replaying job %s needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", e.Lineage.Job, e.Lineage.Format(), inForce)
 	}
 	if e.Table.Parts > 0 && inForce < format.TableParts {
-		return fmt.Errorf("table %s splits its sets into parts. That needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", e.Name, format.TableParts, inForce)
+		return fmt.Errorf("the setting `parts` of table %s needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", e.Name, format.TableParts, inForce)
 	}
 	if rule := ops[e.Op]; inForce < rule.format {
 		return fmt.Errorf("%s needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", rule.noun, rule.format, inForce)

@@ -174,7 +174,7 @@ func (c *SealLog) Entry(r *Registry, _ Deployment) (Entry, error) {
 		seal = *now
 		seal.First, seal.TopicID = c.Seal.First, c.Seal.TopicID
 	case r.Current(seal.Log) != seal.Log.Incarnation:
-		return Entry{}, fmt.Errorf("can't seal the partition (mark it as ended): the number after @, which tells recreations of its topic apart, is wrong. The current incarnation is %d: give that number, or omit it", r.Current(seal.Log))
+		return Entry{}, fmt.Errorf("can't seal the partition (mark it as ended): the number after @ must be %d, which identifies the topic since it was last created. Give that number, or omit the @ and the number", r.Current(seal.Log))
 	}
 	e := r.Next(c.Epoch, LogSealed)
 	e.File = seal.AppendTo(nil)

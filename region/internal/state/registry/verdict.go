@@ -163,7 +163,7 @@ func (r *Registry) AdmitVerdict(v Verdict) error {
 	case v.Finding == Open:
 		return r.roomForCase(v)
 	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
-		return errors.New("the regions' vote on skipping a record that crashes the UDF process is outdated, and is ignored: the proposal that they voted on was rolled back or replaced")
+		return errors.New("a record that crashes the UDF process is not skipped yet: the regions' vote on skipping the record is ignored, because the proposal was rolled back or replaced in the meantime")
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (r *Registry) roomForCase(v Verdict) error {
 			continue
 		}
 		if x.Finding == Open {
-			return fmt.Errorf("a second record of the partition crashes the UDF process, and can't be skipped yet: the regions must first agree on whether to skip the one at offset %d", x.Offset)
+			return fmt.Errorf("the record at offset %d crashes the UDF process, and can't be skipped yet. Its partition waits, because the regions must first agree on whether to skip another such record, at offset %d", v.Offset, x.Offset)
 		}
 		if age := v.Time - x.Time; max(age, -age) < time.Hour.Milliseconds() {
 			lately++
@@ -184,11 +184,11 @@ func (r *Registry) roomForCase(v Verdict) error {
 	}
 	switch {
 	case lately >= MaxVerdictsPerHour:
-		return fmt.Errorf("%d records of the partition have crashed the UDF process within an hour, so the UDF is considered broken and no more are skipped", lately)
+		return fmt.Errorf("%d records of the partition have crashed the UDF process within an hour, so the UDF is considered broken. No more records are skipped, and the partition stalls: fix the UDF", lately)
 	case len(list) >= MaxVerdictsPerJob:
-		return fmt.Errorf("%d records of the job have crashed the UDF process, which is the limit: no more are skipped", len(list))
+		return fmt.Errorf("the job has reached the limit of %d records that crash its UDF process. No more records are skipped, so the partition stalls: fix the UDF", len(list))
 	case len(r.Verdicts()) >= maxVerdicts:
-		return fmt.Errorf("%d records across all jobs have crashed UDF processes, which is the limit: no more are skipped", maxVerdicts)
+		return fmt.Errorf("all jobs together have reached the limit of %d records that crash a UDF process. No more records are skipped, so the partition stalls: fix the UDF", maxVerdicts)
 	}
 	return nil
 }
