@@ -37,7 +37,7 @@ func TestAForcedRemovalSealsTheRegionsLogsAndSaysWhatIsLost(t *testing.T) {
 		return err
 	})
 	if said := strings.Join(out.GetLost(), "\n"); !strings.HasSuffix(said, "c/events/0: can't seal the partition (mark it as ended) yet: 3 records from offset 7 on "+
-		"must first be read from the partition's copy in a, and that timed out; can't seal the partition (mark it as ended) yet: 3 records from offset 7 on must first be read from the partition's copy in b, and that timed out") {
+		"must first be read from the partition's copy in region a, and the jobs did not read them in time; can't seal the partition (mark it as ended) yet: 3 records from offset 7 on must first be read from the partition's copy in region b, and the jobs did not read them in time") {
 		t.Errorf("given up: %s", said)
 	}
 	for _, c := range cs[1:] {

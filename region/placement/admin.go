@@ -133,7 +133,7 @@ func (t *Table) present(id string) (Node, error) {
 	case !ok:
 		return n, fmt.Errorf("%w %s", ErrUnknown, strconv.Quote(id))
 	case n.State == Removed:
-		return n, fmt.Errorf("node %s: %w", id, ErrGone)
+		return n, fmt.Errorf("node %s: %w; `watershed topology` lists the current nodes", id, ErrGone)
 	}
 	return n, nil
 }

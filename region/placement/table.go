@@ -28,7 +28,7 @@ var (
 	// ErrTable reports bytes that are not a Table, or an inconsistent one.
 	ErrTable = errors.New("malformed shard placement table")
 	// ErrNewer reports a Table that a newer version of watershed has written.
-	ErrNewer = errors.New("the placement table was written by a newer version of watershed")
+	ErrNewer = errors.New("the shard placement table was written by a newer version of watershed")
 )
 
 // State is where a node is in its life. It only moves forward, except that a drained or removed node may join again.
@@ -71,7 +71,7 @@ func (t *Table) Encode() ([]byte, error) {
 	t.Version = Version
 	b, err := json.Marshal(t)
 	if err == nil && len(b) > MaxTable {
-		err = fmt.Errorf("%w: the placement table has %d bytes, and the limit is %d", ErrTable, len(b), MaxTable)
+		err = fmt.Errorf("%w: the changed table is too large to store: it has %d bytes, and the limit is %d", ErrTable, len(b), MaxTable)
 	}
 	return b, err
 }
@@ -88,7 +88,7 @@ func Decode(b []byte) (*Table, error) {
 		return nil, fmt.Errorf("%w: %w", ErrTable, err)
 	}
 	if head.Version > Version {
-		return nil, fmt.Errorf("%w: the placement table has format %d, and this build supports up to %d", ErrNewer, head.Version, Version)
+		return nil, fmt.Errorf("%w: the table has format %d, and this build supports up to %d; upgrade this node", ErrNewer, head.Version, Version)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()

@@ -71,7 +71,7 @@ func DecodeDiskReport(raw []byte) (DiskReport, error) {
 		return DiskReport{}, ErrPacket
 	}
 	if v := raw[len(roomMagic)]; v != DiskReportVersion {
-		return DiskReport{}, fmt.Errorf("%w: the disk report has version %d, and this build supports %d", ErrVersion, v, DiskReportVersion)
+		return DiskReport{}, fmt.Errorf("%w: the disk report has version %d, and this build supports %d. The packet is ignored; check that all nodes run the same version of watershed", ErrVersion, v, DiskReportVersion)
 	}
 	body, sum := raw[:len(raw)-4], binary.BigEndian.Uint32(raw[len(raw)-4:])
 	if crc32.Checksum(body, castagnoli) != sum {

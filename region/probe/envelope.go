@@ -37,7 +37,7 @@ const (
 )
 
 // errUnsigned says that a datagram lacks the signature of the node that it names, as far as that node's key is known.
-var errUnsigned = errors.New("a health probe packet was ignored: it lacks a valid signature of the node that it names as its sender")
+var errUnsigned = errors.New("a health probe packet was ignored: the packet's signature is missing, or does not match the known key of the sending node")
 
 func newKey() []byte {
 	key := make([]byte, KeySize)
@@ -68,7 +68,7 @@ func parseSigned(raw []byte) (datagram, mac []byte, err error) {
 	case len(raw) < envelopeHeader:
 		return nil, nil, ErrPacket
 	case raw[len(envelopeMagic)] != EnvelopeVersion:
-		return nil, nil, fmt.Errorf("%w: the signed envelope has version %d, and this build supports %d", ErrVersion, raw[len(envelopeMagic)], EnvelopeVersion)
+		return nil, nil, fmt.Errorf("%w: the packet's signature header has version %d, and this build supports %d. The packet is ignored; check that all nodes run the same version of watershed", ErrVersion, raw[len(envelopeMagic)], EnvelopeVersion)
 	}
 	return raw[envelopeHeader:], raw[envelopeHeader-macSize : envelopeHeader], nil
 }

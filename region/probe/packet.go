@@ -151,7 +151,7 @@ func Decode(raw []byte) (Packet, error) {
 		return Packet{}, ErrPacket
 	}
 	if v := raw[len(magic)]; v != Version {
-		return Packet{}, fmt.Errorf("%w: the health probe has version %d, and this build supports %d", ErrVersion, v, Version)
+		return Packet{}, fmt.Errorf("%w: the health probe has version %d, and this build supports %d. The packet is ignored; check that all nodes run the same version of watershed", ErrVersion, v, Version)
 	}
 	body, sum := raw[:len(raw)-4], binary.BigEndian.Uint32(raw[len(raw)-4:])
 	if crc32.Checksum(body, castagnoli) != sum {

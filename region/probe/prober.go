@@ -223,7 +223,7 @@ func (p *Prober) read(ctx context.Context) {
 	}
 }
 
-var errStranger = errors.New("the health probe comes from a node that is not in this region")
+var errStranger = errors.New("a health probe packet was ignored: the sender is not a node of this region")
 
 // take handles a datagram of any kind.
 func (p *Prober) take(ctx context.Context, raw []byte) error {

@@ -24,7 +24,7 @@ import (
 
 // ErrDamaged is the error of a replica that is out of service, because its data is corrupt or differs from the other
 // replicas'. It answers nothing, leads nothing and doesn't vote until it is rebuilt. The others continue.
-var ErrDamaged = errors.New("replica is damaged and must be rebuilt")
+var ErrDamaged = errors.New("replica is damaged and must be rebuilt with `watershed shard rebuild`")
 
 // Damage says why a replica is out.
 type Damage struct {

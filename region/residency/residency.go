@@ -78,7 +78,7 @@ func (r Rules) CheckSinks(p *plan.Plan, to []sinks.Sink) error {
 	for _, sink := range to {
 		target := sinks.TargetOf(sink)
 		if at := r.regionOf(target); at != "" && at != string(r.region) {
-			return fmt.Errorf("data residency: topic %s must stay in %s, but the target %s is in %s. Give the sink a target in %[2]s, or remove %[2]s from the job's regions, so that the job does not read the topic there",
+			return fmt.Errorf("data residency: topic %s must stay in %s, but the target %s is in %s. Give the sink a target in %[2]s, or remove %[2]s from the job's regions",
 				topic, r.region, target, at)
 		}
 	}

@@ -206,7 +206,7 @@ func toSources(list [][]byte) (out []crdt.Source, err error) {
 	for _, b := range list {
 		source, err := crdt.DecodeSource(b)
 		if err != nil {
-			return nil, errors.New("malformed message from another node: a partition id in it can't be decoded")
+			return nil, errors.New("internal error: malformed message from another node: a partition id can't be decoded")
 		}
 		out = append(out, source)
 	}

@@ -90,7 +90,7 @@ func silence(err error) string {
 }
 
 // errAnother says that an address belongs to another node or region than is meant.
-var errAnother = errors.New("the address belongs to a different node or region than expected")
+var errAnother = errors.New("a status request was answered by a different node or region than expected: check the addresses in the configuration file")
 
 func (s *Server) collectOwnRegion(ctx context.Context, in *reportv1.ReportRequest) *reportv1.RegionReport {
 	ctx, cancel := context.WithTimeout(ctx, nodeReportWithin+trialTime(in))
@@ -166,7 +166,7 @@ func askRegion(ctx context.Context, nodes []grpc.ClientConnInterface, in *report
 	}
 	waiting := lists.Map(nodes, func(n grpc.ClientConnInterface) try { return try{node: n} })
 	ended := make(chan try, 2*len(nodes))
-	err := status.Error(codes.Unavailable, "can't request the region's status: no address of its nodes is known")
+	err := status.Error(codes.Unavailable, "can't request the region's status: no address of its nodes is known. Check `grpc` under `regions` in this node's configuration file")
 	for running := 0; running > 0 || len(waiting) > 0; {
 		var next <-chan time.Time
 		if len(waiting) > 0 {

@@ -38,11 +38,11 @@ func (s *Server) copiesToStart(j *plan.Plan, before ...*plan.Plan) (list []copyi
 		if i < 0 {
 			list = append(list, copying{in, j.Scope})
 		} else if p := pipes[i]; !p.Needs().Verbatim || p.Sources()[0].Topic != in.CopyOf {
-			return nil, fmt.Errorf("topic %s can't be the copy of %s: the topic-to-topic job %s already writes other records to it. Name another topic for the copy", in.Topic, in.CopyOf, p.Name)
+			return nil, fmt.Errorf("topic %s can't be the copy of topic %s: the topic-to-topic job %s already writes other records to %[1]s. Name another topic for the copy", in.Topic, in.CopyOf, p.Name)
 		} else if !p.Scope.Covers(j.Scope) {
 			_, unedited := copying{in, p.Scope}.pipe()
 			if !bytes.Equal(p.File, unedited) {
-				return nil, fmt.Errorf("this job needs the copy of topic %[2]s in all its regions, but the topic-to-topic job %[1]s copies the topic only in %[3]s: first add the missing regions to %[1]s", p.Name, in.CopyOf, p.Scope.Where())
+				return nil, fmt.Errorf("job %[4]s needs the copy of topic %[2]s in every region where the job runs, but the topic-to-topic job %[1]s copies the topic only in %[3]s: first add the missing regions to %[1]s", p.Name, in.CopyOf, p.Scope.Where(), j.Name)
 			}
 			list = append(list, copying{in, p.Scope.Widened(j.Scope)})
 		}

@@ -100,7 +100,7 @@ func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Dem
 		return d, err
 	}
 	if n := len(one.GetSources()); len(d.Keys) > read.MaxKeys || n > read.MaxSeen || n != len(one.GetOffsets()) || int64(one.GetShard()) >= int64(s.o.Router.Shards()) {
-		return d, status.Errorf(codes.InvalidArgument, "invalid read request: it has %d keys (limit %d), %d partitions (limit %d) and %d offsets (expected one per partition), for shard %d of %d",
+		return d, status.Errorf(codes.InvalidArgument, "invalid read request from another node (an internal error): one of these values is out of range: %d keys (limit %d), %d partitions (limit %d), %d offsets (expected one per partition), shard number %d (expected below %d)",
 			len(d.Keys), read.MaxKeys, n, read.MaxSeen, len(one.GetOffsets()), one.GetShard(), s.o.Router.Shards())
 	}
 	if d.Watch && one.GetAllShards() {

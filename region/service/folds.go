@@ -19,7 +19,7 @@ func (s *Server) checkFold(ctx context.Context, j *plan.Plan) error {
 	case !j.Needs().Processor:
 		return nil
 	case s.o.Folds == nil:
-		return errors.New("the node has no UDF servers: set processors in its configuration file")
+		return errors.New("the node has no UDF servers: set `processors` in the node's configuration file")
 	}
 	return s.o.Folds.CheckFold(ctx, j.Fold)
 }

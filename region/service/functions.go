@@ -50,7 +50,7 @@ func (s *Server) missingFunctionsHere(ctx context.Context, j *plan.Plan) (f find
 		if in.Process == nil || s.o.Coordinator.Has(in.Process) {
 			continue
 		}
-		err := errors.New("the node has no UDF servers: set processors in its configuration file")
+		err := errors.New("the node has no UDF servers: set `processors` in the node's configuration file")
 		if s.o.Functions != nil {
 			err = s.o.Functions(ctx, in.Process)
 		}

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -35,9 +34,9 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 		var err error
 		switch {
 		case !st.Missed(origin):
-			err = errors.New("the replay can't reread that region's earlier records: one of its partitions was sealed, which marks its old records as ended")
+			err = fmt.Errorf("a partition in region %s was sealed, that is, marked as ended, so the replay can't reread the partition's earlier records", origin)
 		case c.Workflows.CommonFormat(ctx) < format.History:
-			err = fmt.Errorf("reading another region's records from a copy of its topic needs format %d: run watershed upgrade", format.History)
+			err = fmt.Errorf("reading the records of region %s from a mirrored topic needs format %d: run watershed upgrade", origin, format.History)
 		default:
 			some, err = c.o.Coordinator.Borrow(ctx, j, serving, origin)
 		}

@@ -96,7 +96,7 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs format %d, which is not in force in every region: run watershed upgrade to raise the storage format", name, needs)}
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job file uses YAML aliases, an expression beyond %d bytes, `scope` or `retention: forever`. That needs format %d, which is not in force in every region: run watershed upgrade to raise the storage format", name, job.MaxExpressionBytes, needs)}
+		return nil, tooNew{fmt.Errorf("%s: the job file needs format %d, which is not in force in every region: run watershed upgrade to raise the storage format. The file uses at least one of these features: YAML aliases, an expression beyond %d bytes, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)

@@ -173,7 +173,7 @@ func (s *Server) toConflict(id keyspace.ShardID, c ownedtable.Conflict, whole bo
 	}
 	key, rest, err := crdt.CutKey(c.Op.Key)
 	if err != nil || len(rest) > 0 {
-		return nil, fmt.Errorf("corrupt record %s in the list of writes lost in a failover: its key %x can't be decoded", out.Id, c.Op.Key)
+		return nil, fmt.Errorf("corrupt record %s in the list of writes lost in a failover: the table key %x can't be decoded, so that write can't be shown", out.Id, c.Op.Key)
 	}
 	out.Key = apivalue.Of(key)
 	if whole {

@@ -128,7 +128,7 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 	}
 	switch slices.Sort(all); {
 	case len(all) == 0:
-		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s can't be repaired: it has no sinks, or its rows come from a stateful UDF. Such rows are not stored, so a sink can't be compared with them", ref.name())
+		return nil, nil, status.Errorf(codes.FailedPrecondition, "job %s can't be repaired: it has no sinks, or its rows come from a stateful UDF and are not stored. A repair compares a job's stored rows with a sink, so it needs both", ref.name())
 	case len(orders) == 0:
 		return nil, nil, status.Errorf(codes.InvalidArgument, "job %s has no sink %.64q, only %q", ref.name(), in.GetSink(), slices.Compact(all))
 	}

@@ -55,7 +55,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 			return replayPlan{replay: a.withRate(running)}, nil
 		}
 		if !a.in.GetAbandon() {
-			return p, fmt.Errorf("job %s already has a replay, %s, with another %s than you requested. Switch to that replay with `watershed job switch`, or give --abandon to delete it", l.Job, running.Name, why)
+			return p, fmt.Errorf("job %s already has a replay, %s, with another %s than you requested. To keep the existing replay, switch to it with `watershed job switch`. To replace it with the requested one, give --abandon", l.Job, running.Name, why)
 		}
 		p.abandon, l = running.ID, l.Without(running.ID)
 	}

@@ -71,10 +71,10 @@ func (s *Server) AtRegion(ctx context.Context, region string, call func(ctx cont
 	if err != nil {
 		return err
 	}
-	err = fmt.Errorf("no node address is known for region %s", r.Name)
+	err = fmt.Errorf("no node address is known for region %s: check `grpc` under `regions` in this node's configuration file", r.Name)
 	addresses := s.addressesOf(r)
 	if len(addresses) > 0 {
-		err = fmt.Errorf("no node of region %s has responded", r.Name)
+		err = fmt.Errorf("no node of region %s has responded in time: check that the region is running and reachable, and try again", r.Name)
 	}
 	for i, address := range addresses {
 		if ctx.Err() != nil {

@@ -38,7 +38,7 @@ func (s peerService) Sink(in *peerv1.SinkRequest, stream grpc.ServerStreamingSer
 	}
 	rows := s.o.Emission(r.Shard())
 	if rows == nil {
-		return status.Error(codes.Unavailable, "can't read the sink's state: the shard's replica is not running on this node")
+		return status.Error(codes.Unavailable, "can't read the sink's state: the shard's replica is not running on this node. Try again, or check the replica with `watershed topology`")
 	}
 	out := &sinkStream{stream: stream}
 	stop := clock.Beside(stream.Context(), func(ctx context.Context) {

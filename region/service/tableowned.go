@@ -144,7 +144,7 @@ func (s *Server) ownedResponse(name string, b []byte) (*watershedv1.WriteRespons
 	case ownedtable.Forgotten, ownedtable.Expired:
 		return nil, router.WithReason(codes.Aborted, reasonExpired, "table %s: the session's operation is %v", name, r.Code)
 	}
-	return nil, status.Errorf(codes.InvalidArgument, "table %s: the write was rejected as %v: this version of watershed does not recognize the operation", name, r.Code)
+	return nil, status.Errorf(codes.InvalidArgument, "table %s: the write was not applied: this version of watershed does not recognize the operation (result: %v)", name, r.Code)
 }
 
 // readOwnedHere reads an owned table from this node's replica. Unless a local read is enough, this node must own the shard.

@@ -68,7 +68,7 @@ func (s shardService) ReadTable(ctx context.Context, in *regionv1.ReadTableReque
 	}
 	d, ok := r.State().Told().Get(table.ID(in.GetTable()))
 	if !ok {
-		return nil, status.Errorf(codes.Unavailable, "shard %d has not received the table's definition yet, or the table was dropped", in.GetShard())
+		return nil, status.Errorf(codes.Unavailable, "shard %d has not received the table's definition yet, or the table was dropped. If the table still exists, try again", in.GetShard())
 	}
 	out, err := s.readTableHere(ctx, r, d, in)
 	return out, s.ownerError(err)

@@ -182,7 +182,7 @@ func (s *Snapshot) keptEras(g *Generation, region crdt.RegionID) (list []uint64)
 func (s *Snapshot) beginning(id crdt.GenerationID, region crdt.RegionID, era uint64) (map[crdt.Source]crdt.Mark, error) {
 	row, found, err := s.view.Get(eraKey(id, region, era))
 	if err == nil && !found {
-		err = fmt.Errorf("%w: metadata record %d is missing; it should hold saved offsets of the partitions of region %s", registry.ErrState, era, region)
+		err = fmt.Errorf("%w: the saved offsets of the partitions of region %[3]s are missing (metadata record %[2]d). To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, era, region)
 	}
 	marks := map[crdt.Source]crdt.Mark{}
 	return marks, cmp.Or(err, readMarkRow(row, func(s crdt.Source, m crdt.Mark) { marks[s] = m }))

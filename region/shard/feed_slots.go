@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	errNotHeld = errors.New("a stage of the job received a retraction for a value that it does not have. The upstream stage corrects this by sending its state again in full")
+	errNotHeld = errors.New("a stage of the job received a retraction for a value that it does not have. No action is needed: the upstream stage automatically resends all of its results")
 	errTooWide = errors.New("a batch between two stages of a job replaces too much state at once; the upstream stage retries with smaller key ranges")
 )
 

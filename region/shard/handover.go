@@ -36,11 +36,11 @@ type SinkRead struct {
 // Check fails if the handover contradicts itself or is too big for an Inherit.
 func (a *Handover) Check() error {
 	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
-		return fmt.Errorf("%w: the shard's previous owner region sent a corrupt report of what it wrote to the sink: it is inconsistent or too large (sink positions %d and %d, %d partitions, %d changed rows)", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
+		return fmt.Errorf("%w: the shard's previous owner region sent an inconsistent or oversized list of what it wrote to the sink (final rows up to time %d, partial rows up to time %d, %d partitions, %d changed rows). Unless a valid list arrives, the sink is repaired or written again automatically", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
 	for _, m := range a.Dirty {
 		if len(m.Key) > outbox.MaxDirtyKey {
-			return fmt.Errorf("%w: the shard's previous owner region sent a corrupt report of what it wrote to the sink: a key has %d bytes, and the limit is %d", ErrInvalid, len(m.Key), outbox.MaxDirtyKey)
+			return fmt.Errorf("%w: the shard's previous owner region sent a corrupt list of what it wrote to the sink: a key has %d bytes, and the limit is %d. Unless a valid list arrives, the sink is repaired or written again automatically", ErrInvalid, len(m.Key), outbox.MaxDirtyKey)
 		}
 	}
 	return nil
@@ -50,7 +50,7 @@ var (
 	// ErrHandoverLater means that a region can't report yet what it has sent.
 	ErrHandoverLater = errors.New("the previous owner region can't report yet which rows it wrote to the sink")
 	// ErrNoHandover means that a region will never be able to report what it has sent.
-	ErrNoHandover = errors.New("the previous owner region has no record of which rows it wrote to the sink")
+	ErrNoHandover = errors.New("the shard's previous owner region has no record of which rows it wrote to the sink")
 )
 
 // Handover returns what this region sent through an outlet before the owner of an epoch took over, as of the given points or
@@ -61,13 +61,13 @@ func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, a
 	case s.Generation(id).Regional():
 		return nil, fmt.Errorf("%w: %w", ErrNoHandover, ErrRegional)
 	case s.Epoch() < next:
-		return nil, fmt.Errorf("%w: it has not yet learned that the shard has a new owner, in epoch %v; this is temporary", ErrHandoverLater, next)
+		return nil, fmt.Errorf("%w: that region has not yet learned of the shard's failover (epoch %v); this is temporary, and the new owner asks again", ErrHandoverLater, next)
 	case g == nil || g.Outbox.Until != next:
-		return nil, fmt.Errorf("%w: it keeps that record only for its direct successor, and the shard's owner in epoch %v is not its direct successor", ErrNoHandover, next)
+		return nil, fmt.Errorf("%w: that record is kept only for the next owner, and the owner in epoch %v did not take over directly from that region. The sink is repaired or written again automatically", ErrNoHandover, next)
 	case g.Outbox.Open != nil:
 		return nil, fmt.Errorf("%w: batch %d is still being written to the sink; this is temporary", ErrHandoverLater, g.Outbox.Last)
 	case !g.Reached(at):
-		return nil, fmt.Errorf("%w: it has not caught up with the input offsets of the shard's new owner; this is temporary", ErrHandoverLater)
+		return nil, fmt.Errorf("%w: that region has not caught up with the input offsets of the shard's new owner; this is temporary, and the new owner asks again", ErrHandoverLater)
 	}
 	a := &Handover{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points(),
 		Timeline: g.Outbox.Share.Digest(), Corrections: g.Outbox.Corrections, RepairOwed: g.Outbox.Away, Theirs: &g.Outbox.Theirs}

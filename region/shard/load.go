@@ -34,7 +34,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 		return nil, err
 	}
 	if known != (st.Index > 0) {
-		return nil, fmt.Errorf("%w: it has only one of an applied Raft index (%d) and a shard id (%q); expected both, or neither", registry.ErrState, st.Index, id)
+		return nil, fmt.Errorf("%w: the applied Raft index is %d and the stored shard id is %q, but both must be set, or neither. To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, st.Index, id)
 	}
 	if known && !bytes.Equal(id, cfg.identity()) {
 		return nil, fmt.Errorf("%w: the stored state was written for another shard, region or set of regions; expected shard %d of %d, in region %s of %s",

@@ -143,7 +143,7 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	st := m.state.Load()
 	if index <= st.Index {
-		return Result{}, Change{}, fmt.Errorf("%w: it has Raft index %d, and the shard has already applied the log up to index %d", keyspace.ErrStale, index, st.Index)
+		return Result{}, Change{}, fmt.Errorf("%w: the command has Raft index %d, and the shard has already applied the log up to index %d", keyspace.ErrStale, index, st.Index)
 	}
 	began := m.beginWork()
 	c, err := Decode(raw)
@@ -153,7 +153,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	defer m.countWork(st, c, began)
 	if check, ok := c.(*Check); ok {
 		if own, ok := m.chains.at(check.Index); ok && own != check.Chain {
-			return Result{}, Change{}, fmt.Errorf("%w: this replica's state hash is %x at Raft index %d, and another replica's is %x", ErrDiverged, own, check.Index, check.Chain)
+			return Result{}, Change{}, fmt.Errorf("%w: this replica's state hash is %x at Raft index %d, and another replica's is %x. This replica stops, and must be rebuilt with `watershed shard rebuild`", ErrDiverged, own, check.Index, check.Chain)
 		}
 	}
 	if raise, ok := c.(*Raise); ok {

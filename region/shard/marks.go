@@ -150,7 +150,7 @@ func (s *Snapshot) mark(id crdt.GenerationID, source crdt.Source, n uint64) (crd
 		return crdt.Mark{}, err
 	}
 	if !found {
-		return crdt.Mark{}, fmt.Errorf("%w: a saved offset of partition %[3]v is missing (metadata record %[2]d)", registry.ErrState, n, source)
+		return crdt.Mark{}, fmt.Errorf("%w: a saved offset of partition %[3]v is missing (metadata record %[2]d). To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, n, source)
 	}
 	r := readerOf(value)
 	m := r.Mark()

@@ -67,7 +67,7 @@ func (c *Config) founding() ownedlog.State {
 func readOwnership(cfg *Config, record []byte, known bool, index uint64) (o ownedlog.State, err error) {
 	if !known {
 		if index > 0 {
-			return o, fmt.Errorf("%w: the record of which region owns the shard is missing", registry.ErrState)
+			return o, fmt.Errorf("%w: the record of which region owns the shard is missing. To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState)
 		}
 		if o = cfg.founding(); cfg.Joins {
 			o.Incarnation = 0

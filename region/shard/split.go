@@ -38,8 +38,8 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	for _, g := range st.Generations() {
 		for outlet, box := range g.Outboxes() {
 			if g.Plan.Revises() && !box.Compares(st.Format) {
-				return nil, fmt.Errorf("%w: job %s has several stages, so after a split it could not delete its outdated rows from the sink %s: "+
-					"first apply the job without that sink", ErrUnsplittable, g.Name, outlet)
+				return nil, fmt.Errorf("%w: job %s has several stages, and must be able to delete its outdated rows from the sink %s. "+
+					"A split would prevent that: first apply the job without that sink", ErrUnsplittable, g.Name, outlet)
 			}
 		}
 	}

@@ -110,7 +110,7 @@ func (e *exporter) export(ctx context.Context, spans []*tracepb.Span) {
 	})
 	lost := int64(len(spans))
 	if err == nil {
-		lost, err = min(max(rejected, 0), lost), errors.New("the trace collector rejected some of the spans")
+		lost, err = min(max(rejected, 0), lost), errors.New("the trace collector rejected some of the spans, which are not sent again: see the collector's log for the reason")
 	}
 	e.exported.Add(float64(int64(len(spans)) - lost))
 	e.failed.Add(float64(lost))

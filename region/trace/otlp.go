@@ -64,7 +64,7 @@ func newCollector(endpoint, headers string) (*collector, error) {
 }
 
 // errLater marks failures after which the protocol lets a client try again.
-var errLater = errors.New("the trace collector is not available")
+var errLater = errors.New("the trace collector is not available (the export is retried until it times out)")
 
 // send exports spans, and retries retryable failures until ctx ends. It returns how many of them the collector has
 // rejected.
@@ -98,7 +98,7 @@ func (c *collector) post(ctx context.Context, body []byte) (rejected int64, err 
 	case slices.Contains(later, answer.StatusCode):
 		return 0, fmt.Errorf("%w: status %d", errLater, answer.StatusCode)
 	case answer.StatusCode/100 != 2:
-		return 0, fmt.Errorf("the trace collector at %s responded with HTTP status %d", c.url, answer.StatusCode)
+		return 0, fmt.Errorf("the trace collector at %s responded with HTTP status %d, so the spans are dropped: check the collector's URL and log", c.url, answer.StatusCode)
 	}
 	var result collectorpb.ExportTraceServiceResponse
 	if proto.Unmarshal(said, &result) != nil {

@@ -174,7 +174,7 @@ func (w *Runner) DiscardConflict(ctx context.Context, in *watershedv1.DiscardCon
 
 func (w *Runner) noConflict(id string, missing []string) error {
 	if len(missing) > 0 {
-		return status.Errorf(codes.Unavailable, "conflict %s was not found in any reachable region; regions %s did not respond", id, strings.Join(missing, ", "))
+		return status.Errorf(codes.Unavailable, "conflict %s was not found in any reachable region; regions %s did not respond, and may have the conflict. Try again when they respond", id, strings.Join(missing, ", "))
 	}
 	return status.Errorf(codes.NotFound, "conflict %s is no longer in any region's ledger", id)
 }
@@ -216,7 +216,7 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 	op, err := ownedtable.DecodeOp(c.GetPayload())
 	switch {
 	case c.GetOperation() == "state":
-		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: only a single write can be, and this entry is a copy of the shard's tables that was saved in a failover", in.GetId())
+		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: it is not a single write, but a copy of a shard's whole state that was saved in a failover. Compare the copy with the shard's current state before you discard it", in.GetId())
 	case c.GetSettled():
 		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s was already discarded: watershed conflicts show %[1]s gives the reason", in.GetId())
 	case err != nil:
@@ -261,7 +261,7 @@ func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.Repl
 // replayAway asks another region to replay a write from the ledger of this region, which was removed. This region never
 // hears that the write was applied, so it settles the entry itself.
 func (w *Runner) replayAway(ctx context.Context, in *watershedv1.ReplayConflictRequest) (out *watershedv1.ReplayConflictResponse, err error) {
-	err = status.Error(codes.Unavailable, "can't replay the write: this region was removed, and knows no remaining region to send it to")
+	err = status.Error(codes.Unavailable, "can't replay the write: this region was removed, and knows no remaining region to send the write to. Repeat the write yourself in a region that is still in the deployment")
 	for _, r := range w.Holders() {
 		if r.Name == w.Region {
 			continue

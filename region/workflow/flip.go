@@ -242,7 +242,7 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 	}
 }
 
-var errNoTurn = errors.New("can't verify that the shard's old and new owner regions had the same data at the failover: the record of that failover is no longer retained")
+var errNoTurn = errors.New("can't verify that the shard's old and new owner regions had the same data at the failover: the record of that failover is no longer retained. Only this check is skipped; the failover is not undone")
 
 func stateAt(here Owner, at election.EntryID) (*watershedv1.HeldState, error) {
 	turns, err := here.Turns()

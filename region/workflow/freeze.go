@@ -91,7 +91,7 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 			return nil, status.Error(codes.Unavailable, err.Error())
 		}
 		if now.Stopped != "" && len(now.Readers) > 0 && w.registry().Seal(log) == nil {
-			return nil, status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): one job has stopped reading it, but %s still reads it, so records would be skipped or counted twice. Try again when all jobs have "+
+			return nil, status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): one job has stopped reading the partition, but %s still reads it. A seal now would skip records or count them twice. Try again when all jobs have "+
 				"stopped reading it, or delete the stopped job and apply it again",
 				log, strings.Join(now.Readers, ", "))
 		}
@@ -207,7 +207,7 @@ func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
 			} else if g, ok := w.pausedReader(log); ok {
 				why = ": " + g.Name + " is paused"
 			}
-			return status.Errorf(codes.Aborted, "can't seal the partition (mark it as ended) yet: %d records from offset %d on must first be read from the partition's copy in %s, and that timed out%s", end-least,
+			return status.Errorf(codes.Aborted, "can't seal the partition (mark it as ended) yet: %d records from offset %d on must first be read from the partition's copy in region %s, and the jobs did not read them in time%s", end-least,
 				least, w.Region, why)
 		}
 	}

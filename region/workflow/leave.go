@@ -77,7 +77,7 @@ func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionR
 	left, heard, err := w.drain(ctx, r, in.GetForce())
 	if !in.GetForce() {
 		if err == nil && !heard {
-			err = status.Errorf(codes.Unavailable, "region %s has not confirmed that it has stopped accepting records and writes", r.Name)
+			err = status.Errorf(codes.Unavailable, "region %s has not confirmed that it has stopped accepting records and writes, so the region was not removed. Try again when it responds. If it is lost for good, --force removes it, and gives up the data that only it has", r.Name)
 		}
 		if err == nil {
 			err = w.checkNoLoss(r, left)
@@ -140,7 +140,7 @@ func staysLeaving(r config.Region, ended []string, err error) error {
 // checkNoLoss fails if removing a region would lose data.
 func (w *Runner) checkNoLoss(r config.Region, lost uniqueData) error {
 	if list := lost.all(); len(list) > 0 {
-		return status.Errorf(codes.FailedPrecondition, "region %s has data that would be lost: %s", r.Name, strings.Join(list, "; "))
+		return status.Errorf(codes.FailedPrecondition, "region %s has data that would be lost: %s. The region was not removed: try again when the other regions have that data, or use --force to give it up", r.Name, strings.Join(list, "; "))
 	}
 	return nil
 }

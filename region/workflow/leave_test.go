@@ -132,8 +132,8 @@ func TestARegionThatCanNotLeaveIsTakenBack(t *testing.T) {
 		refused string
 	}{
 		"all is held":       {},
-		"records are left":  {lag: 3, refused: "region b has data that would be lost: a lacks 3 records and 0 writes to tables, on shards 0"},
-		"it doesn't answer": {silent: true, refused: "region b has not confirmed that it has stopped accepting records and writes"},
+		"records are left":  {lag: 3, refused: "region b has data that would be lost: a lacks 3 records and 0 writes to tables, on shards 0. The region was not removed: try again when the other regions have that data, or use --force to give it up"},
+		"it doesn't answer": {silent: true, refused: "region b has not confirmed that it has stopped accepting records and writes, so the region was not removed. Try again when it responds. If it is lost for good, --force removes it, and gives up the data that only it has"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

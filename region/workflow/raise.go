@@ -79,13 +79,13 @@ func checkAnnounced(format uint32, regions []*watershedv1.Region, without []stri
 			continue
 		}
 		if len(r.GetNodes()) == 0 {
-			return status.Errorf(codes.FailedPrecondition, "region %s %s: all nodes of all regions must confirm that they support format %d",
+			return status.Errorf(codes.FailedPrecondition, "region %s %s: all nodes of all regions must confirm that they support format %d. The format was not raised: try again when the region responds, or exclude a region that is gone with --without",
 				r.GetName(), cmp.Or(r.GetNote(), "names no node"), format)
 		}
 		for _, n := range r.GetNodes() {
 			switch {
 			case !n.GetUp():
-				return status.Errorf(codes.FailedPrecondition, "node %s of region %s does not respond: all nodes of all regions must confirm that they support format %d", n.GetId(), r.GetName(), format)
+				return status.Errorf(codes.FailedPrecondition, "node %s of region %s does not respond: all nodes of all regions must confirm that they support format %d. The format was not raised: try again when the node responds", n.GetId(), r.GetName(), format)
 			case n.GetFormat() < format:
 				return status.Errorf(codes.FailedPrecondition, "node %s of %s knows formats up to %d, not %d: upgrade that node first", n.GetId(), r.GetName(),
 					n.GetFormat(), format)

@@ -82,7 +82,7 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command registry.Co
 		return err
 	})
 	if router.Temporary(err) {
-		return result, status.Errorf(codes.Unavailable, "region %s, which owns the catalog, cannot be reached: %s", owner,
+		return result, status.Errorf(codes.Unavailable, "region %s, which owns the catalog, cannot be reached: %s. Try again when that region responds, or when another has taken over the catalog", owner,
 			status.Convert(err).Message())
 	}
 	return result, err

@@ -68,7 +68,7 @@ func (w *Runner) logsOf(text string) (logs []crdt.Source, err error) {
 	if given {
 		n, err := strconv.ParseUint(incarnation, 10, 32)
 		if err != nil || uint32(n) > log.Incarnation {
-			return nil, status.Errorf(codes.FailedPrecondition, "invalid number after @ for partition %[2]s. The number tells recreations of the topic apart, and the current incarnation is %[1]d: give that number, or omit it", log.Incarnation, name)
+			return nil, status.Errorf(codes.FailedPrecondition, "invalid number after @ for partition %[2]s: the current incarnation is %[1]d. Give @%[1]d, or omit the suffix. The incarnation number distinguishes a recreated topic from earlier topics of the same name", log.Incarnation, name)
 		}
 		log.Incarnation = uint32(n)
 	}
@@ -191,8 +191,8 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	case runs:
 		return nil, errRuns
 	case left && !in.GetLost():
-		return nil, status.Errorf(codes.FailedPrecondition, "an earlier attempt to seal the partition (mark it as ended) is unfinished. Region %s reads the partition again, but region %s accepts no more of its records until the seal is "+
-			"finished. To finish it, first run the command with --lost to stop %[1]s from reading. Then run it with --from with the offset at which to resume", log.Region, w.Region)
+		return nil, status.Errorf(codes.FailedPrecondition, "an earlier attempt to seal the partition (mark it as ended) is unfinished. Region %s reads the partition again, but region %s accepts no more of the partition's records until the seal is "+
+			"finished. First run this command with --lost to stop %[1]s from reading. Then run it with --from OFFSET to say where to resume", log.Region, w.Region)
 	case err != nil && in.From != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: omit --from. That region chooses the offset at which to resume when it responds again", log.Region)
 	}
@@ -228,8 +228,8 @@ func (w *Runner) askLogState(ctx context.Context, log crdt.Source) (*peerv1.Hold
 	defer cancel()
 	now, err := w.holdAt(asking, string(log.Region), log, &peerv1.HoldLogRequest{Look: true})
 	if err != nil && router.Temporary(err) {
-		return nil, status.Errorf(codes.Unavailable, "region %s must report the state of its partition: %s. If it will be down "+
-			"for long, --lost seals the partition without it", log.Region, status.Convert(err).Message())
+		return nil, status.Errorf(codes.Unavailable, "can't seal partition %[3]s (mark it as ended): region %[1]s must report the state of its partition, but does not respond: %[2]s. Try again. If the region will be down "+
+			"for long, --lost seals the partition without it", log.Region, status.Convert(err).Message(), log)
 	}
 	return now, err
 }
@@ -304,7 +304,7 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 		}
 	}
 	if !ballot.HasMajority(len(regions)) && (!witnessed || len(answered) < len(answering)) {
-		return nil, status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions agree, but a majority is required: %s do not respond (%v)", len(answered),
+		return nil, status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): %d of %d regions agree, but a majority is required: %s do not respond (%v). Try again when they respond", log, len(answered),
 			len(regions), joined(seal.Silent), failed)
 	}
 	if err := w.checkOwnWord(log, regions, lists.Filter(regions, func(r config.Region) bool { return answered[r.Name] })); err != nil {
@@ -325,14 +325,14 @@ func (w *Runner) checkWitnessed(ctx context.Context, log crdt.Source, regions, a
 	all := w.Present()
 	witnesses := lists.Filter(all, func(r config.Region) bool { return r.Witness })
 	if len(witnesses) == 0 || has(log.Region) || len(answering) < len(regions)-1 {
-		return status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions respond, but a majority must agree", len(answering), len(regions))
+		return status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): %d of %d regions respond, but a majority must agree. Try again when more of them respond", log, len(answering), len(regions))
 	}
 	if n := len(answering) + len(w.answering(ctx, witnesses)); 2*n <= len(all) {
-		return status.Errorf(codes.FailedPrecondition, "can't seal the partition: %d of %d regions and witnesses respond, but a majority must agree", n, len(all))
+		return status.Errorf(codes.FailedPrecondition, "can't seal partition %s (mark it as ended): %d of %d regions and witnesses respond, but a majority must agree. Try again when more of them respond", log, n, len(all))
 	}
 	if owner, _ := w.Router.State(0).Owner(); !has(owner) {
-		return status.Errorf(codes.FailedPrecondition, "can't treat region %s as lost: it still owns the catalog of jobs and tables. It may be running, and only unreachable from here; "+
-			"try again when `watershed owner show` reports that another region has taken over", log.Region)
+		return status.Errorf(codes.FailedPrecondition, "can't treat region %s as lost: it still owns the catalog of jobs and tables. The region may still be running, and only be unreachable from here. "+
+			"Try again when `watershed owner show` reports that another region has taken over", log.Region)
 	}
 	return nil
 }

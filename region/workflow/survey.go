@@ -93,7 +93,7 @@ func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.
 	}
 	for i, answer := range answers {
 		if len(answer.GetExtents()) != len(v.Generations) {
-			return v, fmt.Errorf("region %s disagrees with this region about the job's versions: it reports %d, expected %d; try again", regions[i].Name, len(answer.GetExtents()), len(v.Generations))
+			return v, fmt.Errorf("region %s reports %d versions of job %s, but region %s knows %d; try again", regions[i].Name, len(answer.GetExtents()), l.Job, w.Region, len(v.Generations))
 		}
 		for k, m := range answer.GetExtents() {
 			v.Generations[k].Extent = v.Generations[k].Merge(DecodeExtent(m))
@@ -108,7 +108,7 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 	for _, g := range l.Generations {
 		e, _ := reg.Job(g.Name)
 		if e.Generation != g.ID {
-			return v, status.Errorf(codes.Aborted, "generation %s (a version of the job) was deleted while the operation was running", g.Label())
+			return v, status.Errorf(codes.Aborted, "generation %s (a version of the job) was deleted while the operation was running: check the remaining versions with `watershed job show %s`, and try again", g.Label(), l.Job)
 		}
 		j, err := job.Load(e.Name, e.File, e.Pinned)
 		if err != nil {

@@ -115,8 +115,8 @@ func (w *Runner) unheld(ctx context.Context, name string) (l registry.Lineage, e
 		return l, ctx.Err()
 	case !ended:
 		owner, _ := w.Router.State(0).Owner()
-		return l, status.Errorf(codes.Aborted, "a version switch of job %s is being decided by region %s, and region %s has not received "+
-			"the outcome: run `watershed job show %[1]s` once the two regions are connected", name, owner, w.Region)
+		return l, status.Errorf(codes.Aborted, "job %s may be switching to another version: region %s decides that, and region %s has not received "+
+			"the outcome. To see which version is active, run `watershed job show %[1]s` once the two regions are connected", name, owner, w.Region)
 	}
 	return l, nil
 }
@@ -282,7 +282,7 @@ func (w *Runner) lags(ctx context.Context, l registry.Lineage, h registry.Hold, 
 			return err
 		}
 	}
-	err := fmt.Errorf("%s: switch when it has caught up (watershed job show %s)", how, to.Label())
+	err := fmt.Errorf("%s: switch when %s has caught up (watershed job show %[2]s)", how, to.Label())
 	return router.WithDetail(codes.FailedPrecondition, err, &watershedv1.ErrorDetail{Reason: reasonLags, State: how})
 }
 
@@ -307,7 +307,7 @@ func (w *Runner) hold(ctx context.Context, l registry.Lineage, h registry.Hold) 
 	waiting, cancel := context.WithTimeout(ctx, surveyWithin)
 	defer cancel()
 	if !w.awaitRegistry(waiting, func(r *registry.Registry) bool { return !registry.Earlier(registry.GenerationOf(r.Last()), held.At) }) {
-		return l, status.Errorf(codes.Unavailable, "region %s has lost contact with the region that owns the catalog and decides the switch", w.Region)
+		return l, status.Errorf(codes.Unavailable, "region %s has lost contact with the region that owns the catalog, so it is not known whether job %s has switched to the other version. Check with `watershed job show %[2]s` once the regions are connected", w.Region, l.Job)
 	}
 	return w.unheld(ctx, l.Job)
 }

@@ -79,7 +79,7 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 	answering := w.answering(ctx, regions)
 	for _, r := range regions {
 		if !slices.ContainsFunc(answering, func(x config.Region) bool { return x.Name == r.Name }) {
-			return fmt.Errorf("every region must agree to skip a record that crashes the UDF process, and region %s does not respond", r.Name)
+			return fmt.Errorf("every region must agree to skip a record that crashes the UDF process, and region %s does not respond. This is retried automatically", r.Name)
 		}
 	}
 	if w.CommonFormat(ctx) < format.Verdicts {
@@ -110,7 +110,7 @@ func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 		return decodeStands(answer.GetEnds())
 	}) {
 		if a.Err != nil {
-			return fmt.Errorf("every region must agree to skip a record that crashes the UDF process, and region %s has not: %s", regions[i].Name, status.Convert(a.Err).Message())
+			return fmt.Errorf("every region must agree to skip a record that crashes the UDF process, and region %s has not agreed yet: %s. This is retried automatically", regions[i].Name, status.Convert(a.Err).Message())
 		}
 		for _, s := range a.Value {
 			points = append(points, s.Point)
