@@ -157,7 +157,7 @@ func (a *auditJSON) verdict() error {
 	}
 	switch {
 	case differences > 0:
-		return fmt.Errorf("the state of job %s differs between regions or replicas, so its results may be wrong; to correct it, follow \"Regions differ\" in the runbook", a.Job)
+		return fmt.Errorf("the state of job %s differs between regions or from its input topics, so its results may be wrong; to correct it, follow \"Regions differ\" in the runbook", a.Job)
 	case last.Cells > 0:
 		return nil
 	case len(last.Gaps) > 0:

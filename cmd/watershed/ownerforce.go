@@ -147,7 +147,7 @@ func (x *forceRun) force(ctx context.Context, w io.Writer, f output.Format, shar
 }
 
 // errOwnersAnswer says that --all found no shard without an owner.
-var errOwnersAnswer = errors.New("no failover was forced, because the owner of each shard responds; use `watershed owner flip` for a planned failover")
+var errOwnersAnswer = errors.New("no failover was forced, because the owner of each shard responds. If an owner has just been lost, try again in a few seconds. For a planned failover, use `watershed owner flip`")
 
 // errNotConfirmed says that the operator did not type the region's name.
 var errNotConfirmed = errors.New("not confirmed: nothing was done, because the name that the prompt asks for was not entered")

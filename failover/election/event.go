@@ -90,10 +90,8 @@ var (
 	ErrOwnerLives = errors.New("the shard can't be taken over yet, because the owner may be alive and hold a lease; if the owner region is down, retry after the lease has expired")
 	// ErrOut says that this member takes no part.
 	ErrOut = errors.New("this region is not eligible to take the shard over; choose a region that holds the shard's data and has caught up")
-	// ErrLastCopy says that no copy would be left.
-	ErrLastCopy = errors.New("the operation is refused, because no region would be left with a copy of the shard's data; add another region with data first")
 	// ErrNotAlone says that another member may own the shard.
-	ErrNotAlone = errors.New("this region can't raise the shard's ownership epoch above the one found in a sink, because another region may still own the shard; if the other regions are permanently lost, remove them with `watershed region remove`")
+	ErrNotAlone = errors.New("this region can't raise the shard's ownership epoch above the one found in a sink, because another region may still own the shard. This normally ends once the regions are connected. Only if the others will never return or be restored, remove them, which can't be undone: see docs/operations/regions.md")
 	// errFew is ErrBusy for as long as it lasts.
 	errFew = fmt.Errorf("the region can't be removed until a majority of the remaining regions responds, so check that they are up: %w", ErrBusy)
 )

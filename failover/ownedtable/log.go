@@ -14,7 +14,7 @@ import (
 )
 
 // ErrState says that what is stored contradicts itself, or what is asked of it. That means a bug or corruption.
-var ErrState = errors.New("internal error: the shard's stored table data is inconsistent, because of a bug or corruption (to rebuild the replica, see \"A replica is damaged\" in the runbook)")
+var ErrState = errors.New("internal error: the shard's stored table data is inconsistent, because of a bug or corruption (keep the node's data directory, and report a bug)")
 
 // Getter reads stored values by key, nil for none. The key is valid during the call. What it returns is not changed, and need not last
 // beyond the command.

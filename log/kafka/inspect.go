@@ -103,7 +103,7 @@ func (c *Client) compareMarks(ctx context.Context, earlier map[string]log.Extent
 		}
 		switch before := earlier[p.Topic].Marks[p.Index]; {
 		case now.End < before.End:
-			truncated[p.Topic] = fmt.Errorf("%w: partition %d was truncated: it now ends at offset %d, but had reached offset %d; Watershed automatically writes the sink's missing rows again", log.ErrTruncated, p.Index, now.End, before.End)
+			truncated[p.Topic] = fmt.Errorf("%w: partition %d was truncated: it now ends at offset %d, but had reached offset %d; Watershed automatically writes the sink's missing rows again, if they are within the job's `retention`", log.ErrTruncated, p.Index, now.End, before.End)
 		case before.EpochEnd > 0 && now.Epoch > before.Epoch:
 			ask.Add(p.Topic, p.Index, before.Epoch)
 		}
@@ -121,7 +121,7 @@ func (c *Client) compareMarks(ctx context.Context, earlier map[string]log.Extent
 			case !answered || end.Err != nil:
 				delete(marks, log.Partition{Topic: topic, Index: index})
 			case end.EndOffset >= 0 && end.EndOffset < reached:
-				truncated[topic] = fmt.Errorf("%w: partition %d has lost records: its leader epoch %d now ends at offset %d, but had reached offset %d; Watershed automatically writes the sink's missing rows again", log.ErrTruncated, index, epoch,
+				truncated[topic] = fmt.Errorf("%w: partition %d has lost records: its leader epoch %d now ends at offset %d, but had reached offset %d; Watershed automatically writes the sink's missing rows again, if they are within the job's `retention`", log.ErrTruncated, index, epoch,
 					end.EndOffset, reached)
 			}
 		}

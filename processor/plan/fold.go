@@ -73,7 +73,7 @@ func (f *Fold) Values(e *crdt.Event, row []crdt.Value) error {
 		return err
 	}
 	if input := int(e.Source.Input); input >= len(f.Events) || len(values) != len(f.Events[input].Columns) {
-		return fmt.Errorf("%w: corrupt job state: a stored event of source number %d has %d values, which does not match the job's definition. Run `watershed audit` on the job to compare its replicas", crdt.ErrEncoding, input, len(values))
+		return fmt.Errorf("%w: corrupt job state: a stored event of source number %d has %d values, which does not match the job's definition. Check the job with `watershed audit JOB --recount`", crdt.ErrEncoding, input, len(values))
 	}
 	clear(row)
 	for i, column := range f.Events[e.Source.Input].Columns {

@@ -179,7 +179,7 @@ func (f *folded) add(cell *crdt.Cell) error {
 	}
 	input := int(at.Source.Input)
 	if input >= len(f.inputs) || len(f.values) != f.inputs[input].Aggregates {
-		return fmt.Errorf("%w: corrupt job state: a stored record has %d values, which does not match the definition of the job's source number %d. Run `watershed audit` on the job to compare its replicas", crdt.ErrEncoding, len(f.values), input)
+		return fmt.Errorf("%w: corrupt job state: a stored record has %d values, which does not match the definition of the job's source number %d. Check the job with `watershed audit JOB --recount`", crdt.ErrEncoding, len(f.values), input)
 	}
 	for i, v := range f.values {
 		cell.Add(f.inputs[input].FirstAggregate+i, v, at)

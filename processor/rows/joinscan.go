@@ -258,7 +258,7 @@ func (p *page) add(time int64, at stamp, start, end, values int) (err error) {
 // checkKept fails if a cell has another number of values than the join keeps.
 func checkKept(has, wanted int) error {
 	if has != wanted {
-		return fmt.Errorf("%w: corrupt job state: a record in join state has %d values, want %d. Run `watershed audit` on the job to compare its replicas", crdt.ErrEncoding, has, wanted)
+		return fmt.Errorf("%w: corrupt job state: a record in join state has %d values, want %d. Check the job with `watershed audit JOB --recount`", crdt.ErrEncoding, has, wanted)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (b *leading) add(slot crdt.Slot, cell []byte) error {
 		return nil
 	}
 	if s.Column >= len(b.Aggregates) {
-		return fmt.Errorf("compute result rows: %w: corrupt job state: an entry refers to aggregate number %d, which the job does not have. Run `watershed audit` on the job to compare its replicas", crdt.ErrKey, s.Column)
+		return fmt.Errorf("compute result rows: %w: corrupt job state: an entry refers to aggregate number %d, which the job does not have. Check the job with `watershed audit JOB --recount`", crdt.ErrKey, s.Column)
 	}
 	if s.Column != b.column {
 		b.column = s.Column

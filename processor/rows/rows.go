@@ -327,7 +327,7 @@ func cutKey(values []crdt.Value, key []byte) (err error) {
 		}
 	}
 	if len(key) > 0 {
-		return fmt.Errorf("decode a row's key: %w: corrupt job state: the key has more than %d values. Run `watershed audit` on the job to compare its replicas", crdt.ErrKey, len(values))
+		return fmt.Errorf("decode a row's key: %w: corrupt job state: the key has more than %d values. Check the job with `watershed audit JOB --recount`", crdt.ErrKey, len(values))
 	}
 	return nil
 }

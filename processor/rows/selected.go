@@ -52,7 +52,7 @@ func (b *selection) deleted(r *Records) bool { return b.table && Deletes(&r.Cell
 func (b *selection) make(r *Records) (err error) {
 	members, name := record.Cut(r.Slot.Key)
 	if name == nil {
-		return fmt.Errorf("decode a row's key: %w: corrupt job state: the record identifier at the key's end is missing. Run `watershed audit` on the job to compare its replicas", crdt.ErrKey)
+		return fmt.Errorf("decode a row's key: %w: corrupt job state: the record identifier at the key's end is missing. Check the job with `watershed audit JOB --recount`", crdt.ErrKey)
 	}
 	if b.row.Key == nil || !bytes.Equal(members, b.members) {
 		if err := cutKey(b.record[:b.Keys-1], members); err != nil {
@@ -72,7 +72,7 @@ func (b *selection) make(r *Records) (err error) {
 		return err
 	}
 	if len(b.record) != len(b.Columns) {
-		return fmt.Errorf("%w: corrupt job state: a stored record has %d values, which does not match the job's columns. Run `watershed audit` on the job to compare its replicas", crdt.ErrEncoding, len(b.record)-b.Keys)
+		return fmt.Errorf("%w: corrupt job state: a stored record has %d values, which does not match the job's columns. Check the job with `watershed audit JOB --recount`", crdt.ErrEncoding, len(b.record)-b.Keys)
 	}
 	plan.Fit(b.record[b.Keys:], b.Columns[b.Keys:])
 	start := b.row.Start

@@ -33,7 +33,7 @@ func CutVersionKey(slotKey []byte) (key []byte, time int64, err error) {
 	return key, ^time, nil
 }
 
-var errVersionKey = fmt.Errorf("%w: corrupt job state: the key of a versioned row lacks its timestamp. Run `watershed audit` on the job to compare its replicas", crdt.ErrKey)
+var errVersionKey = fmt.Errorf("%w: corrupt job state: the key of a versioned row lacks its timestamp. Check the job with `watershed audit JOB --recount`", crdt.ErrKey)
 
 // anySource stands in the order of every version. So sources don't decide between versions, and no topic's name takes room in each row.
 var anySource = crdt.AppendSource(nil, crdt.Source{Region: "-", Topic: "-"})

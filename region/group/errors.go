@@ -34,14 +34,14 @@ var (
 	// replaced. ErrStateAhead says that a machine holds commands that the log never saw: the log was lost or replaced.
 	ErrStateBehind = errors.New("the shard's state is older than the start of its Raft log, because the state's files were lost or replaced. Run `watershed shard rebuild` to copy the replica from another node")
 	// ErrStateAhead is explained with ErrStateBehind.
-	ErrStateAhead = errors.New("the shard's state is ahead of its Raft log: the log was lost or replaced, so this replica can't start. If a majority of the region's nodes is running without this one, move this node's data directory away and start the node again")
+	ErrStateAhead = errors.New("the shard's state is ahead of its Raft log: the log was lost or replaced, so this replica can't start. If every shard has a majority without this node, move its data directory away, and follow \"A node lost its disk\" in the runbook")
 
 	// ErrLogDamaged says that the node's Raft log, which all its groups share, is not what was written: the node may have
 	// forgotten what it acknowledged, and must not vote under its name any more.
 	ErrLogDamaged = store.ErrLogDamaged
 
 	// ErrAlone says that a group with one member has nobody to be rebuilt from.
-	ErrAlone = errors.New("the Raft group has one member, so the region has no other node to rebuild the replica from. If the replica is damaged, restore the region from a checkpoint")
+	ErrAlone = errors.New("the Raft group has one member, so the region has no other node to rebuild the replica from. If the replica is damaged, restore the region from a checkpoint, which can lose recent writes: see docs/operations/restore.md")
 
 	// ErrStalled says that a call of the node's stores took longer than Config.StoreTimeout: all later calls fail too. Together with
 	// ErrUnavailable it says that a call has taken longer than Config.StallTimeout: until it returns, nothing is proposed or read.

@@ -97,7 +97,7 @@ var (
 	// ErrClock says that the node's clock is not trusted.
 	ErrClock = errors.New("this node's clock is considered unreliable, so the node can't serve reads that rely on a lease: check the host's clock")
 	// ErrNothingLost says that a force was requested although all members are responding.
-	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force. A forced takeover is only for a lost region. For a planned failover, use watershed owner flip")
+	ErrNothingLost = errors.New("all regions have responded recently, so there is nothing to force. If a region has just been lost, try again in a few seconds. For a planned failover, use watershed owner flip")
 )
 
 // NotOwnerError says that another region owns the shard, and which one as far as this one knows.

@@ -100,7 +100,7 @@ func OwnerStatus(err error) error {
 		return router.WithReason(codes.FailedPrecondition, reasonOwner, "%v", err)
 	case errors.Is(err, election.ErrNoMember), errors.Is(err, election.ErrBehind),
 		errors.Is(err, election.ErrUnreachable), errors.Is(err, election.ErrOwnerLives), errors.Is(err, election.ErrOut),
-		errors.Is(err, election.ErrLastCopy), errors.Is(err, owner.ErrNothingLost), errors.Is(err, owner.ErrFlipBack),
+		errors.Is(err, owner.ErrNothingLost), errors.Is(err, owner.ErrFlipBack),
 		errors.Is(err, owner.ErrRemoved):
 		return status.Error(codes.FailedPrecondition, err.Error())
 	case errors.Is(err, election.ErrBusy), errors.Is(err, election.ErrFlipping), errors.Is(err, election.ErrFull):

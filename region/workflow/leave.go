@@ -206,7 +206,7 @@ func (w *Runner) leaveShard(ctx context.Context, in *watershedv1.RemoveRegionReq
 			}
 			if !clock.Sleep(ctx, lookEvery) {
 				return nil, status.Errorf(codes.Unavailable, "can't remove region %s: too few regions respond to remove it from the voters of shard %d. If %[1]s "+
-					"is gone, run `watershed owner force --all` first", in.GetRegion(), in.GetShard())
+					"is gone, run `watershed owner force --all --to REGION` first, where REGION is a surviving region", in.GetRegion(), in.GetShard())
 			}
 		}
 	}

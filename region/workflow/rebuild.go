@@ -40,7 +40,7 @@ func (w *Runner) Rebuild(ctx context.Context, r Replica, whole bool) error {
 	defer cancel()
 	for !w.Calls.LedElsewhere(looking, id) {
 		if !clock.Sleep(looking, ledEvery) {
-			return status.Errorf(codes.FailedPrecondition, "no other node leads shard %d, so the replica can't be rebuilt: there is no leader to copy it from. Check the other replicas with `watershed topology`, and try again when one of them leads", id)
+			return status.Errorf(codes.FailedPrecondition, "no other node leads shard %d, so the replica can't be rebuilt: there is no leader to copy it from. Check the other replicas with `watershed topology`, and try again when one of them leads. If no other replica is left, see docs/operations/restore.md", id)
 		}
 	}
 	w.Logger.Info("rebuilding a replica", "shard", id)

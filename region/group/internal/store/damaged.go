@@ -17,7 +17,7 @@ import (
 
 // ErrLogDamaged says that the node's Raft log, which all its groups share, is not what was written: the node may have
 // forgotten what it acknowledged, and must not vote under its name any more.
-var ErrLogDamaged = errors.New("the node's Raft log is damaged: remove the node's data directory and add the node under a new id")
+var ErrLogDamaged = errors.New("the node's Raft log is damaged: don't delete the data directory, and follow docs/runbook.md#the-raft-log-is-damaged")
 
 // damagedFile in a node's Raft folder says that its log or its stable store was found damaged. The node may not read the damaged block
 // again for long. Without the file its next start would succeed, and it would vote though it has forgotten something.
