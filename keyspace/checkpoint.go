@@ -187,7 +187,7 @@ func verify(db *pebble.DB, at position) (err error) {
 			return err
 		}
 		if o.hi > at.index {
-			return fmt.Errorf("%w: a state entry was written at Raft index %d, after the checkpoint's index %d, so the checkpoint can't be used", ErrCorrupt, o.hi, at.index)
+			return fmt.Errorf("%w: the checkpoint is inconsistent and can't be used: it has a state entry from Raft index %d, but claims to end at index %d. If this repeats, report a bug", ErrCorrupt, o.hi, at.index)
 		}
 	}
 	return it.Error()

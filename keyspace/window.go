@@ -115,7 +115,7 @@ func (w Window) Validate() error {
 		return fmt.Errorf("%w: a %s window with a time zone must have a size and step of whole days", ErrWindow, w.Kind)
 	}
 	if w.Months && (w.Period() == 0 || w.Period()%Month != 0 || w.Size%Month != 0 || w.Offset%Month >= ShortestMonth) {
-		return fmt.Errorf("%w: a %s window in calendar months must have a size and step of whole months, and must start on day 1 to 28 of the month", ErrWindow, w.Kind)
+		return fmt.Errorf("%w: a %s window in calendar months must have a size and step of whole months, and an offset that starts it on one of the days 1 to 28, which every month has", ErrWindow, w.Kind)
 	}
 	return nil
 }

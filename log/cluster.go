@@ -89,4 +89,4 @@ type Cursor struct {
 }
 
 // ErrFenced says that a later Transactor of the same id has taken over.
-var ErrFenced = errors.New("this writer was fenced: another writer has taken over its transactional id")
+var ErrFenced = errors.New("this writer was fenced: another writer has taken over its transactional id, as happens after a failover, so this writer can no longer commit")

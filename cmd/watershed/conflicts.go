@@ -181,7 +181,7 @@ func newConflictsReplay() *cobra.Command {
 			return fmt.Errorf("conflicts replay: %w", err)
 		}
 		if !answer.GetApplied() {
-			return fmt.Errorf("conflicts replay: the write was not applied: the key's owner, region %s, rejected the write: %s", answer.GetOwner(), answer.GetVerdict())
+			return fmt.Errorf("conflicts replay: the write that was lost in a failover was not applied again, because region %s, which now owns its key, rejected it: %s", answer.GetOwner(), answer.GetVerdict())
 		}
 		return nil
 	})

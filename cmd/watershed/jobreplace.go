@@ -264,7 +264,7 @@ func (o *replaceOptions) stopped(ctx context.Context, cmd *cobra.Command, c *cli
 			standing = append(standing, r)
 			err = fmt.Errorf("%w\njob %s is not switched back to its previous version: %w", err, r.Replay.Job, failed)
 		} else {
-			err = fmt.Errorf("%w\njob %s is switched back to its previous version", err, r.Replay.Job)
+			err = fmt.Errorf("%w\njob %s is switched back to its previous version, because the jobs that are replaced together could not all be switched", err, r.Replay.Job)
 		}
 	}
 	return stoppedAmong(ctx, cmd, b, standing, err)

@@ -94,7 +94,7 @@ func withRegistryAdvice(err error) error {
 	case errors.Is(err, processor.ErrNoCatalog):
 		return fmt.Errorf("%w; give the schema registry's address with --schema-registry URL", err)
 	case errors.Is(err, catalog.ErrUnknown):
-		return fmt.Errorf("%w; if that schema id will never exist, give --invalid-schema-id to count its records as invalid", err)
+		return fmt.Errorf("%w; if the schema registry will never have a schema with this id, give --invalid-schema-id ID: records with the id are then skipped and counted as invalid", err)
 	}
 	return err
 }

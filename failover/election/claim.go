@@ -158,7 +158,7 @@ func (x *step) raise(above Epoch) error {
 	case !x.alone():
 		return ErrNotAlone
 	case above.Next(x.Record.Self) <= above:
-		return fmt.Errorf("a sink reports the ownership epoch %v, and the shard's epoch can't be raised above that without overflowing. No real failover gets that high, so check the sink for corrupt data", above)
+		return fmt.Errorf("a sink reports the ownership epoch %v, which is too high to come from real failovers: the epoch stored in the sink is probably corrupt. This region needs a higher epoch to write to the sink, and there is none, so check the sink's data", above)
 	case x.phase == Owning && x.epoch > above:
 		return nil
 	}

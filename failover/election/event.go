@@ -79,9 +79,9 @@ var (
 	// ErrBusy says that a change of members, or the epoch itself, isn't recorded yet.
 	ErrBusy = errors.New("a change of the shard's owner or member regions is still in progress; retry shortly")
 	// ErrNoMember says that the named member does not exist, or that its role doesn't allow this.
-	ErrNoMember = errors.New("the region is not a member of the shard's replication group in a role that allows this operation; `watershed owner show` lists the member regions")
+	ErrNoMember = errors.New("the region is not a member of the shard's replication group, or is a member that can't do this, such as a witness, which votes but stores no data; choose a region from `watershed owner show`")
 	// ErrIsOwner says that the member named owns the shard.
-	ErrIsOwner = errors.New("the region owns the shard already, so it can be neither the target of a failover nor removed; `watershed owner flip` moves the shard to another region")
+	ErrIsOwner = errors.New("the region owns the shard already. If you wanted to move the shard there, nothing is needed. If you want to remove the region, first move the shard to another region with `watershed owner flip`")
 	// ErrBehind says that the named member is too far behind.
 	ErrBehind = errors.New("the region is too far behind the shard's owner; retry when it has caught up")
 	// ErrUnreachable says that the named member has been silent lately.

@@ -13,7 +13,7 @@ var (
 	// ErrNotFound says that there is no such object.
 	ErrNotFound = errors.New("no such object")
 	// ErrExists says that the condition of a write does not hold: the object exists, or has changed since it was read.
-	ErrExists = errors.New("a conditional write was refused: the object already exists, or has changed since it was read")
+	ErrExists = errors.New("the object store refused a conditional write, and nothing was overwritten: the object already exists, or has changed since it was read")
 	// ErrCredentials says that there are no credentials, or wrong ones.
 	ErrCredentials = errors.New("no usable credentials for the object store")
 	// ErrRegion says that nothing names the AWS region of the bucket.

@@ -82,7 +82,7 @@ func LoadAuthority(dir string) (*Authority, error) {
 func (a *Authority) Save(dir string) error {
 	keyFile := filepath.Join(dir, AuthorityKeyFile)
 	if _, err := os.Lstat(keyFile); err == nil {
-		return fmt.Errorf("%s: %w; a certificate authority's key is never overwritten, so create the new authority in a directory of its own", keyFile, fs.ErrExist)
+		return fmt.Errorf("%s: %w. The directory already holds a certificate authority's key, which is never overwritten: keep using that authority, or create the new one in a directory of its own", keyFile, fs.ErrExist)
 	}
 	key, err := encodeKey(a.key)
 	if err != nil {

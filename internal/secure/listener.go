@@ -166,7 +166,7 @@ func (l *Listener) hand(c *conn) bool {
 }
 
 // errSilent is the error of a connection that sent nothing, like those of load balancers and port scanners.
-var errSilent = errors.New("the client connected but sent no data")
+var errSilent = errors.New("the client connected but sent no data, as load balancer health checks and port scanners do; no action is needed")
 
 func (l *Listener) handshake(c *conn) error {
 	first := make([]byte, 1)

@@ -106,9 +106,9 @@ func (n Name) Validate() error {
 	case !slices.Contains(Roles(), n.Role):
 		return fmt.Errorf("role %.64q: expected one of %s", string(n.Role), strings.Trim(fmt.Sprint(Roles()), "[]"))
 	case n.Role == Node && n.Region == NoRegion:
-		return fmt.Errorf("a node's certificate must name a region in its URI, but has %q, which means no region: issue it for the node's region", NoRegion)
+		return fmt.Errorf("a node's certificate must name a region, but its URI SAN has the placeholder %q instead: issue the certificate again for the node's region", NoRegion)
 	case n.Role != Node && n.Region != NoRegion:
-		return fmt.Errorf("region %.64q: only node certificates name a region, and this one has the role %s: issue it without a region, so that its URI has %q in place of the region", n.Region, n.Role, NoRegion)
+		return fmt.Errorf("the certificate names region %.64q and has the role %s, but only node certificates name a region. Issue it again without a region: its URI SAN then has the placeholder %q there", n.Region, n.Role, NoRegion)
 	}
 	return nil
 }

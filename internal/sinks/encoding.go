@@ -146,7 +146,7 @@ func AvroColumns(columns []FlatColumn, record *schema.Type) (fitted []FlatColumn
 			return nil, fmt.Errorf("the field %s of the Avro schema is not a column of the sink: give each field the name of one of the sink's columns", field.Name)
 		}
 		if !c.fitAvro(field.Type) {
-			return nil, fmt.Errorf("the Avro schema does not match the sink: the field %s is %s, and its column is %s; in the schema, give the field the type of the sink's column", field.Name, field.Type, c)
+			return nil, fmt.Errorf("the Avro schema does not match the sink: the field %s is %s, and its column is %s; change the field's type in the Avro schema to match the column's type", field.Name, field.Type, c)
 		}
 		fitted = append(fitted, c)
 	}

@@ -66,7 +66,7 @@ func (t Targets) Lookup(kind, name string) (Target, error) {
 	case ok:
 		return target, nil
 	case len(t) == 0:
-		return nil, fmt.Errorf("the node's configuration has no targets.%s: define the target %q there", kind, name)
+		return nil, fmt.Errorf("the sink writes to the target %q, but the node's configuration has no targets.%s section: add the section, and define the target's connection settings in it", name, kind)
 	}
 	return nil, fmt.Errorf("the sink's target %q is not defined under targets.%s in the node's configuration: add it there, or use one of %s", name, kind, strings.Join(lists.SortedKeys(t), ", "))
 }

@@ -26,11 +26,11 @@ func (c *cursor) next(ctx context.Context, f *file, limit int) ([]log.Record, er
 	}
 	read := max(c.at.Offset, c.at.Read)
 	if f.Lost && needs(c.at) < f.Next {
-		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, so they can't be read; the gap is recorded in %w %s. A job stops reading at the gap: see \"The archive has a hole\" in the runbook",
+		return nil, fmt.Errorf("%w: offsets %d to %d were deleted before they were archived, so neither Kafka nor the archive has them (%w %s marks the gap). A job stops reading at the gap: to continue after it, see \"The archive has a hole\" in the runbook",
 			log.ErrRecordsGone, f.From, f.Next-1, log.ErrArchiveFile, c.path(f.From))
 	}
 	if !f.Lost && read <= f.Next && !c.follows(f.lastBelow(read)) {
-		return nil, fmt.Errorf("%w: %w %s has a different record at offset %d than the one that was read there before. A job stops reading the partition there: see \"The archive has a hole\" in the runbook", log.ErrRewritten, log.ErrArchiveFile, c.path(f.From), c.at.Offset-1)
+		return nil, fmt.Errorf("%w: %w %s has a different record at offset %d than the one that was read earlier, so the two can't be from the same history of the partition. A job stops reading at this offset: see \"The archive has a hole\" in the runbook", log.ErrRewritten, log.ErrArchiveFile, c.path(f.From), c.at.Offset-1)
 	}
 	records, next := f.records[f.search(read):], f.Next
 	if len(records) > limit {

@@ -164,7 +164,7 @@ func (d *draft) gather(ctx context.Context, span log.Span, limit int) error {
 				break
 			}
 			if size > maxWeight {
-				return fmt.Errorf("the record at offset %d is too large to archive: it has about %d bytes, and an archive file holds at most %d; archiving of the partition can't continue past this record", records[n].Offset, size, maxWeight)
+				return fmt.Errorf("the record at offset %d is too large to archive: it has about %d bytes, and an archive file holds at most %d. Archiving of this partition stops at the record, and other partitions continue. To keep the unarchived records, raise the topic's retention in Kafka", records[n].Offset, size, maxWeight)
 			}
 			total, d.Latest = total+size, max(d.Latest, records[n].Timestamp)
 		}

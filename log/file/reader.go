@@ -238,7 +238,7 @@ func (r *Reader) readHeader() {
 		return
 	}
 	if rec.Oversized {
-		r.err = &Error{Path: r.path, Line: 1, Byte: r.base + int64(r.r), Err: fmt.Errorf("the header line is too long: more than %d bytes", r.options.MaxRecord)}
+		r.err = &Error{Path: r.path, Line: 1, Byte: r.base + int64(r.r), Err: fmt.Errorf("the header line is too long: more than %d bytes; check that the file is CSV and has a line break after its header", r.options.MaxRecord)}
 		return
 	}
 	r.header = bytes.Clone(rec.Value)

@@ -175,7 +175,7 @@ func toUTF8(f io.Reader, declared encoding.Encoding) (io.Reader, error) {
 	case bytes.HasPrefix(mark, []byte("\xef\xbb\xbf")):
 		return whole, nil
 	case declared == nil && len(mark) >= 4 && (mark[0] == 0) != (mark[1] == 0) && (mark[2] == 0) == (mark[0] == 0) && (mark[3] == 0) == (mark[1] == 0):
-		return nil, fmt.Errorf("%w: the file looks like UTF-16 without a byte order mark: declare %w, or save it as UTF-8", ErrNotText, AsUTF16)
+		return nil, fmt.Errorf("%w: the file looks like UTF-16 without a byte order mark: set `%w` on the job's source, or save it as UTF-8", ErrNotText, AsUTF16)
 	}
 	if declared == nil {
 		return whole, nil

@@ -14,7 +14,7 @@ var ErrArray = errors.New("the JSON array is not closed: the file is truncated")
 
 // ErrLongValue marks a multi-line JSON value that is longer than a record may be, so the start of the next one can't be
 // found.
-var ErrLongValue = errors.New("a JSON value exceeds the maximum record size")
+var ErrLongValue = errors.New("a JSON value exceeds the maximum record size of 16 MiB, so the rest of the file can't be read: check the value for an unclosed bracket or quote, or split it into smaller records")
 
 // values finds the records of a JSON file that has no line for each: one array of them, or one behind the other over several lines.
 type values struct {

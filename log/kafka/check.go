@@ -36,7 +36,7 @@ func (c *Client) Check(ctx context.Context, pos log.Position) (log.TopicID, erro
 			return log.TopicID{}, fmt.Errorf("check %s at %d: %w", pos.Partition, pos.Offset, err)
 		}
 		if !clock.Sleep(ctx, proofPause) {
-			return log.TopicID{}, fmt.Errorf("the check whether partition %s can still be read from offset %d was interrupted (%w), so this problem was seen but is not confirmed: %v", pos.Partition, pos.Offset, ctx.Err(), err)
+			return log.TopicID{}, fmt.Errorf("partition %s may no longer be readable from offset %d, but the check was interrupted (%w) before it could confirm this. The unconfirmed problem is: %v", pos.Partition, pos.Offset, ctx.Err(), err)
 		}
 	}
 }

@@ -266,7 +266,7 @@ func (r *Consumer) checkUnknownTopic(ctx context.Context, p log.Partition, a *as
 	d, ok := details[p.Topic]
 	switch id := log.TopicID(d.ID); {
 	case ok && a.isOther(id):
-		r.stop(p, fmt.Errorf("%w: the topic's id is now %s, but was %s; jobs and mirrors check the partition again, and continue if it is intact", log.ErrDoubtful, id, a.topicID))
+		r.stop(p, fmt.Errorf("%w: the topic's id is now %s, but was %s. No action is needed yet: Watershed checks the partition again, and either resumes reading or reports what is wrong with it", log.ErrDoubtful, id, a.topicID))
 	case ok:
 		a.missing = time.Time{}
 	case a.missing.IsZero():

@@ -160,11 +160,11 @@ func (r *Consumer) accept(f *fetched) error {
 	}
 	switch {
 	case a.isOther(f.topicID):
-		return fmt.Errorf("%w: the topic's id is now %s, but was %s; jobs and mirrors check the partition again, and continue if it is intact", log.ErrDoubtful, f.topicID, a.topicID)
+		return fmt.Errorf("%w: the topic's id is now %s, but was %s. No action is needed yet: Watershed checks the partition again, and either resumes reading or reports what is wrong with it", log.ErrDoubtful, f.topicID, a.topicID)
 	case first < a.next:
-		return fmt.Errorf("%w: the offsets went backwards: the broker returned offset %d after offset %d; jobs and mirrors check the partition again, and continue if it is intact", log.ErrDoubtful, first, a.next-1)
+		return fmt.Errorf("%w: the offsets went backwards: the broker returned offset %d after offset %d. No action is needed yet: Watershed checks the partition again, and either resumes reading or reports what is wrong with it", log.ErrDoubtful, first, a.next-1)
 	case first > a.next && f.LogStartOffset > a.next:
-		return fmt.Errorf("%w: the partition now starts at offset %d, past the next offset to read, %d; jobs and mirrors check the partition again, and continue if it is intact", log.ErrDoubtful, f.LogStartOffset, a.next)
+		return fmt.Errorf("%w: the partition now starts at offset %d, but the next offset to read is %d. No action is needed yet: Watershed checks the partition again, and either resumes reading or reports what is wrong with it", log.ErrDoubtful, f.LogStartOffset, a.next)
 	}
 	return nil
 }

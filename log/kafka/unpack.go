@@ -162,7 +162,7 @@ func (u *unpacker) answer(ask cache.Ask, p *kmsg.FetchResponseTopicPartition, li
 	a.Stored, a.Plain = a.Stored+int64(len(p.RecordBatches)), a.Plain+u.size-before+int64(len(p.RecordBatches))
 	switch {
 	case a.Next > ask.Offset && first > ask.Offset && a.Start > ask.Offset:
-		return cache.Answer{Err: fmt.Errorf("%w: the partition now starts at offset %d, past the next offset to read, %d; jobs and mirrors check the partition again, and continue if it is intact", log.ErrDoubtful, a.Start, ask.Offset)}
+		return cache.Answer{Err: fmt.Errorf("%w: the partition now starts at offset %d, but the next offset to read is %d. No action is needed yet: Watershed checks the partition again, and either resumes reading or reports what is wrong with it", log.ErrDoubtful, a.Start, ask.Offset)}
 	case a.Next == ask.Offset && err != nil && !u.full:
 		return cache.Answer{Err: err, Moved: errors.Is(err, bypass.ErrReleased)}
 	}

@@ -73,7 +73,7 @@ func (r *Records) Append(out []log.Record, headers *[]crdt.Header, from int64, l
 func (r *Records) malformed() error {
 	batch := Batch(r.head[:])
 	count := batch.int32(atCount)
-	return fmt.Errorf("corrupt Kafka record batch: record %d of %d in the batch at offset %d is malformed, so reading can't get past this batch; if this persists, check the broker's log segment", count-r.left+1, count, batch.First())
+	return fmt.Errorf("corrupt Kafka record batch: record %d of %d in the batch at offset %d is malformed, so the partition can't be read past this batch; if this persists, inspect the batch on the broker, for example with kafka-dump-log.sh", count-r.left+1, count, batch.First())
 }
 
 // headers reads a record's headers into arena.

@@ -163,7 +163,7 @@ func (c *chain) add(f File) error {
 	case summary.Version < millisVersion || summary.Version > archiveVersion:
 		return fmt.Errorf("%s has version %d of the archive format, and this build supports up to version %d: upgrade watershed-iceberg", f.URL, summary.Version, archiveVersion)
 	case summary.Log != c.partition+"/" || summary.From != c.next || summary.Next <= summary.From:
-		return fmt.Errorf("%s %w: its footer describes offsets %d to %d of %.300q, but its path names other records. Restore the file, or delete it and give --skip-missing to continue without its rows", f.URL, objects.ErrDamaged, summary.From, summary.Next-1, summary.Log)
+		return fmt.Errorf("%s %w: its footer describes offsets %d to %d of %.300q, which does not match the partition and first offset in its path. Restore the file, or delete it and give --skip-missing to continue without its rows", f.URL, objects.ErrDamaged, summary.From, summary.Next-1, summary.Log)
 	}
 	c.next = summary.Next
 	if f.Footer.NumRows > 0 {

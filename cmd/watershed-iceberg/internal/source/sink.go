@@ -187,7 +187,7 @@ func (s Sink) files(ctx context.Context, key string) (files []File, skipped int,
 }
 
 // ErrOvertaken says that a manifest was gone after it was listed, as when another committer was faster.
-var ErrOvertaken = errors.New("the sink's manifest was moved before it could be read: another watershed-iceberg process has probably added the listed files to the Iceberg table already, so no action is needed")
+var ErrOvertaken = errors.New("the sink's manifest, which lists its new files, was moved before it could be read. Another watershed-iceberg process has probably added those files to the Iceberg table already, so no action is needed")
 
 // Release implements Source. It moves manifests out of the way, so that listings stay short and the cursor can forget their writers.
 func (s Sink) Release(ctx context.Context, c Cursor) error {

@@ -66,7 +66,7 @@ func (d *Decoder) framed(ctx context.Context, b []byte) (json.RawMessage, error)
 	case t == nil || t.Kind == schema.Map && s.Format == schema.Protobuf:
 		t = written
 	case written != nil && written != t:
-		return nil, Undecodable{fmt.Errorf("can't decode the record: its message index can mean Protobuf message %s or %s of schema %d, because Kafka clients number nested messages differently after a map field", written, t, id)}
+		return nil, Undecodable{fmt.Errorf("the record's Protobuf message type is ambiguous: the message index in its header can mean %s or %s of schema %d, depending on which Kafka client wrote it. The record is printed without decoding", written, t, id)}
 	}
 	if t == nil {
 		return nil, Undecodable{fmt.Errorf("can't decode the record: its message index refers to a Protobuf message that schema %d does not have; check the producer's serializer", id)}

@@ -146,7 +146,7 @@ func instant(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3
 func (r *run) balance(region string, v workload.View) error {
 	for _, s := range r.traffic.sources {
 		if got := v.Counts[s.id()]; got != s.counts {
-			return fmt.Errorf("the demo's check failed: region %s has miscounted the records of partition %s/%s/%d, which suggests a bug: got %v, expected %v. The counts are: processed, filtered out, late, implausible timestamp, invalid", region,
+			return fmt.Errorf("the demo's check failed: region %s has miscounted the records of partition %s/%s/%d. The numbers of processed, filtered-out, late, implausibly timestamped and invalid records are %v, but should be %v. This suggests a bug: please report it", region,
 				s.region, s.topic, s.partition, got, s.counts)
 		}
 	}

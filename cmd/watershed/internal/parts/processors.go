@@ -142,5 +142,5 @@ func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 			return j.From(reg.Generation(id).Start), nil
 		}
 	}
-	return nil, fmt.Errorf("job version %x is not running; it may have been replaced or deleted", id)
+	return nil, fmt.Errorf("job version %x is not running; it may have been replaced or deleted: `watershed job list` shows the current jobs", id)
 }

@@ -33,7 +33,7 @@ func tryResidency(ctx context.Context, c config.Config, guard *access.Guard) err
 	found := lists.Concurrently(c.Known(), func(n config.Node) presence { return findNode(ctx, conns, c.Deployment, n.GRPC) })
 	found = lists.Filter(found, func(p presence) bool { return !p.idle })
 	if len(found) == 0 {
-		return note{fmt.Errorf("no jobs were checked against the data residency rules: no node of region %s is running, or the region is not bootstrapped", c.Region)}
+		return note{fmt.Errorf("no jobs were checked against the data residency rules, because they can't be listed: no node of region %s is running, or the region is not bootstrapped. If the region has jobs, run the check again when its nodes are up", c.Region)}
 	}
 	impact, err := askForImpact(ctx, c, guard, found)
 	switch {

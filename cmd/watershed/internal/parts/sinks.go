@@ -58,7 +58,7 @@ func (o openers) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 	if r, ok := o[kind].(emit.Readable); ok {
 		return r.Read(ctx, spec)
 	}
-	return nil, fmt.Errorf("%w: a %s sink does not support reading", emit.ErrUnreadable, kind)
+	return nil, fmt.Errorf("%w: Watershed can only write to a %s sink, so it can't compare the sink's rows with the job's results", emit.ErrUnreadable, kind)
 }
 
 // Check implements emit.Checker.

@@ -101,7 +101,7 @@ func isOwned(owner, by string) error {
 	case owner == "":
 		return errors.New("the drill is waiting for the shard to get an owner: no region reports that it owns the shard")
 	case by != "" && by != owner:
-		return fmt.Errorf("the shard is owned by region %s, expected %s", owner, by)
+		return fmt.Errorf("the shard is owned by region %s, and the drill is waiting for region %s to become its owner", owner, by)
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ func (l *load) awaitFirstRows(ctx context.Context) error {
 func (p *Player) sent() func() (bool, error) {
 	now := time.Now()
 	return func() (bool, error) {
-		return len(p.behind(now)) < len(p.target.Place.Data()), fmt.Errorf("the sink gets no new rows. The job may be waiting for an unreachable region: to emit partial results without that region, %s", choosePartial)
+		return len(p.behind(now)) < len(p.target.Place.Data()), fmt.Errorf("the drill's sink gets no new rows, possibly because the job is waiting for an unreachable region. To let jobs emit results without that region's records, %s", choosePartial)
 	}
 }
 

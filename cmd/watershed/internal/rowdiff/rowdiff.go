@@ -60,7 +60,7 @@ type Result struct {
 }
 
 // ErrOrder says that a scan's keys are not in the order of its columns.
-var ErrOrder = errors.New("the rows of the two job versions can't be compared, because not all of them are sorted by the same key columns")
+var ErrOrder = errors.New("the rows of the two job versions can't be compared, because the job's key columns changed within the compared time range")
 
 // Compare reads both scans to the end of the windows, and keeps up to samples rows of each kind. Their keys must have the same members.
 func Compare(old, next Scan, w Windows, samples int) (*Result, error) {
