@@ -16,9 +16,9 @@ import (
 
 var (
 	// ErrMismatch stops a source: a shard's point belongs to a different history than the log that was read.
-	ErrMismatch = errors.New("reading of the partition stops, because it now has different records than those that the job has already processed")
+	ErrMismatch = errors.New("the job has stopped reading the partition, because the partition's records differ from those that the job has already processed")
 	// ErrAnswers is returned if the log is the same, but the user function's results differ from before.
-	ErrAnswers = errors.New("the job's user-defined function (UDF) returned different results for the same records (its function answers otherwise than when a shard took the same records). Make the UDF deterministic, and give it a new version whenever its code changes")
+	ErrAnswers = errors.New("the job's user-defined function (UDF) returned different results for the same records. Make the UDF deterministic, and give it a new version whenever its code changes. The job waits, with the reason \"its function answers otherwise than when a shard took the same records\"")
 	// ErrNoSource is returned for a source that the feed does not hold.
 	ErrNoSource = errors.New("internal error: the worker is not reading this partition")
 )
@@ -292,7 +292,7 @@ func (s *fed) check(before, after crdt.Point, parked []bool) error {
 		if p.Chain == after.Chain && p.Answers != after.Answers {
 			why = ErrAnswers
 		}
-		return fmt.Errorf("%w: partition %s: shard %d has processed the partition up to offset %d, but rereading the partition up to offset %d gave a different checksum or watermark", why, s.source, i, p.Offset, after.Offset)
+		return fmt.Errorf("%w: partition %s: shard %d has processed it up to offset %d, but rereading it up to offset %d gave a different checksum or watermark. If the partition was truncated or rewritten, see \"A source is stopped\" in the runbook", why, s.source, i, p.Offset, after.Offset)
 	}
 	return nil
 }

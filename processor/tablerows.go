@@ -35,10 +35,10 @@ const maxRevision = 1<<61 - 1
 const epochBits = 48
 
 var (
-	errSweep      = errors.New("the record retracts many of the upstream job's rows at once, but this job ignores such records, so its results still include the retracted rows. To remove those rows, replay this job")
-	errNoRevision = errors.New("the record has no revision field, which orders the versions of a row: a source with `envelope: rows` reads only records that another job's sink wrote")
-	errNoEpoch    = errors.New("the record's epoch field is not an integer: a source with `envelope: rows` reads only records that another job's sink wrote")
-	errNoRowKey   = errors.New("the record has no key, so it is not a row from a job's sink")
+	errSweep      = errors.New("this job's results still include rows that the upstream job has retracted: the record retracts many rows at once, and this job ignores such records. To remove those rows, recompute the results with `watershed job replay`")
+	errNoRevision = errors.New("the record has no revision field with a valid version number. A source with `envelope: rows` reads only records that another job's sink wrote: check whether another producer writes to the topic")
+	errNoEpoch    = errors.New("the record's epoch header is not an integer. A source with `envelope: rows` reads only records that another job's sink wrote: check whether another producer writes to the topic")
+	errNoRowKey   = errors.New("the record has no key. A source with `envelope: rows` reads only records that another job's sink wrote: check whether another producer writes to the topic")
 )
 
 // seeRank finds the identity and the rank of another job's row, and reports whether it is retracted.

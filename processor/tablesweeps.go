@@ -17,7 +17,7 @@ type sweeping struct {
 	sweeps         bool // it is a sweep
 }
 
-var errBadSweep = errors.New("malformed bulk retraction from the upstream job, so no rows are retracted: a record with a `sweep` field needs a `shard` field, and timestamps in `sweep` and `window_end`. Check whether another producer writes to the topic")
+var errBadSweep = errors.New("the record is malformed, so no rows are retracted. Its `sweep` field asks to retract a range of the upstream job's rows, which requires a `shard` field, and timestamps in `sweep` and `window_end`. Check whether another producer writes to the topic")
 
 // globalEnd is where sweeps take a global window to end.
 var _, globalEnd = (&rows.Row{End: crdt.MaxTime}).Bounds()

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrOtherOrigin says that a copy is of a different log than expected.
-var ErrOtherOrigin = errors.New("the mirrored partition can't be used, because it is a copy of a different partition than the expected one")
+var ErrOtherOrigin = errors.New("the mirrored partition can't be used, because its records were copied from the wrong region, topic or partition")
 
 // cursor follows an origin's log through the entries of its copy, from a position of the origin. It decides which entries are
 // the next records, and whether the copy fits the position. It is pure.

@@ -33,7 +33,7 @@ const (
 const FormatVersion = 1
 
 // ErrFormat says that headers don't have this format, or have a version that this build does not read.
-var ErrFormat = errors.New("a record of the mirrored topic is corrupt, or was not written by this version of `watershed mirror`")
+var ErrFormat = errors.New("the mirrored topic has a record that is not in the format that `watershed mirror` writes in this build")
 
 // Topic returns the name of the copy of a region's topic.
 func Topic(region crdt.RegionID, topic string) string { return string(region) + "." + topic }
@@ -59,7 +59,7 @@ func (o Origin) Append(b []byte) []byte {
 // ParseOrigin parses an OriginHeader.
 func ParseOrigin(b []byte) (Origin, error) {
 	if version, _, _ := bytes.Cut(b, []byte(" ")); string(version) != strconv.Itoa(FormatVersion) {
-		return Origin{}, fmt.Errorf("%w: the mirrored record has format version %.20q, but this build reads only version %d; if the mirror is newer, upgrade watershed", ErrFormat, version, FormatVersion)
+		return Origin{}, fmt.Errorf("%w: the record has format version %.20q, but this build reads only version %d. If the mirror runs a newer Watershed version, upgrade this process to it; otherwise check that no other program writes to the topic", ErrFormat, version, FormatVersion)
 	}
 	var o Origin
 	fields := strings.Split(string(b), " ")

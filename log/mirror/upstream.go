@@ -92,7 +92,7 @@ func (f *originUpstream) refuseCopy(ctx context.Context) error {
 			at = max(next, at+1)
 		}
 	}
-	return errors.New("the topic is empty, and is named like a mirrored copy. Copies are not mirrored again, so the mirror waits for the first record to tell whether the topic is a copy; no action is needed")
+	return errors.New("the topic is not mirrored yet, because it is empty and is named like a mirrored copy. Mirroring starts if its first record shows that it is not a copy; no action is needed")
 }
 
 // find continues a copy only if the origin still holds what was copied.

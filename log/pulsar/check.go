@@ -87,7 +87,7 @@ func (c *Client) At(ctx context.Context, p log.Partition, offset int64) (log.Rec
 	case err != nil:
 		return log.Record{}, err
 	case next == offset:
-		return log.Record{}, fmt.Errorf("partition %s has no committed record at offset %d yet", p, offset)
+		return log.Record{}, fmt.Errorf("partition %s has no committed record at offset %d yet; try again later", p, offset)
 	case len(records) == 0 || records[0].Offset != offset:
 		return log.Record{}, log.ErrNoRecord
 	default:

@@ -171,7 +171,7 @@ func (s *stream) take(ctx context.Context, m *message) error {
 	}
 	if after <= s.next {
 		if s.leapt > 0 && m.Offset >= s.leapt-1 {
-			return fmt.Errorf("%w: Pulsar delivered message %s at an offset that Pulsar had earlier reported as empty; jobs check the partition and read it again", log.ErrDoubtful, m.at)
+			return fmt.Errorf("%w: Pulsar delivered message %s at an offset where it had earlier reported no message. Jobs automatically check the partition and read it again", log.ErrDoubtful, m.at)
 		}
 		s.last, s.whole = m.at, whole
 		return nil

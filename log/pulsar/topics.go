@@ -33,7 +33,7 @@ func (c *Client) count(ctx context.Context, topic string) (int32, error) {
 	var found struct{ Partitions int32 }
 	err := c.admin.get(ctx, c.admin.path(topic)+"/partitions", &found)
 	if err == nil && (found.Partitions < 0 || found.Partitions > 1<<16) {
-		err = fmt.Errorf("the Pulsar broker reports an invalid partition count of %d for topic %s; at most 65536 partitions are supported", found.Partitions, topic)
+		err = fmt.Errorf("the Pulsar broker reports an invalid partition count of %d for topic %s; want 0 to 65536. Check the topic's partition count in Pulsar", found.Partitions, topic)
 	}
 	if err != nil {
 		return 0, missing(err)

@@ -121,9 +121,9 @@ func (r *Run) explain(stage *job.Job, err error) error {
 	case !errors.Is(err, errFull):
 		return err
 	case stage.Needs().Processor:
-		return fmt.Errorf("%w: a stateful UDF can't spill to disk: the state and timers of all its keys, and about %d events, must fit in memory", ErrMemory, stepEvents)
+		return fmt.Errorf("%w: the job needs a higher memory limit, because a stateful UDF can't spill to disk: the state and timers of all its keys, and about %d events, must fit in memory", ErrMemory, stepEvents)
 	}
-	return fmt.Errorf("%w: %sthe job needs more memory even with spilling to disk: the records that are being read and the open windows of a single key must fit in memory", ErrMemory, where)
+	return fmt.Errorf("%w: %sthe job needs a higher memory limit, even with spilling to disk: the records that are being read and the open windows of a single key must fit in memory", ErrMemory, where)
 }
 
 // endOf returns the end of a slot's window, or crdt.MaxTime if it is in several.

@@ -39,7 +39,7 @@ func TestUnambiguousFilesAreReadAndAmbiguousOnesExplained(t *testing.T) {
 		{"semicolons and decimal commas", strings.NewReplacer(",", ";", ".", ",").Replace(salesCSV), plain, false, salesRows, ""},
 		{"semicolons and decimal points", replaced(",", ";"), plain, false, salesRows, ""},
 		{"semicolons and both", "time;shop;amount\n2024-03-05T09:00:00Z;Bern;99,5\n2024-03-05T09:00:00Z;Bern;1.101\n", plain, false, "",
-			`F: the file's decimal separator is ambiguous, so its numbers can't be read: 99,5 and 1.101 stand in it; declare csv: {decimal: ",", thousands: "."} or the other way round`},
+			`F: the CSV file's numbers can't be read until you declare whether its decimal separator is a point or a comma: 99,5 and 1.101 stand in it; declare csv: {decimal: ",", thousands: "."} or the other way round`},
 		{"semicolons, both declared", "time;shop;amount\n2024-03-05T09:00:00Z;Bern;99,5\n2024-03-05T09:00:00Z;Bern;1.101,25\n",
 			salesJob("csv", "time", `    csv: {decimal: ",", thousands: "."}`), false, "Bern 2 1200.75 1101.25", ""},
 		{"a thousands comma", replaced("1101.25", `"1,101.25"`), plain, false, "Basel 1 7 7, Bern 1 99.5 99.5",

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoFunctions is returned for a job with process where Config.Functions is missing.
-var ErrNoFunctions = errors.New("the job calls a user-defined function (UDF), but no UDF server (processor) is configured")
+var ErrNoFunctions = errors.New("the job calls a user-defined function (UDF), but no program was given to run that function")
 
 func checkFunctions(cfg *Config) error {
 	for _, in := range cfg.Job.Sources() {

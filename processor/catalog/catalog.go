@@ -97,7 +97,7 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 		return nil
 	}
 	if c.mu.bytes+size > maxKept {
-		return fmt.Errorf("the schemas fetched from %s exceed the schema cache's limit of %d bytes, so no further schema can be loaded; a restart empties the cache", c.name, maxKept)
+		return fmt.Errorf("the schemas fetched from %s exceed the schema cache's limit of %d bytes, so no further schema can be loaded. Restart this Watershed process to empty the cache", c.name, maxKept)
 	}
 	c.mu.known[id], c.mu.bytes = r, c.mu.bytes+size
 	return nil
@@ -140,7 +140,7 @@ func (c *Catalog) withReferences(ctx context.Context, files []schema.File, name 
 			continue
 		}
 		if seen[ref] = true; len(seen) >= schema.MaxReferences {
-			return nil, fmt.Errorf("the schema in %s references too many other schemas (%d or more)", c.name, schema.MaxReferences)
+			return nil, fmt.Errorf("the schema in %s references too many other schemas: it must have fewer than %d references, including indirect ones. Merge some of the referenced schemas", c.name, schema.MaxReferences)
 		}
 		// A soft-deleted version is still part of the schemas that refer to it.
 		other, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)

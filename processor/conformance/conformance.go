@@ -135,7 +135,7 @@ func (t *trial) describe(ctx context.Context) (string, error) {
 		seen[f.Name] = true
 		for _, field := range append(f.Takes[:len(f.Takes):len(f.Takes)], f.Gives...) {
 			if _, known := types[field.Type]; !known || field.Name == "" {
-				return "", fmt.Errorf("function %s declares the field %q of type %v; want a name and a supported type", f.Name, field.Name, field.Type)
+				return "", fmt.Errorf("function %s declares the field %q of type %v; every field needs a non-empty name, and the type TYPE_TEXT, TYPE_INT, TYPE_FLOAT, TYPE_BOOL or TYPE_BYTES", f.Name, field.Name, field.Type)
 			}
 		}
 	}

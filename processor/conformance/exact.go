@@ -130,7 +130,7 @@ func certain(ctx context.Context, t *trial) error {
 		return errors.Join(errors.New("no answer"), err)
 	}
 	if x := responses[0].Refusals; len(x) != 3 || x[0].Certain || !x[1].Certain || !x[2].Certain {
-		return fmt.Errorf("the UDF server returned the rejections %v for three test records. Want one rejection without the flag `certain` (for a missing file), then two with that flag (for invalid records)", x)
+		return fmt.Errorf("the test function `fail` must reject all three test records, but the UDF server returned the rejections %v. Want `certain` to be false for the first record, which fails on a missing file, and true for the other two, which are invalid", x)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func noEnd(ctx context.Context, t *trial) error {
 	}
 	for !strings.Contains(p.printed(), "begun") {
 		if !clock.Sleep(ctx, 10*time.Millisecond) || p.over() {
-			return errors.New("the UDF server's output lacks the word `begun`: the test function must print it when it is called")
+			return errors.New("the UDF server did not print the word `begun`. Make the test function print it when it is called, so that this check can tell that the call has started")
 		}
 	}
 	_, err = t.endOfInput(ctx)

@@ -201,7 +201,7 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 		}
 		times := response.Times.GetInts()
 		if requests++; requests > 100 {
-			return "", errors.New("the stateful UDF has not finished the test's events and timers after 100 requests")
+			return "", errors.New("the stateful UDF has not finished the test's events and timers after 100 requests: check that the UDF server processes an event or fires a timer in every request")
 		}
 		if len(response.Gives) != 2 || len(response.Gives[0].Texts) != len(times) || len(response.Gives[1].Floats) != len(times) {
 			return "", errors.New("the stateful UDF's response has the wrong columns: want a text column and a float column, each with one value per row")
@@ -233,7 +233,7 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 	i := slices.IndexFunc(t.described.Folds, func(f *processorv1.Function) bool { return f.Name == "script" })
 	if i < 0 {
 		check("script", "it is there", func(context.Context) (string, error) {
-			return "", errors.New("the UDF server lacks the test fold named script (a stateful UDF that the conformance checks call)")
+			return "", errors.New("the UDF server lacks the stateful test UDF `script`, which the conformance checks call: add it to the server")
 		})
 		return
 	}
@@ -258,7 +258,7 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 			return "", err
 		}
 		if sums := slow.Gives[1].GetFloats(); !slices.Equal(sums, []float64{1, 2}[:min(len(sums), 2)]) || len(slow.Keys) > 2 {
-			return "", fmt.Errorf("the UDF server kept processing a request's events after one second; it must respond by then, and leave later events unprocessed (got the sums %v for %d keys; want at most the sums [1 2] for 2 keys)", sums, len(slow.Keys))
+			return "", fmt.Errorf("the UDF server must start no further event once a request has run for one second, and must keep the state of each key separate. In a test with one slow event, it returned the sums %v for %d keys; want at most the sums [1 2] for 2 keys", sums, len(slow.Keys))
 		}
 		large, err := t.fold(ctx, scriptRequest(f, slices.Repeat([][]order{{{1, 0, "grow", 60_000}}}, 100)...))
 		if size := proto.Size(large); err == nil && size > 5<<20 {

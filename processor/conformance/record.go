@@ -126,7 +126,7 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 		}
 		for j, null := range response.Gives[i].Nulls {
 			if int(null) >= total || j > 0 && null <= response.Gives[i].Nulls[j-1] {
-				return nil, fmt.Errorf("column %s of the UDF's response marks row %d of %d as null: that index is out of range or out of order", field.Name, null, total)
+				return nil, fmt.Errorf("column %s of the UDF's response marks row %d as null, which is invalid: the row indexes in `nulls` must be in ascending order, and less than the row count %d", field.Name, null, total)
 			}
 			columns[i][null] = nil
 		}

@@ -64,7 +64,7 @@ func Encoding(name string) (encoding.Encoding, error) {
 }
 
 // ErrDecimals is wrapped by the error about a file whose numbers could mean two things.
-var ErrDecimals = errors.New("the file's decimal separator is ambiguous, so its numbers can't be read")
+var ErrDecimals = errors.New("the CSV file's numbers can't be read until you declare whether its decimal separator is a point or a comma")
 
 // Decimals finds out which decimal character a file has, from the numbers that the job reads of it: it can't be both a
 // comma and a point, and 1.234 alone could be either number. It is not safe for concurrent use.

@@ -126,9 +126,9 @@ var (
 	// ErrFenced says that a later outlet of the same ID, region and target was opened.
 	ErrFenced = log.ErrFenced
 	// ErrShape says that the target can't take the job's rows until someone changes one of the two.
-	ErrShape = errors.New("the target does not fit the job's rows")
+	ErrShape = errors.New("the sink can't write, because the target does not fit the job's rows")
 	// ErrLossy is an ErrShape that no change of the job mends: the target has a property by which it would lose rows.
-	ErrLossy = fmt.Errorf("%w, and some rows would be lost unless you change the definition of the sink's table", ErrShape)
+	ErrLossy = fmt.Errorf("%w. The sink's table would lose some rows, so change the table's definition", ErrShape)
 )
 
 // EpochError says that an outlet with a higher epoch was opened on the target.

@@ -76,7 +76,7 @@ type Watched interface {
 
 var (
 	// ErrUnreadable says that a target can't be read until somebody changes that: its kind can't be, or the login may not.
-	ErrUnreadable = errors.New("the target can't be read back")
+	ErrUnreadable = errors.New("the rows that the sink has written can't be checked, because the target can't be read back")
 	// ErrLost says that the target has lost commits: its cursor is not the one that the outlet has last read or written, or see Watched.
-	ErrLost = errors.New("the target has lost what it had committed")
+	ErrLost = errors.New("rows that the sink wrote may be missing, because the target has lost what it had committed")
 )

@@ -66,6 +66,6 @@ func (s Spec) NeedsOwnTarget() bool {
 
 // TargetTaken returns the error of an outlet that NeedsOwnTarget, and finds another region there.
 func TargetTaken(region string) error {
-	return fmt.Errorf("%w: region %s writes to the same target, but this job needs a separate sink target in each region. Configure another target on this region's nodes. "+
-		"This applies to a job with `scope: region`, or with both `stages` and `emit.from: every-region`", ErrShape, region)
+	return fmt.Errorf("%w: region %s writes to the same target, but each region computes its own version of this job's rows and needs its own table or path. "+
+		"Under `targets` in the configuration of this region's nodes, point the sink's target to a destination that no other region uses", ErrShape, region)
 }

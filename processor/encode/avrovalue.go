@@ -138,7 +138,7 @@ func decimal(t *schema.Type, v any) (any, error) {
 	}
 	digits, ok := unscaled(r, t.Scale, t.Size)
 	if !ok {
-		return nil, fmt.Errorf("%.40s does not fit a decimal of scale %d", text, t.Scale)
+		return nil, fmt.Errorf("%.40s does not fit a decimal of scale %d in the Avro schema: it has too many digits. Round the value, or widen the schema's decimal type", text, t.Scale)
 	}
 	return digits, nil
 }

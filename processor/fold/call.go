@@ -67,7 +67,7 @@ type Reply struct {
 // check validates a reply and sorts its timers. overdue says whether the job's version has overdue timers.
 func (r *Reply) check(p *Part, overdue bool) error {
 	if r.Taken < 0 || r.Taken > len(p.Events) || len(r.State) > MaxState || len(r.Timers) > MaxTimers {
-		return fmt.Errorf("a result for one key that exceeds a limit: %d events processed (of %d sent), a state of %d bytes (limit %d), %d timers (limit %d); this is a bug in the UDF server",
+		return fmt.Errorf("an invalid result for one key, which is a bug in the UDF server. One of these numbers is out of range: %d events processed (of %d sent), a state of %d bytes (limit %d), %d timers (limit %d)",
 			r.Taken, len(p.Events), len(r.State), MaxState, len(r.Timers), MaxTimers)
 	}
 	begin := p.begin()
@@ -82,7 +82,7 @@ func (r *Reply) check(p *Part, overdue bool) error {
 	}
 	for _, row := range r.Rows {
 		if row.Time < begin || row.Time > last || len(row.Values) > maxValues {
-			return fmt.Errorf("an invalid output row of %d bytes with the timestamp %d: want at most %d bytes, and a time from %d to %d; this is a bug in the UDF server", len(row.Values), row.Time, maxValues, begin, last)
+			return fmt.Errorf("an invalid output row, which is a bug in the UDF server. The row has %d bytes and the timestamp %d; want at most %d bytes, and a timestamp from %d to %d", len(row.Values), row.Time, maxValues, begin, last)
 		}
 		begin = row.Time
 	}
@@ -90,7 +90,7 @@ func (r *Reply) check(p *Part, overdue bool) error {
 	names := make(map[string]bool, len(r.Timers))
 	for _, t := range r.Timers {
 		if t.Name == "" || len(t.Name) > MaxName || names[t.Name] || t.At < now && !(overdue && touched == now) || t.At > LastTime {
-			return fmt.Errorf("an invalid timer %.40q, set for time %d: want a unique name of 1 to %d bytes, and a time from %d to %d; this is a bug in the UDF server", t.Name, t.At, MaxName, now, int64(LastTime))
+			return fmt.Errorf("an invalid timer %.40q set for %d, which is a bug in the UDF server. A timer needs a unique name of 1 to %d bytes, and a time from %d to %d", t.Name, t.At, MaxName, now, int64(LastTime))
 		}
 		names[t.Name] = true
 	}
@@ -101,7 +101,7 @@ func (r *Reply) check(p *Part, overdue bool) error {
 // checkReplies validates the answer to a call.
 func (f *Folder) checkReplies(parts []Part, replies []Reply) error {
 	if len(replies) == 0 || len(replies) > len(parts) {
-		return fmt.Errorf("%w: the UDF's response covers %d keys, but the request had %d", ErrNoAnswer, len(replies), len(parts))
+		return fmt.Errorf("%w: the UDF's response covers %d keys, but the request had %d; this is a bug in the UDF server", ErrNoAnswer, len(replies), len(parts))
 	}
 	for i := range replies {
 		if err := replies[i].check(&parts[i], f.Job.Fold.Past > 0); err != nil {

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrTooMany says that a step's rows exceed Folder.MaxBytes.
-var ErrTooMany = errors.New("the stateful UDF emits too many rows for one batch of events and timers")
+var ErrTooMany = errors.New("the stateful UDF emits too many rows to hold in memory while it processes one batch of events and timers")
 
 // Work is one key's share of a step. Folding consumes Events and updates the other fields.
 type Work struct {

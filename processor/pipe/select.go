@@ -62,7 +62,7 @@ func (m *Maker) add(r *log.Record) (crdt.Outcome, error) {
 			return crdt.Invalid, err
 		}
 		if b = append(v.AppendJSON(append(b, m.gives[i]...)), ','); len(b)-start > maxFlatRecord {
-			return crdt.Invalid, fmt.Errorf("the values selected from the record exceed the limit of %d MiB", maxFlatRecord>>20)
+			return crdt.Invalid, fmt.Errorf("the values selected from the record exceed the limit of %d MiB for one output record: select fewer or smaller fields", maxFlatRecord>>20)
 		}
 	}
 	b[len(b)-1], m.values = '}', b

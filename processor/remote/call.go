@@ -199,7 +199,7 @@ func (p *Processor) observeLatency(function string, records int, took time.Durat
 // checkResponse checks a response for the given number of records.
 func checkResponse(r *processorv1.MapResponse, gives []sheet.Field, records int) (*sheet.Answer, error) {
 	if int64(r.Count) != int64(records) {
-		return nil, fmt.Errorf("%w: the UDF server's response covers %d records, but the request had %d", sheet.ErrShape, r.Count, records)
+		return nil, fmt.Errorf("%w: the UDF server's response covers %d records, but the request had %d; this is a bug in the UDF server", sheet.ErrShape, r.Count, records)
 	}
 	columns := make([]sheet.Column, len(r.Gives))
 	for i, c := range r.Gives {

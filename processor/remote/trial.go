@@ -63,7 +63,7 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 	lately := slices.DeleteFunc(p.passed[function], func(at time.Time) bool { return time.Since(at) > time.Hour })
 	p.passed[function] = lately
 	if recorded && len(lately) >= maxPassed {
-		return false, fmt.Errorf("this record is not skipped, because %d other records have crashed the UDF process within an hour and were skipped already. Processing waits at this record: fix the UDF", len(lately))
+		return false, fmt.Errorf("processing waits at this record: fix the UDF. %d other records were skipped within an hour because they crashed the UDF process, and that is the limit, so this record is not skipped", len(lately))
 	}
 	cfg := p.cfg
 	cfg.Processes = 1

@@ -20,7 +20,7 @@ type holder interface {
 }
 
 // errNoRoom ends a pass that is too wide.
-var errNoRoom = errors.New("internal signal: the window slices of this scan exceed its memory budget")
+var errNoRoom = errors.New("internal signal: the scan exceeds its memory budget, and is repeated in smaller parts")
 
 // HoldsSlices reports whether the rows are aggregates of hopping or cumulative windows.
 func (m *Maker) HoldsSlices() bool { return m.Window.Sliced() && (!m.Slots.Named || m.Slots.Grouped) }

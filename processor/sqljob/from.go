@@ -55,7 +55,7 @@ type definition struct {
 }
 
 // errReadAgain ends a try at the second reader of a view, since the first may have added its own work to the view's stage.
-var errReadAgain = errors.New("internal signal: a view has a second reader, so the statement is planned again")
+var errReadAgain = errors.New("internal signal: the SQL statement reads a view more than once, so it is planned again; no action is needed")
 
 // stagesOf returns the stages of a query, each with its node, and after those that it reads.
 func stagesOf(file *script, q *sql.Select, inPipe bool) ([]*stage, error) {

@@ -99,7 +99,7 @@ func (c expiredCursor) encode() string {
 	return base64.RawStdEncoding.EncodeToString(b)
 }
 
-var errCursor = errors.New("the side output for expired records can't resume: its stored position is corrupt. Until that is fixed, no expired records are written to the side output")
+var errCursor = errors.New("records that arrive after their window's `retention` can't be written to the side output topic: the position that Watershed committed to Kafka for that output is corrupt. Unless another program has changed that position, report this as a bug")
 
 func (c expiredCursor) merge(text string) error {
 	b, err := base64.RawStdEncoding.DecodeString(text)
@@ -107,7 +107,7 @@ func (c expiredCursor) merge(text string) error {
 	case err != nil || len(b) == 0 || len(b) > 2*maxCursor:
 		return errCursor
 	case b[0] != ExpiredCursorVersion:
-		return fmt.Errorf("the side output for expired records can't resume: its stored position has format version %d, but this build reads only version %d. Run the Watershed version that wrote it", b[0], ExpiredCursorVersion)
+		return fmt.Errorf("records that arrive after their window's `retention` can't be written to the side output topic: the position committed to Kafka for that output has format version %d, but this build reads only version %d. Run the Watershed version that wrote it", b[0], ExpiredCursorVersion)
 	}
 	r, last := wire.Reader{B: b[1:]}, expiredUpTo{}
 	for len(r.B) > 0 {

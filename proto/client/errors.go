@@ -26,7 +26,7 @@ var (
 	// ErrCutShort says that a scan broke off after some of its rows: they are not the whole answer.
 	ErrCutShort = errors.New("the response ended before all rows were received, so the result is incomplete and the read must be repeated")
 	// ErrBehind says that an answer does not reflect what the session has seen before.
-	ErrBehind = errors.New("the node's result is stale: it is older than one that this client session has already seen")
+	ErrBehind = errors.New("the node's result is stale: the node lags behind a result that this client has already read")
 )
 
 // Detail returns the details attached to an error's gRPC status, or nil.

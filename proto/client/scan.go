@@ -118,10 +118,10 @@ func (s *Scan) receive() error {
 			s.summary = &watershedv1.ScanSummary{Shards: append(states, part.Summary.GetShards()...)}
 			return s.session.see(seenAs(s.job, s.columns.GetRegion()), s.summary.GetShards()...)
 		default:
-			return status.Error(codes.Internal, "protocol error: the node sent a scan message with neither rows nor a summary")
+			return status.Error(codes.Internal, "protocol error: the node's response to a scan has a message of an unexpected type; report this as a bug, with the versions of the client and the node")
 		}
 	}
-	return status.Errorf(codes.Internal, "protocol error: the node sent the states of more than %d shards", maxSessionShards)
+	return status.Errorf(codes.Internal, "protocol error: the node's response describes more than %d shards, which is this client's limit; report this as a bug", maxSessionShards)
 }
 
 // Columns returns the names of the rows' members, and for a regional job whose rows they are.

@@ -185,7 +185,7 @@ func (s *writeSession) stamp(read uint64) (uint64, error) {
 	defer s.mu.Unlock()
 	now := s.id.Born + time.Since(s.began).Milliseconds()
 	if err := s.clock.Observe(table.Time(read), now); err != nil {
-		return 0, status.Errorf(codes.FailedPrecondition, "the value that was read has a timestamp too far ahead of this client's clock (check for clock skew): %v", err)
+		return 0, status.Errorf(codes.FailedPrecondition, "the write was not sent, because the key's current value has a timestamp too far ahead of this client's clock: %v", err)
 	}
 	t, err := s.clock.Next(now)
 	return uint64(t), err

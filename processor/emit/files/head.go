@@ -60,7 +60,7 @@ func parseHead(body []byte) (h head, err error) {
 	}
 	for _, m := range h.Moves {
 		if !fs.ValidPath(m.From) || !fs.ValidPath(m.To) {
-			return h, fmt.Errorf("%w: this commit file lists a file outside the sink's path, so the sink can't use the commit file. Check whether another program has changed it", objects.ErrDamaged)
+			return h, fmt.Errorf("%w: the file sink can't use this commit file, because it lists a data file outside the sink's path. Check whether another program has changed the commit file", objects.ErrDamaged)
 		}
 	}
 	return h, nil

@@ -33,7 +33,7 @@ func parseDSN(dsn string) (*pgxpool.Config, error) {
 		c, _ = pgxpool.ParseConfig(withHost(dsn, c.ConnConfig.RuntimeParams["hostaddr"]))
 	}
 	if c == nil {
-		return nil, errors.New("does not contain a DSN such as postgres://USER:PASSWORD@HOST/DATABASE, or its DSN refers to files that can't be read")
+		return nil, errors.New("does not contain a DSN that can be used: want the form postgres://USER:PASSWORD@HOST/DATABASE, and any files that it names, such as certificates, must be readable")
 	}
 	if !strings.Contains(dsn, "pool_max_conns") {
 		c.MaxConns = connections

@@ -30,7 +30,7 @@ func (o *outlet) sweep(ctx context.Context, sweep *job.Row) error {
 	}
 	err := o.tx.SendBatch(ctx, &b).Close()
 	if refusal := new(pgconn.PgError); errors.As(err, &refusal) && refusal.Code == notNull {
-		return fmt.Errorf("%w: to retract many rows at once, the sink must insert a marker row with null key and value columns; drop NOT NULL from those columns", err)
+		return fmt.Errorf("%w: the sink can't retract a range of earlier rows, because it does so by inserting one marker row with null key and value columns. In the sink's table, drop NOT NULL from those columns", err)
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func (t *table) checkMissed(command string, missed int64) error {
 	if missed <= 0 {
 		return nil
 	}
-	return fmt.Errorf("%s of table %s has missed %d of the sink's rows, according to PostgreSQL's row count, so the transaction is rolled back and retried. Look for a trigger, rule, row security policy or child table "+
+	return fmt.Errorf("%s of table %s has missed %d of the sink's rows: a check after the statement did not find those changes in the table. The transaction is rolled back and retried. Look for a trigger, rule, row security policy or child table "+
 		"that skips, moves or repeats rows, and change it", command, t, missed)
 }
 

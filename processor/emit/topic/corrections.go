@@ -31,8 +31,8 @@ func fateOf(s job.KafkaSink, row *job.Row) fate {
 
 // The reasons for which a topic that appends each row once rejects a version.
 var (
-	errCorrection = errors.New("correction: a record behind the watermark has changed a row that was appended before. The sink's topic is append-only, so the change is not written, and consumers keep the row's old values")
-	errRetraction = errors.New("correction: a record behind the watermark has removed a row that was appended before. The sink's topic is append-only, so the removal is not written, and consumers keep the row")
+	errCorrection = errors.New("correction: a record behind the watermark has changed a row that was appended before. The sink's topic is append-only, so its consumers keep the row's old values. To make this rarer, raise the source's `out_of_orderness` or `idle_after`")
+	errRetraction = errors.New("correction: a record behind the watermark has removed a row that was appended before. The sink's topic is append-only, so its consumers keep the row. To make this rarer, raise the source's `out_of_orderness` or `idle_after`")
 )
 
 func whyCorrected(row *job.Row) error {

@@ -22,7 +22,7 @@ func (k *Opener) Try(ctx context.Context, spec emit.Spec) error {
 	case t.ReadOnly:
 		return fmt.Errorf("grant Write on topic %s", sink.Topic)
 	case sink.ByShard() && int(t.Partitions) < spec.Shards:
-		return fmt.Errorf("topic %s has %d partitions, and partition_by: shard needs %d", sink.Topic, t.Partitions, spec.Shards)
+		return fmt.Errorf("topic %s has %d partitions, but a sink with `partition_by: shard` needs %d, one for each shard: add partitions to the topic", sink.Topic, t.Partitions, spec.Shards)
 	}
 	t, err := k.cluster.Transact(ctx, spec.ID()+"-trial", k.logger)
 	if err != nil {

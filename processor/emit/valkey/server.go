@@ -77,7 +77,7 @@ func parseURL(text string) (valkey.ClientOption, error) {
 		return o, errors.New("has URL parameters other than master_set, addr and db; in a password, write ? as %3F and # as %23")
 	}
 	if len(o.InitAddress) > 1 && o.Sentinel.MasterSet == "" {
-		return o, errors.New("has several addresses but no master_set: only Valkey Sentinel addresses can be listed")
+		return o, errors.New("has several addresses but no master_set parameter: give one Valkey address, or add `master_set` to the URL if the addresses are those of Sentinels")
 	}
 	return o, nil
 }

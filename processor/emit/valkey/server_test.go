@@ -71,7 +71,7 @@ func TestATargetThatCannotWorkIsNamedWithoutItsSecret(t *testing.T) {
 		"redis://:hush%zz@127.0.0.1":         "does not have the form",
 		"redis://127.0.0.1/hush":             "does not have the form",
 		"rediss://127.0.0.1?hush=1":          "parameters other than",
-		"redis://127.0.0.1?addr=127.0.0.1:1": "only Valkey Sentinel",
+		"redis://127.0.0.1?addr=127.0.0.1:1": "several addresses but no master_set",
 	} {
 		wantError(t, openerOf(t, url).Check(sink), words)
 	}

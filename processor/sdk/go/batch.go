@@ -75,11 +75,11 @@ func fits(takes []field, request *processorv1.MapRequest) error {
 			values = len(column.Blobs)
 		}
 		if values != int(request.Count) {
-			return fmt.Errorf("malformed request: column %s has %d values of type %s for %d records", f.name, values, f.kind, request.Count)
+			return fmt.Errorf("malformed request: column %s has %d values of type %s for %d records, want one per record; this is a bug in the caller, normally a Watershed node, and not in your UDF", f.name, values, f.kind, request.Count)
 		}
 		for _, null := range column.Nulls {
 			if null >= request.Count {
-				return fmt.Errorf("malformed request: column %s marks record %d as null, but there are only %d records", f.name, null, request.Count)
+				return fmt.Errorf("malformed request: column %s marks record %d as null, but there are only %d records; this is a bug in the caller, normally a Watershed node, and not in your UDF", f.name, null, request.Count)
 			}
 		}
 	}

@@ -79,7 +79,7 @@ func answerFold[State, Record, Row any](takes, gives []field, fold func(*State, 
 		count += int(k.Events)
 	}
 	if times, places := len(request.Times.GetInts()), len(request.Places.GetInts()); times != count || places != count {
-		return nil, fmt.Errorf("malformed fold request: it has %d values in `times` and %d in `places` for %d events, want one of each per event", times, places, count)
+		return nil, fmt.Errorf("malformed request for a stateful UDF: it has %d values in `times` and %d in `places` for %d events, want one of each per event; this is a bug in the caller, normally a Watershed node, and not in your UDF", times, places, count)
 	}
 	if err := fits(takes, &processorv1.MapRequest{Count: uint32(count), Takes: request.Takes}); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*
 	var key map[string]any
 	d := json.NewDecoder(strings.NewReader(asked.Key))
 	if d.UseNumber(); d.Decode(&key) != nil {
-		return nil, fmt.Errorf("malformed fold request: the key %.60q is not a JSON object", asked.Key)
+		return nil, fmt.Errorf("malformed request for a stateful UDF: the key %.60q is not a JSON object; this is a bug in the caller, normally a Watershed node, and not in your UDF", asked.Key)
 	}
 	s.state, s.timers = asked.State, make(map[string]int64, len(asked.Timers))
 	for _, t := range asked.Timers {
@@ -258,7 +258,7 @@ func (s *step[State, Record, Row]) timed(changes map[string]int64, e Event[Recor
 		case at == Cancelled:
 			delete(timers, name)
 		case name == "" || len(name) > maxName || !utf8.ValidString(name):
-			return nil, fmt.Errorf("a timer's name is a text of 1 to %d bytes, not %.60q", maxName, name)
+			return nil, fmt.Errorf("a timer's name must be UTF-8 text of 1 to %d bytes, not %.60q", maxName, name)
 		case at <= after || at > lastTime:
 			return nil, fmt.Errorf("the timer %s is set for %d, which is out of range: want a Unix time in milliseconds after %d (the event's time is %d)", name, at, after, e.Time)
 		case s.request.Past == 0:

@@ -22,7 +22,7 @@ func (p *selection) needsOnlyEdges() bool {
 	return p.from.table.edges > 0
 }
 
-var errEdgeFiltered = errors.New("internal signal: WHERE filters out the first or last row, so a full scan is needed")
+var errEdgeFiltered = errors.New("internal signal: the query can't be answered from the first and last rows alone, so it falls back to a full scan; no action is needed")
 
 // edgesOr returns a producer of the rows at the relation's edges. Bounds may be wider than WHERE, so if one of those rows fails it, all
 // rows follow. To min and max it is no matter that some come twice.

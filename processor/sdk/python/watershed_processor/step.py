@@ -171,7 +171,7 @@ def timed(
             timers.pop(name, None)
             continue
         if not isinstance(name, str) or not 0 < len(name.encode()) <= MAX_NAME:
-            raise Refused(f"a timer's name is a text of 1 to {MAX_NAME} bytes, not {name!r}")
+            raise Refused(f"a timer's name must be UTF-8 text of 1 to {MAX_NAME} bytes, not {name!r}")
         at = convert(at, int)
         if not after < at <= LAST_TIME:
             raise Refused(

@@ -231,7 +231,7 @@ function timed(
     if (at === null) {
       timers.delete(name);
     } else if (typeof name !== "string" || !name || !name.isWellFormed() || Buffer.byteLength(name) > maxName) {
-      throw new RangeError(`a timer's name is a text of 1 to ${maxName} bytes, not ${JSON.stringify(name)}`);
+      throw new RangeError(`a timer's name must be UTF-8 text of 1 to ${maxName} bytes, not ${JSON.stringify(name)}`);
     } else if (!Number.isInteger(at) || at <= after || at > lastTime) {
       throw new RangeError(
         `the timer ${name} is set for ${at}: want milliseconds after ${after}; event.time is ${event.time}`,
