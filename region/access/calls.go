@@ -123,7 +123,7 @@ func (g *Guard) identify(port string, p secure.Peer, authorization []string) (ca
 		}
 		return g.byToken(strings.TrimSpace(token))
 	case p.Certificate == nil:
-		return caller{}, errors.New("authentication is required: the call has neither a token nor a certificate")
+		return caller{}, errors.New("authentication is required: the call has neither a token nor a certificate. Send a token in the header `authorization: Bearer TOKEN`, or connect with a client certificate")
 	}
 	return g.byCertificate(p)
 }
@@ -173,7 +173,7 @@ func (g *Guard) Claims(ctx context.Context, region, node string) error {
 		region = ""
 	}
 	if p.Name.Is(secure.Name{Region: region, Name: node}) != nil {
-		return g.refuse(grpcPort, p, codes.PermissionDenied, fmt.Errorf("the caller's certificate is for %s, but the caller claims to be %.64q", p.URI, region+node))
+		return g.refuse(grpcPort, p, codes.PermissionDenied, fmt.Errorf("the caller's certificate is for %s, but the caller claims to be %.64q. Check that the calling node is configured with its own certificate", p.URI, region+node))
 	}
 	return nil
 }

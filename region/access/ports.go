@@ -35,7 +35,7 @@ func (g *Guard) Raft(raw net.Listener) net.Listener {
 		case p.Refused != nil:
 			return p.Refused
 		case p.Certificate == nil:
-			return errors.New("no client certificate was presented")
+			return errors.New("the Raft connection is refused, because no client certificate was presented: check the `tls` settings of the connecting node")
 		}
 		return p.Name.Is(secure.Name{Role: secure.Node, Region: g.o.Self.Region})
 	}})

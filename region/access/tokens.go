@@ -86,7 +86,7 @@ func (g *Guard) holder(sum string) (config.Token, error) {
 	case !known:
 		return t, errors.New("the token is not known here: it was revoked, or it is missing from this node's tokens file (`access.tokens`). Ask for a new token, or update that file")
 	case g.refuses(sum):
-		return t, fmt.Errorf("the token of %s was revoked", t.Name)
+		return t, fmt.Errorf("the token of %s was revoked: ask an administrator for a new token", t.Name)
 	case !g.o.Now().Before(t.Until.Time):
 		return t, fmt.Errorf("the token of %s expired at %s: ask for a new one", t.Name, t.Until.UTC().Format(time.RFC3339))
 	}
@@ -110,7 +110,7 @@ func (g *Guard) byCertificate(p secure.Peer) (caller, error) {
 		return c, nil
 	}
 	if g.refuses(p.URI) || g.refuses(secure.Fingerprint(p.Certificate)) {
-		return c, fmt.Errorf("the certificate %s is listed as refused in the tokens file", p.URI)
+		return c, fmt.Errorf("the certificate %s was revoked: it is listed as refused in the tokens file (`access.tokens`). Ask an administrator for access", p.URI)
 	}
 	return g.withTeams(c, func(t *config.Team) bool { return slices.Contains(t.Certificates, p.URI) }), nil
 }

@@ -55,7 +55,7 @@ func (g *Guard) refusedAs(h *heard, u provider.User) (names []string) {
 func (g *Guard) refusalOf(u provider.User) error {
 	h := g.heard.Load()
 	if names := g.refusedAs(h, u); len(names) > 0 {
-		return fmt.Errorf("the user %s is listed as refused, by the entry %s%s in the tokens file", u.Name, config.RefusedUser, names[0])
+		return fmt.Errorf("the user %s is listed as refused, by the entry %s%s in the tokens file. To let the user in again, an administrator must remove that entry from `refused` on every node", u.Name, config.RefusedUser, names[0])
 	}
 	if len(u.Aliases) == 0 && len(h.users)+len(g.inForce().users) > 0 {
 		return errors.New("your session is from an older build, so this node can't tell whether the tokens file blocks your user: sign in again")

@@ -24,7 +24,7 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 		return err
 	}
 	if c.Checkpoints.URL == "" {
-		return errors.New("the command watershed checkpoint follow needs checkpoints.url in the node's configuration")
+		return errors.New("`watershed checkpoint follow` needs the location of the checkpoints: set `checkpoints.url` in the node's configuration")
 	}
 	dir := filepath.Join(c.Data, datadir.RestoreFolder)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -35,7 +35,7 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 		return datadir.Wrap(c.Data, err)
 	}
 	if found != nil {
-		return fmt.Errorf("data directory %s %w: the command watershed checkpoint follow needs an empty directory", c.Data, ErrNotEmpty)
+		return fmt.Errorf("data directory %s %w: `watershed checkpoint follow` needs an empty directory", c.Data, ErrNotEmpty)
 	}
 	lock, err := datadir.Lock(c.Data)
 	if err != nil {

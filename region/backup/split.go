@@ -82,7 +82,7 @@ func splitShard(from, dir string, first, parts, shards int) error {
 		return v.Divide(vfs.Default, into, split)
 	})
 	if errors.Is(err, shard.ErrUnsplittable) {
-		return fmt.Errorf("%w. Fix that in the original deployment, make another savepoint there, raise the region's `member` setting by one, and restore the new savepoint", err)
+		return fmt.Errorf("%w. To restore with more shards, remove that cause in the original deployment, and make another savepoint there. Then raise the region's `member` setting by one, and restore the new savepoint", err)
 	}
 	for part := 0; part < parts && err == nil; part++ {
 		err = keyspace.ReadCheckpoint(vfs.Default, into[part], func(v *keyspace.View) error {

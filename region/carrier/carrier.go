@@ -109,7 +109,7 @@ func (c *Carrier) write(ctx context.Context, t *placement.Table, revision uint64
 	case result.Code == shard.Refused:
 		return false, nil
 	}
-	return false, fmt.Errorf("the assignment of shards to nodes is unchanged, because shard 0, which stores the assignment, rejected the update with the code %v: %s", result.Code, result.Reason)
+	return false, fmt.Errorf("can't store the new assignment of shards to nodes, so the current one stays in use: the write was rejected with the code %v: %s", result.Code, result.Reason)
 }
 
 // Change replaces the table with the result of change, which gets the table and the region's observed state. The new table

@@ -108,7 +108,7 @@ func pinned(ctx context.Context, store objects.Store, s *Scope) string {
 func open(ctx context.Context, store objects.Store, s *Scope) (*regionIdentity, error) {
 	body, _, err := store.Get(ctx, identityKey, maxSmall)
 	if errors.Is(err, objects.ErrNotFound) {
-		return nil, fmt.Errorf("%w: nothing was ever written under this prefix of the object store", ErrNone)
+		return nil, fmt.Errorf("%w: nothing was ever written under this prefix of the object store. Check `checkpoints.url`", ErrNone)
 	}
 	if err == nil {
 		err = checkPrefix(body, s)
@@ -118,7 +118,7 @@ func open(ctx context.Context, store objects.Store, s *Scope) (*regionIdentity, 
 	}
 	region, _, err := readRegion(ctx, store, s.Region)
 	if err == nil && region == nil {
-		err = fmt.Errorf("%w: region %s has written no checkpoint", ErrNone, s.Region)
+		err = fmt.Errorf("%w: region %s has written no checkpoint under the prefix in `checkpoints.url`. Check that setting and the region's name", ErrNone, s.Region)
 	}
 	return region, err
 }
@@ -155,7 +155,7 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 	}
 	id, err := newest(ctx, store, at.checkpoints())
 	if err == nil && id == 0 {
-		err = fmt.Errorf("%w: region %s has written no checkpoint", ErrNone, s.Region)
+		err = fmt.Errorf("%w: region %s has written no checkpoint under the prefix in `checkpoints.url`. Check that setting and the region's name", ErrNone, s.Region)
 	}
 	return at.checkpoint(id), err
 }
@@ -196,11 +196,11 @@ func checkComplete(ctx context.Context, store objects.Store, c *Cut, damaged str
 			size, there := sizes[f.SHA256]
 			switch {
 			case f.SHA256 == damaged:
-				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d is damaged", ErrTorn, f.Name, i, c.ID)
+				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d is damaged; restore another checkpoint", ErrTorn, f.Name, i, c.ID)
 			case !there:
-				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d is missing", ErrTorn, f.Name, i, c.ID)
+				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d is missing; restore another checkpoint", ErrTorn, f.Name, i, c.ID)
 			case size != f.Size:
-				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d has %d bytes, not %d", ErrTorn, f.Name, i, c.ID, size, f.Size)
+				return fmt.Errorf("%w: file %s in shard %d of checkpoint %d has %d bytes, not %d; restore another checkpoint", ErrTorn, f.Name, i, c.ID, size, f.Size)
 			}
 		}
 	}
@@ -213,7 +213,7 @@ func manifestOf(ctx context.Context, store objects.Store, c *Cut, shard int) (*M
 	m, sum, err := readManifest(ctx, store, keyLayout(c.Region).manifest(shard, part.Number))
 	switch {
 	case errors.Is(err, objects.ErrNotFound):
-		return nil, fmt.Errorf("%w: manifest %d of shard %d of checkpoint %d is missing", ErrTorn, part.Number, shard, c.ID)
+		return nil, fmt.Errorf("%w: manifest %d of shard %d of checkpoint %d is missing; restore another checkpoint", ErrTorn, part.Number, shard, c.ID)
 	case errors.Is(err, ErrDamaged):
 		return nil, fmt.Errorf("%w: %w", ErrTorn, err)
 	case err != nil:

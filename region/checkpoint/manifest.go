@@ -18,7 +18,7 @@ var (
 	// ErrDamaged says that an object in the store is corrupt.
 	ErrDamaged = objects.ErrDamaged
 	// ErrVersion says that a newer version of Watershed has written an object.
-	ErrVersion = errors.New("was written by a newer version of watershed, so this node must be upgraded to read the file")
+	ErrVersion = errors.New("the checkpoint file was written by a newer version of watershed, so this node must be upgraded to read it")
 )
 
 // File is a file of a shard's checkpoint.
@@ -145,7 +145,7 @@ func decode(b []byte, v any) error {
 		return fmt.Errorf("%w: no version", ErrDamaged)
 	}
 	if head.Version > FormatVersion {
-		return fmt.Errorf("%w: the checkpoint has format %d, and this build supports up to %d", ErrVersion, head.Version, FormatVersion)
+		return fmt.Errorf("%w (the file has format %d, and this build supports up to %d)", ErrVersion, head.Version, FormatVersion)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
@@ -174,15 +174,15 @@ func decodeManifest(b []byte) (*Manifest, error) {
 		return nil, err
 	}
 	if m.Number == 0 || m.Shard < 0 || m.Shard >= m.Shards || m.Shards > maxShards {
-		return nil, fmt.Errorf("%w: invalid checkpoint manifest header (number %d, shard %d of %d)", ErrDamaged, m.Number, m.Shard, m.Shards)
+		return nil, fmt.Errorf("%w: invalid checkpoint manifest header (number %d, shard %d of %d), so the checkpoint can't be restored", ErrDamaged, m.Number, m.Shard, m.Shards)
 	}
 	seen := map[string]bool{}
 	for _, f := range m.Files {
 		switch {
 		case !fs.ValidPath(f.Name) || f.Name == "." || !filepath.IsLocal(filepath.FromSlash(f.Name)) || len(f.Name) > maxName:
-			return nil, fmt.Errorf("%w: the checkpoint manifest lists the invalid file name %.100q", ErrDamaged, f.Name)
+			return nil, fmt.Errorf("%w: the checkpoint manifest lists the invalid file name %.100q, so the checkpoint can't be restored", ErrDamaged, f.Name)
 		case seen[f.Name] || f.Size < 0 || !isSum(f.SHA256):
-			return nil, fmt.Errorf("%w: the checkpoint manifest lists the file %.100q twice, or without a size or checksum", ErrDamaged, f.Name)
+			return nil, fmt.Errorf("%w: the checkpoint manifest lists the file %.100q twice, or without a size or checksum, so the checkpoint can't be restored", ErrDamaged, f.Name)
 		}
 		seen[f.Name] = true
 	}
@@ -195,11 +195,11 @@ func decodeCut(b []byte) (*Cut, error) {
 		return nil, err
 	}
 	if c.ID == 0 || len(c.Parts) == 0 || len(c.Parts) > maxShards || c.Name != "" && !ValidName(c.Name) {
-		return nil, fmt.Errorf("%w: invalid checkpoint header (id %d, name %.100q, %d shards)", ErrDamaged, c.ID, c.Name, len(c.Parts))
+		return nil, fmt.Errorf("%w: invalid checkpoint header (id %d, name %.100q, %d shards), so the checkpoint can't be restored", ErrDamaged, c.ID, c.Name, len(c.Parts))
 	}
 	for i, p := range c.Parts {
 		if p.Shard != i || p.Number == 0 || !isSum(p.SHA256) || p.Bytes < 0 {
-			return nil, fmt.Errorf("%w: entry %d of the checkpoint, for shard %d, is out of order or has no valid manifest reference", ErrDamaged, i, p.Shard)
+			return nil, fmt.Errorf("%w: entry %d of the checkpoint, for shard %d, is out of order or has no valid manifest reference, so the checkpoint can't be restored", ErrDamaged, i, p.Shard)
 		}
 	}
 	return c, nil

@@ -112,7 +112,7 @@ func (k *Keeper) sweepCuts(ctx context.Context) (stays []kept, now time.Time, er
 	stays = append(stays, named...)
 	for _, c := range stays {
 		if err == nil && c.damaged != nil {
-			err = fmt.Errorf("%w: unused files can't be cleaned up, because it is not known which files this damaged checkpoint needs. The object store may keep growing until that checkpoint is deleted", c.damaged)
+			err = fmt.Errorf("%w: unused files can't be cleaned up, because it is not known which files this damaged checkpoint needs. The object store may keep growing until that checkpoint expires or, if it is a savepoint, until you run `watershed savepoint delete`", c.damaged)
 		}
 	}
 	return stays, now, err

@@ -233,7 +233,7 @@ func (u *Uploader) refresh(ctx context.Context, s *shardUploads, o Order) error 
 		}
 	}
 	if b := s.base; b != nil && (b.Member > u.o.Member || b.Member == u.o.Member && b.Term > o.Term) {
-		return fmt.Errorf("%w: a newer leader wrote checkpoint manifest %d, so this node stops its upload. The newer leader has `member: %d` and Raft term %d; this node has `member: %d` and term %d", ErrDeposed, b.Number,
+		return fmt.Errorf("%w: a newer leader wrote checkpoint manifest %d, so this node stops its upload, as is expected after a leader change or a restore. The newer leader has `member: %d` and Raft term %d; this node has `member: %d` and term %d", ErrDeposed, b.Number,
 			b.Member, b.Term, u.o.Member, o.Term)
 	}
 	if s.there == nil || u.o.Now().Sub(s.looked) > u.o.Look {

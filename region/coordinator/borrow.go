@@ -70,7 +70,7 @@ func (c *Coordinator) copyStart(ctx context.Context, has *shard.SourceState) (in
 	case span.Start > first || span.End < has.Point.Offset:
 		return 0, fmt.Errorf("the mirrored copy of partition %s has only offsets %d to %d, but the job has read offsets %d to %d, so a replay from the copy would miss records. Replay the job when region %s is available", has.Source, span.Start, span.End, first, has.Point.Offset, has.Source.Region)
 	case seal != nil && (span.End > seal.Top() || !c.o.Shards.State(0).Regions().Removed(has.Source.Region)):
-		return 0, fmt.Errorf("the replay leaves out the mirrored copy of partition %s: the partition was sealed, which ends it at a fixed offset, and the copy may have records beyond that offset", has.Source)
+		return 0, fmt.Errorf("the job can't be replayed from the mirrored copy of partition %s: the partition was sealed (marked as ended at a fixed offset), and the copy may have records beyond that offset", has.Source)
 	default:
 		return span.Start, nil
 	}

@@ -278,7 +278,7 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 	}
 	if !j.Needs().Shards {
 		if way := cycle(j, withPipes(pipesOf(c.o.Shards.State(0)), before)); way != nil {
-			return nil, fmt.Errorf("the pipe (topic-to-topic job) would form a cycle: its rows would return to topic %s through the pipes %s", j.Sources()[0].Topic, strings.Join(way, ", "))
+			return nil, fmt.Errorf("the pipe (topic-to-topic job) would form a cycle: its rows would return to topic %s through the pipes %s. Choose another sink topic", j.Sources()[0].Topic, strings.Join(way, ", "))
 		}
 	}
 	if why := j.Review.Loop; why != "" {

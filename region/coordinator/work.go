@@ -75,9 +75,9 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 	name, inParts := report.GetWorker(), report.GetTakesParts()
 	switch {
 	case report.GetDeployment() != c.o.Deployment:
-		return status.Errorf(codes.PermissionDenied, "the worker belongs to another deployment: this is deployment %s", c.o.Deployment)
+		return status.Errorf(codes.PermissionDenied, "the worker belongs to another deployment: this is deployment %s. Check that the worker connects to the nodes of its own deployment", c.o.Deployment)
 	case name == "" || len(name) > maxWorker:
-		return status.Error(codes.InvalidArgument, "the worker's name is empty or too long")
+		return status.Errorf(codes.InvalidArgument, "the worker's name is empty or too long: it has %d bytes, and must have 1 to %d", len(name), maxWorker)
 	}
 	lead, now := c.join(name)
 	if lead == nil {
@@ -171,7 +171,7 @@ func (c *Coordinator) handOver(name string, s *session) {
 // report handles a worker's report. What the worker works already counts for the assignment.
 func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.WorkerReport) error {
 	if len(r.GetSources()) > maxSources {
-		return status.Errorf(codes.InvalidArgument, "the coordinator rejects the worker's progress report: it lists %d partitions, more than the limit of %d", len(r.GetSources()), maxSources)
+		return status.Errorf(codes.InvalidArgument, "the coordinator rejects the worker's progress report: it lists %d partitions, more than the limit of %d for one worker", len(r.GetSources()), maxSources)
 	}
 	c.mu.Lock()
 	if w := c.mu.members[name]; w != nil {

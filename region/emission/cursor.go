@@ -20,9 +20,9 @@ const CursorVersion = 1
 // Errors that keep a region from emitting until an operator acts.
 var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
-	ErrNewerEpoch = errors.New("this region stops writing the shard's rows, because another region has taken over the shard: the sink holds rows of a newer epoch (leader term)")
+	ErrNewerEpoch = errors.New("this region stops writing the shard's rows, because another region has taken over the shard: the sink holds rows of a newer epoch (leader term). Usually no action is needed: this region learns of the failover from the other regions")
 	// ErrCursorLost: a batch is in progress, and the sink no longer says whether it has it.
-	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written. Writing stops until you reset the offset of the sink's consumer group. The batch is then sent again, which may duplicate its rows")
+	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written. To resume writing, reset the offset of the sink's consumer group: see docs/reference/sinks.md#why-rows-wait. The batch is then sent again, which may duplicate its rows")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
 	// ErrStranger: a writer that is not a leader of this shard uses this outlet's name.
@@ -154,10 +154,10 @@ func parseCursor(s string) (c cursor, err error) {
 	plain, staged, _ := strings.Cut(plain, stagedMark)
 	f := strings.Split(plain, " ")
 	if v, err := strconv.Atoi(f[0]); err == nil && v != CursorVersion {
-		return c, fmt.Errorf("%w: the sink's cursor (its last committed position) has format version %d, but this build reads only version %d. The sink gets no rows until you return to the build that wrote the cursor", ErrCursorVersion, v, CursorVersion)
+		return c, fmt.Errorf("%w: another Watershed build stored the sink's last committed position in version %d, but this build reads only version %d. The sink gets no rows until you upgrade to that build again", ErrCursorVersion, v, CursorVersion)
 	}
 	if len(f) != 5 && len(f) != 7 {
-		return c, fmt.Errorf("malformed sink cursor %q: it has %d fields, want 5 or 7. The position stored in the sink is corrupt, so writing can't resume from it", s, len(f))
+		return c, fmt.Errorf("the last committed position stored in the sink is corrupt, so writing can't resume from it: %q has %d fields, expected 5 or 7. Check whether another program has changed it", s, len(f))
 	}
 	var n [4]uint64
 	for i := range n {
@@ -192,7 +192,7 @@ func parseCursor(s string) (c cursor, err error) {
 		return c, fmt.Errorf("cursor %q: %w", s, err)
 	}
 	if k, err := hex.DecodeString(f[6]); err != nil || copy(c.Key[:], k) != len(c.Key) || len(k) != len(c.Key) {
-		return c, fmt.Errorf("malformed sink cursor %q: its key field is not a valid hash. The position stored in the sink is corrupt, so writing can't resume from it", s)
+		return c, fmt.Errorf("the last committed position stored in the sink is corrupt, so writing can't resume from it: the key field of %q is not a valid hash. Check whether another program has changed it", s)
 	}
 	return c, nil
 }

@@ -24,10 +24,10 @@ const maxContents = 1 << 20
 const maxRetracted = 1 << 12
 
 // errNoReader says that a sink's rows can't be read back.
-var errNoReader = errors.New("the sink may get duplicate rows: this kind of sink can't be read back to find out which rows it already has")
+var errNoReader = errors.New("the sink may get duplicate rows, because this region runs on an old copy of its state: this kind of sink can't be read back to find out which rows it already has")
 
 // errTooMany says that a sink holds more rows than are remembered.
-var errTooMany = errors.New("the sink may get duplicate rows: it has too many rows for this node to remember which ones are already written")
+var errTooMany = errors.New("the sink may get duplicate rows, because this region runs on an old copy of its state: the sink has too many rows for this node to remember which ones are already written")
 
 // sinkContents is what a generation's first sink holds. A region whose state is an old copy needs it, because it does not know
 // what it has sent since. Nil holds nothing. While it exists the sink's cursor is Behind, so the shard's next leader reads
@@ -147,7 +147,7 @@ func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletV
 }
 
 // errRenewed ends a step that has raised the epoch.
-var errRenewed = errors.New("this region has begun a new term as the shard's writer, so writing to the sink restarts; no action is needed")
+var errRenewed = errors.New("writing the shard's rows to the sink restarts under a new epoch (leader term); this is not a failure, and no action is needed")
 
 // renew makes the region own the shard by a higher epoch, so that the rows which it sends again are new versions.
 func (r *runner) renew(ctx context.Context, st *shard.State) error {

@@ -80,7 +80,7 @@ func (h *successor) take(ctx context.Context) error {
 		return err
 	}
 	if h.sentUnnoticed(first) {
-		return fmt.Errorf("%w: the record kept by region %s lacks rows that this region wrote earlier. No action is needed: this region corrects the sink's rows, or writes them all again", shard.ErrNoHandover, h.from)
+		return fmt.Errorf("%w: the list of written rows in region %s lacks some that this region wrote earlier. No action is needed: this region corrects the sink's rows, or writes them all again", shard.ErrNoHandover, h.from)
 	}
 	begun, err := h.reach(ctx, first.Points, &outbox.Inherit{Step: outbox.InheritCursors, Full: first.Full, Partial: first.Partial,
 		Shown: first.Shown, Timeline: first.Timeline, Corrections: first.Corrections})
@@ -204,7 +204,7 @@ func (h *successor) propose(ctx context.Context, c *outbox.Inherit) (uint64, err
 	case h.overtaken(c):
 		return 0, errOtherTimeline
 	}
-	return 0, fmt.Errorf("after the failover, this region can't resume writing to the sink where region %s stopped, so it corrects the sink's rows or writes them all again. The shard refused to store that position: %v: %s", h.from, res.Code, res.Reason)
+	return 0, fmt.Errorf("after the failover, this region can't resume writing to the sink where region %s stopped, because storing that position failed (%v: %s). No action is needed: this region corrects the sink's rows, or writes them all again", h.from, res.Code, res.Reason)
 }
 
 // overtaken reports whether a step is of another timeline than the shard's, or an edit has made the region begin again.

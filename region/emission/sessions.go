@@ -68,7 +68,7 @@ func (w *writer) correctSessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, 
 func (w *writer) session(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, full int64) error {
 	key, start, ok := m.Session()
 	if !ok {
-		return fmt.Errorf("%w: corrupt job state: a row that waits to be written to the sink has the stored key %x, which does not identify a session window", shard.ErrInvalid, m.Key)
+		return fmt.Errorf("%w: corrupt job state: a row that waits to be written to the sink has the stored key %x, which does not identify a session window. The row can't be written; report this as a bug", shard.ErrInvalid, m.Key)
 	}
 	span := job.Span{Hidden: true, Lost: func(key []byte, end int64) {
 		if end == m.End && !scanned { // else another dirty row, or a scan, counts it

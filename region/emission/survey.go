@@ -94,7 +94,7 @@ func (e *regionError) Unwrap() error { return e.error }
 var errUnfed = errors.New("the last stage is not fed yet, or waits for a region: the sink can't be checked for missing or wrong rows until the job's earlier stages have delivered their results. No action is needed if all regions are running")
 
 // errSilent says that a region is not worth waiting for.
-var errSilent = errors.New("the other region does not respond, so this region can't find out which rows that region has written to the sink. Those rows may be written again")
+var errSilent = errors.New("the other region does not respond, so this region can't find out which rows that region has written to the sink. The sink may get those rows twice")
 
 // bySessions reports whether the survey relates the sessions of a key to each other.
 func (s *survey) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }

@@ -25,7 +25,7 @@ func checkEntry(entry *raft.Log) error {
 	}
 	if len(entry.Extensions) != entryChecksum ||
 		binary.BigEndian.Uint32(entry.Extensions) != crc32.Checksum(entry.Data, codec.Castagnoli) {
-		return fmt.Errorf("%w Raft log entry %d of term %d: its %d bytes do not match its checksum, so this replica stops applying entries until it is rebuilt", ErrCorrupt,
+		return fmt.Errorf("%w Raft log entry %d of term %d: its %d bytes do not match its checksum, so this replica stops applying entries until you run `watershed shard rebuild`", ErrCorrupt,
 			entry.Index, entry.Term, len(entry.Data))
 	}
 	return nil

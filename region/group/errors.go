@@ -17,11 +17,11 @@ var (
 	// means that the command will not apply; together with ErrIndefinite it may.
 	ErrUnavailable = errors.New("Raft group unavailable")
 	// ErrIndefinite says that the command may or may not be applied. Only its effects can tell.
-	ErrIndefinite = errors.New("outcome unknown: the Raft command may or may not be applied")
+	ErrIndefinite = errors.New("outcome unknown: the write or change may or may not take effect, so check for it before you repeat it")
 	// ErrStopped says that the group was stopped here. A command that was in progress has ErrIndefinite too.
 	ErrStopped = errors.New("Raft group stopped")
 	// ErrTooLarge says that a command is larger than Config.MaxCommand. Nothing was proposed.
-	ErrTooLarge = errors.New("the command is too large for the Raft log, and was not applied")
+	ErrTooLarge = errors.New("the write or job is too large for one Raft log entry, and was not applied")
 
 	// ErrLocked says that another process has the node's folder open.
 	ErrLocked = errors.New("the Raft directory is in use by another process")

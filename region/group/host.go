@@ -264,7 +264,7 @@ func (h *Host) remove(g *Group) {
 // back to the group later must not vote twice. It may be called again after a crash.
 func (h *Host) Drop(shard uint32) error {
 	if h.Group(shard) != nil {
-		return fmt.Errorf("can't delete the Raft data of shard %d: its group is still running on this node", shard)
+		return fmt.Errorf("internal error: can't delete the Raft data of shard %d: its group is still running on this node, and must be stopped first", shard)
 	}
 	log, err := h.logs.Shard(shard)
 	if err != nil {

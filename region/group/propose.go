@@ -68,7 +68,7 @@ func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Propo
 	}
 	switch {
 	case len(command) > g.host.cfg.MaxCommand:
-		p.err = fmt.Errorf("%w: the Raft command has %d bytes, and the limit is %d", ErrTooLarge, len(command), g.host.cfg.MaxCommand)
+		p.err = fmt.Errorf("%w: it has %d bytes, and the limit is %d. Make it smaller", ErrTooLarge, len(command), g.host.cfg.MaxCommand)
 	case timeout <= 0 || ctx.Err() != nil:
 		p.err = fmt.Errorf("%w: %w", ErrUnavailable, context.Cause(ctx))
 	}

@@ -52,7 +52,7 @@ func writeRebuild(s *store.ShardStable, stage rebuildStage, last uint64) error {
 // state: the next Start takes all of it from the leader. After a crash or an error in between, ResumeRebuild continues.
 func (h *Host) Rebuild(shard uint32, drop func() error) error {
 	if h.Group(shard) != nil {
-		return fmt.Errorf("can't rebuild the replica of shard %d while its Raft group is running on this node", shard)
+		return fmt.Errorf("internal error: can't rebuild the replica of shard %d: its Raft group is running on this node, and must be stopped first", shard)
 	}
 	if len(h.addresses.Others(h.cfg.NodeID)) == 0 {
 		return fmt.Errorf("rebuild shard %d: %w", shard, ErrAlone)

@@ -117,8 +117,8 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 			return existed("says region " + r.Name)
 		}
 		if err != nil && !slices.Contains(without, r.Name) {
-			unknown = status.Errorf(codes.Unavailable, "can't ask region %s whether region %s has existed before (%s). Start its nodes, or use "+
-				"--without %s if the deployment is new", r.Name, c.Region, status.Convert(err).Message(), r.Name)
+			unknown = status.Errorf(codes.Unavailable, "can't ask region %s whether region %s has existed before (%s). Start the nodes of %[1]s, or use "+
+				"--without %[1]s if the deployment is new", r.Name, c.Region, status.Convert(err).Message())
 		}
 	}
 	return unknown

@@ -40,7 +40,7 @@ type genesisRegion struct {
 	Witness bool   `json:"witness,omitempty"`
 }
 
-var errNoRegions = errors.New("the file with the deployment's initial regions is invalid: it must have a version of 1 or more, and list at least one region")
+var errNoRegions = errors.New("corrupt metadata file in the data directory: the list of the deployment's initial regions is empty or has no version number")
 
 // loadGenesis returns what the shards of the node's folder begin with. While the folder has yet to begin, that is what the configuration
 // says, which may still change.

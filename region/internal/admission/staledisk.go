@@ -171,7 +171,7 @@ func (n *Node) countStart(ctx context.Context) error {
 		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && leaderSaysStale(ctx, c, n.o.Conns, n.starts.Load()) {
 			return ErrStale
 		}
-		return errors.New("this node's data directory is an outdated copy. The node replaces the copy automatically once the other nodes are running and have a Raft leader. Until then, they may need the copy for a quorum")
+		return errors.New("this node's data directory is an outdated copy. The node replaces the copy automatically once the other nodes are running and have a Raft leader. Start any that are down, and leave the directory as it is: until then, they may need it for a quorum")
 	}
 	had, _, err := datadir.ReadStarts(c.Data)
 	if err != nil {

@@ -103,7 +103,7 @@ func (a *Auditor) open(ctx context.Context, s source, region crdt.RegionID, p pa
 	return c, nil
 }
 
-var errMalformed = errors.New("a node sent a malformed response to an audit request")
+var errMalformed = errors.New("a node sent a malformed response to an audit request: run the audit again, and report a bug if this recurs")
 
 func (c *partCopy) askHead(ctx context.Context, in *peerv1.DigestRequest) error {
 	out, err := c.ask(ctx, in)

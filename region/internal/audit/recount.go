@@ -54,7 +54,7 @@ func (a *Auditor) Recount(ctx context.Context, in *watershedv1.AuditRequest, abr
 				case slices.Contains(a.others(), origin):
 					err = a.recountThere(ctx, origin, in, out)
 				default:
-					err = errors.New("the audit can't recompute the job's results from the input topics: the records came from a region that was removed from the deployment")
+					err = errors.New("the audit can't recompute the job's results from the input topics: the records came from a region that was removed from the deployment. Without --recount, the audit only compares the remaining regions")
 				}
 				if err != nil {
 					out.gap(&watershedv1.AuditGap{Generation: in.GetName(), Origin: string(origin), Against: theLog, Reason: reason(err)})
@@ -97,7 +97,7 @@ func (a *Auditor) recountThere(ctx context.Context, origin crdt.RegionID, in *wa
 
 func (a *Auditor) recountHere(ctx context.Context, subjects []*subject, out *report) error {
 	if a.o.Logs == nil {
-		return errors.New("the audit can't recompute the job's results on this node: it has no access to the input topics")
+		return errors.New("the audit can't recompute the job's results on this node: it has no access to the input topics. Run the audit without --recount to compare only the regions' state")
 	}
 	select {
 	case a.recounting <- struct{}{}:

@@ -168,14 +168,14 @@ func (c *recount) read(ctx context.Context, r reading) error {
 				continue
 			}
 			if held.Chain == at.Chain && held.Answers != at.Answers {
-				return errors.New("the audit can't verify the job's results: the job's UDF or schema registry now gives different responses for the same records than when the job processed them")
+				return errors.New("the audit can't verify the job's results: the job's UDF or schema registry now responds differently than when the job processed the same records. Check whether the UDF is deterministic, and whether it or a schema has changed")
 			}
 			if !differs {
 				differs = true
 				c.out.merge(&watershedv1.AuditReport{Differences: []*watershedv1.AuditDifference{c.pointDifference(id, r.source, at)}})
 			}
 			if held.Chain != at.Chain {
-				return errors.New("the audit can't verify the job's results: the partition no longer contains the same records that the job originally processed")
+				return errors.New("the audit can't verify the job's results: the partition no longer contains the same records that the job originally processed. Check whether the topic was truncated, compacted or recreated")
 			}
 		}
 		return c.keep(r.source, at, deltas)

@@ -49,7 +49,7 @@ type snapshot struct {
 func (a *Auditor) Serve(r *replica.Replica, first *peerv1.DigestRequest,
 	stream grpc.BidiStreamingServer[peerv1.DigestRequest, peerv1.DigestResponse]) error {
 	if len(first.GetGeneration()) != len(crdt.GenerationID{}) {
-		return status.Errorf(codes.InvalidArgument, "malformed audit request from another node: the id of the job version has %d bytes, expected %d", len(first.GetGeneration()), len(crdt.GenerationID{}))
+		return status.Errorf(codes.InvalidArgument, "internal error: malformed audit request from another node: the id of the job version has %d bytes, expected %d", len(first.GetGeneration()), len(crdt.GenerationID{}))
 	}
 	s, err := a.snapshotOf(r, crdt.GenerationID(first.GetGeneration()), int(first.GetStage()), crdt.RegionID(first.GetOrigin()))
 	if err != nil {
@@ -119,7 +119,7 @@ func (s *snapshot) ask(ctx context.Context, in *peerv1.DigestRequest) (*peerv1.D
 	if in.Meet != nil {
 		var err error
 		if theirs, err = crdt.DecodeFrontier(in.Meet); err != nil {
-			return nil, status.Error(codes.InvalidArgument, "malformed audit request from another node: its partition offsets can't be decoded")
+			return nil, status.Error(codes.InvalidArgument, "internal error: malformed audit request from another node: its partition offsets can't be decoded")
 		}
 		s.meet(ctx, theirs)
 	}

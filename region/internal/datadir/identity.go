@@ -29,9 +29,9 @@ var (
 	// ErrReadOnly says that the folder can't be written to.
 	ErrReadOnly = errors.New("the data directory is not writable")
 	// ErrNoSpace says that its disk is full.
-	ErrNoSpace = errors.New("the data directory is on a full disk")
+	ErrNoSpace = errors.New("the data directory is on a full disk: free some space, or enlarge the disk")
 	// ErrDamaged says that a metadata file, such as the one that names the folder's owner, can't be read.
-	ErrDamaged = errors.New("the node can't use its data directory, because a metadata file in the directory is damaged")
+	ErrDamaged = errors.New("the node can't use its data directory, because a metadata file in the directory is damaged. If every shard has a majority without this node, move the directory away, and follow \"A node lost its disk\" in the runbook. Damaged file")
 )
 
 // Names in a data folder.
@@ -142,7 +142,7 @@ func ReadIdentity(dir string) (*Identity, error) {
 		return nil, fmt.Errorf("%w: %s", ErrDamaged, identityFile)
 	}
 	if head.Version > Version {
-		return nil, fmt.Errorf("%w: the directory has format %d, and this build supports up to %d", ErrNewer, head.Version, Version)
+		return nil, fmt.Errorf("%w: the directory has format %d, and this build supports up to %d. Start the node with the newer version", ErrNewer, head.Version, Version)
 	}
 	var id Identity
 	dec := json.NewDecoder(bytes.NewReader(b))

@@ -41,7 +41,7 @@ func ReadRestore(dir string) (*Restore, error) {
 		return nil, fmt.Errorf("%w: %s", ErrDamaged, restoreFile)
 	}
 	if r.Version > 1 {
-		return nil, fmt.Errorf("%w: %s has format %d, and this build supports up to 1", ErrNewer, restoreFile, r.Version)
+		return nil, fmt.Errorf("%w: %s has format %d, and this build supports up to 1. Start the node with the newer version", ErrNewer, restoreFile, r.Version)
 	}
 	return r, nil
 }

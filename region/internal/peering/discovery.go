@@ -222,7 +222,7 @@ func readAddresses(dir string) (addressBook, error) {
 		return addressBook{}, fmt.Errorf("%s is damaged", addressesFile)
 	}
 	if book.Version > AddressesVersion {
-		return addressBook{}, fmt.Errorf("%w: %s has format %d, and this build supports up to %d", datadir.ErrNewer, addressesFile, book.Version, AddressesVersion)
+		return addressBook{}, fmt.Errorf("%w: %s has format %d, and this build supports up to %d. The file only caches the addresses of other regions, so it is ignored", datadir.ErrNewer, addressesFile, book.Version, AddressesVersion)
 	}
 	return book, nil
 }

@@ -51,7 +51,7 @@ func relayed(ctx context.Context) ([]keyspace.ShardID, error) {
 	for _, v := range incoming.Get(onlyShards) {
 		n, err := strconv.ParseUint(v, 10, 16)
 		if err != nil {
-			return nil, status.Errorf(codes.InvalidArgument, "request metadata %s: %q is not a valid shard number", onlyShards, v)
+			return nil, status.Errorf(codes.InvalidArgument, "the gRPC header %s has the value %q, which is not a valid shard number. Only nodes set that header: a client must leave it out", onlyShards, v)
 		}
 		out = append(out, keyspace.ShardID(n))
 	}

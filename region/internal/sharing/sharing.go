@@ -81,7 +81,7 @@ func (f Files) Replay(number uint32, j *plan.Plan) ([]registry.Sink, error) {
 			continue
 		}
 		if theirs := targets(f.Of(met[0].ID), outlet); !slices.Equal(theirs, targets(j, outlet)) {
-			return nil, fmt.Errorf("the job's new version shares a sink topic with version %s, so both must have the same sink topics. Either name exactly those (%s), or only other topics. Once the job has switched to the new version, `watershed job apply` can add and remove topics",
+			return nil, fmt.Errorf("the job's new version shares a sink topic with version %s, so both must have the same sink topics. Either name exactly those (%s) in the new version, or share none of them. Once the job has switched to the new version, `watershed job apply` can add and remove topics",
 				met[0].Label(), strings.Join(theirs, ", "))
 		}
 		i := slices.IndexFunc(all, func(s registry.Sink) bool { return s.Outlet == outlet && slices.Contains(s.Writers, met[0].Number) })

@@ -125,7 +125,7 @@ func (p *Provider) Fetch(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err != nil {
-		p.trouble = fmt.Errorf("can't fetch the signing keys of the OIDC provider %s: %.300v", p.config.Issuer, err)
+		p.trouble = fmt.Errorf("can't fetch the signing keys of the OIDC provider %s: %.300v. Any keys fetched earlier stay in use. If this persists, check the provider and `access.oidc.issuer`", p.config.Issuer, err)
 		return p.trouble
 	}
 	p.trouble = nil
@@ -151,7 +151,7 @@ func (p *Provider) fetchKeys(ctx context.Context, endpoints *oidc.Provider) erro
 	defer answer.Body.Close()
 	var set KeySet
 	if answer.StatusCode != http.StatusOK || json.NewDecoder(answer.Body).Decode(&set) != nil {
-		return fmt.Errorf("the JWKS endpoint %s responded with %s and no keys", described.Keys, answer.Status)
+		return fmt.Errorf("the OIDC provider's JWKS endpoint %s returned no usable set of signing keys (HTTP status %s)", described.Keys, answer.Status)
 	}
 	set.Issuer = p.config.Issuer
 	return p.UseKeys(set)

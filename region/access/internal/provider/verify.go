@@ -100,7 +100,7 @@ func (p payload) VerifySignature(context.Context, string) ([]byte, error) { retu
 func (k *keys) open(token string) (payload, error) {
 	parsed, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
-		return nil, errors.New("the token is not a JWT signed with a supported public-key algorithm")
+		return nil, errors.New("the token is not a JWT signed with a supported public-key algorithm: use a token that the OIDC provider issued, and check that it was copied in full")
 	}
 	id := parsed.Signatures[0].Header.KeyID
 	for _, key := range k.usable {

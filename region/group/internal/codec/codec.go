@@ -9,7 +9,7 @@ import (
 
 var (
 	// ErrNewer marks what a newer build has written or said: the message says both versions.
-	ErrNewer = errors.New("Raft data or message from a newer version of Watershed")
+	ErrNewer = errors.New("this node must be upgraded to read Raft data or messages from a newer version of Watershed")
 	// ErrCorrupt marks stored or received bytes that can't be what was written.
 	ErrCorrupt = errors.New("corrupt")
 )
@@ -22,7 +22,7 @@ func CheckVersion(what string, has, known int) error {
 	case has > known:
 		return fmt.Errorf("%w: %s has version %d, this build reads up to %d", ErrNewer, what, has, known)
 	default:
-		return fmt.Errorf("%w: %s has version %d, this build reads %d", ErrCorrupt, what, has, known)
+		return fmt.Errorf("%w: %s has version %d, this build reads %d, and no build has ever written the version found", ErrCorrupt, what, has, known)
 	}
 }
 

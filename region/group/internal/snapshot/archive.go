@@ -182,7 +182,7 @@ func unpack(fsys vfs.FS, r io.Reader, dir, staged string) (index uint64, files [
 		}
 	}
 	if n, err := r.Read(make([]byte, 1)); n != 0 || (err != nil && err != io.EOF) {
-		return 0, nil, fmt.Errorf("%w Raft snapshot archive: unexpected bytes after its end", codec.ErrCorrupt)
+		return 0, nil, fmt.Errorf("%w Raft snapshot archive: unexpected bytes after its end; the snapshot is rejected", codec.ErrCorrupt)
 	}
 	return index, files, syncTree(fsys, dir)
 }
@@ -194,7 +194,7 @@ func readManifest(r io.Reader) (index uint64, files []File, err error) {
 		return 0, nil, err
 	}
 	if version != archiveManifest {
-		return 0, nil, fmt.Errorf("%w Raft snapshot manifest: its header has version %d, expected %d", codec.ErrCorrupt, version, archiveManifest)
+		return 0, nil, fmt.Errorf("%w Raft snapshot manifest: its header has version %d, expected %d; the snapshot is rejected", codec.ErrCorrupt, version, archiveManifest)
 	}
 	for range count {
 		f, err := readEntry(r, version, nil)
@@ -236,7 +236,7 @@ func readEntry(r io.Reader, version byte, take func(f *File, contents io.Reader)
 	}
 	length, size := binary.BigEndian.Uint16(header[:]), binary.BigEndian.Uint64(header[2:])
 	if length > maxArchiveName || size > 1<<62 {
-		return f, fmt.Errorf("%w Raft snapshot archive: a file's size (%d bytes) or name length (%d) is out of range", codec.ErrCorrupt, size, length)
+		return f, fmt.Errorf("%w Raft snapshot archive: a file's size (%d bytes) or name length (%d) is out of range; the snapshot is rejected", codec.ErrCorrupt, size, length)
 	}
 	raw := make([]byte, length)
 	if _, err := io.ReadFull(summed, raw); err != nil {
@@ -260,7 +260,7 @@ func readEntry(r io.Reader, version byte, take func(f *File, contents io.Reader)
 		return f, fmt.Errorf("read archive: %w", codec.NoEOF(err))
 	}
 	if checksum.Sum32() != binary.BigEndian.Uint32(stored[:]) {
-		return f, fmt.Errorf("%w Raft snapshot archive: checksum mismatch in file %s", codec.ErrCorrupt, f.Name)
+		return f, fmt.Errorf("%w Raft snapshot archive: checksum mismatch in file %s; the snapshot is rejected", codec.ErrCorrupt, f.Name)
 	}
 	return f, nil
 }
@@ -273,7 +273,7 @@ func takeStaged(fsys vfs.FS, staged, dir string, f File) error {
 		return fmt.Errorf("file %s of a Raft snapshot was not received: %w", f.Name, err)
 	}
 	if info.Size() != f.Size {
-		return fmt.Errorf("%w Raft snapshot: file %s should have %d bytes, but %d were received", codec.ErrCorrupt, f.Name, f.Size, info.Size())
+		return fmt.Errorf("%w Raft snapshot: file %s should have %d bytes, but %d were received; the snapshot is rejected", codec.ErrCorrupt, f.Name, f.Size, info.Size())
 	}
 	if err := fsys.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return fmt.Errorf("unpack: %w", err)

@@ -51,7 +51,7 @@ func listFiles(fsys vfs.FS, dir string) (files []File, err error) {
 		return nil
 	})
 	if err == nil && len(files) > maxArchiveFiles {
-		err = fmt.Errorf("no Raft snapshot can be made of the shard: its state has %d files, and the limit is %d", len(files), maxArchiveFiles)
+		err = fmt.Errorf("no Raft snapshot can be made of the shard: its state has %d files, and the limit is %d. A follower that needs a snapshot can't catch up; report this as a bug", len(files), maxArchiveFiles)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the files of a Raft snapshot: %w", err)
@@ -105,7 +105,7 @@ func sumFile(fsys vfs.FS, path string) (sum digest, err error) {
 // checkName refuses what is not the name of a file within a snapshot.
 func checkName(name string) error {
 	if !fs.ValidPath(name) || name == "." || !filepath.IsLocal(filepath.FromSlash(name)) {
-		return fmt.Errorf("%w Raft snapshot: invalid file name %q", codec.ErrCorrupt, name)
+		return fmt.Errorf("%w Raft snapshot: invalid file name %q; the snapshot is rejected", codec.ErrCorrupt, name)
 	}
 	return nil
 }

@@ -153,12 +153,12 @@ func readOffer(r io.Reader) ([]File, error) {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size > maxManifest {
-		return nil, fmt.Errorf("%w Raft snapshot manifest: it declares %d bytes, the limit is %d", codec.ErrCorrupt, size, maxManifest)
+		return nil, fmt.Errorf("%w Raft snapshot manifest: it declares %d bytes, the limit is %d; the transfer from the leader is rejected", codec.ErrCorrupt, size, maxManifest)
 	}
 	rest := io.LimitedReader{R: r, N: int64(size)}
 	_, files, err := readManifest(&rest)
 	if err == nil && rest.N != 0 {
-		err = fmt.Errorf("%w Raft snapshot manifest: unexpected bytes after its end", codec.ErrCorrupt)
+		err = fmt.Errorf("%w Raft snapshot manifest: unexpected bytes after its end; the transfer from the leader is rejected", codec.ErrCorrupt)
 	}
 	return files, err
 }

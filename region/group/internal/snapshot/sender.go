@@ -131,7 +131,7 @@ func (r *snapshotReader) manifest(proceed func() error) ([]byte, error) {
 	}
 	manifest := appendManifest(nil, r.index, r.sums)
 	if len(manifest) > maxManifest {
-		return nil, fmt.Errorf("the shard has too many files to send as a Raft snapshot: their manifest has %d bytes, the limit is %d. The follower that needs this snapshot can't catch up", len(manifest), maxManifest)
+		return nil, fmt.Errorf("the shard has too many files to send as a Raft snapshot: their manifest has %d bytes, the limit is %d. The follower that needs this snapshot can't catch up; report this as a bug", len(manifest), maxManifest)
 	}
 	return manifest, nil
 }

@@ -130,7 +130,7 @@ func (w *watchedCall) watchLocked() {
 		runtime.Gosched() // a timer passes the goroutines that wait for a core, and the watched call does not
 		if w.advance(countedOf(step, time.Since(began))) {
 			what := strings.TrimSpace(w.what + " " + w.file)
-			w.watchdog.fail(fmt.Errorf("%s: %w: the operation did not complete within %v", what, ErrStalled, w.watchdog.hard))
+			w.watchdog.fail(fmt.Errorf("%s: %w: the operation did not complete within %v, so the node exits. Check the disk, and replace it if this recurs", what, ErrStalled, w.watchdog.hard))
 		}
 	})
 }

@@ -18,7 +18,7 @@ type AddressBook struct {
 
 var _ raft.ServerAddressProvider = (*AddressBook)(nil)
 
-var errUnknownMember = errors.New("can't send a Raft message: this node does not know the address of the target node yet")
+var errUnknownMember = errors.New("can't send a Raft message: this node does not know the address of the target node yet; Raft retries")
 
 // NewAddressBook returns an address book that knows no node.
 func NewAddressBook() *AddressBook {

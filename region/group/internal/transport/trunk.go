@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
-var errNoAnswer = errors.New("the other node is reachable, but its replica of this Raft group did not respond to a Raft message")
+var errNoAnswer = errors.New("the other node is reachable, but its replica of this Raft group did not respond to a Raft message. Raft retries; if this persists, check that node's log")
 
 // trunk is the end of a trunk that has dialled it.
 type trunk struct {

@@ -67,7 +67,7 @@ func Append(b []byte, v crdt.Value, t catalog.Type, f Form) ([]byte, error) {
 			return appendArray(b, v, element, f)
 		}
 	}
-	return b, fmt.Errorf("can't send the query's result: the value %.64s can't be encoded as the PostgreSQL type %s of its column", v.AppendJSON(nil), t.Name)
+	return b, fmt.Errorf("can't send the query's result: the value %.64s can't be encoded as the PostgreSQL type %s of its column. Leave that column out of the query", v.AppendJSON(nil), t.Name)
 }
 
 func boolByte(is, inBinary bool) byte {

@@ -35,7 +35,7 @@ func (d *Division) Spread(t ownedtable.TableID, key []byte, row ownedtable.Row, 
 	case len(key) >= dueSize && key[0] == keyDue:
 		user = key[dueSize:]
 	default:
-		return fmt.Errorf("%w: the key %.40q is corrupt: it matches no known record type", ErrRecord, key)
+		return fmt.Errorf("%w: the stored key %.40q is corrupt, so the state can't be divided among more shards", ErrRecord, key)
 	}
 	part, err := d.PartOf(user)
 	if err == nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrRecord says that a row of a fold's table can't be read.
-var ErrRecord = errors.New("malformed record in the stored state of a fold (stateful UDF)")
+var ErrRecord = errors.New("corrupt data in the stored state of a job's stateful UDF")
 
 // View is a generation's fold at one position of the owned log. It is valid as long as its reader is; Head stays valid after that.
 type View struct {

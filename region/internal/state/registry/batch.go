@@ -57,7 +57,7 @@ func (c *JobBatch) Pins() (name string, pins []job.Pinned) {
 // Prepare checks each job's file, and draws its tag.
 func (c *JobBatch) Prepare(o Owner) (Command, error) {
 	if !c.Fits() {
-		return nil, fmt.Errorf("too many jobs to apply at once: the limit is %d jobs, with files of %d bytes in total", maxBatchJobs, maxBatchBytes)
+		return nil, fmt.Errorf("too many jobs to apply at once: the limit is %d jobs, with files of %d bytes in total. Apply them in smaller groups", maxBatchJobs, maxBatchBytes)
 	}
 	c.Epoch = o.Epoch
 	for i := range c.Jobs {

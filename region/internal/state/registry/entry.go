@@ -27,13 +27,13 @@ type opRule struct {
 // CheckFormat fails if a shard may not store the entry's op, Lineage or Table while a format is in force.
 func (e Entry) CheckFormat(inForce uint32) error {
 	if e.Lineage != nil && inForce < e.Lineage.Format() {
-		return fmt.Errorf("pausing, starting or replaying job %s needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", e.Lineage.Job, e.Lineage.Format(), inForce)
+		return fmt.Errorf("pausing, starting or replaying job %s needs storage format %[2]d, but format %[3]d is in force: run `watershed upgrade --to %[2]d`", e.Lineage.Job, e.Lineage.Format(), inForce)
 	}
 	if e.Table.Parts > 0 && inForce < format.TableParts {
-		return fmt.Errorf("the setting `parts` of table %s needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", e.Name, format.TableParts, inForce)
+		return fmt.Errorf("the setting `parts` of table %s needs storage format %[2]d, but format %[3]d is in force: run `watershed upgrade --to %[2]d`", e.Name, format.TableParts, inForce)
 	}
 	if rule := ops[e.Op]; inForce < rule.format {
-		return fmt.Errorf("%s needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", rule.noun, rule.format, inForce)
+		return fmt.Errorf("%s needs storage format %[2]d, but format %[3]d is in force: run `watershed upgrade --to %[2]d`", rule.noun, rule.format, inForce)
 	}
 	return nil
 }
