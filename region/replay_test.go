@@ -24,7 +24,7 @@ func (c *cluster) beginReplay(in *watershedv1.ReplayRequest) (out *watershedv1.R
 	c.t.Helper()
 	until(c.t, "replay", func(ctx context.Context) error {
 		out, err = watershedv1.NewLifecycleServiceClient(c.conn(0)).Replay(ctx, in)
-		if status.Code(err) == codes.Unavailable || strings.Contains(fmt.Sprint(err), "needs format") {
+		if status.Code(err) == codes.Unavailable || strings.Contains(fmt.Sprint(err), "watershed upgrade") {
 			return err
 		}
 		return nil

@@ -105,7 +105,7 @@ func TestARollingUpgradeWorksUnderEventsAndWrites(t *testing.T) {
 	r.nodes[2].Install(old)
 	r.nodes[2].run()
 	err = wait(r.nodes[2].Process())
-	if said := r.nodes[2].Output(); err == nil || !strings.Contains(said, fmt.Sprintf("has format %d, this build knows formats up to %d", newest+1, newest)) {
+	if said := r.nodes[2].Output(); err == nil || !strings.Contains(said, fmt.Sprintf("has storage format %d, and this build knows formats up to %d", newest+1, newest)) {
 		t.Fatalf("the old build on a raised folder: %v:\n%s", err, said)
 	}
 	r.nodes[2].Install(next)

@@ -182,7 +182,7 @@ func (l *Link) session(ctx context.Context, address string, report func() []work
 	if address == "" {
 		leader, ok := l.Router.Leader(0)
 		if !ok {
-			return errors.New("can't connect to the task coordinator: shard 0 currently has no Raft leader")
+			return errors.New("can't connect to the task coordinator: shard 0 currently has no Raft leader. The connection is retried automatically")
 		}
 		address = leader.GRPC
 	}

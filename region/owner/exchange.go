@@ -207,12 +207,12 @@ func (x *Exchange) dropInvalid(from crdt.RegionID, err error) {
 
 func checkEntries(m election.Message, list [][]byte) error {
 	if m.Kind != election.Entries && len(list) > 0 {
-		return errors.New("replication protocol violation by another region: it sent log entries in a message type that can't carry any")
+		return errors.New("replication protocol violation by another region: it sent log entries in a message type that can't carry any. The message is dropped; if this repeats, report a bug")
 	}
 	size := 0
 	for _, e := range list {
 		if size += len(e); len(e) > ownedtable.MaxEntry || size > ownedlog.MaxBytes {
-			return fmt.Errorf("replication protocol violation by another region: its log entries exceed the size limit of %d bytes each, or %d per message", ownedtable.MaxEntry, ownedlog.MaxBytes)
+			return fmt.Errorf("replication protocol violation by another region: its log entries exceed the size limit of %d bytes each, or %d per message. The message is dropped; if this repeats, report a bug", ownedtable.MaxEntry, ownedlog.MaxBytes)
 		}
 	}
 	return nil

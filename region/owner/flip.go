@@ -13,7 +13,7 @@ import (
 
 // ErrFlipBack means that a planned flip could not finish. The region is still the owner, or lost the shard in some other
 // way.
-var ErrFlipBack = errors.New("the flip (planned failover) of the shard did not complete, so the shard normally stays with its current owner region")
+var ErrFlipBack = errors.New("the flip (planned failover) of the shard did not complete. Check which region owns the shard with `watershed owner show`, and try again")
 
 const (
 	// holdRowsWithin bounds how long a sink may delay a flip.
@@ -52,7 +52,7 @@ func (s *Shard) flip(ctx context.Context, to crdt.RegionID) (Handover, error) {
 	release, err := s.Hold(within, to)
 	cancel()
 	if err != nil {
-		return Handover{}, fmt.Errorf("shard %d: %w: %w", s.id, ErrFlipBack, err)
+		return Handover{}, fmt.Errorf("shard %d: %w. Cause: %w", s.id, ErrFlipBack, err)
 	}
 	if s.current() != by { // another node may have led in between, where nothing was held
 		release()

@@ -353,5 +353,5 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 			return err
 		}
 	}
-	return fmt.Errorf("this region is rejoining the election of the shard's owner region as voter %d, and retries automatically if needed. The Raft command that stores the voter id returned: %v %s", c.As, res.Code, res.Reason)
+	return fmt.Errorf("this region can't vote on the shard's owner yet: it is rejoining as voter %d. No action is needed, since this is retried automatically. Result of storing the voter id: %v %s", c.As, res.Code, res.Reason)
 }

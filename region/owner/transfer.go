@@ -18,14 +18,14 @@ const stateBytes = 1 << 20
 
 // ErrNoState means that the state at the requested entry id is not available: the log has another history, or no longer reaches
 // back that far.
-var ErrNoState = errors.New("can't send a snapshot of the shard to another region: this region's log was truncated or has diverged, and lacks the requested entry")
+var ErrNoState = errors.New("can't send a snapshot of the shard to another region: this region's log was truncated or has diverged, and lacks the requested entry. The other region asks again automatically")
 
 // State hands out the state of the shard's owned tables at an entry id, with the digest of the whole beside each chunk. It reads
 // what this node's replica holds.
 func (s *Shard) State(ctx context.Context, at election.EntryID, send func(digest ownedtable.Digest, rows []byte) error) error {
 	return s.readOwned(func(snap *shard.Snapshot, r *ownedtable.Reader) error {
 		if !snap.Ownership().Record.Holds(at) || at.Position < r.Begins() {
-			return fmt.Errorf("shard %d: %w %v", s.id, ErrNoState, at)
+			return fmt.Errorf("shard %d, log entry %v: %w", s.id, at, ErrNoState)
 		}
 		x, err := r.Export(at.Position)
 		if err != nil {

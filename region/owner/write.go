@@ -22,7 +22,7 @@ const (
 )
 
 // errInDoubt means that a write may survive or be rolled back by another owner. Only a retry can tell.
-var errInDoubt = fmt.Errorf("%w: the region lost ownership of the shard before the write was confirmed", group.ErrIndefinite)
+var errInDoubt = fmt.Errorf("%w: the region lost ownership of the shard before the write was confirmed. The next owner may keep the write or roll it back: read the key to find out which", group.ErrIndefinite)
 
 // write is a client's entry.
 type write struct {
@@ -51,7 +51,7 @@ func (w *write) finish(result []byte, err error) {
 // change the entry afterwards.
 func (s *Shard) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error) {
 	if len(entry) > ownedtable.MaxEntry {
-		return nil, fmt.Errorf("%w: the write has %d bytes, and the limit is %d", group.ErrTooLarge, len(entry), ownedtable.MaxEntry)
+		return nil, fmt.Errorf("%w: the write has %d bytes, and the limit is %d. Write a smaller value", group.ErrTooLarge, len(entry), ownedtable.MaxEntry)
 	}
 	l := s.awaitLeading(ctx)
 	if l == nil {
@@ -215,7 +215,7 @@ func (s *Shard) serves(state *election.State) bool {
 }
 
 // errNoOwner says that it is not known yet who the new owner is.
-var errNoOwner = fmt.Errorf("%w: the region no longer owns the shard, and no other owner is known yet", group.ErrUnavailable)
+var errNoOwner = fmt.Errorf("%w: the region no longer owns the shard, and no other owner is known yet. Try again; if this persists, check `watershed owner show`", group.ErrUnavailable)
 
 // notOwner returns the error that names the owner. If the last known owner is this region itself, the error asks for another try.
 func (s *Shard) notOwner() error {

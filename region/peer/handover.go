@@ -112,7 +112,7 @@ func (s *Shard) handoverFrom(ctx context.Context, from crdt.RegionID, address st
 		}
 		switch {
 		case a.Points == nil:
-			return nil, fmt.Errorf("%w: the sink handover response has no header", ErrProtocol)
+			return nil, fmt.Errorf("%w: the shard's previous owner region sent its list of rows written to the sink without a header, so the list is ignored. If this repeats, report a bug", ErrProtocol)
 		case m.End || len(a.Dirty) > outbox.MaxDirty:
 			return a, a.Check()
 		}

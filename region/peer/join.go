@@ -27,7 +27,7 @@ type stateJoin struct {
 // check reads the head, and fails if the state must not be installed.
 func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if j.head == nil {
-		return fmt.Errorf("%w: the state transfer has no header, so the state is not installed", ErrProtocol)
+		return fmt.Errorf("%w: the state transfer has no header, so the state is not installed. If this repeats, report a bug", ErrProtocol)
 	}
 	j.to, err = crdt.DecodeFrontier(j.head.Frontier)
 	if err != nil {
@@ -36,7 +36,7 @@ func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if n := len(j.head.Unconfirmed); n > 0 {
 		src, err := crdt.DecodeSource(j.head.Unconfirmed[0])
 		if err != nil {
-			return fmt.Errorf("%w: the id of a partition in the state transfer can't be decoded, so the state is not installed", ErrProtocol)
+			return fmt.Errorf("%w: the id of a partition in the state transfer can't be decoded, so the state is not installed. If this repeats, report a bug", ErrProtocol)
 		}
 		why := errProving
 		if !j.head.Proving {
@@ -47,7 +47,7 @@ func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	}
 	for src := range j.to {
 		if src.Region != j.key.origin {
-			return fmt.Errorf("%w: the state transfer for region %s includes partition %v of another region, so the state is not installed", ErrProtocol, j.key.origin, src)
+			return fmt.Errorf("%w: the state transfer for region %s includes partition %v of another region, so the state is not installed. If this repeats, report a bug", ErrProtocol, j.key.origin, src)
 		}
 	}
 	return nil
@@ -65,7 +65,7 @@ func (j *stateJoin) fill(ctx context.Context, c *staging.Copy, next func() (*pee
 		}
 		x, err := crdt.DecodeAdvance(m.Cells)
 		if err != nil || x.Generation != j.key.generation || x.Origin != j.key.origin || len(x.Ranges) > 0 {
-			return errors.Join(fmt.Errorf("%w: a state transfer chunk is malformed, or is not for the requested job and region. The state is not installed", ErrProtocol), err)
+			return errors.Join(fmt.Errorf("%w: a state transfer chunk is malformed, or is not for the requested job and region. The state is not installed. If this repeats, report a bug", ErrProtocol), err)
 		}
 		if len(x.Deltas) == 0 { // the sender is at work
 			continue

@@ -72,7 +72,7 @@ func (k *packer) unpack(e *peerv1.Entry) ([]byte, error) {
 	c, _ := shard.Decode(e.Command)
 	x, ok := c.(*shard.Advance)
 	if !ok {
-		return nil, fmt.Errorf("%w: replicated entry %d has offset ranges, but is not a batch of records", ErrProtocol, e.Index)
+		return nil, fmt.Errorf("%w: replicated entry %d has offset ranges, but is not a batch of records, so it is not applied. If this repeats, report a bug", ErrProtocol, e.Index)
 	}
 	r := &registry.Reader{Reader: wire.Reader{B: e.Ranges, Base: ErrProtocol}}
 	key, forget := originKey{x.Generation, x.Origin}, r.Bool()

@@ -56,7 +56,7 @@ type proofRange struct {
 var (
 	errProving      = errors.New("the log is being read again from the source topic, to verify that two regions processed the same records before one copies the other's state; no action is needed")
 	errOtherHistory = errors.New("the log shows that the histories differ: the two regions processed different records at the same offsets of the partition, so the lagging region can't catch up. Resync the region whose results you give up (docs/runbook.md)")
-	errNoProver     = errors.New("the lagging region can't copy a job's state: the node that would send the state has no access to the topic, so it can't verify that both regions processed the same records")
+	errNoProver     = errors.New("the lagging region can't copy a job's state: the node that would send the state has no access to the topic, so it can't verify that both regions processed the same records. See 'A region does not catch up' in docs/runbook.md")
 )
 
 // verify reads the log between the claimed mark and one of this shard's. It returns nil if one leads to the other.

@@ -136,7 +136,7 @@ func (p *puller) recall(ctx context.Context, id crdt.GenerationID, from []byte) 
 	decoded, err := shard.Decode(out.Recall)
 	c, ok := decoded.(*shard.Recall)
 	if !ok || c.Generation != id {
-		return nil, errors.Join(fmt.Errorf("%w: this region requested a job's row deletions from region %s, but the response does not contain them, and is ignored", ErrProtocol, p.peer.Region), err)
+		return nil, errors.Join(fmt.Errorf("%w: this region requested a job's row deletions from region %s, but the response does not contain them, and is ignored. If this repeats, report a bug", ErrProtocol, p.peer.Region), err)
 	}
 	return out.Next, p.takeRecall(ctx, c)
 }

@@ -48,7 +48,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 		return nil
 	case fresh[0].Position > position || fresh[len(fresh)-1].Epoch > epoch:
 	case sizeOf(fresh) > maxParted:
-		err := fmt.Errorf("this region's catalog of jobs and tables has diverged from that of region %s by more than %d bytes, which is too much to reconcile automatically. Catalog changes from that region are not applied until an operator intervenes", s.peer.Region, maxParted)
+		err := fmt.Errorf("this region's catalog of jobs and tables has diverged from that of region %s by more than %d bytes, which is too much to reconcile automatically. Catalog changes from that region are not applied, and no command merges the two catalogs: report this as a bug", s.peer.Region, maxParted)
 		if s.warned.Due("registry") {
 			s.logger.Error("the registry of a region is not taken", "error", err)
 		}

@@ -107,7 +107,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	return head, open, nil
 }
 
-var errUnconfirmed = errors.New("this region lags, and can't copy the job's state until the other region confirms that both have processed the same records")
+var errUnconfirmed = errors.New("this region lags, and is waiting to copy the job's state from another region, which must first confirm that both have processed the same records")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
 // errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.

@@ -104,9 +104,9 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	}
 	switch {
 	case len(m.GetGeneration()) != len(s.Generation):
-		return nil, fmt.Errorf("%w: a job generation id has an invalid length of %d bytes", ErrProtocol, len(m.GetGeneration()))
+		return nil, fmt.Errorf("%w: a replication progress message is rejected: the id of a job version has an invalid length of %d bytes. If this repeats, report a bug", ErrProtocol, len(m.GetGeneration()))
 	case len(m.Declared) > maxRegions || len(m.Idle) > maxSources:
-		return nil, fmt.Errorf("%w: a replication progress message is rejected: it lists %d regions (limit %d) and %d idle partitions (limit %d)", ErrProtocol, len(m.Declared), maxRegions, len(m.Idle), maxSources)
+		return nil, fmt.Errorf("%w: a replication progress message is rejected: it lists %d regions (limit %d) and %d idle partitions (limit %d). If this repeats, report a bug", ErrProtocol, len(m.Declared), maxRegions, len(m.Idle), maxSources)
 	}
 	s.Generation = crdt.GenerationID(m.Generation)
 	if m.Moves == nil || len(m.Frontier) > 0 {
@@ -127,7 +127,7 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	for _, b := range m.Idle {
 		src, err := crdt.DecodeSource(b)
 		if err != nil {
-			return nil, fmt.Errorf("%w: the id of an idle partition can't be decoded", ErrProtocol)
+			return nil, fmt.Errorf("%w: a replication progress message is rejected: the id of an idle partition can't be decoded. If this repeats, report a bug", ErrProtocol)
 		}
 		s.Idle = append(s.Idle, src)
 	}
@@ -170,7 +170,7 @@ func (b *peerSummaries) takeTips(encoded []byte, index uint64, head tableHead) e
 	}
 	m, err := table.DecodeTips(encoded)
 	if err != nil || min(head.floor, head.swept) < 0 || max(head.floor, head.swept) > maxMillis {
-		return errors.Join(fmt.Errorf("%w: a corrupt message about table replication progress is rejected: it can't be decoded, or one of its timestamps (%d, %d) is outside 0 to %d ms", ErrProtocol, head.floor, head.swept, int64(maxMillis)), err)
+		return errors.Join(fmt.Errorf("%w: a corrupt message about table replication progress is rejected: it can't be decoded, or one of its timestamps (%d, %d) is outside 0 to %d ms. If this repeats, report a bug", ErrProtocol, head.floor, head.swept, int64(maxMillis)), err)
 	}
 	b.tips, b.tipsAt, b.tables = m, index, head
 	return nil
@@ -207,7 +207,7 @@ func (b *peerSummaries) take(list []*peerv1.Standing, index uint64) error {
 		}
 		b.told[s.Generation] = s
 		if len(b.told) > maxGenerations || s.Points.Len() > maxSources {
-			return fmt.Errorf("%w: a replication progress message is rejected: there are %d job versions (limit %d), and %d partitions in one job (limit %d)", ErrProtocol, len(b.told), maxGenerations, s.Points.Len(), maxSources)
+			return fmt.Errorf("%w: a replication progress message is rejected: there are %d job versions (limit %d), and %d partitions in one job (limit %d). If this repeats, report a bug", ErrProtocol, len(b.told), maxGenerations, s.Points.Len(), maxSources)
 		}
 	}
 	return nil

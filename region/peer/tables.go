@@ -202,7 +202,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 		return fmt.Errorf("request the table state from the other region: %w", err)
 	}
 	if first.Head == nil || first.Head.Floor < 0 || first.Head.Floor > maxMillis {
-		return fmt.Errorf("%w: the table state transfer has no valid header", ErrProtocol)
+		return fmt.Errorf("%w: the table state transfer has no valid header, so the transfer is abandoned. If this repeats, report a bug", ErrProtocol)
 	}
 	adopt := &tables.Adopt{Floor: first.Head.Floor}
 	adopt.Tips, err = table.DecodeTips(first.Head.Marks)
@@ -229,7 +229,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 		decoded, err := shard.Decode(m.Chunk)
 		chunk, ok := decoded.(*tables.Chunk)
 		if err != nil || !ok {
-			return errors.Join(fmt.Errorf("%w: a chunk of the table state transfer is malformed", ErrProtocol), err)
+			return errors.Join(fmt.Errorf("%w: a chunk of the table state transfer is malformed, so the transfer is abandoned. If this repeats, report a bug", ErrProtocol), err)
 		}
 		chunk.Copy, chunk.Number = c.Number, c.Chunks
 		if err := p.addChunk(ctx, c, chunk, len(m.Chunk)); err != nil {

@@ -144,7 +144,7 @@ func isShort(p crdt.Point) bool { return p.Chain == crdt.Hash{} }
 // It returns the regions whose sources have moved. It fails with ErrProtocol.
 func (s *Summary) takeShort(m *peerv1.Standing, old *Summary, numbered []crdt.Source) (moved []crdt.RegionID, err error) {
 	if old == nil || m.IdleBits != nil && len(m.IdleBits) != (len(numbered)+7)/8 {
-		return nil, fmt.Errorf("%w: an incremental progress report has no matching full report before it, and is rejected (bitmap of idle partitions: %d bytes, known partitions: %d). This region reconnects automatically", ErrProtocol, len(m.IdleBits), len(numbered))
+		return nil, fmt.Errorf("%w: a replication progress message is rejected: it lists changes to an earlier message that is missing or does not match (bitmap of idle partitions: %d bytes, known partitions: %d). No action is needed: this region reconnects automatically", ErrProtocol, len(m.IdleBits), len(numbered))
 	}
 	r, next, watermark := registry.Reader{Reader: wire.Reader{B: m.Moves, Base: ErrProtocol}}, uint64(0), s.Watermark
 	cursor := s.Points.cursor()

@@ -45,7 +45,7 @@ func (t *Table) Add(n Node, o Observed) (*Table, error) {
 		return nil, err
 	}
 	if len(t.Nodes) == MaxNodes {
-		return nil, fmt.Errorf("%w: the region has reached the limit of %d node ids, including removed nodes", ErrNode, MaxNodes)
+		return nil, fmt.Errorf("%w: the region has reached the limit of %d node ids, including removed nodes. Add the node under the id of a removed node instead", ErrNode, MaxNodes)
 	}
 	c := t.Clone()
 	c.Nodes = append(c.Nodes, n)

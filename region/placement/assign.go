@@ -10,7 +10,7 @@ import (
 )
 
 // ErrTooFew says that fewer nodes are left than a shard has replicas.
-var ErrTooFew = errors.New("too few nodes in the region")
+var ErrTooFew = errors.New("too few nodes in the region for the number of replicas")
 
 // layout is an assignment in progress.
 type layout struct {

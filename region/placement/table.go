@@ -71,7 +71,7 @@ func (t *Table) Encode() ([]byte, error) {
 	t.Version = Version
 	b, err := json.Marshal(t)
 	if err == nil && len(b) > MaxTable {
-		err = fmt.Errorf("%w: the changed table is too large to store: it has %d bytes, and the limit is %d", ErrTable, len(b), MaxTable)
+		err = fmt.Errorf("%w: the changed table is too large to store: it has %d bytes, and the limit is %d. The change to the region's nodes or replicas is not applied; report this as a bug", ErrTable, len(b), MaxTable)
 	}
 	return b, err
 }
@@ -139,7 +139,7 @@ func validReplication(n int) bool { return n == 1 || n == 3 || n == 5 }
 
 func (n Node) check() error {
 	if !slices.Contains([]State{Joining, Active, Draining, Removed}, n.State) {
-		return fmt.Errorf("node %q has the unknown state %q", n.ID, n.State)
+		return fmt.Errorf("node %q has the unknown state %q: expected joining, active, draining or removed", n.ID, n.State)
 	}
 	if n.ID == "" || len(n.ID) > maxName || len(n.Zone) > maxName {
 		return fmt.Errorf("node %q in zone %q: a node id must not be empty, and ids and zones can have at most %d bytes", n.ID, n.Zone, maxName)

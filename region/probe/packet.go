@@ -79,7 +79,7 @@ var (
 	// ErrPacket says that the bytes are not a packet.
 	ErrPacket = errors.New("malformed health probe packet")
 	// ErrVersion says that a packet is of a version that this build does not read.
-	ErrVersion = errors.New("unsupported version of a health probe packet")
+	ErrVersion = errors.New("another node sent a health probe packet of an unsupported version")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -26,7 +26,7 @@ const (
 )
 
 // errStreamEnded says that a stream has ended without an answer. The command may have arrived.
-var errStreamEnded = errors.New("the connection to the shard's leader ended without a response, so the command may or may not have been applied. The command is sent again automatically")
+var errStreamEnded = errors.New("the connection to the shard's leader ended without a response, so the write may or may not have been applied. No action is needed: the write is sent again automatically")
 
 // proposalStreams are a router's streams of proposals, one to each node. The commands of a clock.Burst travel in one message, which costs
 // far less than a call for each.

@@ -27,15 +27,15 @@ func EncodeResult(r shard.Result) *regionv1.Result {
 func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 	r := shard.Result{Index: m.GetIndex(), Reason: m.GetReason(), Copy: m.GetCopy()}
 	if o := m.GetOutcome(); o < uint32(shard.Applied) || o > math.MaxUint8 {
-		return shard.Result{}, fmt.Errorf("malformed response from the shard's leader: unknown result code %d. The command may or may not have been applied", o)
+		return shard.Result{}, fmt.Errorf("malformed response from the shard's leader: unknown result code %d. The write may or may not have been applied. If this repeats, report a bug", o)
 	}
 	r.Code = shard.Code(m.GetOutcome())
 	if m.GetRefusal() > math.MaxUint8 {
-		return shard.Result{}, fmt.Errorf("malformed response from the shard's leader: unknown rejection code %d. The command may or may not have been applied", m.GetRefusal())
+		return shard.Result{}, fmt.Errorf("malformed response from the shard's leader: unknown rejection code %d. The write may or may not have been applied. If this repeats, report a bug", m.GetRefusal())
 	}
 	r.Refusal = tables.Refusal(m.GetRefusal())
 	if g := m.GetGeneration(); len(g) != len(r.Generation) {
-		return shard.Result{}, fmt.Errorf("malformed response from the shard's leader: the id of the job version has %d bytes, expected %d. The command may or may not have been applied", len(g), len(r.Generation))
+		return shard.Result{}, fmt.Errorf("malformed response from the shard's leader: the id of the job version has %d bytes, expected %d. The write may or may not have been applied. If this repeats, report a bug", len(g), len(r.Generation))
 	}
 	r.Generation = crdt.GenerationID(m.GetGeneration())
 	for _, b := range m.GetPoints() {

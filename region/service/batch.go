@@ -67,7 +67,7 @@ func (b batch) introduce(ctx context.Context) (int, error) {
 			continue
 		}
 		if slices.ContainsFunc(plans, func(p *plan.Plan) bool { return p.Name == j.Name }) {
-			return 0, status.Errorf(codes.InvalidArgument, "%s: two jobs or pipes are named %s", m.file.Name, j.Name)
+			return 0, status.Errorf(codes.InvalidArgument, "%s: two jobs or pipes are named %s: rename one of them", m.file.Name, j.Name)
 		}
 		m.file.Job = j.Name
 		plans = b.withCopies(plans, j)

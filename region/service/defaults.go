@@ -42,7 +42,7 @@ func (s lifecycleService) SetDefaults(ctx context.Context, in *watershedv1.SetDe
 		return nil, err
 	}
 	if !result.Code.Accepted() {
-		return nil, status.Errorf(codes.Internal, "the catalog did not accept the new defaults: %v: %s", result.Code, result.Reason)
+		return nil, status.Errorf(codes.Internal, "internal error: the catalog did not accept the new defaults (%v: %s). If this repeats, report a bug", result.Code, result.Reason)
 	}
 	out := s.describeDefaults(d)
 	out.Changed = result.Code == shard.Applied

@@ -34,9 +34,9 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 		var err error
 		switch {
 		case !st.Missed(origin):
-			err = fmt.Errorf("a partition in region %s was sealed, that is, marked as ended, so the replay can't reread the partition's earlier records", origin)
+			err = fmt.Errorf("the replay can't reread the earlier records of a partition in region %s, because an operator has sealed that partition (marked it as ended)", origin)
 		case c.Workflows.CommonFormat(ctx) < format.History:
-			err = fmt.Errorf("reading the records of region %s from a mirrored topic needs format %d: run watershed upgrade", origin, format.History)
+			err = fmt.Errorf("reading the records of region %s from a mirrored topic needs storage format %d: run `watershed upgrade --to %[2]d`", origin, format.History)
 		default:
 			some, err = c.o.Coordinator.Borrow(ctx, j, serving, origin)
 		}

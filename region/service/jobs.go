@@ -93,10 +93,10 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if needs := j.Review.SinkFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs format %d, which is not in force in every region: run watershed upgrade to raise the storage format", name, needs)}
+		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`", name, needs)}
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job file needs format %d, which is not in force in every region: run watershed upgrade to raise the storage format. The file uses at least one of these features: YAML aliases, an expression beyond %d bytes, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
+		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
@@ -224,7 +224,7 @@ func (s jobService) entered(j *plan.Plan, before registry.Entry, result shard.Re
 	case shard.Refused:
 		return nil, s.refused(j, result)
 	default:
-		return nil, status.Errorf(codes.Internal, "the catalog did not accept the job: %v: %s", result.Code, result.Reason)
+		return nil, status.Errorf(codes.Internal, "internal error: the catalog did not accept the job (%v: %s). If this repeats, report a bug", result.Code, result.Reason)
 	}
 	// SQL that is only laid out anew is stored, so that messages point into it, but it changes no job.
 	onlySQL := before.Generation == result.Generation && !slices.Equal(before.File, j.File) && sourcemap.Same(before.File, j.File)

@@ -83,7 +83,7 @@ func (s clusterService) AddNode(ctx context.Context, in *watershedv1.AddNodeRequ
 				return t.Announce(n)
 			}
 			if inForce := s.o.Router.State(0).Format; t.Removes(n.ID) && inForce < format.TakeBack {
-				return nil, fmt.Errorf("node %s: %w. Adding it again needs format %d, and %d is in force: use another id, or raise the storage format with `watershed upgrade`",
+				return nil, fmt.Errorf("node %s: %w. Adding it again needs storage format %d, and %d is in force: use another id, or run `watershed upgrade --to %[3]d`",
 					n.ID, placement.ErrGone, format.TakeBack, inForce)
 			}
 			return t.Add(n, o)

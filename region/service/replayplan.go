@@ -44,7 +44,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 		return p, fmt.Errorf("--from can't be used for job %s, since its global window aggregates over all time, and would lack the earlier records: set `start` in its job file instead", l.Job)
 	}
 	if a.job.Needs().Owner != a.serving.Plan.Needs().Owner {
-		return p, fmt.Errorf("a replay can't add or remove the fold (stateful UDF) of job %s: apply the file under another name", l.Job)
+		return p, fmt.Errorf("a replay can't add or remove the fold (stateful UDF) of job %s: give the job another name in its file, and apply it as a new job", l.Job)
 	}
 	if err := a.checkStartups(); err != nil {
 		return p, err

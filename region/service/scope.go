@@ -37,7 +37,7 @@ func running(j *plan.Plan, regions []string) []string {
 // checkScope returns why a job can't run where its file says. common is the format of all regions that have answered.
 func (s jobService) checkScope(j *plan.Plan, common uint32, regions []*watershedv1.Region) error {
 	if j.Scope.Regional && common < format.Scopes {
-		return tooNew{fmt.Errorf("a regional %s needs format %d, which is not in force in every region: upgrade all nodes, and run watershed upgrade",
+		return tooNew{fmt.Errorf("a regional %s needs storage format %d, which is not in force in every region: upgrade all nodes, and run `watershed upgrade --to %[2]d`",
 			j.Kind(), format.Scopes)}
 	}
 	holders := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
@@ -95,7 +95,7 @@ func (s jobService) checkMove(live, j *plan.Plan) error {
 	case s.replay:
 		return fmt.Errorf("a replay runs in the same regions as its job, %s: change the regions in a separate step, with watershed job apply", live.Scope.Where())
 	case len(l.Generations) > 1:
-		return fmt.Errorf("the regions of job %s can change only while it has one generation (version): watershed job show %[1]s lists those to delete", j.Name)
+		return fmt.Errorf("the regions of job %s can change only while it has one version: first delete its other versions, which `watershed job show %[1]s` lists", j.Name)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 
 func TestARegionalJobIsRefusedWhileARegionHasAnOlderFormat(t *testing.T) {
 	err := jobService{}.checkScope(&plan.Plan{Scope: plan.Scope{Regional: true}}, format.Scopes-1, nil)
-	if !strings.Contains(fmt.Sprint(err), "run watershed upgrade") {
+	if !strings.Contains(fmt.Sprint(err), "run `watershed upgrade --to") {
 		t.Errorf("got %v", err)
 	}
 }

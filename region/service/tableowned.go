@@ -115,7 +115,7 @@ func toOwnedOp(e registry.Entry, key []byte, in *watershedv1.WriteRequest) (op o
 		return op, status.Errorf(codes.FailedPrecondition, "table %s: the value has %d bytes, and the limit is %d", e.Name, n, e.Table.MaxBytes)
 	}
 	if id.Session.Born < 0 || id.Session.Born > ownedtable.MaxMillis {
-		return op, status.Error(codes.InvalidArgument, "the client session has no valid start time: expected a Unix time in milliseconds")
+		return op, status.Error(codes.InvalidArgument, "the client session in the write request has no valid start time: the client must send a Unix time in milliseconds")
 	}
 	return op, nil
 }
@@ -144,7 +144,7 @@ func (s *Server) ownedResponse(name string, b []byte) (*watershedv1.WriteRespons
 	case ownedtable.Forgotten, ownedtable.Expired:
 		return nil, router.WithReason(codes.Aborted, reasonExpired, "table %s: the session's operation is %v", name, r.Code)
 	}
-	return nil, status.Errorf(codes.InvalidArgument, "table %s: the write was not applied: this version of watershed does not recognize the operation (result: %v)", name, r.Code)
+	return nil, status.Errorf(codes.InvalidArgument, "table %s: the write was not applied: this version of watershed does not recognize the operation (result: %v). Check that all nodes run the same version", name, r.Code)
 }
 
 // readOwnedHere reads an owned table from this node's replica. Unless a local read is enough, this node must own the shard.

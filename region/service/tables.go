@@ -59,7 +59,7 @@ func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableReque
 	case shard.Refused:
 		return nil, s.refusedTable(d, result)
 	default:
-		return nil, status.Errorf(codes.Internal, "the catalog did not accept the table: %v: %s", result.Code, result.Reason)
+		return nil, status.Errorf(codes.Internal, "internal error: the catalog did not accept the table (%v: %s). If this repeats, report a bug", result.Code, result.Reason)
 	}
 	out := &watershedv1.ApplyTableResponse{Changed: result.Code == shard.Applied}
 	made := registry.Entry{Name: d.Name, Generation: result.Generation, File: in.GetFile(), Table: d}

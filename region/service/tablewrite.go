@@ -102,7 +102,7 @@ func (s stateService) Write(ctx context.Context, in *watershedv1.WriteRequest) (
 	case result.Code == shard.Refused:
 		return nil, refusedWrite(e.Table, result)
 	}
-	return nil, status.Errorf(codes.Internal, "the shard did not apply the table write: %v: %s", result.Code, result.Reason)
+	return nil, status.Errorf(codes.Internal, "internal error: the shard did not apply the table write (%v: %s). If this repeats, report a bug", result.Code, result.Reason)
 }
 
 // refusedWrite says why a shard refused an operation, which had no effect.

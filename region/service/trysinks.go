@@ -41,7 +41,7 @@ func (s peerService) TrySinks(ctx context.Context, in *peerv1.TrySinksRequest) (
 		return nil, err
 	}
 	if slices.ContainsFunc(in.GetOutlets(), malformedTrial) {
-		return nil, status.Error(codes.InvalidArgument, "the request to test sinks has a malformed job generation id")
+		return nil, status.Error(codes.InvalidArgument, "malformed request from another node to test a job's sinks: the id of the job version is invalid. If this repeats, report a bug")
 	}
 	// Only known outlets are tried, and each once, so a request can't flood a target.
 	var outlets []stepdown.Outlet

@@ -50,7 +50,7 @@ func Decode(b []byte) (Command, error) {
 		return nil, fmt.Errorf("decode a shard command of kind %d: %w", b[0], err)
 	}
 	if want := commandFormat(c); b[1] != want {
-		return nil, fmt.Errorf("%w: its header is inconsistent: a command of kind %d is marked as format %d, but its contents have format %d", ErrCommand, b[0], b[1], want)
+		return nil, fmt.Errorf("%w: its header is inconsistent: a command of kind %d is marked as storage format %d, but its contents have format %d. The command is corrupt, and is not applied. If this repeats, report a bug", ErrCommand, b[0], b[1], want)
 	}
 	return c, nil
 }

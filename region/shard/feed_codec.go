@@ -64,7 +64,7 @@ func unpack(r *registry.Reader) {
 	}
 	size, err := s2.DecodedLen(r.B)
 	if err == nil && (size < minPacked || size > maxUnpacked) {
-		err = fmt.Errorf("corrupt batch between two stages of a job: the decompressed size is %d bytes, expected %d to %d. The batch is not applied", size, minPacked, maxUnpacked)
+		err = fmt.Errorf("corrupt batch between two stages of a job: the decompressed size is %d bytes, expected %d to %d. The batch is not applied. If this repeats, report a bug", size, minPacked, maxUnpacked)
 	}
 	if err == nil {
 		r.B, err = s2.Decode(nil, r.B)

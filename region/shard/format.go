@@ -83,13 +83,13 @@ func delivers(c Command) bool {
 // checkPins refuses pins of a format that is not in force.
 func (s *State) checkPins(name string, pins []job.Pinned) error {
 	if f := registry.FormatOf(pins); f > s.Format {
-		return fmt.Errorf("%w: job %s uses features of format %d, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, name, f, s.Format)
+		return fmt.Errorf("%w: job %s uses features of storage format %d, but format %d is in force: run `watershed upgrade --to %[3]d`", ErrInvalid, name, f, s.Format)
 	}
 	return nil
 }
 
 func newerFormat(what string, has uint64) error {
-	return fmt.Errorf("%w: %s has format %d, this build knows formats up to %d", registry.ErrNewer, what, has, Format)
+	return fmt.Errorf("%w: %s has storage format %d, and this build knows formats up to %d; upgrade this node", registry.ErrNewer, what, has, Format)
 }
 
 // Raise puts a format in force: from here on the log and the store may hold what only builds that know it can read. The proposer

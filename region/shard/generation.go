@@ -142,7 +142,7 @@ func records(cell []byte) uint64 {
 // generation unknown here passes: applying the command says so.
 func (c *Config) Validate(s *State, cmd Command) error {
 	if f := uint32(commandFormat(cmd)); f > s.Format {
-		return fmt.Errorf("%w: the command needs format %d, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, f, s.Format)
+		return fmt.Errorf("%w: the requested change needs storage format %d, but format %d is in force: run `watershed upgrade --to %[2]d`", ErrInvalid, f, s.Format)
 	}
 	switch cmd := cmd.(type) {
 	case *Raise:
@@ -162,7 +162,7 @@ func (c *Config) Validate(s *State, cmd Command) error {
 				return fmt.Errorf("%w: %w", ErrInvalid, err)
 			}
 			if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
-				return fmt.Errorf("%w: job %s needs format 2 to store its random id, but format %d is in force: run watershed upgrade to raise the storage format", ErrInvalid, e.Name, s.Format)
+				return fmt.Errorf("%w: job %s needs storage format 2, but format %d is in force: run `watershed upgrade --to 2`", ErrInvalid, e.Name, s.Format)
 			}
 		}
 	case *Advance:

@@ -36,7 +36,7 @@ type SinkRead struct {
 // Check fails if the handover contradicts itself or is too big for an Inherit.
 func (a *Handover) Check() error {
 	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
-		return fmt.Errorf("%w: the shard's previous owner region sent an inconsistent or oversized list of what it wrote to the sink (final rows up to time %d, partial rows up to time %d, %d partitions, %d changed rows). Unless a valid list arrives, the sink is repaired or written again automatically", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
+		return fmt.Errorf("%w: the shard's previous owner region sent an inconsistent or oversized list of what it wrote to the sink. No action is needed: unless a valid list arrives, the sink is repaired or written again automatically. The list has final rows up to time %d, partial rows up to time %d, %d partitions and %d changed rows", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
 	for _, m := range a.Dirty {
 		if len(m.Key) > outbox.MaxDirtyKey {
@@ -63,7 +63,7 @@ func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, a
 	case s.Epoch() < next:
 		return nil, fmt.Errorf("%w: that region has not yet learned of the shard's failover (epoch %v); this is temporary, and the new owner asks again", ErrHandoverLater, next)
 	case g == nil || g.Outbox.Until != next:
-		return nil, fmt.Errorf("%w: that record is kept only for the next owner, and the owner in epoch %v did not take over directly from that region. The sink is repaired or written again automatically", ErrNoHandover, next)
+		return nil, fmt.Errorf("%w: the current owner (epoch %v) did not take over directly from that region. No action is needed: the sink is repaired or written again automatically", ErrNoHandover, next)
 	case g.Outbox.Open != nil:
 		return nil, fmt.Errorf("%w: batch %d is still being written to the sink; this is temporary", ErrHandoverLater, g.Outbox.Last)
 	case !g.Reached(at):

@@ -74,7 +74,7 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 func CheckStored(v *keyspace.View, id keyspace.ShardID, shards int) error {
 	cfg, _, err := loadStored(v)
 	if err == nil && (cfg.Shard != id || cfg.Shards != shards) {
-		err = fmt.Errorf("%w: the stored state belongs to shard %d of %d, expected shard %d of %d", registry.ErrState, cfg.Shard, cfg.Shards, id, shards)
+		err = fmt.Errorf("%w: the stored state belongs to shard %d of %d, expected shard %d of %d. The backup can't be restored with more shards; report this as a bug", registry.ErrState, cfg.Shard, cfg.Shards, id, shards)
 	}
 	return err
 }
@@ -106,7 +106,7 @@ func (s *Split) partOfRow(t [16]byte, key []byte) (int, error) {
 // part returns which part the new shard of a key is.
 func (s *Split) part(id keyspace.ShardID, key []byte) (int, error) {
 	if int(id)/s.parts != int(s.cfg.Shard) {
-		return 0, fmt.Errorf("%w: key %.40x does not belong to shard %d", registry.ErrState, key, s.cfg.Shard)
+		return 0, fmt.Errorf("%w: key %.40x does not belong to shard %d. The backup can't be restored with more shards; report this as a bug", registry.ErrState, key, s.cfg.Shard)
 	}
 	return int(id) % s.parts, nil
 }
@@ -115,14 +115,14 @@ func (s *Split) part(id keyspace.ShardID, key []byte) (int, error) {
 func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err error) {
 	g := s.st.generations[c.Generation]
 	if g == nil {
-		return 0, false, fmt.Errorf("%w: there are state entries for %v, which is not a known job generation", registry.ErrState, c)
+		return 0, false, fmt.Errorf("%w: there are state entries for %v, which is not a known version of any job. The backup can't be restored with more shards; report this as a bug", registry.ErrState, c)
 	}
 	if c.Origin == fedOrigin {
 		return 0, false, nil
 	}
 	stage, key := g.Plan.CutPrefix(slot.Key)
 	if stage == nil {
-		return 0, false, fmt.Errorf("%w: the prefix of state key %.40x matches no stage of its job", registry.ErrState, slot.Key)
+		return 0, false, fmt.Errorf("%w: the prefix of state key %.40x matches no stage of its job. The backup can't be restored with more shards; report this as a bug", registry.ErrState, slot.Key)
 	}
 	if isSweep(stage, slot) {
 		return keyspace.AllParts, true, nil
@@ -145,7 +145,7 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 	}
 	rest, ok := bytes.CutPrefix(key, keyspace.MetaKey())
 	if !ok || len(rest) == 0 {
-		return fmt.Errorf("%w: the metadata key %.60q has no record type", registry.ErrState, key)
+		return fmt.Errorf("%w: the metadata key %.60q is malformed. The backup can't be restored with more shards; report this as a bug", registry.ErrState, key)
 	}
 	switch kind := rest[0]; {
 	case kind == nameIdentity:
@@ -177,7 +177,7 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 		}
 		return err
 	default:
-		return fmt.Errorf("%w: the metadata key %.60q has an unknown record type", registry.ErrState, key)
+		return fmt.Errorf("%w: the metadata key %.60q is of an unknown kind. The backup can't be restored with more shards; report this as a bug", registry.ErrState, key)
 	}
 	return nil
 }

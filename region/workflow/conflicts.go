@@ -216,7 +216,7 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 	op, err := ownedtable.DecodeOp(c.GetPayload())
 	switch {
 	case c.GetOperation() == "state":
-		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: it is not a single write, but a copy of a shard's whole state that was saved in a failover. Compare the copy with the shard's current state before you discard it", in.GetId())
+		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s can't be replayed: it is not a single write, but a copy of a shard's whole state that was saved in a failover. Discarding the conflict deletes the copy: first see 'Writes were lost' in docs/runbook.md", in.GetId())
 	case c.GetSettled():
 		return nil, status.Errorf(codes.FailedPrecondition, "conflict %s was already discarded: watershed conflicts show %[1]s gives the reason", in.GetId())
 	case err != nil:

@@ -68,7 +68,7 @@ func readInitialFormat(st *shard.State) (b initialFormat, revision uint64, err e
 		return initialFormat{}, 0, fmt.Errorf("decode the record of the region's initial format: %w", err)
 	}
 	if b.Version > BeginningVersion {
-		return initialFormat{}, 0, fmt.Errorf("%w: the record of the region's initial storage format has version %d, and this build supports up to %d",
+		return initialFormat{}, 0, fmt.Errorf("%w: the record of the region's initial storage format has version %d, and this build supports up to %d; upgrade this node",
 			registry.ErrNewer, b.Version, BeginningVersion)
 	}
 	return b, kept.Revision, nil

@@ -18,7 +18,7 @@ import (
 func (w *Runner) Raise(ctx context.Context, in *watershedv1.RaiseRequest) (*watershedv1.RaiseResponse, error) {
 	format := in.GetFormat()
 	if format == 0 {
-		return nil, status.Error(codes.InvalidArgument, "the upgrade request does not specify a format version")
+		return nil, status.Error(codes.InvalidArgument, "the upgrade request does not specify a format version: set `format` to the storage format to activate, as `watershed upgrade --to N` does")
 	}
 	without := in.GetWithout()
 	if err := w.checkWithout(without); err != nil {

@@ -148,7 +148,7 @@ func (w *Runner) Delete(ctx context.Context, command registry.Command, op regist
 		return false, nil, err
 	}
 	if result.Code != shard.Applied {
-		return false, nil, status.Errorf(codes.Internal, "the catalog did not accept the deletion: %v: %s", result.Code, result.Reason)
+		return false, nil, status.Errorf(codes.Internal, "the catalog did not accept the deletion, so nothing was deleted (%v: %s)", result.Code, result.Reason)
 	}
 	_, missing = w.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		e, _ := lists.Find(r.After(0), func(e registry.Entry) bool { return e.Op == op && e.Generation == result.Generation })

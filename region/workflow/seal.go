@@ -191,8 +191,8 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	case runs:
 		return nil, errRuns
 	case left && !in.GetLost():
-		return nil, status.Errorf(codes.FailedPrecondition, "an earlier attempt to seal the partition (mark it as ended) is unfinished. Region %s reads the partition again, but region %s accepts no more of the partition's records until the seal is "+
-			"finished. First run this command with --lost to stop %[1]s from reading. Then run it with --from OFFSET to say where to resume", log.Region, w.Region)
+		return nil, status.Errorf(codes.FailedPrecondition, "an earlier attempt to seal the partition (mark it as ended) is unfinished: region %s reads the partition again, but region %s rejects those records. To finish the "+
+			"seal, first run this command with --lost, which stops %[1]s from reading. Then run it with --from OFFSET to say where to resume", log.Region, w.Region)
 	case err != nil && in.From != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "--from can't be used while region %s is unreachable: omit --from. That region chooses the offset at which to resume when it responds again", log.Region)
 	}
@@ -369,7 +369,7 @@ func (w *Runner) enterSeal(ctx context.Context, seal *registry.Seal) (*registry.
 		stands = r.Seal(seal.Log)
 		return stands != nil
 	}) {
-		return nil, status.Errorf(codes.FailedPrecondition, "the catalog did not accept the seal: %v: %s", result.Code, result.Reason)
+		return nil, status.Errorf(codes.FailedPrecondition, "can't seal the partition (mark it as ended): the catalog did not accept the seal (%v: %s)", result.Code, result.Reason)
 	}
 	return stands, nil
 }

@@ -83,7 +83,7 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 		}
 	}
 	if w.CommonFormat(ctx) < format.Verdicts {
-		return fmt.Errorf("skipping a record that crashes the UDF process needs format %d in every region: run watershed upgrade", format.Verdicts)
+		return fmt.Errorf("skipping a record that crashes the UDF process needs storage format %d in every region: run `watershed upgrade --to %[1]d`", format.Verdicts)
 	}
 	_, err := w.enterVerdict(ctx, v)
 	return err
@@ -129,7 +129,7 @@ func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 // shards stand in the record's source.
 func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peerv1.HoldLogResponse, error) {
 	if len(id) != len(crdt.GenerationID{}) {
-		return nil, status.Error(codes.InvalidArgument, "the request to agree on skipping a record has a malformed catalog entry id")
+		return nil, status.Error(codes.InvalidArgument, "malformed request from another region to skip a record that crashes a UDF: the id of the proposal has the wrong length. If this repeats, report a bug")
 	}
 	var tell *registry.TellVerdicts
 	if !w.awaitRegistry(ctx, func(r *registry.Registry) bool {

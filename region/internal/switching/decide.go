@@ -103,7 +103,7 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.folds() != serving.folds():
 		return 0, fmt.Errorf("only one of %s and %s has a fold (stateful UDF), so the job can't switch between them: apply the new file under another name", to.Label(), serving.Label())
 	case to.WholeFrom == NotBegun:
-		return 0, fmt.Errorf("generation %s has not started reading in every region: watershed job show %[1]s gives the reason", to.Label())
+		return 0, fmt.Errorf("can't switch the job to version %s yet: it has not started reading in every region. `watershed job show %[1]s` gives the reason", to.Label())
 	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
 		return 0, fmt.Errorf("the job's new version %s lacks rows of a table that the current version %s has, so it can't take over. The table's topic no longer retains those rows. Either apply the job file under another job name, "+
 			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
@@ -235,7 +235,7 @@ func checkGlobal(to, serving *Generation, h registry.Hold) error {
 func (v View) fits(to *Generation, correction bool) error {
 	files := sharing.Files{Lineage: v.Lineage, Of: func(id crdt.GenerationID) *plan.Plan { return v.generation(id).Job }}
 	if why := files.Misfits(to.ID, to.Job, correction); len(why) > 0 {
-		return fmt.Errorf("generation %s is not compatible with the job's sinks: %s", to.Label(), strings.Join(why, "; "))
+		return fmt.Errorf("can't switch the job to version %s, which is not compatible with the job's sinks: %s", to.Label(), strings.Join(why, "; "))
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (l Lineage) check() error {
 	case l.Hold != nil && !isLive(l.Hold.To):
 		return errors.New("can't delete this version of the job while the job is switching to it: wait until the switch has ended")
 	case slices.ContainsFunc(l.Generations, func(g Generation) bool { return g.Rate < Unlimited }):
-		return errors.New("the rate limit of a job generation can't be negative")
+		return errors.New("the job's rate limit can't be negative: give a positive number of records per second, or 0 to pause")
 	}
 	return nil
 }

@@ -104,10 +104,10 @@ func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
 		return Entry{}, ErrEdited
 	}
 	if kept < 0 || next.Generations[kept].Name != c.Name || runs == (c.Name == next.Job) {
-		return Entry{}, fmt.Errorf("invalid name %s for a version of job %s: the first version must have the job's name, and later versions must not", c.Name, next.Job)
+		return Entry{}, fmt.Errorf("internal error: invalid name %s for a version of job %s: the first version must have the job's name, and later versions must not", c.Name, next.Job)
 	}
 	if _, taken := r.live[c.Name]; taken || r.lineages[c.Name].Job != "" {
-		return Entry{}, fmt.Errorf("the name %s is already used by another job or generation", c.Name)
+		return Entry{}, fmt.Errorf("the name %s is already used by another job, or by a version of one: `watershed job list` shows the names in use", c.Name)
 	}
 	if runs && kept != len(before.Generations) {
 		return Entry{}, errors.New("internal error: one catalog command can't both add a version of the job and delete another")

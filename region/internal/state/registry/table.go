@@ -105,7 +105,7 @@ func (c *RegisterTable) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 func (c *RegisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
 	switch live, there := r.Table(c.Def.Name); {
 	case there && live.Table != c.Def:
-		return live, errors.New("a table with this name already exists with a different definition")
+		return live, errors.New("a table with this name already exists with a different definition, and a table's definition can't be changed: apply the file under another table name")
 	case there:
 		return live, NoChange{}
 	case len(r.tables) >= MaxTables:

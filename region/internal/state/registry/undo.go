@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 )
 
-var errStarted = errors.New("the job can't be rolled back: it has already started, and may have written rows to its sinks")
+var errStarted = errors.New("the job can't be rolled back: it has already started, and may have written rows to its sinks. To remove it anyway, use `watershed job delete`")
 
 // JobUndo takes back the entry that gave a job its file, if that is still the job's last. A changed job gets its earlier file, and a new
 // one is deleted if it is still prepared.

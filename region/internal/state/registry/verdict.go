@@ -163,7 +163,7 @@ func (r *Registry) AdmitVerdict(v Verdict) error {
 	case v.Finding == Open:
 		return r.roomForCase(v)
 	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
-		return errors.New("a record that crashes the UDF process is not skipped yet: the regions' vote on skipping the record is ignored, because the proposal was rolled back or replaced in the meantime")
+		return errors.New("a record that crashes the UDF process is not skipped yet: the proposal to skip it was rolled back or replaced while the regions voted, so they must vote again")
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (r *Reader) RecordVersion() {
 	case v < RecordVersion:
 		r.Fail("version %d is unknown", v)
 	default:
-		r.FailWith(fmt.Errorf("%w: a record has version %d, and this build supports up to %d", ErrNewer, v, RecordVersion))
+		r.FailWith(fmt.Errorf("%w: its encoding has version %d, and this build supports up to %d; upgrade this node", ErrNewer, v, RecordVersion))
 	}
 }
 

@@ -225,7 +225,7 @@ func checkRowKey(b []byte) error {
 	key, _, _ := tabledef.CutPart(b)
 	_, rest, err := crdt.CutKey(key)
 	if err != nil || len(rest) > 0 {
-		return fmt.Errorf("malformed table key %x: the bytes are corrupt, and do not decode to exactly one value", b)
+		return fmt.Errorf("malformed table key %x: the bytes are corrupt, and do not decode to exactly one value. If this repeats, report a bug", b)
 	}
 	return nil
 }

@@ -26,5 +26,5 @@ func KeyOf(name []byte) (id tabledef.ID, key []byte, err error) {
 	case (kind == kindValue || kind == kindBeside) && len(row) > len(id) && checkRowKey(row[len(id):]) == nil:
 		return tabledef.ID(row), row[len(id):], nil
 	}
-	return id, nil, fmt.Errorf("%w: the table record with key %.60q is of an unknown kind", registry.ErrState, name)
+	return id, nil, fmt.Errorf("%w: the stored table data with key %.60q is of an unknown kind. The backup can't be restored with more shards; report this as a bug", registry.ErrState, name)
 }

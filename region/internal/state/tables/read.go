@@ -48,7 +48,7 @@ func (s View) Value(id tabledef.ID, of table.Type, key []byte) (table.Value, err
 func (s View) decode(of table.Type, row []byte, x *StagedCopy, r stored) (table.Value, error) {
 	v, ok, err := joinRows(of, s.State, x, r)
 	if err == nil && !ok {
-		err = fmt.Errorf("corrupt table data: the stored value does not have the table's type, %s", of)
+		err = fmt.Errorf("corrupt table data: the stored value does not have the table's type, %s. Report this as a bug", of)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: value %x: %w", registry.ErrState, row, err)
@@ -266,7 +266,7 @@ func (s View) Digest() (crdt.Hash, error) {
 		for _, row := range part {
 			of, ok := table.TypeOf(row.Value)
 			if !ok {
-				return fmt.Errorf("%w: the table value with key %x has an unknown type", registry.ErrState, row.Row)
+				return fmt.Errorf("%w: the table value with key %x has an unknown type. To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, row.Row)
 			}
 			v, err := table.Decode(of, row.Value)
 			if err != nil {
