@@ -81,7 +81,7 @@ func PeerEntryKey(index uint64) []byte { return binary.BigEndian.AppendUint64([]
 // ParsePeerEntryKey returns the Raft index of a PeerEntryKey. It fails with ErrKey.
 func ParsePeerEntryKey(key []byte) (uint64, error) {
 	if len(key) != 9 || key[0] != rowOut {
-		return 0, fmt.Errorf("%w: the key %x of a cross-region replication entry is corrupt; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrKey, key)
+		return 0, fmt.Errorf("%w: corrupt state store: the key %x of a cross-region replication entry can't be decoded", ErrKey, key)
 	}
 	return binary.BigEndian.Uint64(key[1:]), nil
 }
@@ -136,7 +136,7 @@ func AppendDataKey(b []byte, c Copy, s crdt.Slot) []byte {
 // ParseDataKey decodes the key of a slot, or of one of its parts. The slot's Key shares key's bytes. It fails with ErrKey.
 func ParseDataKey(key []byte) (c Copy, s crdt.Slot, err error) {
 	bad := func() (Copy, crdt.Slot, error) {
-		return Copy{}, crdt.Slot{}, fmt.Errorf("%w: the key %x of a state entry is corrupt; a replica with this damage must be rebuilt with `watershed shard rebuild`", ErrKey, key)
+		return Copy{}, crdt.Slot{}, fmt.Errorf("%w: corrupt state store: the key %x of a state entry can't be decoded", ErrKey, key)
 	}
 	b := key
 	if len(b) < 1+generationSize+1 || b[0] != rowData {

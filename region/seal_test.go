@@ -190,7 +190,7 @@ func TestASealThatWasLeftOffIsFinished(t *testing.T) {
 		in   *watershedv1.SealSourceRequest
 		says string
 	}{
-		{&watershedv1.SealSourceRequest{}, "--lost to stop b"},
+		{&watershedv1.SealSourceRequest{}, "--lost, which stops b from reading"},
 		{&watershedv1.SealSourceRequest{Lost: true}, "read up to offset 7"},
 		{&watershedv1.SealSourceRequest{From: &f.next.Offset}, ""},
 	} {

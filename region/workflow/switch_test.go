@@ -67,7 +67,7 @@ func TestASwitchThatCannotBeMadeHoldsNothingAndSaysWhatToDo(t *testing.T) {
 		"there is no job x":                        {Name: "x", To: "x-v2"},
 		"watershed job switch j --to j-v2":         {Name: "j-v2", To: "j-v2"},
 		"p is a pipe":                              {Name: "p", To: "p-v2"},
-		`no generation "j-v3", only [j-v1 j-v2]`:   {Name: "j", To: "j-v3"},
+		`no version "j-v3", only [j-v1 j-v2]`:      {Name: "j", To: "j-v3"},
 		"a switch needs either a generation":       {Name: "j"},
 		"without a generation and a time":          {Name: "j", Undo: true, AfterMs: new(int64(5))},
 		"nothing to undo":                          {Name: "j", Undo: true},

@@ -131,8 +131,8 @@ func TestTopicsAreAllSharedOrNone(t *testing.T) {
 
 func TestAnAppliedFileCannotTakeAnotherGenerationsSink(t *testing.T) {
 	l := begin(t, table+","+a).replay(table + "," + other + "," + b)
-	refused(t, l.Apply(v(1), file(t, other)), "j-v2 writes to the sink postgres db/other, and does not share it")
-	refused(t, l.Apply(v(1), file(t, a+","+b)), "j-v2 writes to the sink kafka")
+	refused(t, l.Apply(v(1), file(t, other)), "j-v2 of the job already writes to the sink postgres db/other, and can't share the sink")
+	refused(t, l.Apply(v(1), file(t, a+","+b)), "j-v2 of the job already writes to the sink kafka")
 	for _, sinks := range []string{a, table, table + ", {webhook: {target: hook}}"} {
 		l.files[v(1)] = file(t, sinks)
 		if l.Apply(v(1), l.files[v(1)]) != nil {
