@@ -47,6 +47,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"peers":      comparePeers,
 	"latency":    measureLatency,
 	"nexmark":    writeNexmark,
+	"charts":     drawCharts,
 	"zones":      bareZones,
 }
 
