@@ -76,7 +76,7 @@ func residentMiB(t *testing.T, pid int) (now, most int) {
 	return field("VmRSS"), field("VmHWM")
 }
 
-// bench/RESULTS.md has the command for an hour, and its result.
+// bench/RESULTS.md has the command for an hour.
 func TestAllQueriesOfTPCHStayWithinMemoryInTwoRegions(t *testing.T) {
 	if *tpchFor == 0 {
 		t.Skip("-tpch.for says how long it runs")
