@@ -111,7 +111,7 @@ func TestAQueryThatIsCutShortPrintsItsRowsAndFails(t *testing.T) {
 	endpoint := (&fakeNode{cut: true}).serve(t)
 	for _, f := range []string{"jsonl", "json", "table"} {
 		out, stderr, code := watershed(t, "query", "surge", "--output", f, "--endpoint", endpoint)
-		want := "watershed: query surge: the response ended before all rows were received: shard 1 has lost its leader\n"
+		want := "watershed: query surge: the response ended before all rows were received, so the result is incomplete and the read must be repeated: shard 1 has lost its leader\n"
 		if code != 1 || stderr != want || bytes.Count(out, []byte("requests")) == 0 || bytes.Contains(out, []byte("watermark")) {
 			t.Errorf("%s: status %d, %s%s", f, code, out, stderr)
 		}

@@ -175,7 +175,7 @@ func TestTableCommandsSendTheirOperationOrSayWhyNot(t *testing.T) {
 func TestATableScanThatIsCutShortPrintsItsRowsAndFails(t *testing.T) {
 	endpoint := (&fakeNode{cut: true}).serve(t)
 	out, stderr, code := watershed(t, "table", "scan", "visits", "--output", "jsonl", "--endpoint", endpoint)
-	if want := "watershed: scan visits: the response ended before all rows were received: the node closed the stream before its response was complete\n"; code != 1 || stderr != want || strings.Count(string(out), "\n") != 2 {
+	if want := "watershed: scan visits: the response ended before all rows were received, so the result is incomplete and the read must be repeated: the node closed the stream before its response was complete\n"; code != 1 || stderr != want || strings.Count(string(out), "\n") != 2 {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 }

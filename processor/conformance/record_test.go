@@ -25,8 +25,8 @@ func TestMalformedAnswersAreRefusedWithTheReason(t *testing.T) {
 		"row counts for 2 records":   func(r *processorv1.MapResponse) { r.Rows = r.Rows[:2] },
 		"has 0 values in column n":   func(r *processorv1.MapResponse) { r.Gives[0] = &processorv1.Column{Floats: []float64{1, 2}} },
 		"marks row 2":                func(r *processorv1.MapResponse) { r.Gives[0].Nulls[0] = 2 },
-		"rejects record 0":           func(r *processorv1.MapResponse) { r.Refusals[0].Record = 0 },
-		"rejects record 3":           func(r *processorv1.MapResponse) { r.Refusals[0].Record = 3 },
+		"rejection of record 0":      func(r *processorv1.MapResponse) { r.Refusals[0].Record = 0 },
+		"rejection of record 3":      func(r *processorv1.MapResponse) { r.Refusals[0].Record = 3 },
 		"rejects record 2 without a": func(r *processorv1.MapResponse) { r.Refusals[0].Reason = "" },
 	} {
 		bad := proto.Clone(good).(*processorv1.MapResponse)

@@ -67,9 +67,9 @@ func TestWrongScopesAreRefused(t *testing.T) {
 func TestATopicThatMustStayIsReadOnlyByRegionalJobs(t *testing.T) {
 	const table = "name: t\nselect: {n: price}\nsources: [{topic: orders, copy: copied, format: json, table: true, envelope: upsert, key: [id]}]\n"
 	for file, want := range map[string]string{
-		ordersJob:                   "only with scope: region",
-		ordersPipe:                  "only with scope: region",
-		table:                       "only with scope: region",
+		ordersJob:                   "give the job scope: region",
+		ordersPipe:                  "give the job scope: region",
+		table:                       "give the job scope: region",
 		ordersJob + "scope: region": "<nil>",
 		ordersJob + "scope: region\nside_outputs: {late: {topic: orders-late}}": "<nil>",
 		ordersJob + "scope: region\nside_outputs: {late: {topic: late}}":        "add late to residency.topics",

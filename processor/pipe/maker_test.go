@@ -102,7 +102,7 @@ func TestRowsAreHandedOnInParts(t *testing.T) {
 func TestCSVRecordsBecomeJSONMessagesOrGoAside(t *testing.T) {
 	got, counts := made(t, `format: csv, columns: {"a.b": text, n: int, f: float}`, `["a.b", f]`, `"x,""y",1,2.5`, `x,1,no`)
 	want := `out/3 77 key {"a.b":"x,\"y","f":2.5,"id":"east/in/0/3/10"} h=1 source=east/in/3 offset=10 row=0
-bad/-1 77 key x,1,no h=1 source=east/in/3 offset=12 reason=invalid: field f, which is lis
+bad/-1 77 key x,1,no h=1 source=east/in/3 offset=12 reason=invalid: field f, which the jo
 `
 	if got != want || counts != (crdt.Counts{crdt.Counted: 1, crdt.Invalid: 1}) {
 		t.Errorf("counts %v, messages\n%swant\n%s", counts, got, want)

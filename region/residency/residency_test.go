@@ -46,7 +46,7 @@ func TestRowsOfATopicThatMustStayGoToNoTargetElsewhere(t *testing.T) {
 		{regional, "kafka: {topic: lake}", "orders", "<nil>"},
 		{regional, "files: {target: lake}", "customers", "<nil>"},
 		{regional + "\nregions: [us]", "files: {target: lake}", "orders", "<nil>"},
-		{"", "files: {target: own}", "orders", "only with scope: region"},
+		{"", "files: {target: own}", "orders", "give the job scope: region"},
 	} {
 		if got := fmt.Sprint(rulesIn("eu", c.stays).Check(planOf(t, c.scope, c.sink))); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %s", c, got)
