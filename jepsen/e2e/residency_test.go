@@ -262,14 +262,14 @@ func TestATopicThatMustStayIsNeitherReadForAGlobalJobNorMirrored(t *testing.T) {
 	d.produce("events", "control")
 	d.home.start()
 	for _, job := range []string{"running", "unasked"} {
-		d.says(d.home, "topic orders must stay in "+west, "job", "show", job)
+		d.says(d.home, "topic orders must stay in region "+west, "job", "show", job)
 	}
 	d.says(d.abroad, "control", "query", "control")
 	d.says(d.abroad, "data of it does leave", "job", "apply", writeJob(t, buyersJob+inTheWest))
 	d.says(d.home, "~mark.home", "query", "buyers")
 	await(t, settleWithin, "a new global job to be refused", func() (bool, string) {
 		said := string(d.at(d.abroad, "job", "validate", writeJob(t, named("new"))).stderr)
-		return strings.Contains(said, "must stay in "+west), said
+		return strings.Contains(said, "must stay in region "+west), said
 	})
 
 	file := fmt.Sprintf("deployment: rides\nregion: %s\nkafka: {brokers: %q}\norigins: [{region: %s, kafka: {brokers: %q}}]\nendpoints: [%q]\n",

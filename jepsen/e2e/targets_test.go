@@ -94,7 +94,7 @@ func TestTheFilesPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	d, read := tryIt(t, "guides/files.md")
 	typo := writeJob(t, strings.Replace(eventJob, "{global: true}", "{tumbling: 1m}\nemit: {sinks: [{files: {target: leak}}]}", 1))
-	if r := watershed(t, nil, append([]string{"job", "apply", typo}, d.endpoint("local")...)...); !strings.Contains(string(r.stdout)+string(r.stderr), "only lake") {
+	if r := watershed(t, nil, append([]string{"job", "apply", typo}, d.endpoint("local")...)...); !strings.Contains(string(r.stdout)+string(r.stderr), "use one of lake") {
 		t.Errorf("nobody warns of a target that is not there: %s%s", r.stdout, r.stderr)
 	}
 	if said := read(); os.Getenv("WATERSHED_PYTHON") == "" && (strings.Contains(said, "No module named") || strings.Contains(said, "python3: not found")) {
