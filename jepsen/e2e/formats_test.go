@@ -92,7 +92,7 @@ func TestTheFormatsPageRunsAsPrinted(t *testing.T) {
 		t.Errorf("the invalid record has the headers %s", aside)
 	}
 	runbook := readProcedure(t, "runbook.md", "Records are invalid", map[string]string{"E": d.Regions[east].GRPC[0], "NAME": "revenue"})
-	runbook.until("watershed job show", "it to give the reason", func(said string) bool { return strings.Contains(said, "field total is string") })
+	runbook.until("watershed job show", "it to give the reason", func(said string) bool { return strings.Contains(said, "field total has the type string") })
 
 	await(t, settleWithin, "the rows of both schemas", func() (bool, string) {
 		rows := string(must(t, append([]string{"query", "revenue"}, d.endpoint(east)...)...))
