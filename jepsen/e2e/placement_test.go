@@ -129,7 +129,7 @@ func TestNodeCommandsAreRefused(t *testing.T) {
 	c.remove(m3, m1, c.nodes[1], other)
 	admin(append([]string{"add", "m3"}, other.reach()...)...).refused(t, 1, "is taken by node m4")
 	admin("add", "m5").refused(t, 1, `"m5" is new to the region, so its raft, grpc and http addresses are needed`)
-	admin("remove", "m3").refused(t, 1, "node m3 was removed")
+	admin("remove", "m3").refused(t, 1, "node m3: the node was removed from the region")
 	traffic("after all that")
 }
 
