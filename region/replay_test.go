@@ -105,7 +105,7 @@ func TestAJobKeepsItsNameThroughAReplayAndASwitch(t *testing.T) {
 		wantRefusal(t, err, codes.InvalidArgument, "refers to a version of job toy")
 	}
 	_, err = jobs.Delete(ctx, &watershedv1.DeleteJobRequest{Name: "toy-v2"})
-	wantRefusal(t, err, codes.FailedPrecondition, "toy-v2 is currently serving job toy")
+	wantRefusal(t, err, codes.FailedPrecondition, "toy-v2, which is currently serving job toy")
 	for _, step := range [][2]string{{"toy-v1", "toy running"}, {"toy", ""}} {
 		if out, err := jobs.Delete(ctx, &watershedv1.DeleteJobRequest{Name: step[0]}); !out.GetExisted() || c.listedJobs(true) != step[1] {
 			t.Errorf("after the deletion of %s: %s, %v", step[0], c.listedJobs(true), err)

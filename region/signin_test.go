@@ -96,7 +96,7 @@ func TestPeopleAndProgramsLogInAtARealProviderAlsoOnItsBadDays(t *testing.T) {
 	a.start(0, Listeners{})
 	program.expect("200 ", rows, "")
 	ana.expect("200 ", "GET /v1/jobs/payroll/rows", "")
-	if got := ana.send("GET /console/sign-in", ""); !strings.Contains(got, "providerdoesnotanswer") {
+	if got := ana.send("GET /console/sign-in", ""); !strings.Contains(got, "providerdoesnotrespond") {
 		t.Errorf("a sign-in without the provider: %s", got)
 	}
 	d.await("oncall", overviewMethod, &watershedv1.OverviewRequest{}, "Nobody can sign in")

@@ -342,7 +342,7 @@ func TestWhoeverIsOnCallFlipsAndReadsNoRow(t *testing.T) {
 		t.Errorf("on-call shows a job: %v, %s", code, said)
 	}
 	d.denies("oncall", watershedv1.LifecycleService_Replay_FullMethodName, &watershedv1.ReplayRequest{Name: "payroll", As: "adverts-next"}, "has no grant")
-	d.denies("oncall", watershedv1.ClusterService_ReplayConflict_FullMethodName, &watershedv1.ReplayConflictRequest{Payload: []byte("any write")}, "for everything")
+	d.denies("oncall", watershedv1.ClusterService_ReplayConflict_FullMethodName, &watershedv1.ReplayConflictRequest{Payload: []byte("any write")}, "requires a deployment-wide role")
 	if said, _ := d.call("oncall", watershedv1.JobService_List_FullMethodName, &watershedv1.ListJobsRequest{}); strings.Contains(said, "payroll") {
 		t.Errorf("a program that expects files gets %s", said)
 	}

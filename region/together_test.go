@@ -165,7 +165,7 @@ func TestAResultThatAnotherCallerHasStartedIsNotTakenBack(t *testing.T) {
 	})
 	const account = `
   view-1: not applied
-  view-2: new, and not taken back (the job can't be rolled back: it has already started, and may have written rows to its sinks): see watershed job show view-2
+  view-2: new, and not taken back (the job can't be rolled back: it has already started, and may have written rows to its sinks. To remove it anyway, use ` + "`watershed job delete`" + `): see watershed job show view-2
   view-3: not applied
 `
 	if !strings.Contains(fmt.Sprint(err), account) || strings.Contains(fmt.Sprint(err), "nothing was applied") {

@@ -39,7 +39,7 @@ func TestReplicasThatDifferAreFound(t *testing.T) {
 			}
 			return nil
 		})
-		if d := r.Damage(); !strings.Contains(d.What, "chain") {
+		if d := r.Damage(); !strings.Contains(d.What, "state hash") {
 			t.Errorf("%s is out because %s", who, d.What)
 		}
 		want := []string{fmt.Sprintf("1000 x n=%d s=%d r=%d false", round+2, 2*(round+2), round+2)}

@@ -136,7 +136,7 @@ func TestAMirrorIsSetRight(t *testing.T) {
 		}
 		defer answer.Body.Close()
 		said, err := io.ReadAll(answer.Body)
-		if found := regexp.MustCompile(`topic was made again: its id is (\w+)`).FindSubmatch(said); found != nil {
+		if found := regexp.MustCompile(`topic was made again: the source topic's id is now (\w+)`).FindSubmatch(said); found != nil {
 			id = string(found[1])
 		}
 		return id != "", fmt.Sprintf("%s %v", said, err)

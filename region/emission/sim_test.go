@@ -233,7 +233,17 @@ func (v *simVersion) name() string {
 
 // add gives the shard a generation, with both regions' sources.
 func (m *machine) add(v *simVersion) {
-	m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: v.job.Builtins()})
+	// As in the registry, a job has a fixed epoch in all its generations or in none.
+	pins, others := v.job.Builtins(), m.State().Generations()
+	if !registry.HasFixedEpoch(pins) || slices.ContainsFunc(others, func(g *shard.Generation) bool { return !registry.HasFixedEpoch(g.Pinned) }) {
+		pins = registry.SetFixedEpoch(pins, false)
+		for _, g := range others {
+			if registry.HasFixedEpoch(g.Pinned) {
+				m.must(&shard.UpdateGeneration{ID: g.ID, File: g.Plan.File, Meaning: g.Meaning})
+			}
+		}
+	}
+	m.must(&shard.AddGeneration{ID: v.id, Name: v.name(), File: v.job.File, Meaning: v.job.Meaning(), Pinned: pins})
 	for _, r := range []crdt.RegionID{"a", "b"} {
 		m.must(&shard.AddSources{Generation: v.id, Origin: r, Sources: sourcesOf(v.job, r)})
 	}
