@@ -191,7 +191,7 @@ func TestTheCursorOutlivesItsSnapshot(t *testing.T) {
 	w.bringBack("0-a-000006.json")
 	w.refuses("table has data, but no property watershed.cursor")
 	w.set(commit.CursorProperty, `{"version":2}`)
-	w.refuses("has version 2")
+	w.refuses("has format version 2")
 	w.set(commit.CursorProperty, cursor)
 	w.commits()
 }

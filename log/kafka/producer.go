@@ -107,7 +107,7 @@ func (p *Producer) Produce(ctx context.Context, messages []log.Message) error {
 	if err != nil {
 		return fmt.Errorf("produce: %w", err)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, p.timeout, fmt.Errorf("Kafka has not acknowledged the records within %s: %w", p.timeout,
+	ctx, cancel := context.WithTimeoutCause(ctx, p.timeout, fmt.Errorf("the Kafka broker has not acknowledged the records within %s: %w", p.timeout,
 		context.DeadlineExceeded))
 	defer cancel()
 	call := newCall(len(messages))

@@ -117,7 +117,7 @@ func (c *Client) empty(ctx context.Context, name string, d drop) (message, error
 			stamp.UnmarshalText([]byte(h.Get("X-Pulsar-Broker-Entry-METADATA-timestamp"))))
 	}
 	if err != nil {
-		return message{}, fmt.Errorf("Pulsar entry %s can't be decoded: %w", at, err)
+		return message{}, fmt.Errorf("the Pulsar entry %s can't be decoded: %w", at, err)
 	}
 	m := message{at: at, index: index, size: 1, replicated: h.Get("X-Pulsar-replicated-from") != "", version: d.frame.version, frame: d.frame}
 	m.Timestamp, m.Value, m.Headers = stamp.UnixMilli(), []byte{}, headersOf(properties)

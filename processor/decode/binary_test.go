@@ -172,7 +172,7 @@ var binaryCases = append([]binaryTrial{
 	{`E a=1; enum E {NONE=0; NEW=1;}`, `E a=1; enum E {NONE=0;}`, `{"a":"NEW"}`, "a", `"NEW"`},
 	{`string a=1;`, `double a=1;`, `{"a":"x"}`, "a", `schema 7: field a has the type string, but the job's schema expects double`},
 	{`sint32 a=1;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: field a has the type sint32, but the job's schema expects int`},
-	{`int32 a=2;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: Protobuf field a has the number 2 in the record's schema, but 1 in the job's schema: use the same field number in both`},
+	{`int32 a=2;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: the Protobuf field a has the number 2 in the record's schema, but 1 in the job's schema: use the same field number in both`},
 }, logicalCases...)
 
 type binaryTrial struct{ writer, reader, object, wanted, want string }

@@ -52,7 +52,7 @@ func (p protoPlanner) message(writer, reader *schema.Type, want *schema.Want) *m
 			written = writer.Fields[i].Type
 		}
 		if moved := writer.Field(r.Name); moved != nil && moved.Number != r.Number {
-			m.misfit = fmt.Errorf("Protobuf field %s has the number %d in the record's schema, but %d in the job's schema: use the same field number in both", w.Path, moved.Number, r.Number)
+			m.misfit = fmt.Errorf("the Protobuf field %s has the number %d in the record's schema, but %d in the job's schema: use the same field number in both", w.Path, moved.Number, r.Number)
 		}
 		f := p.field(m, written, r.Type, w)
 		f.number, f.optional = r.Number, r.Optional

@@ -268,7 +268,7 @@ func (w *whole) each(t *schema.Type, found []byte, f func(value []byte)) {
 				f(one)
 			}
 		default:
-			w.fail(fmt.Errorf("Protobuf field %d can't be read: its wire type in the record does not match its type in the schema. Check that the producer uses the same schema", number))
+			w.fail(fmt.Errorf("the Protobuf field %d can't be read: its wire type in the record does not match its type in the schema. Check that the producer uses the same schema", number))
 		}
 	}
 }

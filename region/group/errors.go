@@ -15,11 +15,11 @@ var (
 	ErrNotLeader = errors.New("this node is not the leader of the shard's Raft group")
 	// ErrUnavailable says that the group gave no answer within the bound, for lack of a leader or a majority. Alone it
 	// means that the command will not apply; together with ErrIndefinite it may.
-	ErrUnavailable = errors.New("Raft group unavailable")
+	ErrUnavailable = errors.New("the Raft group is unavailable")
 	// ErrIndefinite says that the command may or may not be applied. Only its effects can tell.
 	ErrIndefinite = errors.New("outcome unknown: the write or change may or may not take effect, so check for it before you repeat it")
 	// ErrStopped says that the group was stopped here. A command that was in progress has ErrIndefinite too.
-	ErrStopped = errors.New("Raft group stopped")
+	ErrStopped = errors.New("the Raft group has stopped")
 	// ErrTooLarge says that a command is larger than Config.MaxCommand. Nothing was proposed.
 	ErrTooLarge = errors.New("the write or job is too large for one Raft log entry, and was not applied")
 

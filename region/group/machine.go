@@ -46,7 +46,7 @@ type Upgradable interface {
 
 var (
 	errReplaying = errors.New("can't take a Raft snapshot yet: the replica is still replaying log entries that it applied before the restart; this is temporary")
-	errSkipped   = errors.New("Raft log entry skipped: the replica has already applied it (not a failure)")
+	errSkipped   = errors.New("the Raft log entry is skipped: the replica has already applied it (not a failure)")
 )
 
 // checkpointFolder, in a group's folder, holds a checkpoint until a snapshot takes it.

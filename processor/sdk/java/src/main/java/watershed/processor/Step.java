@@ -190,7 +190,8 @@ final class Step<S, I, O> {
       long at = change.getValue().getAsLong();
       if (Texts.size(name) < 1 || Texts.size(name) > MAX_NAME) {
         throw new IllegalArgumentException(
-            "a timer's name must be UTF-8 text of 1 to %s bytes, not \"%.60s\"".formatted(MAX_NAME, name));
+            "a timer's name must be UTF-8 text of 1 to %s bytes, not \"%.60s\""
+                .formatted(MAX_NAME, name));
       }
       if (at <= after || at > LAST_TIME) {
         throw new IllegalArgumentException(
