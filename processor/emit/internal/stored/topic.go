@@ -143,8 +143,20 @@ func (t *Topic) fetch(ctx context.Context, p log.Partition, at int64) ([]log.Rec
 		if err != nil || next > at {
 			return records, next, err
 		}
+		if err := t.checkReaches(ctx, p, at); err != nil {
+			return nil, 0, err
+		}
 		if !clock.Sleep(ctx, openPause) {
 			return nil, 0, fmt.Errorf("an open transaction blocks reading partition %s at offset %d: %w", p, at, ctx.Err())
 		}
 	}
+}
+
+// checkReaches fails if a partition no longer has a record at an offset. A fetch there returns nothing, just as behind an open transaction.
+func (t *Topic) checkReaches(ctx context.Context, p log.Partition, at int64) error {
+	ends, err := t.Cluster.Ends(ctx, p)
+	if end, ok := ends[p]; err == nil && ok && max(end.Committed, end.Written) <= at {
+		return fmt.Errorf("partition %s was truncated or recreated while it was being read back, and no longer has offset %d: the read is retried", p, at)
+	}
+	return err
 }
