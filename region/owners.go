@@ -44,6 +44,7 @@ type owners struct {
 	wall     *owner.WallClock
 	conns    *router.Conns // to nodes of other regions
 	shards   []atomic.Pointer[owner.Shard]
+	renewer  *owner.Renewer
 	exchange *owner.Exchange
 }
 
@@ -55,6 +56,7 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 		o.clock = owner.NewClock(o.set.Margin / 2)
 	}
 	o.wall = owner.NewWallClock(time.Now, o.clock)
+	o.renewer = owner.NewRenewer(o.clock, c.Ownership.Tick.D())
 	// Notice the end of a partition within about a lease.
 	o.conns = router.NewConns(append(router.DialOptions(), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
@@ -69,7 +71,7 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 			}
 			return ""
 		},
-		Wall: o.wall, Logger: o.logger,
+		Clock: o.clock, Wall: o.wall, Logger: o.logger,
 	})
 	return o
 }
@@ -91,7 +93,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows, founds bool) *owner
 	s := owner.New(owner.Options{
 		Replica: r, Incarnation: election.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,
 		Regions: o.exchange, Rows: rows, Alone: alone, Wall: o.wall, SessionLife: ownedSessions, Logger: o.logger,
-		Founds: founds,
+		Renewer: o.renewer, Founds: founds,
 	})
 	o.shards[r.Shard()].Store(s)
 	r.GuardRegistry(s)
@@ -103,6 +105,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows, founds bool) *owner
 func (o *owners) detach(id keyspace.ShardID) { o.shards[id].Store(nil) }
 
 func (o *owners) close() error {
+	o.renewer.Close()
 	o.exchange.Close()
 	return o.conns.Close()
 }

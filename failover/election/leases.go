@@ -39,8 +39,13 @@ func (l *Leases) Put(s ShardID, m Message) bool {
 	if m.Kind != l.Kind || m.Stamp != l.Stamp || m.Term != l.Term || len(l.Shards) >= MaxLeases {
 		return false
 	}
-	l.Shards = append(l.Shards, ShardLease{s, m.From, m.To, m.OK, m.Epoch, m.Promised, m.Number, m.Led})
+	l.Shards = append(l.Shards, m.forShard(s))
 	return true
+}
+
+// forShard returns the part of an Ask or Grant that differs between shards.
+func (m *Message) forShard(s ShardID) ShardLease {
+	return ShardLease{s, m.From, m.To, m.OK, m.Epoch, m.Promised, m.Number, m.Led}
 }
 
 // Message returns the message of one shard.

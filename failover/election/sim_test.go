@@ -77,7 +77,7 @@ func TestNoTwoRegionsServeAtOnceUnderSimulatedFaults(t *testing.T) {
 	group.Wait()
 	t.Log(total)
 	for _, what := range []string{"served", "quorum", "region", "flip-done", "flip-back", "began", "cut", "force", "rejoined", "noticed", "lost", "forgot",
-		"old owner", "deposed owner", "parted"} {
+		"old owner", "deposed owner", "parted", "resting tick", "resting renewal"} {
 		if to-from >= 4000 && total[what] == 0 && !t.Failed() {
 			t.Errorf("%d schedules, and never: %s", to-from, what)
 		}
@@ -368,6 +368,7 @@ func (n *simNode) alive() bool { return n.region.leader == n || n.region.zombie 
 // fails, then the messages, and what takes a proof only from the node that leads.
 func (w *world) step(n *simNode, e Event, src []simEntry) Effects {
 	r := n.region
+	w.checkRest(n.state, e, n.clock(w.now))
 	next, out := n.state.Step(e, n.clock(w.now))
 	if *simTrace {
 		w.traceStep(n, e, out)

@@ -101,31 +101,65 @@ const termQueryWithin = 250 * time.Millisecond
 // proves nothing.
 func (g *Group) quorumAtTerm(ctx context.Context, term uint64) bool {
 	stalled, changed := g.host.watchdog.Stall()
-	others, missing := g.otherVoters()
-	if stalled || missing < 0 {
+	if stalled {
 		return false
-	}
-	answers, asked := make(chan transport.TermAnswer, len(others)), len(others)
-	for _, id := range others {
-		g.host.terms.Ask(id, g.shard, answers)
 	}
 	late := time.NewTimer(termQueryWithin)
 	defer late.Stop()
-	for ; missing > 0 && asked >= missing; asked-- {
-		select {
-		case a := <-answers:
-			if a.Err == nil && a.Term > 0 && a.Term <= term {
-				missing--
-			}
-		case <-late.C:
-			return false
-		case <-changed:
-			return false
-		case <-ctx.Done():
-			return false
+	return g.askTerms(term).await(ctx, late.C, changed)
+}
+
+// CheckLeadership begins a check that this node still leads at a term, for the reasons given at quorumAtTerm. It starts no goroutine,
+// so one caller can check many groups in one round trip. The returned function waits for the outcome. A false result proves nothing.
+func (g *Group) CheckLeadership(term uint64) (passed func(context.Context) bool) {
+	q := g.askTerms(term)
+	return func(ctx context.Context) bool {
+		return q.await(ctx, nil, nil) && g.IsLeader() && g.raft.CurrentTerm() == term
+	}
+}
+
+// termQuery is a question to the other voters for their terms.
+type termQuery struct {
+	term    uint64
+	answers chan transport.TermAnswer
+	asked   int
+	missing int // as otherVoters returns it
+}
+
+func (g *Group) askTerms(term uint64) termQuery {
+	others, missing := g.otherVoters()
+	q := termQuery{term: term, missing: missing}
+	if missing > 0 {
+		q.answers, q.asked = make(chan transport.TermAnswer, len(others)), len(others)
+		for _, id := range others {
+			g.host.terms.Ask(id, g.shard, q.answers)
 		}
 	}
-	return missing == 0
+	return q
+}
+
+// await reports whether enough voters are at no later term. It stops waiting for answers when ctx ends or a channel is ready.
+func (q termQuery) await(ctx context.Context, late <-chan time.Time, stalled <-chan struct{}) bool {
+	for ; q.missing > 0 && q.asked >= q.missing; q.asked-- {
+		var a transport.TermAnswer
+		if len(q.answers) > 0 {
+			a = <-q.answers // it counts even if the time is over
+		} else {
+			select {
+			case a = <-q.answers:
+			case <-late:
+				return false
+			case <-stalled:
+				return false
+			case <-ctx.Done():
+				return false
+			}
+		}
+		if a.Err == nil && a.Term > 0 && a.Term <= q.term {
+			q.missing--
+		}
+	}
+	return q.missing == 0
 }
 
 // otherVoters lists the other voters, and how many of them make a majority with this node; less than 0 where it has no vote.

@@ -302,7 +302,7 @@ func (s *Shard) View() View {
 	if l == nil {
 		return v
 	}
-	state := l.shown.Load()
+	state := l.latest()
 	v.Lacking = l.lastLagging()
 	v.Leads, v.Phase, v.Confirmed, v.Serves = true, state.Phase(), state.Confirmed(), s.serves(state)
 	if till, ok := state.Leased(); ok {

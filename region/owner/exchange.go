@@ -41,6 +41,7 @@ type ExchangeOptions struct {
 	// itself and where none is known.
 	Leader func(keyspace.ShardID) string
 	Shards int
+	Clock  Clock        // that of the shards
 	Wall   *WallClock   // is told of the clocks of nodes that answer
 	Logger hclog.Logger // default: none
 }
@@ -176,6 +177,7 @@ func (x *Exchange) receive(stream grpc.BidiStreamingServer[peerv1.OwnRequest, pe
 // take delivers messages to their shards. It drops invalid ones and keeps the stream open, because all other shards get
 // their leases through it.
 func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded bool) {
+	a := arrival{from, forwarded, x.o.Clock.Now()}
 	for _, raw := range in.GetLeases() {
 		list, err := election.DecodeLeases(raw)
 		if err != nil {
@@ -184,7 +186,7 @@ func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded boo
 		}
 		for i := range list.Shards {
 			id, m := list.Message(i)
-			x.deliver(from, uint32(id), m, nil, forwarded)
+			x.deliver(a, uint32(id), m, nil)
 		}
 	}
 	for _, raw := range in.GetMessages() {
@@ -196,7 +198,7 @@ func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded boo
 			x.dropInvalid(from, err)
 			continue
 		}
-		x.deliver(from, raw.GetShard(), m, raw.GetEntries(), forwarded)
+		x.deliver(a, raw.GetShard(), m, raw.GetEntries())
 	}
 }
 
@@ -218,22 +220,29 @@ func checkEntries(m election.Message, list [][]byte) error {
 	return nil
 }
 
-func (x *Exchange) deliver(from crdt.RegionID, id uint32, m election.Message, entries [][]byte, forwarded bool) {
+// arrival describes how the messages of one request have arrived.
+type arrival struct {
+	from      crdt.RegionID
+	forwarded bool // by another node of this region
+	at        time.Duration
+}
+
+func (x *Exchange) deliver(a arrival, id uint32, m election.Message, entries [][]byte) {
 	if int(id) >= x.o.Shards {
 		x.dropped.Add(1)
 		return
 	}
 	x.taken.Add(1)
 	at := keyspace.ShardID(id)
-	if s := x.o.Shard(at); s != nil && s.Offer(from, m, entries) {
+	if s := x.o.Shard(at); s != nil && s.offerAt(a.at, a.from, &m, entries) {
 		return
 	}
 	leader := x.o.Leader(at)
-	if forwarded || leader == "" {
+	if a.forwarded || leader == "" {
 		x.dropped.Add(1)
 		return
 	}
-	if l := x.senderTo(route{to: leader, near: true, from: from}); l != nil {
+	if l := x.senderTo(route{to: leader, near: true, from: a.from}); l != nil {
 		l.put(id, m, entries)
 	}
 }

@@ -71,8 +71,13 @@ type leading struct {
 	weighedFor uint64        // 1 + the revision at which it was weighed last
 	flipping   *adminRequest
 	given      handover
+	asked      []election.Message // at the last tick, if it did nothing else
+	renewals   []renewal          // since the last step that did anything else
+	stirred    bool               // such a step was taken since the last tick began
 
-	shown   atomic.Pointer[election.State] // the state whose commands are all applied
+	rest    rest
+	logged  chan struct{}                  // has a value after commands were applied; for sweeps
+	shown   atomic.Pointer[election.State] // the state whose commands are all applied; see latest
 	lacking atomic.Pointer[[]crdt.RegionID]
 	prover  sync.WaitGroup // what goes on beside the driving goroutine
 
@@ -94,7 +99,7 @@ func (s *Shard) lead(ctx context.Context, own ownedlog.State, led uint64) *leadi
 	l := &leading{
 		Shard: s, ctx: ctx, term: led >> 16, last: s.o.Clock.Now(), revision: own.Revision,
 		origins: map[election.MemberID]crdt.RegionID{}, heard: map[election.MemberID]time.Duration{},
-		stood: map[crdt.RegionID]joinRecord{}, proofs: make(chan struct{}, 1),
+		stood: map[crdt.RegionID]joinRecord{}, proofs: make(chan struct{}, 1), logged: make(chan struct{}, 1),
 	}
 	l.began = l.last
 	l.state = election.Lead(own.Record, s.o.Settings, led, l.last)
@@ -162,20 +167,11 @@ func (l *leading) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-timer.C:
-			if !l.o.Clock.Trusted() {
-				if err := l.step(ctx, election.Distrust{}, l.o.Clock.Now(), nil); err != nil {
-					return err
-				}
-				return ErrClock
-			}
-			// All shards tick at the same instants, so that their lease requests share a stamp and travel in one message.
-			now := l.o.Clock.Now()
-			l.boundLog(now)
-			l.checkTakeover(now)
-			if err := l.step(ctx, election.Tick{}, now-now%l.o.Tick, nil); err != nil {
+			next, err := l.tick(ctx)
+			if err != nil {
 				return err
 			}
-			timer.Reset(l.untilTick(now))
+			timer.Reset(next)
 		case <-l.wake:
 		}
 		if err := l.work(ctx); err != nil {
@@ -188,6 +184,30 @@ func (l *leading) run(ctx context.Context) error {
 			return l.rejoin(ctx, l.o.Replica.State().Ownership(), false)
 		}
 	}
+}
+
+// tick takes a tick's step, and rests afterwards if it may. It returns the time to the next tick.
+func (l *leading) tick(ctx context.Context) (time.Duration, error) {
+	if !l.o.Clock.Trusted() {
+		if err := l.step(ctx, election.Distrust{}, l.o.Clock.Now(), nil); err != nil {
+			return 0, err
+		}
+		return 0, ErrClock
+	}
+	// All shards tick at the same instants, so that their lease requests share a stamp and travel in one message.
+	now := l.o.Clock.Now()
+	stamp := now - now%l.o.Tick
+	l.boundLog(now)
+	l.checkTakeover(now)
+	l.stirred = false
+	if err := l.step(ctx, election.Tick{}, stamp, nil); err != nil {
+		return 0, err
+	}
+	if !l.mayRest(now) {
+		return l.untilTick(now), nil
+	}
+	ticked := l.sleep(ctx, stamp)
+	return ticked + l.o.Tick - l.o.Clock.Now(), ctx.Err()
 }
 
 // work processes the queues: messages, then operators' requests, then writes.
@@ -267,6 +287,10 @@ func (l *leading) stepFor(ctx context.Context, e election.Event, now time.Durati
 	}
 	l.state = next
 	l.publish()
+	l.noteStep(e, out)
+	if len(out.Commands) > 0 {
+		clock.Wake(l.logged)
+	}
 	for _, m := range out.Messages {
 		l.send(m)
 	}
@@ -354,20 +378,22 @@ func (l *leading) regionOf(id election.MemberID) crdt.RegionID {
 
 // deferUntilConfirmed keeps messages until this node has proved that it still leads.
 func (l *leading) deferUntilConfirmed(list []election.Message) {
-	if len(list) == 0 {
-		return
-	}
-	l.in.Lock()
-	defer l.in.Unlock()
-	if len(l.in.proofs)+len(list) > maxProofs {
-		l.stats.dropped.Add(uint64(len(list)))
-		return
-	}
 	for _, m := range list { // none of them has entries
 		if to := l.regionOf(m.To); to != "" {
-			l.in.proofs = append(l.in.proofs, outgoing{to, m})
+			l.awaitProof(outgoing{to, m})
 		}
 	}
+}
+
+// awaitProof queues a message for prove. Any goroutine may call it.
+func (l *leading) awaitProof(x outgoing) {
+	l.in.Lock()
+	defer l.in.Unlock()
+	if len(l.in.proofs) >= maxProofs {
+		l.stats.dropped.Add(1)
+		return
+	}
+	l.in.proofs = append(l.in.proofs, x)
 	clock.Wake(l.proofs)
 }
 

@@ -27,7 +27,7 @@ func (s *Shard) Read() (Reading, error) {
 	if l == nil {
 		return Reading{}, s.notLeader()
 	}
-	state := l.shown.Load()
+	state := l.latest()
 	if err := s.mayServe(state); err != nil {
 		return Reading{}, err
 	}
@@ -47,7 +47,7 @@ func (r Reading) End() error {
 	if r.shard.current() != r.by {
 		return r.shard.notLeader()
 	}
-	state := r.by.shown.Load()
+	state := r.by.latest()
 	if err := r.shard.mayServe(state); err != nil {
 		return err
 	}

@@ -64,7 +64,11 @@ func (l *sender) put(shard uint32, m election.Message, entries [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m.Kind == election.Ask || m.Kind == election.Grant {
+		gathering := len(l.mu.leases) > 0
 		l.putLease(election.ShardID(shard), m)
+		if gathering {
+			return
+		}
 	} else {
 		x := &peerv1.OwnMessage{Shard: shard, Message: m.AppendTo(nil), Entries: entries}
 		size := queuedSize(x)
@@ -218,6 +222,7 @@ func (l *sender) stream(ctx context.Context, address string) error {
 			l.up.Store(true)
 		}
 	})
+	clock.Wake(l.wake) // for what an earlier stream has left in the queue
 	for busy := time.Now(); ; {
 		if !l.gather(ctx, time.Since(busy) >= restsAfter) {
 			return context.Cause(ctx)

@@ -31,6 +31,8 @@ type Replica interface {
 	Snapshot() (*shard.Snapshot, error)
 	Submit(ctx context.Context, c shard.Command, raw []byte) (wait func(context.Context) (shard.Result, error))
 	Linearizable(ctx context.Context) error
+	// CheckLeadership begins a check that this node still leads at a term. False proves nothing: Linearizable may still succeed.
+	CheckLeadership(term uint64) (passed func(context.Context) bool)
 	Status() group.Status
 	Term() uint64
 	Leader() group.Member
@@ -72,6 +74,7 @@ type Options struct {
 	// Tick is how often a leader asks for leases and looks what is due.
 	Tick    time.Duration
 	Clock   Clock
+	Renewer *Renewer
 	Regions Regions
 	Rows    Rows // nil: the region sends none
 	// Wall is the time by which rows expire and sessions end; SessionLife is how long these live. Without Wall nothing is ever
@@ -282,11 +285,18 @@ func (s *Shard) Now() time.Time { return s.o.Wall.Settled() }
 // Offer queues a message from another region's member, with the payload of its entries. It returns false if this node does
 // not lead the shard. If the queue is full it drops the message, which members tolerate.
 func (s *Shard) Offer(from crdt.RegionID, m election.Message, entries [][]byte) bool {
+	return s.offerAt(s.o.Clock.Now(), from, &m, entries)
+}
+
+// offerAt is Offer for a message that had arrived by a time of Options.Clock.
+func (s *Shard) offerAt(now time.Duration, from crdt.RegionID, m *election.Message, entries [][]byte) bool {
 	l := s.current()
 	if l == nil {
 		return false
 	}
-	l.offer(incoming{from, m, entries})
+	if !l.takeRenewal(from, m, now) {
+		l.offer(incoming{from, *m, entries})
+	}
 	return true
 }
 

@@ -14,6 +14,8 @@ import (
 const (
 	// sweepEvery is how often an owner looks for rows and sessions that are over.
 	sweepEvery = time.Second
+	// warnAheadEvery is how often an owner warns of a wall clock that is far ahead.
+	warnAheadEvery = time.Minute
 	// maxTables bounds how many tables each sweep checks for having been dropped.
 	maxTables = 1 << 12
 	// endOfTime is when every row with a time to live and every session is over, in Unix milliseconds.
@@ -23,7 +25,7 @@ const (
 // sweeps removes what is over in the shard's owned tables, while this leadership lasts and the region owns the shard: rows
 // that have expired, sessions that have ended, rows of tables that were dropped.
 func (l *leading) sweeps() {
-	for clock.Sleep(l.ctx, clock.Next(sweepEvery)) {
+	for l.awaitSweep() {
 		for more := true; more && l.ctx.Err() == nil; {
 			var err error
 			if more, err = l.sweep(); err != nil && l.ctx.Err() == nil {
@@ -33,13 +35,26 @@ func (l *leading) sweeps() {
 	}
 }
 
+// awaitSweep waits until the next sweep is due, and returns false when the leadership has ended. While there is nothing to sweep, that
+// is after the next entry of the log.
+func (l *leading) awaitSweep() bool {
+	if l.shown.Load().Phase() != election.Owning || l.emptyAt == l.o.Replica.State().Ownership().Revision+1 {
+		select {
+		case <-l.logged:
+		case <-clock.At(warnAheadEvery):
+		case <-l.ctx.Done():
+		}
+	}
+	return clock.Sleep(l.ctx, clock.Next(sweepEvery))
+}
+
 // sweep removes as much as one entry may, and says whether there was more.
 func (l *leading) sweep() (more bool, err error) {
 	if l.shown.Load().Phase() != election.Owning {
 		return false, nil
 	}
 	_, ahead := l.o.Wall.NowAndSkew()
-	if ahead > 0 && l.aheadAt.Add(time.Minute).Before(time.Now()) {
+	if ahead > 0 && l.aheadAt.Add(warnAheadEvery).Before(time.Now()) {
 		l.aheadAt = time.Now()
 		l.logger.Warn("this node's wall clock is far ahead of those of all other regions: owned tables don't follow it", "by", ahead+maxApart)
 	}

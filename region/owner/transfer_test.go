@@ -27,6 +27,8 @@ type solo struct {
 	mu      sync.Mutex
 	lost    error // what submitting comes to, though the command is applied: leadership was lost in between
 	stepped atomic.Int32
+	// No proof of leadership succeeds, or only the slow one.
+	deposed, unchecked atomic.Bool
 }
 
 func (r *solo) Submit(_ context.Context, _ shard.Command, raw []byte) func(context.Context) (shard.Result, error) {
@@ -46,11 +48,20 @@ func (r *solo) Submit(_ context.Context, _ shard.Command, raw []byte) func(conte
 	}
 }
 
-func (r *solo) Linearizable(context.Context) error { return nil }
-func (r *solo) Term() uint64                       { return 1 }
-func (r *solo) Status() group.Status               { return group.Status{Term: 1, Role: "Leader"} }
-func (r *solo) Leader() group.Member               { return group.Member{} }
-func (r *solo) StepDown()                          { r.stepped.Add(1) }
+func (r *solo) Linearizable(context.Context) error {
+	if r.deposed.Load() {
+		return group.ErrNotLeader
+	}
+	return nil
+}
+
+func (r *solo) CheckLeadership(uint64) func(context.Context) bool {
+	return func(context.Context) bool { return !r.deposed.Load() && !r.unchecked.Load() }
+}
+func (r *solo) Term() uint64         { return 1 }
+func (r *solo) Status() group.Status { return group.Status{Term: 1, Role: "Leader"} }
+func (r *solo) Leader() group.Member { return group.Member{} }
+func (r *solo) StepDown()            { r.stepped.Add(1) }
 
 func (r *solo) HoldRegistry(context.Context) (func(), error) { return func() {}, nil }
 
@@ -98,7 +109,10 @@ func startThree(t *testing.T, set election.Settings, life time.Duration) *threeR
 	var running sync.WaitGroup
 	wall := func() time.Time { return time.Now().Add(time.Duration(w.step.Load())) }
 	for i, name := range w.names {
-		w.shards[name] = New(Options{Replica: w.replica[name], Incarnation: election.MemberID(i + 1), Settings: set, Tick: 5 * time.Millisecond,
+		const tick = 5 * time.Millisecond
+		renewer := NewRenewer(w.clocks[name], tick)
+		t.Cleanup(renewer.Close)
+		w.shards[name] = New(Options{Replica: w.replica[name], Incarnation: election.MemberID(i + 1), Settings: set, Tick: tick, Renewer: renewer,
 			Clock: w.clocks[name], Wall: NewWallClock(wall, w.clocks[name]), SessionLife: life,
 			Regions: others{w, name}, Rows: w.rows[name], Tail: 1 << 20,
 		})

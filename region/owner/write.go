@@ -103,6 +103,13 @@ func (l *leading) withdraw(w *write) bool {
 	return false
 }
 
+// hasWrites reports whether writes are queued.
+func (l *leading) hasWrites() bool {
+	l.in.Lock()
+	defer l.in.Unlock()
+	return len(l.in.writes) > 0
+}
+
 // takeWrites dequeues as many writes as fit in one command.
 func (l *leading) takeWrites() (list []*write, entries [][]byte) {
 	l.in.Lock()

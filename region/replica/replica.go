@@ -328,6 +328,14 @@ func (r *Replica) LinearizableFor(ctx context.Context, w group.Witness) error {
 	return r.checkHealthy() // a damaged replica has not really applied them
 }
 
+// CheckLeadership begins a check that this node still leads at a term; see group.Group.CheckLeadership.
+func (r *Replica) CheckLeadership(term uint64) (passed func(context.Context) bool) {
+	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
+		return g.CheckLeadership(term)
+	}
+	return func(context.Context) bool { return false }
+}
+
 // Witness returns the term information that this replica attaches to a read that its node forwards.
 func (r *Replica) Witness() group.Witness {
 	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
