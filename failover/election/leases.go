@@ -1,6 +1,7 @@
 package election
 
 import (
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -57,7 +58,7 @@ func (l *Leases) Message(i int) (ShardID, Message) {
 
 // AppendTo appends the bytes: about ten for each shard.
 func (l *Leases) AppendTo(b []byte) []byte {
-	b = append(b, Version, byte(l.Kind))
+	b = append(slices.Grow(b, 32+16*len(l.Shards)), Version, byte(l.Kind))
 	b = wire.AppendNumbers(b, uint64(l.Stamp), uint64(l.Term), uint64(len(l.Shards)))
 	for _, s := range l.Shards {
 		b = wire.AppendBool(wire.AppendNumbers(b, uint64(s.Shard), uint64(s.From), uint64(s.To)), s.OK)
@@ -74,6 +75,7 @@ func DecodeLeases(b []byte) (Leases, error) {
 	if l.Kind != Ask && l.Kind != Grant {
 		d.Fail("leases of kind %d", l.Kind)
 	}
+	l.Shards = slices.Grow(l.Shards, n)
 	for i := 0; i < n && d.Err == nil; i++ {
 		s := ShardLease{Shard: ShardID(d.UvarintTo(1<<32 - 1)), From: d.member(), To: d.member()}
 		s.OK = d.Bool()

@@ -49,6 +49,7 @@ type sender struct {
 	mu struct {
 		sync.Mutex
 		leases   []election.Leases
+		spare    []election.ShardLease // the array of leases that were sent, for the next ones
 		messages []*peerv1.OwnMessage
 		bytes    int
 	}
@@ -92,7 +93,8 @@ func (l *sender) putLease(shard election.ShardID, m election.Message) {
 		l.dropped.Add(uint64(len(l.mu.leases[0].Shards)))
 		l.mu.leases = l.mu.leases[1:]
 	}
-	var fresh election.Leases
+	fresh := election.Leases{Shards: l.mu.spare}
+	l.mu.spare = nil
 	fresh.Put(shard, m)
 	l.mu.leases = append(l.mu.leases, fresh)
 }
@@ -107,6 +109,7 @@ func (l *sender) take() *peerv1.OwnRequest {
 	out := &peerv1.OwnRequest{}
 	for i := range l.mu.leases {
 		out.Leases = append(out.Leases, l.mu.leases[i].AppendTo(nil))
+		l.mu.spare = l.mu.leases[i].Shards[:0]
 	}
 	l.mu.leases = nil
 	size, n := 0, 0
