@@ -30,7 +30,7 @@ func (g *Group) Candidacy() Candidacy {
 	if last, _ := g.log.LastIndex(); last < s.LastIndex { // Raft says it nowhere else
 		s.LastTerm, _ = strconv.ParseUint(g.raft.Stats()["last_snapshot_term"], 10, 64)
 	}
-	for _, server := range g.raft.GetConfiguration().Configuration().Servers {
+	for _, server := range g.servers() {
 		if server.Suffrage == raft.Voter {
 			s.Voters++
 			s.Votes = s.Votes || string(server.ID) == g.host.cfg.NodeID && !g.host.StaleDisk()

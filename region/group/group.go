@@ -36,6 +36,7 @@ type Group struct {
 	awaitsAdmission       atomic.Bool   // see Await
 	outdatedCandidateTerm atomic.Uint64 // the last term at which a candidate asked here whose log ends before this member's
 	raft                  *raft.Raft
+	configuration         atomic.Pointer[configurationAt] // see servers
 	reads                 readRounds
 	underWay              *limit.Limit // bytes of commands without an outcome
 	backlog               Backlog

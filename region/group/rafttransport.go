@@ -165,7 +165,7 @@ func (v raftView) Leading() (term, commit uint64) {
 }
 
 func (v raftView) IsMember(id raft.ServerID) bool {
-	return slices.ContainsFunc(v.g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+	return slices.ContainsFunc(v.g.servers(), func(s raft.Server) bool { return s.ID == id })
 }
 
 func (v raftView) LastIndex() uint64 { return v.g.lastStored() }

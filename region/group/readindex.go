@@ -165,7 +165,7 @@ func (q termQuery) await(ctx context.Context, late <-chan time.Time, stalled <-c
 // otherVoters lists the other voters, and how many of them make a majority with this node; less than 0 where it has no vote.
 func (g *Group) otherVoters() (others []raft.ServerID, missing int) {
 	self := false
-	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
+	for _, s := range g.servers() {
 		switch {
 		case s.Suffrage != raft.Voter:
 		case s.ID == raft.ServerID(g.host.cfg.NodeID):
