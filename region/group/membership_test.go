@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 )
@@ -101,6 +102,34 @@ func TestMembersAreAddedPromotedDemotedAndRemoved(t *testing.T) {
 	c.alter(Demote, 2)
 	if seat, ok := must(c.nodes[i].group.Membership()).Seat("n2"); !ok || seat.Voter {
 		t.Fatalf("%+v", seat)
+	}
+}
+
+// A group that grows from one voter to three has two for a moment. Either of them may die then, and growth continues when it is back.
+func TestAGroupGrowsAfterOneOfTwoVotersHasDied(t *testing.T) {
+	long.Test(t, "it waits for elections")
+	for victim := range 2 {
+		c := newCluster(t, 1, nil)
+		c.propose("one")
+		second, third := c.enter("n1"), c.enter("n2")
+		c.alter(AddNonvoter, second)
+		c.alter(AddNonvoter, third)
+		c.alter(Promote, second)
+		c.propose("two")
+
+		c.kill(victim)
+		c.start(victim)
+		c.alter(Promote, third)
+		c.await("the third vote", c.nodes[third].group.isVoter)
+
+		c.kill(0)
+		last := c.propose("three")
+		for _, i := range []int{second, third} {
+			c.await("the whole log", func() bool { return c.nodes[i].toy.AppliedIndex() >= last })
+			if toy := c.nodes[i].toy; toy.count("one") == 0 || toy.count("two") == 0 {
+				t.Errorf("after the death of node %d, node %d lacks an acknowledged command", victim, i)
+			}
+		}
 	}
 }
 

@@ -276,7 +276,7 @@ func TestADeadNodeIsReplaced(t *testing.T) {
 	})
 }
 
-func TestANewcomerThatDiesWhileItCopiesStopsNoShard(t *testing.T) {
+func TestANewcomerThatDiesWhileItCopiesAShardDoesNotStopIt(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table, err := Found([]Node{node("a", "", 1)}, 1, 1)
 		if err != nil {
