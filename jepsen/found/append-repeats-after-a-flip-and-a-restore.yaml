@@ -1,4 +1,4 @@
-# Under a fixed epoch, a region that was restored after a flip appended a row again.
+# A restored region rejoined while an outlet was open. Its rows kept their epoch, so nothing asked for a repair, and it appended a row again.
 seed: 579
 topology: 2x1w
 latency: 10ms

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 )
 
 // onceTopic makes the sink of a deliveryBench a topic that can be read back.
@@ -18,8 +21,8 @@ type onceTopic struct {
 	down    error
 }
 
-func newOnceTopic(t *testing.T, body string) *onceTopic {
-	o := &onceTopic{deliveryBench: newDeliveryBench(t, body, onceSink)}
+func newOnceTopic(t *testing.T, body string, lacks ...string) *onceTopic {
+	o := &onceTopic{deliveryBench: newDeliveryBench(t, body, onceSink, lacks...)}
 	o.sinks = o
 	o.elect()
 	return o
@@ -109,6 +112,28 @@ func TestARowThatTheTopicHasIsNotAppendedWhenItArrivesAfterTheRepair(t *testing.
 		old.put("b", 100, 0, 7, 2)
 		old.put("b", 101, 0, 7, 3)
 		old.want("when the other region is back", "3")
+	}
+}
+
+// The sink has nothing newer than the checkpoint, so the first claim finds nothing to repair.
+func TestARestoredRegionAppendsNoRowAgainWhenItRejoinsUnderTheSameEpoch(t *testing.T) {
+	for name, lacks := range map[string][]string{"a fixed epoch": nil, "the owner's epoch": {plan.FixedEpochPin}} {
+		t.Run(name, func(t *testing.T) {
+			b := newOnceTopic(t, appendOnlyJobs["a later window"], lacks...)
+			b.put("a", 10, 0, 7, 5)
+			b.pass(100)
+			b.want("before the checkpoint", "5")
+			b.elect()
+			b.want("after the restore")
+
+			epoch := b.State().Epoch()
+			b.must(&ownedlog.Rejoin{Revision: b.State().Ownership().Revision, As: 4, Incarnation: 4})
+			b.change(election.Command{Kind: election.Promise, Epoch: epoch})
+			b.put("a", 130, 0, 7, 6)
+			b.pass(200)
+			b.runner.replay.reached = b.runner.e.now().Add(-feedWithin) // the feeders have had their time
+			b.want("as a new member", "6")
+		})
 	}
 }
 

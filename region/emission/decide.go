@@ -100,9 +100,9 @@ func (s *situation) decide() action {
 		return repair
 	case !s.open:
 		return action{verb: claim}
-	case o.PendingRepair.Unsure || s.lostRows || (s.stale(s.epoch, s.g) && !s.written(s.g)):
+	case o.PendingRepair.Unsure || s.lostRows || (s.stale(s.st, s.epoch, s.g) && !s.written(s.g)):
 		return action{verb: release}
-	case s.othersSentMore && s.mayRetract && !s.stale(s.epoch, s.g) && !s.written(s.g): // it looks only below the cursors
+	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.epoch, s.g) && !s.written(s.g): // it looks only below the cursors
 		return action{verb: retractHidden}
 	case s.cursorExpiring():
 		return action{verb: renewCursor}

@@ -48,9 +48,11 @@ func (r *runner) fence(ctx context.Context, g *shard.OutletView, epoch election.
 	return err
 }
 
-// stale reports whether the epoch or the job's file has changed since it was opened.
-func (m *memory) stale(epoch election.Epoch, g *shard.OutletView) bool {
-	return m.spec.Epoch != uint64(epoch) || m.cursor.Epoch != m.spec.Epoch || m.spec.Stage != g.Spec
+// stale reports whether the epoch, the job's file or the region's member number has changed since the outlet was opened. A restored
+// region gets its new number while outlets are open, and the cursors of later stages go back then. Only a new claim asks for their repair.
+func (m *memory) stale(st *shard.State, epoch election.Epoch, g *shard.OutletView) bool {
+	rejoined := m.cursor.Member != st.Ownership().Incarnation
+	return m.spec.Epoch != uint64(epoch) || m.cursor.Epoch != m.spec.Epoch || m.spec.Stage != g.Spec || rejoined
 }
 
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.

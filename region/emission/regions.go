@@ -33,19 +33,10 @@ func rowEpoch(st *shard.State, g *shard.OutletView, found uint64) election.Epoch
 	if !registry.HasFixedEpoch(g.Pinned) {
 		return st.Epoch()
 	}
-	if fixed := st.FixedEpoch(); writesOwnTopics(st, g) && !appendsRows(g) && found <= uint64(fixed) {
+	if fixed := st.FixedEpoch(); writesOwnTopics(st, g) && found <= uint64(fixed) {
 		return fixed
 	}
 	return st.Epoch()
-}
-
-// appendsRows reports whether an outlet has an append-only topic. Such an outlet keeps the owners' epochs: under a fixed one, a region that
-// was restored after a flip appends rows again.
-func appendsRows(g *shard.OutletView) bool {
-	return slices.ContainsFunc(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(sink job.Sink) bool {
-		traits := sinks.TraitsOf(sink)
-		return traits.Flat != nil && !traits.SkipsUnchanged
-	})
 }
 
 // epoch is rowEpoch for the cursors that the runner has found.

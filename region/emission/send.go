@@ -67,7 +67,7 @@ func begin(g *shard.OutletView, partial bool) int64 {
 // batch writes the open plan to the sinks and commits it.
 func (r *runner) batch(ctx context.Context) error {
 	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
-		if g.Outbox.Open == nil || !snap.Emits(g.Generation) || r.stale(r.epoch(snap.State, g), g) {
+		if g.Outbox.Open == nil || !snap.Emits(g.Generation) || r.stale(snap.State, r.epoch(snap.State, g), g) {
 			return nil // the next step sees it
 		}
 		if g.Outbox.Void { // this runner has fenced all others, and has nothing in flight
