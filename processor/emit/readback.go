@@ -48,7 +48,7 @@ type Held struct {
 // Expected is what a target holds of a row that was written to it.
 type Expected struct {
 	Sum       uint64 // as in Held
-	Timestamp int64  // as in Held; 0 if the column is null
+	Timestamp int64  // as in Held; 0 if the column is null, or the broker replaces it
 	// Kept is false if the target is right to lack the row: it has expired there, or its values are rejected.
 	Kept bool
 	// MayBeRemoved says that a topic of appends may have removed the row, although that is not likely enough to unset Kept.

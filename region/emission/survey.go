@@ -303,6 +303,9 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Outl
 		for i := 0; i < len(expected) && err == nil; i++ {
 			e := s.entryOf(&page.rows[i], rules)
 			e.Sum = expected[i].Sum
+			if s.sink.SkipsUnchanged { // a topic of appends would get the row twice
+				e.Timestamp = expected[i].Timestamp
+			}
 			if s.mayLack(expected[i]) {
 				e.Flags |= repair.Optional
 				s.excused = !target.History()

@@ -90,16 +90,7 @@ func asLastRecord(e repair.Entry) *repair.Entry {
 	if e.Kind == repair.Sweep {
 		return nil
 	}
-	e.Sum = withTimestamp(e.Sum, e.Timestamp)
 	return &e
-}
-
-// withTimestamp returns a sum that also covers the column which is a record's timestamp.
-func withTimestamp(sum uint64, timestamp int64) uint64 {
-	if sum == 0 {
-		return 0
-	}
-	return sum ^ uint64(timestamp)
 }
 
 // lacksUpserts reports whether the batch can't tell which of its rows an upsert topic has already.
@@ -138,5 +129,5 @@ func (t indexedTopic) endsWith(ctx context.Context, row *job.Row) (bool, error) 
 		return false, nil
 	}
 	expected, err := t.target.Expect(ctx, []job.Row{*row})
-	return err == nil && held.Sum == withTimestamp(expected[0].Sum, expected[0].Timestamp), err
+	return err == nil && held.Sum == expected[0].Sum && held.Timestamp == expected[0].Timestamp, err
 }

@@ -9,12 +9,14 @@ import (
 
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
 // upsertTopic is a deliveryBench whose topic shows the last record of each key when it is read back.
 type upsertTopic struct {
 	*onceTopic
-	stamp int64 // of the rows that are written now
+	stamp   int64 // of the rows that are written now
+	stamped int64 // of the topic's records
 }
 
 func newUpsertTopic(t *testing.T, body, sink string) *upsertTopic {
@@ -36,7 +38,7 @@ func (u *upsertTopic) Scan(_ context.Context, _ int64, see func(*emit.Held) erro
 	u.reads++
 	last := map[string]*emit.Held{}
 	for _, row := range slices.Concat(u.earlier, u.committed) {
-		held := &emit.Held{Row: row, Sum: 1}
+		held := &emit.Held{Row: row, Sum: 1, Timestamp: u.stamped}
 		if !row.Hidden {
 			held.Sum = uint64(row.Values[0].Int())
 		}
@@ -79,6 +81,19 @@ func TestAnUpsertSinkGetsNoUnchangedRowAfterARestart(t *testing.T) {
 	u.stamp++
 	u.restart()
 	u.want("when only the column in the record's timestamp has changed", "5")
+}
+
+func TestARepairRewritesAnUpsertWhoseTimestampColumnDiffers(t *testing.T) {
+	for stamp, want := range map[int64][]string{1: nil, 2: {"5"}, 0: nil} { // 0 stands for a null
+		u := newUpsertTopic(t, greatest+`, window: {global: true, every: change}`, upsertSink)
+		u.put("a", 100, 0, 7, 5)
+		u.want("at first", "5")
+		u.stamped, u.stamp = 1, stamp
+		if err := u.runner.askRepair(t.Context(), u.State(), outbox.Requested); err != nil {
+			t.Fatal(err)
+		}
+		u.want(fmt.Sprint("of a row with the timestamp ", stamp), want...)
+	}
 }
 
 func TestAnUpsertTopicIsNotReadForEachBatchWhileViewsKeepGettingLost(t *testing.T) {

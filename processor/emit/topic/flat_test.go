@@ -110,6 +110,25 @@ func TestAColumnCanBeTheTimestampOfItsRecord(t *testing.T) {
 	}
 }
 
+// Otherwise every repair would write all rows again.
+func TestNoTimestampIsExpectedOfAnUpsertTopicWhoseBrokerReplacesIt(t *testing.T) {
+	k, _ := newKafka(t)
+	_, err := k.cluster.(creator).CreateTopic(t.Context(), "stamped", 1, 1, map[string]string{"message.timestamp.type": "LogAppendTime"})
+	succeeds(t, err)
+	s := flat(t, "form: upsert, timestamp: until, "+endAndCount)
+	sink := s.Sinks[0].(job.KafkaSink)
+	sink.Topic = "stamped"
+	s.Sinks = []job.Sink{sink}
+	target, err := k.Read(t.Context(), s)
+	succeeds(t, err)
+	defer target.Close()
+	expected, err := target.Expect(t.Context(), []job.Row{version("x", 2)})
+	succeeds(t, err)
+	if expected[0].Sum == 0 || expected[0].Timestamp != 0 {
+		t.Errorf("it expects %+v, want a sum and no timestamp", expected[0])
+	}
+}
+
 func TestARepairOfUpsertsGoesByTheLastRecordOfEachKey(t *testing.T) {
 	for _, format := range []string{"json", "avro"} {
 		k, addrs := newKafka(t)

@@ -230,7 +230,10 @@ func (t *flatTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected,
 			newest, known := t.newest.of(body)
 			removed, mayBeRemoved := t.removed.judge(t.spec.Stage, &rows[i])
 			expected[i] = emit.Expected{Sum: combined(stored.Sum(body), stored.Sum(value)), Kept: (!known || rows[i].End > newest) && !removed,
-				MayBeRemoved: mayBeRemoved, Timestamp: t.rows.value.Timestamp(&rows[i])}
+				MayBeRemoved: mayBeRemoved}
+			if !t.rows.topic.LogAppendTime {
+				expected[i].Timestamp = t.rows.value.Timestamp(&rows[i])
+			}
 		}
 	}
 	return expected, nil

@@ -193,6 +193,8 @@ func (c *Comparison) equal(r *row) bool {
 	switch {
 	case held.Sum == 0 || (r.own.is(Final) && !held.is(Final)):
 		return false
+	case r.own.Timestamp != 0 && held.Timestamp != r.own.Timestamp: // without one, a record has the time of writing
+		return false
 	case r.retraction.Kind == Retraction && byRank(held, &r.retraction) == 0:
 		return false
 	case !c.Counts || c.ByValues || records(held) == records(&r.own):

@@ -57,7 +57,7 @@ type Entry struct {
 	Sum             uint64 // of the values; 0 equals nothing
 	Kind            Kind
 	Flags           Flags
-	Timestamp       int64 // see emit.Held. Only a read gives it: it is not encoded, so a Sorter drops it
+	Timestamp       int64 // see emit.Held and emit.Expected. A Spool keeps it, but it does not cross regions
 }
 
 func (e *Entry) is(f Flags) bool { return e.Flags&f != 0 }

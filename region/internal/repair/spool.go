@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -32,7 +33,7 @@ type block struct {
 
 // Add appends an entry.
 func (s *Spool) Add(e *Entry) error {
-	s.tail = e.Append(s.tail)
+	s.tail = binary.AppendVarint(e.Append(s.tail), e.Timestamp)
 	if len(s.tail) < blockBytes {
 		return nil
 	}
@@ -97,6 +98,7 @@ func (r *Run) Next() (Entry, error) {
 		r.reader = wire.Reader{B: b, Base: ErrEncoding}
 	}
 	e := readEntry(&r.reader)
+	e.Timestamp = r.reader.Varint()
 	return e, r.reader.Err
 }
 
