@@ -188,7 +188,7 @@ type Node struct {
 func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{})}
-	n.env = &Env{Config: o.Config, Conns: router.NewConns(), Registerer: n.metrics.Now, Meter: meter.New(), Logger: o.Logger}
+	n.env = &Env{Config: o.Config, Conns: router.NewConns().LogTo(o.Logger), Registerer: n.metrics.Now, Meter: meter.New(), Logger: o.Logger}
 	n.handovers = newHandoverCounter(n.metrics.Now)
 	defer func() {
 		if err != nil {

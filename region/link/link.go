@@ -190,7 +190,7 @@ func (l *Link) session(ctx context.Context, address string, report func() []work
 	if err != nil {
 		return err
 	}
-	stream, err := regionv1.NewCoordinatorServiceClient(conn).Work(streaming)
+	stream, err := regionv1.NewCoordinatorServiceClient(conn).Work(streaming, router.OneWay{})
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,13 @@
 package router
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
@@ -54,11 +53,12 @@ type Conns struct {
 	options  []grpc.DialOption
 	region   string          // the local one
 	securing SecurityOptions // nil for plain text
+	logger   hclog.Logger
 
 	mu struct {
 		sync.Mutex
 		open   map[Target]*grpc.ClientConn
-		wires  map[string]map[net.Conn]struct{} // by address
+		wires  map[string]map[*trackedConn]struct{} // by address
 		closed bool
 	}
 }
@@ -68,15 +68,20 @@ func NewConns(options ...grpc.DialOption) *Conns {
 	if len(options) == 0 {
 		options = DialOptions()
 	}
-	c := &Conns{}
-	c.options = append(slices.Clone(options), grpc.WithContextDialer(c.dial))
-	c.mu.open, c.mu.wires = make(map[Target]*grpc.ClientConn), make(map[string]map[net.Conn]struct{})
+	c := &Conns{options: slices.Clone(options), logger: hclog.NewNullLogger()}
+	c.mu.open, c.mu.wires = make(map[Target]*grpc.ClientConn), make(map[string]map[*trackedConn]struct{})
 	return c
 }
 
 // Secure names this region, and how connections are secured. It is called before the first use, and returns c.
 func (c *Conns) Secure(region string, securing SecurityOptions) *Conns {
 	c.region, c.securing = region, securing
+	return c
+}
+
+// LogTo says where connections that hang are reported. It is called before the first use, and returns c.
+func (c *Conns) LogTo(logger hclog.Logger) *Conns {
+	c.logger = logger
 	return c
 }
 
@@ -98,7 +103,7 @@ func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
 	if c.securing != nil {
 		options = slices.Concat(options, c.securing(region))
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, options...)
+	conn, err := (&channel{conns: c, address: address, options: options}).open(region == c.region)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
@@ -112,38 +117,10 @@ func (c *Conns) Break(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for w := range c.mu.wires[address] {
-		w.(*trackedConn).Conn.Close()
+		w.watchdog.Stop()
+		w.Conn.Close()
 	}
 	delete(c.mu.wires, address)
-}
-
-// trackedConn is a TCP connection that Conns knows of.
-type trackedConn struct {
-	net.Conn
-	conns   *Conns
-	address string
-}
-
-func (w *trackedConn) Close() error {
-	w.conns.mu.Lock()
-	delete(w.conns.mu.wires[w.address], w)
-	w.conns.mu.Unlock()
-	return w.Conn.Close()
-}
-
-func (c *Conns) dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	w := &trackedConn{conn, c, address}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.mu.wires[address] == nil {
-		c.mu.wires[address] = make(map[net.Conn]struct{})
-	}
-	c.mu.wires[address][w] = struct{}{}
-	return w, nil
 }
 
 // Forget closes the connection to an address, if there is one. Calls in progress fail.

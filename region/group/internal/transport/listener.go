@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
@@ -284,4 +285,15 @@ func (m *Listener) Connections() (n, most int64) {
 		s.mu.Unlock()
 	}
 	return n, most
+}
+
+// disconnect closes the connections of all groups to an address; see stream.disconnect.
+func (m *Listener) disconnect(address raft.ServerAddress) {
+	now := time.Now()
+	m.mu.Lock()
+	streams := slices.Collect(maps.Values(m.mu.streams))
+	m.mu.Unlock()
+	for _, s := range streams {
+		s.disconnect(address, now)
+	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
+
+	"github.com/watershed-db/watershed/region/internal/watchdog/watchdogtest"
 )
 
 func FuzzPreface(f *testing.F) {
@@ -37,10 +39,7 @@ func FuzzPreface(f *testing.F) {
 // testListener is a node's listener on loopback.
 func testListener(t *testing.T, self preface) *Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := watchdogtest.Listen(t)
 	m := NewListener(l, ListenerConfig{
 		Deployment: self.Deployment, Region: self.Region, Node: self.Node, Address: l.Addr().String(), Addresses: NewAddressBook(), Logger: hclog.NewNullLogger(),
 	})
@@ -183,3 +182,6 @@ func newerConnection(t *testing.T) []error {
 	_, dials := s.Dial(raft.ServerAddress(l.Addr().String()), patience)
 	return []error{dialled, dials}
 }
+
+// hang makes the connections hang that a test's listener has accepted so far.
+func hang(m *Listener) { m.net.(*watchdogtest.Listener).Hang() }

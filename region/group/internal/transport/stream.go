@@ -117,6 +117,8 @@ type streamConn struct {
 	net.Conn
 	stream *stream
 	from   string // the node that dialled, empty for this one
+	to     string // the address that this node dialled for Raft's messages, else empty
+	opened time.Time
 }
 
 func (c *streamConn) Close() error {
@@ -137,8 +139,8 @@ func (c *streamConn) Close() error {
 }
 
 // track registers conn to be closed with the stream, or closes it if the stream is already closed.
-func (s *stream) track(conn net.Conn, from string) (net.Conn, error) {
-	c := &streamConn{Conn: conn, stream: s, from: from}
+func (s *stream) track(conn net.Conn, from, to string) (net.Conn, error) {
+	c := &streamConn{Conn: conn, stream: s, from: from, to: to, opened: time.Now()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
@@ -156,10 +158,25 @@ func (s *stream) track(conn net.Conn, from string) (net.Conn, error) {
 	return c, nil
 }
 
+// disconnect closes the connections that were dialled to an address before a time. Their users get an error, and dial again.
+func (s *stream) disconnect(address raft.ServerAddress, before time.Time) {
+	var old []net.Conn
+	s.mu.Lock()
+	for c := range s.mu.conns {
+		if c.to != "" && c.to == string(address) && c.opened.Before(before) {
+			old = append(old, c.Conn)
+		}
+	}
+	s.mu.Unlock()
+	for _, conn := range old {
+		conn.Close()
+	}
+}
+
 // deliver hands over a connection that a node has dialled: to Accept where it is Raft's. It doesn't wait: a group with a full
 // backlog loses it.
 func (s *stream) deliver(conn net.Conn, p preface) {
-	tracked, err := s.track(conn, p.Node)
+	tracked, err := s.track(conn, p.Node, "")
 	if err != nil {
 		return
 	}
@@ -228,7 +245,11 @@ func (s *stream) dialFor(address string, timeout time.Duration, kind prefaceKind
 	if raw, err = s.listener.identity.Dial(ctx, raw, s.listener.self.Region); err != nil {
 		return nil, err
 	}
-	conn, err := s.track(s.listener.framed(raw), "")
+	to := address
+	if kind == prefaceSnapshot {
+		to = "" // a long copy is left to its own timeouts
+	}
+	conn, err := s.track(s.listener.framed(raw), "", to)
 	if err != nil {
 		return nil, err
 	}

@@ -20,11 +20,13 @@ const (
 	pooledConns = 3
 	// redial is how often a leader checks whether a peer that is down is back.
 	redial = 50 * time.Millisecond
+	// freshFor is how long after it was dialled a connection may carry a request for a vote.
+	freshFor = 100 * time.Millisecond
 )
 
 // Transport is Raft's transport with a few differences. Heartbeats go through Raft's main loop, since answering them beside it can let
-// logs diverge (hashicorp/raft#695). A request for a vote is repeated if a pooled connection turns out to be dead: otherwise the first
-// election after a peer's restart would count a refusal. Replication to a peer that can't be reached waits for it here, because Raft's
+// logs diverge (hashicorp/raft#695). A request for a vote takes a new connection, since a pooled one may be dead or hang.
+// Replication to a peer that can't be reached waits for it here, because Raft's
 // own pauses grow to ten seconds. A leader whose disk stalls sends nothing; any other tells its followers soon what was committed last
 // (commitNotices). The files of snapshots travel on connections of their own (DialSnapshot).
 type Transport struct {
@@ -187,13 +189,20 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 // RequestVote asks for a vote.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse) error {
-	return t.retry(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+	return t.onNewConn(id, target, func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
 }
 
 // RequestPreVote asks whether a vote would be given.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
-	return t.retry(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	return t.onNewConn(id, target, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+}
+
+// onNewConn closes a candidate's older connections to a peer, and makes a call. A vote may wait for a disk, so no short timeout could
+// tell that its connection hangs.
+func (t *Transport) onNewConn(id raft.ServerID, target raft.ServerAddress, call func() error) error {
+	t.stream.disconnect(t.addressOf(id, target), time.Now().Add(-freshFor))
+	return t.retry(call)
 }
 
 // retry repeats a call that fails quickly on an established connection: once for each that the pool may hold, and once

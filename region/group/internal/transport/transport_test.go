@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -97,6 +98,23 @@ func TestVotesSurviveStaleConnections(t *testing.T) {
 	b.Close() // b restarts; a has a dead connection to it in its pool
 	restarted := testTransport(t, Config{Listener: b.stream.listener, Shard: testShard})
 	serve(restarted)
+	if err := vote(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAVoteAvoidsPooledConnectionsThatHang(t *testing.T) {
+	a, b, address := testTransports(t)
+	serve(b)
+	vote := func() error {
+		return a.RequestVote("b", address, &raft.RequestVoteRequest{Term: 1}, new(raft.RequestVoteResponse))
+	}
+	if err := vote(); err != nil {
+		t.Fatal(err)
+	}
+	pooled := time.Now()
+	hang(b.stream.listener)
+	awaitCondition(t, "the connection to age", func() bool { return time.Since(pooled) > freshFor })
 	if err := vote(); err != nil {
 		t.Fatal(err)
 	}

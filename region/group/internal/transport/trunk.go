@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,17 +15,19 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
+	"github.com/watershed-db/watershed/region/internal/watchdog"
 )
 
 var errNoAnswer = errors.New("the other node is reachable, but its replica of this Raft group did not respond to a Raft message. Raft retries; if this persists, check that node's log")
 
 // trunk is the end of a trunk that has dialled it.
 type trunk struct {
-	conn    net.Conn
-	kind    trunkKind
-	timeout time.Duration
-	due     chan struct{} // signalled when what is queued is to be written
-	ended   chan struct{}
+	conn     net.Conn
+	kind     trunkKind
+	timeout  time.Duration
+	due      chan struct{} // signalled when what is queued is to be written
+	ended    chan struct{}
+	watchdog *watchdog.Watchdog
 
 	mu struct {
 		sync.Mutex
@@ -41,10 +44,17 @@ type awaited struct {
 	late *time.Timer
 }
 
-func newTrunk(conn net.Conn, kind trunkKind, timeout time.Duration) *trunk {
+// newTrunk returns a trunk whose watchdog calls dial and hung; see watchdog.Options.
+func newTrunk(conn net.Conn, kind trunkKind, timeout time.Duration, dial func(context.Context) error, hung func()) *trunk {
 	k := &trunk{conn: conn, kind: kind, timeout: timeout, due: make(chan struct{}, 1), ended: make(chan struct{})}
 	k.mu.waiting = map[uint32]awaited{}
+	k.watchdog = watchdog.New(watchdog.Options{Ping: k.ping, Dial: dial, Hung: hung})
 	return k
+}
+
+// ping sends a call for a group that does not exist. The other end answers that itself, without waiting for a disk.
+func (k *trunk) ping(context.Context) {
+	k.send(NodeWide, new(raft.AppendEntriesRequest), nil, func(trunkAnswer, error) {})
 }
 
 // send queues a call, which is written when the others of its burst are queued too. It does not wait. done is called once,
@@ -91,6 +101,8 @@ func (k *trunk) write() {
 				batch = calls[0].appendTo(batch)
 			}
 			binary.BigEndian.PutUint32(batch, uint32(len(batch)-batchHead))
+			k.watchdog.Writing(len(batch))
+			k.watchdog.Expect()
 			if _, err := k.conn.Write(batch); err != nil {
 				k.end(err)
 				return
@@ -106,6 +118,7 @@ func (k *trunk) read() error {
 		if _, err := io.ReadFull(k.conn, raw[:]); err != nil {
 			return err
 		}
+		k.watchdog.Received()
 		answer := decodeAnswer(&raw)
 		k.mu.Lock()
 		call, ok := k.mu.waiting[answer.id]
@@ -134,6 +147,7 @@ func (k *trunk) end(err error) {
 	k.mu.err, k.mu.waiting, k.mu.queued = err, nil, nil
 	k.mu.Unlock()
 	close(k.ended)
+	k.watchdog.Stop()
 	for _, call := range waiting {
 		call.late.Stop()
 		call.done(trunkAnswer{}, err)

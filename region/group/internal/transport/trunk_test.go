@@ -4,8 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"net"
+	"os"
 	"reflect"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -152,6 +156,76 @@ func TestATrunkThatEndsFailsItsCalls(t *testing.T) {
 	}
 	if _, err := p.AppendEntries(entryAt(3, 10), new(raft.AppendEntriesResponse)); err == nil {
 		t.Error("the pipeline goes on")
+	}
+}
+
+// The group's pooled connection hangs too. No call may wait for its timeout.
+func TestATrunkThatHangsIsReplacedWithTheGroupsConnections(t *testing.T) {
+	x := newTrunked(t)
+	x.follower(1)
+	leader := x.transport(x.a, 1)
+	if err := leader.AppendEntries("b", x.address, entryAt(2, 10), new(raft.AppendEntriesResponse)); err != nil {
+		t.Fatal(err)
+	}
+	hang(x.b)
+	hung := x.trunks[0].small.to(x.address)
+	awaitCondition(t, "a response", func() bool {
+		err := leader.call("b", x.address, &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse))
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatal(err)
+		}
+		return err == nil
+	})
+	awaitCondition(t, "a new trunk", func() bool { k := x.trunks[0].small.to(x.address); return k != nil && k != hung })
+}
+
+func TestATrunksPingIsAnsweredWhileItsGroupIsSlow(t *testing.T) {
+	x := newTrunked(t)
+	x.transport(x.b, 1) // answers nothing
+	k := x.trunks[0].small.to(x.address)
+	k.send(1, entryAt(2, 10), nil, func(trunkAnswer, error) {})
+	k.watchdog.Stop() // a busy machine must not end the trunk
+	k.ping(t.Context())
+	awaitCondition(t, "the ping's response", func() bool { return k.unanswered() == 1 })
+}
+
+// writeLog is a connection that notes how many answers each write has.
+type writeLog struct {
+	net.Conn
+	answers []int
+}
+
+func (w *writeLog) SetWriteDeadline(time.Time) error { return nil }
+
+func (w *writeLog) Write(b []byte) (int, error) {
+	w.answers = append(w.answers, len(b)/answerSize)
+	return len(b), nil
+}
+
+func TestAnswersShareAWriteEvenIfTheyAreSlow(t *testing.T) {
+	for name, c := range map[string]struct {
+		after []time.Duration // in milliseconds
+		want  []int
+	}{
+		"prompt":             {[]time.Duration{0, 1, 2}, []int{3}},
+		"after a slow fsync": {[]time.Duration{13, 17, 20}, []int{3}},
+		"one slow group":     {[]time.Duration{1000, 13, 1, 20}, []int{1, 2, 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var calls []dispatchedCall
+				for i, after := range c.after {
+					call := dispatchedCall{id: uint32(i), to: new(stream), response: make(chan raft.RPCResponse, 1)}
+					time.AfterFunc(after*time.Millisecond, func() { call.response <- raft.RPCResponse{Response: new(raft.AppendEntriesResponse)} })
+					calls = append(calls, call)
+				}
+				conn := new(writeLog)
+				(&trunkServer{conn: conn}).answer(calls)
+				if !slices.Equal(conn.answers, c.want) {
+					t.Errorf("the writes have %v answers, want %v", conn.answers, c.want)
+				}
+			})
+		})
 	}
 }
 

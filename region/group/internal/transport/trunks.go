@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"net"
 	"sync"
@@ -137,7 +138,7 @@ func (t *lane) keep(address raft.ServerAddress) {
 	}
 	var k *trunk
 	if err == nil {
-		k = newTrunk(conn, t.kind, t.timeout)
+		k = newTrunk(conn, t.kind, t.timeout, func(context.Context) error { return t.reach(address) }, func() { t.hung(address) })
 		t.mu.Lock()
 		t.mu.to[address] = k
 		t.mu.Unlock()
@@ -154,4 +155,20 @@ func (t *lane) keep(address raft.ServerAddress) {
 	if k != nil {
 		k.end(err)
 	}
+}
+
+// reach returns nil if a node accepts a new trunk.
+func (t *lane) reach(address raft.ServerAddress) error {
+	conn, err := t.stream.Dial(address, maxDial)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// hung closes a trunk that hangs, and the groups' own connections to its node: they probably hang too, and have no ping.
+func (t *lane) hung(address raft.ServerAddress) {
+	l := t.stream.listener
+	l.logger.Warn("a Raft connection hangs although its node responds: reconnecting", "address", address)
+	l.disconnect(address)
 }
