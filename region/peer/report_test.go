@@ -70,7 +70,7 @@ func TestAPullerReportsPromptlyOnlyToAPeerThatWaitsForIt(t *testing.T) {
 					t.Fatal(err)
 				}
 				for i := range changes {
-					time.Sleep(every)
+					<-time.After(every)
 					src := source("a", 0)
 					sh.summarizer.list = []*Summary{{Points: PointsOf(crdt.Frontier{src: crdt.FirstPoint(src, int64(i))})}}
 					if err := s.sendRequest(&peerv1.PullRequest{}); err != nil {

@@ -53,7 +53,7 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 				w.Expect()
 				w.Writing(c.bytes)
 				time.AfterFunc(c.response, w.Received)
-				time.Sleep(time.Minute)
+				<-time.After(time.Minute)
 				if got := time.Duration(hungAfter.Load()); got != c.hungAfter || pings.Load() != c.pings {
 					t.Errorf("given up after %v, with %d pings; want %v and %d", got, pings.Load(), c.hungAfter, c.pings)
 				}
