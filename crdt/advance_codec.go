@@ -20,6 +20,9 @@ func CompareSlots(a, b Slot) int {
 	return cmp.Compare(a.Class, b.Class)
 }
 
+// rangeBytes is enough for the encoding of most ranges, and of what precedes them.
+const rangeBytes = 72
+
 // AppendTo appends a's encoding, column by column. Equal Advances have equal encodings. a must be in the order that
 // Validate requires. Cells are not checked.
 //
@@ -27,7 +30,13 @@ func CompareSlots(a, b Slot) int {
 // times as runs of (difference to the time before, length minus one); n classes, or 1 byte where all are zero; n lengths of
 // keys; n lengths of cells; the keys; the cells.
 func (a *Advance) AppendTo(b []byte) []byte {
+	size := 64
+	for i := range a.Deltas {
+		size += 2 + len(a.Deltas[i].Slot.Key) + len(a.Deltas[i].Cell)
+	}
+	size += size / 64
 	version := versionOf(a.Ranges)
+	b = slices.Grow(b, (1+len(a.Ranges))*rangeBytes+size)
 	b = append(b, byte(version))
 	b = append(b, a.Generation[:]...)
 	b = wire.AppendBytes(b, a.Origin)
@@ -36,11 +45,7 @@ func (a *Advance) AppendTo(b []byte) []byte {
 	if len(a.Deltas) == 0 {
 		return b
 	}
-	size := 64
-	for i := range a.Deltas {
-		size += 2 + len(a.Deltas[i].Slot.Key) + len(a.Deltas[i].Cell)
-	}
-	b = appendTimes(slices.Grow(b, size+size/64), a.Deltas)
+	b = appendTimes(slices.Grow(b, size), a.Deltas)
 	b = appendClasses(b, a.Deltas)
 	for i := range a.Deltas {
 		b = appendUvarint(b, uint64(len(a.Deltas[i].Slot.Key)))

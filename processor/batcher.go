@@ -381,6 +381,7 @@ func (f *Batcher) Flush(shard int) *crdt.Advance {
 		return nil
 	}
 	a := &crdt.Advance{Generation: f.generation, Origin: f.origin}
+	a.Ranges = slices.Grow(a.Ranges, f.Ranges(shard))
 	for _, s := range f.sources {
 		l := &s.shards[shard]
 		to := l.to(s.op.point)
@@ -390,7 +391,7 @@ func (f *Batcher) Flush(shard int) *crdt.Advance {
 		a.Ranges = append(a.Ranges, crdt.Range{Source: s.source, From: l.from.Mark(), To: to})
 		l.from, l.taken = to, to
 	}
-	if a.Ranges == nil {
+	if len(a.Ranges) == 0 {
 		return nil
 	}
 	f.foldWaiting()

@@ -154,6 +154,9 @@ func (t *task) lacks(to *target, s *source) bool {
 // clearsFlags removes the idle flags of sources that are awake from a shard, before the shard hears of anything that advances
 // time: otherwise their next records would be late. It reports whether the shard has to do so first.
 func (t *task) clearsFlags(ctx context.Context, group *errgroup.Group, to *target) bool {
+	if len(to.flags) == 0 {
+		return false
+	}
 	at := make(map[crdt.Source]crdt.Mark)
 	for s, m := range to.flags {
 		if x := t.inputs[key{int(s.Input), partition(s)}]; x != nil && x.state == awake {
