@@ -23,6 +23,12 @@ type Writes struct {
 	purged map[string]uint64 // see notePurged
 }
 
+// Reset makes w the zero Writes, but keeps its room.
+func (w *Writes) Reset() {
+	clear(w.ops)
+	*w = Writes{ops: w.ops[:0]}
+}
+
 // Grow makes room for n more writes.
 func (w *Writes) Grow(n int) { w.ops = slices.Grow(w.ops, n) }
 

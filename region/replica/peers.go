@@ -59,6 +59,16 @@ func (r *Replica) result(c shard.Command, k shard.Kind, took time.Duration, appl
 	}
 }
 
+// Decode decodes a command that is on its way through the shard; see shard.Machine.Decode.
+func (r *Replica) Decode(raw []byte) (shard.Command, error) {
+	return r.instance.Load().machine.Decode(raw)
+}
+
+// DecodeHead decodes a command of the log, perhaps without its cells; see shard.Machine.DecodeHead.
+func (r *Replica) DecodeHead(raw []byte) (shard.Command, error) {
+	return r.instance.Load().machine.DecodeHead(raw)
+}
+
 // LatestPeerEntries lists commands of the log that other regions want; see shard.Machine.LatestPeerEntries.
 func (r *Replica) LatestPeerEntries(index uint64, limit int) (list []shard.PeerEntry, to uint64, ok bool) {
 	return r.instance.Load().machine.LatestPeerEntries(index, limit)

@@ -228,7 +228,7 @@ func (r *Replica) Propose(ctx context.Context, c shard.Command) (shard.Result, e
 // ProposeEncoded is Propose for a command encoded by shard.Encode. The caller must not change the bytes afterwards. Other
 // bytes fail with shard.ErrCommand.
 func (r *Replica) ProposeEncoded(ctx context.Context, raw []byte) (shard.Result, error) {
-	c, err := shard.Decode(raw)
+	c, err := r.Decode(raw)
 	if err != nil {
 		return shard.Result{}, err
 	}

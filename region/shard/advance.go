@@ -175,8 +175,8 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 // expectMoves makes room for what so many moves of an origin's sources write. Growing the buffers step by step would be much of
 // the cost of a small Advance.
 func (a *applier) expectMoves(g *Generation, region crdt.RegionID, moves int) {
-	a.Sets = slices.Grow(a.Sets, moves+cap(a.Sets))
-	a.records = make([]byte, 0, moves*sourceRecordBytes)
+	const others = 8 // the sets that follow those of the sources
+	a.Sets = slices.Grow(a.Sets, moves+others)
 	row := &a.origin(g, region).moved
 	row.bytes = slices.Grow(row.bytes, moves*markBytes+sourceRecordBytes)
 }

@@ -112,6 +112,8 @@ type applier struct {
 const (
 	// sourceRecordBytes is enough for most keys and values of sources.
 	sourceRecordBytes = 192
+	// maxRecords is the size of a buffer for them.
+	maxRecords = 16 << 10
 	// markBytes is enough for most entries of a markRow.
 	markBytes = 24
 )
@@ -130,7 +132,8 @@ func apply(cfg *Config, st *State, stored storeReader, index uint64, raw []byte,
 	next.generations = maps.Clone(st.generations)
 	a := &applier{cfg: cfg, storeReader: stored, st: &next, index: index, raw: raw, res: Result{Index: index},
 		edited: map[crdt.GenerationID]*Generation{}, touched: map[touchedOrigin]*originState{}}
-	a.Sets = make([]Set, 0, 8) // most commands are small Advances: growing their buffers step by step is much of their cost
+	a.Writes = newWrites()
+	a.records = a.buffers.records[:0]
 	if st.Index == 0 {
 		a.Set(identityKey(), cfg.identity())
 		a.Set(ownedlog.Key(), next.own.Append(nil))
@@ -271,7 +274,7 @@ func (a *applier) finish() {
 func (a *applier) putSource(g *Generation, st SourceState) {
 	a.near = a.origin(g, st.Source.Region).sources.put(st, a.near)
 	if cap(a.records)-len(a.records) < sourceRecordBytes {
-		a.records = make([]byte, 0, min(sourceRecordBytes+4*cap(a.records), 16<<10))
+		a.records = make([]byte, 0, maxRecords)
 	}
 	start := len(a.records)
 	a.records = appendSourceKey(a.records, g.ID, st.Source)

@@ -54,6 +54,7 @@ type Machine struct {
 	failed  error
 	chains  chains
 	peerLog peerLog
+	decoded decodedAdvances
 	state   atomic.Pointer[State]
 	applied atomic.Uint64
 
@@ -146,7 +147,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 		return Result{}, Change{}, fmt.Errorf("%w: the command has Raft index %d, and the shard has already applied the log up to index %d", keyspace.ErrStale, index, st.Index)
 	}
 	began := m.beginWork()
-	c, err := Decode(raw)
+	c, err := m.decoded.findOr(Decode, raw)
 	if err != nil {
 		return Result{}, Change{}, err
 	}
@@ -167,8 +168,10 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	if stored.close(); stored.err != nil {
 		return Result{}, Change{}, stored.err
 	}
-	batch := keyspace.Writes{Index: index, Chain: next.Chain, LendsCells: w.fill(raw)}
-	w.into(&batch)
+	defer w.recycle()
+	batch := &w.buffers.batch
+	batch.Index, batch.Chain, batch.LendsCells = index, next.Chain, w.fill(raw)
+	w.into(batch)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -180,7 +183,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 			return Result{}, Change{}, err
 		}
 	}
-	if err := m.o.Store.Apply(&batch); err != nil {
+	if err := m.o.Store.Apply(batch); err != nil {
 		return Result{}, Change{}, err
 	}
 	m.chains.put(index, next.Chain)

@@ -49,6 +49,18 @@ func (s *State) AwaitingCopy(self crdt.RegionID) iter.Seq2[crdt.GenerationID, cr
 	}
 }
 
+// HasCopies reports whether any live generation is a copy of another live one. If not, none is AwaitingCopy.
+func (s *State) HasCopies() bool {
+	for _, l := range LastTell[*registry.TellLineages](s).Lineages {
+		for _, x := range l.Generations {
+			if s.generations[x.ID] != nil && s.generations[x.CopyOf] != nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Missed reports whether a region was removed, or can't be reached.
 func (s *State) Missed(region crdt.RegionID) bool {
 	return s.regions.Removed(region) || slices.Contains(s.Unreachable, region)

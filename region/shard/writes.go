@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"sync"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/keyspace"
 )
 
 // Writes is what one command does to the store: first the drops and clears, then the replacements, the additions and the sets. The store applies
@@ -20,6 +22,39 @@ type Writes struct {
 	Adds     []Add
 	Sets     []Set
 	Purges   bool // the Replaces delete slots for good
+
+	buffers *buffers
+}
+
+// keptSets is how many sets a command has room for at first.
+const keptSets = 256
+
+// buffers is memory that a command needs only until the store has its writes. Most commands are small Advances, and fresh memory would be
+// much of their cost.
+type buffers struct {
+	sets    [keptSets]Set
+	records [maxRecords]byte // see applier.records
+	batch   keyspace.Writes
+}
+
+var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}
+
+// newWrites returns empty Writes with buffers.
+func newWrites() Writes {
+	b := spareBuffers.Get().(*buffers)
+	return Writes{Sets: b.sets[:0], buffers: b}
+}
+
+// recycle leaves the buffers to another command. The Writes must not be used any more.
+func (w *Writes) recycle() {
+	b := w.buffers
+	if cap(w.Sets) > len(b.sets) { // so large a batch is not kept
+		b.sets, b.batch = [keptSets]Set{}, keyspace.Writes{}
+	} else {
+		clear(w.Sets)
+		b.batch.Reset()
+	}
+	spareBuffers.Put(b)
 }
 
 // Drop removes slots of a generation.
