@@ -87,7 +87,7 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 		if err != nil {
 			return n, err
 		}
-		c, err := shard.Decode(raw)
+		c, err := s.replica.Decode(raw)
 		if err != nil {
 			return n, fmt.Errorf("%w: entry %d: %w", ErrProtocol, e.Index, err)
 		}

@@ -24,7 +24,11 @@ const copyEvery = 200 * time.Millisecond
 func (s *Shard) copyOriginals(ctx context.Context) {
 	for pause := clock.Next(copyEvery); clock.Sleep(ctx, pause); {
 		pause = clock.Next(copyEvery)
-		changed, st := s.o.Replica.Changed(), s.o.Replica.State()
+		changed, reconfigured := s.o.Replica.Changed(), s.o.Replica.Reconfigured()
+		st := s.o.Replica.State()
+		if !st.HasCopies() { // then no Advance can bring work
+			changed = reconfigured
+		}
 		waiting := false
 		for id, origin := range st.AwaitingCopy(s.o.Self) {
 			waiting = true

@@ -50,10 +50,13 @@ type Replica interface {
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
 	Changed() <-chan struct{}
+	Reconfigured() <-chan struct{}
 	// Busy reports whether Changed, and whatever else needs the state machine, would have to wait. It does not wait itself.
 	Busy() bool
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 	Submit(ctx context.Context, c shard.Command, raw []byte) (wait func(context.Context) (shard.Result, error))
+	Decode(raw []byte) (shard.Command, error)
+	DecodeHead(raw []byte) (shard.Command, error)
 	ReadOut(index uint64) (command []byte, ok bool, err error)
 	LogBounds() (first, applied uint64)
 	LatestPeerEntries(index uint64, limit int) (list []shard.PeerEntry, to uint64, ok bool)

@@ -17,6 +17,8 @@ const (
 	maxPacked = 1 << 14
 	// packedShare is the most bytes for each range that an Advance may have, to be worth packing.
 	packedShare = 256
+	// packedRange is enough bytes for most packed ranges.
+	packedRange = 40
 )
 
 // A packed range begins with a tag.
@@ -39,9 +41,9 @@ type packer struct {
 	count  int
 }
 
-// pack moves the ranges of an entry's Advance out of its command, unless that would not pay. live says which generations exist.
-func (k *packer) pack(e *peerv1.Entry, live func(crdt.GenerationID) bool) {
-	c, _ := shard.Decode(e.Command)
+// pack moves the ranges of an entry's Advance out of its command, unless that would not pay. c is the decoded command, and live says
+// which generations exist.
+func (k *packer) pack(e *peerv1.Entry, c shard.Command, live func(crdt.GenerationID) bool) {
 	x, ok := c.(*shard.Advance)
 	if !ok {
 		return
@@ -56,12 +58,12 @@ func (k *packer) pack(e *peerv1.Entry, live func(crdt.GenerationID) bool) {
 			return
 		}
 	}
-	packed := appendRanges(wire.AppendBool(nil, forget), x.Ranges, known)
+	packed := appendRanges(wire.AppendBool(make([]byte, 0, len(x.Ranges)*packedRange), forget), x.Ranges, known)
 	if len(packed) > 2*len(e.Command) || !k.remember(key, x.Ranges, forget) {
 		return
 	}
-	x.Ranges = nil
-	e.Command, e.Ranges = shard.Encode(x), packed
+	cells := &shard.Advance{Advance: crdt.Advance{Generation: x.Generation, Origin: x.Origin, Deltas: x.Deltas}}
+	e.Command, e.Ranges = shard.Encode(cells), packed
 }
 
 // unpack returns the command of an entry as it was proposed. It fails with ErrProtocol.
@@ -157,7 +159,9 @@ func appendRanges(b []byte, ranges []crdt.Range, known []crdt.SourcePoint) []byt
 
 func readRanges(r *registry.Reader, origin crdt.RegionID, known []crdt.SourcePoint) []crdt.Range {
 	var x crdt.Range
-	return wire.List(&r.Reader, maxPacked, func() crdt.Range {
+	n := r.Count(maxPacked)
+	ranges := make([]crdt.Range, 0, min(n, len(r.B)/(2*len(crdt.Hash{})))) // each has two hashes
+	for len(ranges) < n && r.Err == nil {
 		var from crdt.Point
 		switch tag := r.UvarintTo(tagKnown + uint64(len(known)) - 1); tag {
 		case tagSource:
@@ -171,9 +175,13 @@ func readRanges(r *registry.Reader, origin crdt.RegionID, known []crdt.SourcePoi
 		if x.Source.Region != origin {
 			r.Fail("source %v is of another origin", x.Source)
 		}
+		if len(ranges) > 0 && crdt.CompareSources(ranges[len(ranges)-1].Source, x.Source) >= 0 {
+			r.Fail("source %v is out of order", x.Source)
+		}
 		x.From, x.To = from.Mark(), readStep(r, from, x.To.Watermark)
-		return x
-	}, func(a, b crdt.Range) int { return crdt.CompareSources(a.Source, b.Source) })
+		ranges = append(ranges, x)
+	}
+	return ranges
 }
 
 // appendStep appends how a point differs from an earlier one. Its watermark is told as the difference to another.

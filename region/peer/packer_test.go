@@ -41,7 +41,8 @@ func (l *packedLink) pass(t rapid.TB, generation byte, ranges []crdt.Range) *pee
 		Deltas: []crdt.Delta{{Slot: crdt.Slot{Time: 10, Key: []byte("key")}, Cell: []byte("cell")}}}})
 	e := &peerv1.Entry{Command: raw}
 	if !l.plain {
-		l.from.pack(e, func(id crdt.GenerationID) bool { return id != l.dropped })
+		c, _ := shard.Decode(raw)
+		l.from.pack(e, c, func(id crdt.GenerationID) bool { return id != l.dropped })
 	}
 	if got, err := l.to.unpack(e); err != nil || !bytes.Equal(got, raw) {
 		t.Fatalf("%x arrives as %x: %v", raw, got, err)

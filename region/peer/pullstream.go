@@ -44,9 +44,12 @@ type pullStream struct {
 	tips    table.Tips // as sent; nil for not yet
 	tables  tableHead  // as sent
 	lastAt  time.Time  // when summaries were last looked at
-	edition uint64     // of those summaries
+	told    summaries  // that the teller has seen last
 	indexed bool       // one of them had an index above 0
 	heardAt time.Time
+
+	toldAt    time.Time // when it last sent a summary
+	postponed uint64    // the shard's index when summaries were last postponed
 }
 
 func (f *pullStream) run(ctx context.Context) error {
@@ -82,10 +85,14 @@ func (f *pullStream) run(ctx context.Context) error {
 func (f *pullStream) due(now time.Time) time.Time {
 	at := f.heardAt.Add(pullerSilence)
 	summaries := f.teller.due()
-	if f.lastAt.IsZero() || !f.shard.summarizer.current(f.edition) {
+	if f.lastAt.IsZero() || !f.shard.summarizer.current(f.told.edition) {
 		summaries = now
 	}
-	if every := f.shard.o.Timing.Summaries; !summaries.IsZero() && !summaries.After(now) {
+	every := f.shard.o.Timing.Summaries
+	if f.postponed > 0 && f.postponed == f.shard.o.Replica.State().Index && clock.SameInterval(f.toldAt, time.Now(), f.echoesEvery()) {
+		every = f.echoesEvery()
+	}
+	if !summaries.IsZero() && !summaries.After(now) {
 		summaries = time.Now().Add(clock.Next(every))
 	}
 	for _, due := range [...]time.Time{summaries, f.out.due()} {
@@ -181,13 +188,16 @@ func (f *pullStream) step(now time.Time) (more bool, err error) {
 	}
 	m.Applied, m.BeyondLog = f.out.sentThrough(), f.out.beyond
 	m.Registry = f.entriesOfRegistry()
-	if scanned && !clock.SameInterval(f.lastAt, now, f.shard.o.Timing.Summaries) && f.shard.tellsIdle(now) {
+	if scanned && !clock.SameInterval(f.lastAt, now, f.shard.o.Timing.Summaries) && f.shard.tellsIdle(now) && !f.postpones(now) {
 		all, err := f.shard.summarizer.summarize()
 		if err != nil {
 			return false, err
 		}
 		m.Standings, m.StandingsIndex = f.teller.changes(now, all.list), all.index
-		f.edition = all.edition
+		f.told, f.postponed = all, 0
+		if len(m.Standings) > 0 {
+			f.toldAt = now
+		}
 		if all.index > 0 && !f.indexed { // a puller waits for that, even if there is no job to tell of
 			f.indexed, f.speaks = true, true
 		}

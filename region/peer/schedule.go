@@ -28,7 +28,8 @@ type schedule struct {
 	replica  Replica
 	self     crdt.RegionID
 	echoes   *received // what came from the puller
-	began    uint64    // the shard's index when the stream began
+	echoed   echoRun
+	began    uint64 // the shard's index when the stream began
 	forward  time.Duration
 	reported *peerSummaries // what the puller told
 	queue    *limit.Limit   // bytes that wait for pullers, of the whole node
@@ -243,9 +244,10 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, commandHead, error) {
 		o.beyond = true
 		return nil, commandHead{}, nil
 	case out.Index > o.began && out.Kind == shard.PeerAdvance && o.echoes.has(raw):
+		o.echoed.add(out.Index)
 		return nil, commandHead{}, nil // the puller's shard has it: a shard that loses its state also loses its streams
 	}
-	c, err := shard.DecodeHead(raw) // for a new leader there, this goes through the whole log
+	c, err := o.replica.DecodeHead(raw) // for a new leader there, this goes through the whole log
 	if err != nil {
 		return nil, commandHead{}, fmt.Errorf("log entry %d: %w", out.Index, err)
 	}
@@ -311,10 +313,10 @@ func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err er
 		if o.unreserve(r.size()); raw == nil {
 			continue
 		}
-		raw = shard.ForPeers(raw)
-		e := &peerv1.Entry{Index: r.Index, Command: raw}
-		if o.packs && len(raw) <= min(r.ranges*packedShare, maxBatch/4) {
-			o.packer.pack(e, func(id crdt.GenerationID) bool { return o.replica.State().Generation(id) != nil })
+		e := &peerv1.Entry{Index: r.Index, Command: shard.ForPeers(raw)}
+		if o.packs && len(e.Command) <= min(r.ranges*packedShare, maxBatch/4) {
+			c, _ := o.replica.Decode(raw)
+			o.packer.pack(e, c, func(id crdt.GenerationID) bool { return o.replica.State().Generation(id) != nil })
 		}
 		list, cost = append(list, e), cost+costOf(e)
 	}

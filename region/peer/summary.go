@@ -45,10 +45,7 @@ type Summary struct {
 // summaryOf returns a shard's summary; the caller fills in the floor. old is the one before, or nil.
 func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID, old *Summary) *Summary {
 	s := &Summary{Generation: g.ID, from: g, Horizon: g.Horizon, Watermark: g.Watermark, Floor: crdt.MinTime,
-		Sent: crdt.MinTime, Shown: g.Shown(), Yielded: st.Yielded(g)}
-	if st.Owns() && st.Emits(g) {
-		s.Sent = g.Sent()
-	}
+		Sent: sentOf(st, g), Shown: g.Shown(), Yielded: st.Yielded(g)}
 	s.Declared = lists.Filter(g.Origins(), g.Declared)
 	if old != nil && old.from == g {
 		s.Points, s.Idle = old.Points, old.Idle
@@ -64,6 +61,14 @@ func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID, old *Su
 		}
 	}
 	return s
+}
+
+// sentOf returns Summary.Sent.
+func sentOf(st *shard.State, g *shard.Generation) int64 {
+	if st.Owns() && st.Emits(g) {
+		return g.Sent()
+	}
+	return crdt.MinTime
 }
 
 func (s *Summary) sameButFrontier(o *Summary) bool {

@@ -12,6 +12,9 @@ import (
 
 // cutStandings returns the first standings that have about chunkBytes together, at least one, and the rest.
 func cutStandings(list []*peerv1.Standing) (part, rest []*peerv1.Standing) {
+	if len(list) < 2 {
+		return list, nil
+	}
 	size := 0
 	for i, m := range list {
 		if size += proto.Size(m); size > chunkBytes && i > 0 {
