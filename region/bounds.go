@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/group"
@@ -29,6 +30,8 @@ const queueWait = 500 * time.Millisecond
 type memories struct {
 	readMemory, totalsMemory, viewMemory, batchMemory *limit.Limit
 	feedMemory                                        *feeding.Memory
+	// sinkMemory is batchMemory for all else that sinks hold. It is nil on a node without `memory`, where that displaces nothing.
+	sinkMemory budget.Memory
 }
 
 // openBounds sets up the metrics of the node's bounds, and checks the disk for the first time.
@@ -43,8 +46,7 @@ func (n *Node) openBounds() (err error) {
 	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, n.totalsMemory.Refused)
 	n.viewMemory = limit.New("view_bytes", "bytes", int64(c.ViewMemory()), queueWait)
 	n.bounds.Mention("view_bytes", n.viewMemory.Most, n.viewMemory.Used, n.viewMemory.Refused)
-	n.batchMemory = limit.New("batch_bytes", "bytes", int64(c.BatchMemory()), queueWait)
-	n.bounds.Mention("batch_bytes", n.batchMemory.Most, n.batchMemory.Used, n.batchMemory.Refused)
+	n.openBuffers()
 	n.feedMemory = feeding.NewMemory(int64(c.FeedMemory()), n.batchMemory)
 	n.bounds.Mention("feed_bytes", n.feedMemory.Most, n.feedMemory.Used, n.feedMemory.Waits)
 	n.openReaders()
@@ -59,6 +61,22 @@ func (n *Node) openBounds() (err error) {
 	n.bounds.Mention("disk_free_bytes", n.disk.Floor, n.disk.Free, n.disk.Refused)
 	n.openMerges()
 	return nil
+}
+
+// openBuffers sets up the memory for the buffers of sinks and stages. What sinks need beyond it is taken from the caches.
+func (n *Node) openBuffers() {
+	c := n.o.Config
+	n.batchMemory = limit.New("batch_bytes", "bytes", int64(c.BatchMemory()), queueWait)
+	n.bounds.Mention("batch_bytes", n.batchMemory.Most, n.batchMemory.Used, n.batchMemory.Refused)
+	if c.Memory > 0 {
+		n.sinkMemory = n.batchMemory
+		n.totalsMemory.Cover(n.batchMemory)
+	}
+	gauge := func(name, help string, value func() int64) {
+		n.metrics.Now.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+	}
+	gauge("watershed_buffer_used_bytes", "Memory that the buffers of sinks and stages hold. Above its limit, caches get less.", n.batchMemory.Used)
+	gauge("watershed_buffer_limit_bytes", "The part of the node's memory for the buffers of sinks and stages.", n.batchMemory.Most)
 }
 
 // mergeRate is how many bytes of cold files a node may rewrite in a second, for each of its cores.

@@ -11,14 +11,18 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -224,6 +228,20 @@ func TestCallsAreBoundedBeforeTheirMessages(t *testing.T) {
 	for range 100 { // one after the other they never meet
 		if err := show(t.Context()); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestSinksDisplaceCachesOnlyOnANodeWithMemory(t *testing.T) {
+	for _, memory := range []config.Size{0, config.MinMemory} {
+		n := &Node{o: Options{Config: config.Config{Memory: memory}}, bounds: limit.NewSet()}
+		n.metrics = &metrics.Registries{Now: prometheus.NewRegistry()}
+		n.totalsMemory = limit.New("totals_bytes", "bytes", 1<<20, 0)
+		n.openBuffers()
+		held := budget.In(n.sinkMemory)
+		held.Hold(2 << 30)
+		if refused := n.totalsMemory.Take(1) != nil; refused != (memory > 0) || (n.batchMemory.Used() > 0) != refused {
+			t.Errorf("with memory %s, buffers hold %d bytes, and the caches are refused: %t", memory, n.batchMemory.Used(), refused)
 		}
 	}
 }

@@ -1,10 +1,12 @@
-// Package budget counts what caches and views hold against memory that they share.
+// Package budget counts what caches, views and buffers hold against memory that they share.
 package budget
 
 // Memory is a number of bytes that many share. It is safe for concurrent use.
 type Memory interface {
 	// Take reserves bytes, or fails at once.
 	Take(bytes int64) error
+	// Charge reserves bytes even if they don't fit. Take then fails until enough is given back.
+	Charge(bytes int64)
 	Give(bytes int64)
 	Most() int64
 }
@@ -32,6 +34,19 @@ func (r *Reservation) Resize(bytes int64) bool {
 	}
 	r.bytes = bytes
 	return true
+}
+
+// page is the unit in which Hold counts, so that a call for each key seldom touches the shared Memory.
+const page = 4 << 10
+
+// Hold sets its size to bytes that the holder can't do without, rounded up. It never fails or waits: other holders get less instead.
+func (r *Reservation) Hold(bytes int) {
+	size := int64(bytes+page-1) / page * page
+	if r.of != nil && size > r.bytes {
+		r.of.Charge(size - r.bytes)
+		r.bytes = size
+	}
+	r.Resize(size)
 }
 
 // Grow adds bytes, and reports whether there was room.

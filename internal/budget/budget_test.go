@@ -8,8 +8,9 @@ import (
 // tenBytes admits any request while it is empty, as a node's limits do.
 type tenBytes struct{ used int64 }
 
-func (m *tenBytes) Most() int64  { return 10 }
-func (m *tenBytes) Give(n int64) { m.used -= n }
+func (m *tenBytes) Most() int64    { return 10 }
+func (m *tenBytes) Charge(n int64) { m.used += n }
+func (m *tenBytes) Give(n int64)   { m.used -= n }
 
 func (m *tenBytes) Take(n int64) error {
 	if m.used > 0 && m.used+n > m.Most() {
@@ -32,6 +33,23 @@ func TestReservationsShareTheirMemory(t *testing.T) {
 	a.Release()
 	b.Release()
 	if m.used != 0 {
+		t.Errorf("%d bytes are left", m.used)
+	}
+}
+
+func TestWhatIsHeldBeyondTheBoundLeavesNoRoomForOthers(t *testing.T) {
+	var m tenBytes
+	needed, other := In(&m), In(&m)
+	needed.Hold(page + 1)
+	if m.used != 2*page || other.Grow(1) {
+		t.Fatalf("%d bytes are used, %d of them by the other", m.used, other.Bytes())
+	}
+	needed.Hold(1)
+	if m.used != page {
+		t.Errorf("%d bytes are used for one page", m.used)
+	}
+	needed.Hold(0)
+	if !other.Grow(10) {
 		t.Errorf("%d bytes are left", m.used)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -51,7 +52,12 @@ type Spec struct {
 	// Stuck tells a Trier that rows wait for the sink. It then needs a response from the target, even if that takes a request which
 	// the target's owner can see.
 	Stuck bool
+	// Memory, if set, counts what an outlet holds beyond BufferBytes, and what a Target holds. Neither may wait for it.
+	Memory budget.Memory
 }
+
+// BufferBytes is about how much of the open transaction's rows an outlet may hold without asking Spec.Memory. Its caller counts that.
+const BufferBytes = 1 << 20
 
 // Steps counts the progress of a batch. It is safe for concurrent use.
 type Steps interface{ Step() }

@@ -12,6 +12,7 @@ import (
 type scarce struct{ err error }
 
 func (s *scarce) Take(int64) error { return s.err }
+func (*scarce) Charge(int64)       {}
 func (*scarce) Give(int64)         {}
 func (*scarce) Most() int64        { return 1 << 20 }
 

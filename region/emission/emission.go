@@ -58,6 +58,8 @@ type Config struct {
 	Others  Others        // nil: there are none
 	// BatchMemory bounds the rows that all outlets gather for a Write, and CalendarMemory their calendars. Nil is no bound.
 	BatchMemory, CalendarMemory budget.Memory
+	// SinkMemory counts all else that they hold. It may be nil.
+	SinkMemory budget.Memory
 	// Beginning returns a hash of where the region has begun to read for a generation, or 0 if that is not known. It may be nil.
 	Beginning func(crdt.GenerationID) uint64
 	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.

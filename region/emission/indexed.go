@@ -34,7 +34,7 @@ func (r *runner) indexTopic(ctx context.Context, g *shard.OutletView, place int,
 	if err != nil {
 		return indexedTopic{}, err
 	}
-	entries := repair.NewSorter(scans.Dir, repair.ByWindow)
+	entries := repair.NewSorter(scans.Dir, repair.ByWindow, r.e.c.SinkMemory)
 	defer entries.Close()
 	err = scans.Read(ctx, spec, g.Horizon, func(e *repair.Entry) error {
 		if e = keep(*e); e == nil {

@@ -50,7 +50,8 @@ type runner struct {
 
 	outlet   transaction.Writer[job.Row, string]
 	detector backlog.Detector
-	measured uint64 // see measuredUpTo
+	measured uint64             // see measuredUpTo
+	held     budget.Reservation // see charge
 	memory
 	shortcuts
 	repairing
@@ -158,6 +159,7 @@ func (e *Emission) newRunner(n outletID, job string) *runner {
 	r.own.end = crdt.MinTime
 	r.beat = beat.Pace{Budget: e.c.Budget, Job: income.Job(n.id)}
 	r.calendar.memory = budget.In(e.c.CalendarMemory)
+	r.held = budget.In(e.c.SinkMemory)
 	r.report.Store(&noReport)
 	return r
 }
@@ -188,6 +190,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 
 func (r *runner) run(ctx context.Context) {
 	defer r.calendar.reset()
+	defer r.held.Release()
 	backoff := clock.Backoff{First: firstPause, Last: maxPause}
 	for ctx.Err() == nil {
 		r.work.SetBlocked(r.waitReason != "")
@@ -268,6 +271,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
 	s.mustRead, s.mustCompare = r.mustReadTopics(g), r.mustReadUpserts(g)
+	r.charge()
 	s.ahead, s.behind = r.lookAhead(st, g, now)
 	if paced, ok := r.outlet.Sink().(emit.MinInterval); ok {
 		s.minInterval = paced.MinInterval()
@@ -310,6 +314,7 @@ func (r *runner) end(ctx context.Context, g *shard.OutletView) bool {
 	r.dropPass()
 	r.dropAppended()
 	r.dropUpserted()
+	r.charge()
 	r.outlet.Close()
 	return true
 }

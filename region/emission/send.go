@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
@@ -98,6 +99,8 @@ func (r *runner) batch(ctx context.Context) error {
 		r.steps.Begin(g.Outbox.Last)
 		w.rowBuffer, w.steps = newRowBuffer(r.e.c.BatchMemory), &r.steps
 		defer w.rowBuffer.free()
+		w.held.memory = budget.In(r.e.c.SinkMemory)
+		defer w.held.memory.Release()
 		began := time.Now()
 		r.batchBegan = r.e.now()
 		w.index = snap.Index
@@ -185,56 +188,6 @@ func (r *runner) recordDone(ctx context.Context) error {
 	return nil
 }
 
-// doneCommand returns the command that clears the dirty rows that a batch covered: those no younger than its view that lie in its windows, or at
-// or before the last dirty row that it took. If its windows have more dirty rows than one command clears, the rest is sent again.
-func doneCommand(snap *shard.Snapshot, g *shard.OutletView, c cursor) (*outbox.Done, error) {
-	open := g.Outbox.Open
-	if open == nil || g.Outbox.Last != c.N {
-		return nil, nil
-	}
-	done := &outbox.Done{Generation: g.ID, N: c.N, Index: c.Index}
-	done.All = !c.Bounded && (c.Staged || snap.Format >= format.Marks)
-	if done.All || g.Outbox.Pending == 0 {
-		return done, nil
-	}
-	dirty, err := snap.DirtyRows(g, outbox.MaxDirty)
-	if err != nil {
-		return nil, err
-	}
-	from, size, taken := begin(g, open.Partial), 0, true
-	for _, m := range dirty {
-		taken = taken && !(c.Bounded && m.End > c.End)
-		covered := taken || m.End > from && m.End <= open.To && !c.Staged // a scan does not find the rows that have vanished
-		taken = taken && !(c.Bounded && m.End == c.End && hashKey(m.Key) == c.Key)
-		if covered && m.Index <= c.Index && size+sizeOf(m) <= maxDone {
-			done.Dirty, size = append(done.Dirty, m), size+sizeOf(m)
-		}
-	}
-	return done, nil
-}
-
-// sizeOf returns about what a dirty row takes in a command.
-func sizeOf(m outbox.DirtyRow) int { return len(m.Key) + 2*8 }
-
-// firstDirty lists the first dirty rows of a view, at most as many as one command clears. all says that there are no others.
-func firstDirty(snap *shard.Snapshot, g *shard.OutletView) (dirty []outbox.DirtyRow, all bool, err error) {
-	if hasMarks(g) {
-		return nil, true, nil
-	}
-	most := dirtyBatch
-	if g.Spec.Trigger.Set() || g.Delivery.Ahead() { // rows change all the time: the first ones must not keep the others waiting
-		most = outbox.MaxDirty + 1
-	}
-	dirty, err = snap.DirtyRows(g, most)
-	size := 0
-	for i, m := range dirty {
-		if size += sizeOf(m); size > maxDone {
-			return dirty[:i], false, err
-		}
-	}
-	return dirty, len(dirty) < most, err
-}
-
 // writer gathers the rows of a batch and writes them to an outlet.
 type writer struct {
 	ctx    context.Context // of one batch
@@ -265,6 +218,7 @@ type writer struct {
 	vanishing *nameSet
 	upserted  *upserted // nil, or what stands in for a past that is not exact
 	*rowBuffer
+	held       batchCharge
 	sent       int
 	lastWindow int // rows of the last window of the plan that has any
 	lost       lost
@@ -287,6 +241,7 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	if err != nil {
 		return err
 	}
+	w.chargeDirty(dirty)
 	before := w.cursor
 	w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, w.index, !all
 	if snap.Format >= format.Repair {
@@ -480,6 +435,7 @@ func (w *writer) write() error {
 	if w.watchers != nil {
 		w.watchers.note(w.g, w.rows)
 	}
+	w.chargeWrite()
 	defer w.work.Set(w.work.Set(meter.Blocked))
 	began := time.Now()
 	if err := w.outlet.Write(w.ctx, w.rows); err != nil {

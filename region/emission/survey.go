@@ -115,7 +115,8 @@ func (s *survey) run(ctx context.Context) error {
 		s.keep = s.differences.Add
 		return s.runSink(ctx, 0)
 	}
-	union := repair.NewSorter(s.differences.Dir, func(a, b *repair.Entry) int { return cmp.Or(s.order()(a, b), cmp.Compare(a.Epoch, b.Epoch)) })
+	order := func(a, b *repair.Entry) int { return cmp.Or(s.order()(a, b), cmp.Compare(a.Epoch, b.Epoch)) }
+	union := repair.NewSorter(s.differences.Dir, order, s.r.e.c.SinkMemory)
 	defer union.Close()
 	for place := range uint32(len(all)) {
 		s.keep = func(difference *repair.Entry) error {
@@ -155,7 +156,7 @@ func (s *survey) mergeDifferences(union *repair.Sorter) error {
 func (s *survey) runSink(ctx context.Context, place uint32) error {
 	scans := s.r.e.c.Scans
 	s.sink = sinks.TraitsOf(s.g.Plan.Emit.SinksOf(s.r.sink)[place])
-	entries := repair.NewSorter(s.differences.Dir, s.order())
+	entries := repair.NewSorter(s.differences.Dir, s.order(), s.r.e.c.SinkMemory)
 	defer entries.Close()
 	if s.unread {
 		return s.compare(ctx, entries, nil)

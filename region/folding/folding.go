@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
@@ -57,7 +58,9 @@ type Config struct {
 	// Tell is called with the reason why a generation's fold or its rows wait, or "" if they don't.
 	Tell func(id crdt.GenerationID, why string)
 	// Warn is called with each warning about a generation's fold, and with "" when this node stops folding it.
-	Warn    func(id crdt.GenerationID, what string)
+	Warn func(id crdt.GenerationID, what string)
+	// Memory is charged for the events of a step and the rows of a transaction. It may be nil.
+	Memory  budget.Memory
 	Metrics *Metrics
 	Meter   *meter.Meter // nil: no time is measured
 	Logger  hclog.Logger

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -452,4 +453,17 @@ func TestForgottenRowsComeUnderAHigherEpoch(t *testing.T) {
 	}
 	old.takeOver()
 	old.expect(999, again)
+}
+
+func TestEventsAndRowsCountAsMemoryUntilTheyAreSent(t *testing.T) {
+	t.Parallel()
+	r, s, memory := newRig(t), &sink{}, new(emittest.Memory)
+	_, stop := r.lead(s, func(f *Folding) { f.c.Memory = memory })
+	r.bring("a", some(0, 10, 3, 40_000)...)
+	r.pass(100_000)
+	r.expect(100_000, s)
+	stop()
+	if memory.Peak() < 10*40_000 || memory.Used() != 0 {
+		t.Errorf("%d bytes were charged, and %d are left", memory.Peak(), memory.Used())
+	}
 }

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -140,7 +142,7 @@ func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) 
 		s.scannedTo = confirmed
 		return pollEvery, nil
 	}
-	s.uncertain = s.commit(ctx, rows, cursor)
+	s.uncertain = s.commit(ctx, rows, int(end.Bytes-s.at.Bytes), cursor)
 	if s.uncertain != nil {
 		return 0, s.uncertain
 	}
@@ -197,7 +199,11 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 	return rows, end, cursor, err
 }
 
-func (s *sender) commit(ctx context.Context, rows []job.Row, cursor string) error {
+// commit writes rows in one transaction. size is what they take when they are stored.
+func (s *sender) commit(ctx context.Context, rows []job.Row, size int, cursor string) error {
+	memory := budget.In(s.c.Memory)
+	memory.Hold(size + len(rows)*int(unsafe.Sizeof(job.Row{})) + min(size, emit.BufferBytes))
+	defer memory.Release()
 	s.work.Set(meter.Blocked)
 	s.steps[s.name].Begin(s.at.Chunks)
 	for some := range slices.Chunk(rows, writeRows) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
@@ -98,6 +99,9 @@ func (s *stepper) step(ctx context.Context) error {
 	if err != nil || step == nil {
 		return err
 	}
+	memory := budget.In(s.c.Memory)
+	memory.Hold(step.Bytes)
+	defer memory.Release()
 	s.awaitOthers(ctx, step.To)
 	rows := 0
 	for work, first := step.Work(), true; first || len(work) > 0; first = false {

@@ -37,6 +37,7 @@ type Limit struct {
 	wait       time.Duration
 	used       atomic.Int64
 	refused    atomic.Uint64
+	covered    *Limit // see Cover
 }
 
 // New returns a limit of most units (such as "bytes" or "scans"). name, in snake case, says what is limited. wait is the
@@ -53,14 +54,32 @@ func (l *Limit) Take(n int64) error {
 	}
 	for {
 		used := l.used.Load()
-		if used > 0 && used+n > l.most {
+		if taken := used + l.covered.excess(); taken > 0 && taken+n > l.most {
 			l.refused.Add(1)
-			return &Exhausted{fmt.Sprintf("%s: %d of %d %s are in use, %d more are asked for", l.name, used, l.most, l.unit, n), l.wait}
+			return &Exhausted{fmt.Sprintf("%s: %d of %d %s are in use, %d more are asked for", l.name, taken, l.most, l.unit, n), l.wait}
 		}
 		if l.used.CompareAndSwap(used, used+n) {
 			return nil
 		}
 	}
+}
+
+// Charge reserves n units until Give releases them, even beyond the bound.
+func (l *Limit) Charge(n int64) {
+	if l != nil {
+		l.used.Add(n)
+	}
+}
+
+// Cover makes l smaller by what is charged to another limit beyond its bound. Call it before l is used.
+func (l *Limit) Cover(other *Limit) { l.covered = other }
+
+// excess returns the units that are reserved beyond the bound.
+func (l *Limit) excess() int64 {
+	if l == nil {
+		return 0
+	}
+	return max(l.used.Load()-l.most, 0)
 }
 
 // Give releases n reserved units.

@@ -182,3 +182,16 @@ func TestOnlyAMajorityOfDisksStopsWrites(t *testing.T) {
 		t.Errorf("%d %d %v, refused %d", free, floor, short, d.Refused())
 	}
 }
+
+func TestALimitShrinksByTheExcessOfTheOneThatItCovers(t *testing.T) {
+	buffers, cache := New("buffers", "bytes", 10, 0), New("cache", "bytes", 10, 0)
+	cache.Cover(buffers)
+	buffers.Charge(14)
+	if buffers.Take(1) == nil || cache.Take(7) == nil || cache.Take(6) != nil || cache.Take(1) == nil {
+		t.Errorf("the buffers have %d bytes, and the cache has %d", buffers.Used(), cache.Used())
+	}
+	buffers.Give(4)
+	if err := cache.Take(4); err != nil {
+		t.Error(err)
+	}
+}

@@ -70,7 +70,7 @@ func (r *Replica) start() error {
 		return fmt.Errorf("open shard %d: %w", r.id, err)
 	}
 	l.machine, err = shard.Open(shard.Options{Config: r.o.Shard, Store: store, Fatal: fail, Observe: r.watchers.notify, Memory: r.o.ReadMemory,
-		TotalsMemory: r.o.TotalsMemory, ViewMemory: r.o.ViewMemory, Now: time.Now, Meter: r.o.Meter})
+		TotalsMemory: r.o.TotalsMemory, ViewMemory: r.o.ViewMemory, SinkMemory: r.o.SinkMemory, Now: time.Now, Meter: r.o.Meter})
 	if err != nil {
 		l.ended.Store(true)
 		return errors.Join(err, store.Close())

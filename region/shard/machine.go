@@ -41,6 +41,8 @@ type Options struct {
 	TotalsMemory budget.Memory
 	// ViewMemory, if set, bounds what the views of outlets keep alive.
 	ViewMemory budget.Memory
+	// SinkMemory, if set, is charged for the dirty rows of the outboxes. They are replicated state, so it never refuses them.
+	SinkMemory budget.Memory
 	// Now, if set, times the arrival of records from other regions. No state depends on it.
 	Now func() time.Time
 	// Meter, if set, gets the time that commands take. It needs Now.
@@ -57,6 +59,7 @@ type Machine struct {
 	decoded decodedAdvances
 	state   atomic.Pointer[State]
 	applied atomic.Uint64
+	dirty   budget.Reservation // for the dirty rows of state
 
 	reading   sync.WaitGroup // snapshots
 	overflows overflows
@@ -84,7 +87,7 @@ func Open(o Options) (*Machine, error) {
 	if o.Store == nil || o.Fatal == nil {
 		return nil, errors.New("internal error: a shard was opened without the required options Store and Fatal")
 	}
-	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters)}
+	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters), dirty: budget.In(o.SinkMemory)}
 	if err := m.reload(); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", o.Shard, err)
 	}
@@ -117,6 +120,9 @@ func (m *Machine) reload() error {
 func (m *Machine) publish(st *State, c Command) {
 	m.state.Store(st)
 	m.applied.Store(st.Index)
+	if m.o.SinkMemory != nil {
+		m.dirty.Hold(st.dirtyBytes())
+	}
 	m.mu.changed.Send()
 	if _, isAdvance := c.(*Advance); !isAdvance {
 		m.mu.reconfigured.Send()
@@ -378,6 +384,7 @@ func (m *Machine) Close() error {
 	m.reading.Wait()
 	m.totals.Close()
 	m.filters.close()
+	m.dirty.Release()
 	return errors.Join(err, m.o.Store.Close())
 }
 

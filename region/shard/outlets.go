@@ -66,6 +66,16 @@ func (g *Generation) Pending() int {
 	return n
 }
 
+// dirtyBytes returns about the memory of the dirty rows in all outboxes. Only the applying goroutine may call it.
+func (s *State) dirtyBytes() (n int) {
+	for _, g := range s.generations {
+		for i := range g.outboxes {
+			n += g.outboxes[i].DirtyBytes()
+		}
+	}
+	return n
+}
+
 // outboxes yields this command's Step on each outbox of an edited generation, also on one that is unused.
 func (a *applier) outboxes(g *Generation) iter.Seq[*outbox.Step] {
 	return func(yield func(*outbox.Step) bool) {

@@ -92,6 +92,11 @@ func (s *Snapshot) DirtyRows(g *OutletView, limit int) ([]outbox.DirtyRow, error
 	return g.Outbox.DirtyRows(s.view, g.ID, limit)
 }
 
+// EachDirtyRow calls see with the same rows until it returns false, without holding them. A Key is valid during the call.
+func (s *Snapshot) EachDirtyRow(g *OutletView, see func(outbox.DirtyRow) bool) error {
+	return g.Outbox.EachDirtyRow(s.view, g.ID, see)
+}
+
 // PeerEntry names a command that other regions want, by its index in the shard's log.
 type PeerEntry struct {
 	Index uint64

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/keyspace"
@@ -19,7 +20,8 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// maxGathered is about how many bytes of rows an outlet holds. With more, it stages files before the batch ends.
+// maxGathered is about how many bytes of rows an outlet holds. With more, it stages files before the batch ends. It does so
+// sooner if the node's memory has no room, but not below emit.BufferBytes.
 const maxGathered = 16 << 20
 
 // rejectedFolder holds the rows that don't fit the types of their columns.
@@ -70,6 +72,7 @@ type outlet struct {
 	tag  objects.Tag // of that head; "" if there is none
 
 	batch
+	memory budget.Reservation // for gathered, until its files are staged
 }
 
 // batch is what was written since the last commit.
@@ -85,7 +88,8 @@ type batch struct {
 
 func newOutlet(s store, spec emit.Spec, rejects *emit.Rejects) *outlet {
 	sink := spec.Sinks[0].(job.FilesSink)
-	return &outlet{store: s, spec: spec, sink: sink, rejects: rejects, layout: newLayout(spec, sink), token: strings.ToLower(rand.Text()[:16])}
+	return &outlet{store: s, spec: spec, sink: sink, rejects: rejects, layout: newLayout(spec, sink), token: strings.ToLower(rand.Text()[:16]),
+		memory: budget.In(spec.Memory)}
 }
 
 func (o *outlet) key(below string) string { return o.sink.Path + "/" + below }
@@ -195,14 +199,21 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 		} else {
 			file.rows, o.gathered = file.rows+1, o.gathered+size
 		}
-		if o.gathered >= maxGathered {
-			if err := o.stage(ctx, false)(); err != nil {
+		if o.isFull() {
+			err := o.stage(ctx, false)()
+			o.memory.Release()
+			if err != nil {
 				return err
 			}
 			file = nil
 		}
 	}
 	return nil
+}
+
+// isFull reports whether the gathered rows have to be staged. It reserves one emit.BufferBytes ahead, of which the caller counts the first.
+func (o *outlet) isFull() bool {
+	return o.gathered >= maxGathered || !o.memory.Resize(int64(o.gathered/emit.BufferBytes*emit.BufferBytes))
 }
 
 func (o *outlet) fileOf(hour int64) *pendingFile {
@@ -291,6 +302,7 @@ func (o *outlet) stage(ctx context.Context, last bool) (staged func() error) {
 
 // Commit implements emit.Outlet.
 func (o *outlet) Commit(ctx context.Context, cursor string) error {
+	defer o.memory.Release()
 	staged := o.stage(ctx, true)
 	defer staged() // if the head is refused first
 	expected := o.head.Regions[o.spec.Region].cursor()
@@ -318,4 +330,7 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 
 // Close implements emit.Outlet. Staged files stay, since a commit that failed may have taken effect: the next outlet moves
 // or removes them.
-func (o *outlet) Close() { o.batch = batch{} }
+func (o *outlet) Close() {
+	o.batch = batch{}
+	o.memory.Release()
+}

@@ -25,7 +25,7 @@ type flatTarget struct {
 	ours
 	opener  *Opener
 	rows    *flatRows          // not registered, so values have no header
-	newest  newestWindows      // of appends
+	newest  *newestWindows     // of appends
 	removed removedRows        // the same
 	own     map[schemaUse]bool // whether it is the sink's schema
 }
@@ -52,10 +52,13 @@ func (k *Opener) readFlat(ctx context.Context, topic stored.Topic, own ours, sin
 	}
 	t := &flatTarget{Topic: topic, ours: own, opener: k, rows: rows, own: map[schemaUse]bool{}}
 	if rows.topic.Compacted && !sink.Flat.Upsert {
-		t.newest = newestWindows{}
+		t.newest = newNewestWindows(topic.Memory)
 	}
 	return t, nil
 }
+
+// Close implements emit.Target.
+func (t *flatTarget) Close() { t.newest.close() }
 
 // Scan implements emit.Target.
 func (t *flatTarget) Scan(ctx context.Context, after int64, see func(*emit.Held) error) error {
@@ -98,7 +101,8 @@ func (t *flatTarget) findRemoved(ctx context.Context) error {
 
 // scanUpserts shows only the last record of each key, whoever has written it, since consumers of upserts know no ranks.
 func (t *flatTarget) scanUpserts(ctx context.Context, see func(*emit.Held) error) error {
-	finder := newStrayFinder(t.rows, t.opener.Registry)
+	finder := newStrayFinder(t.rows, t.opener.Registry, t.Memory)
+	defer finder.memory.Release()
 	var h emit.Held
 	err := t.LastRecords(ctx, maxLastKeys, func(partition int32, r *log.Record) error {
 		var row *job.Row
@@ -119,7 +123,8 @@ func (t *flatTarget) scanUpserts(ctx context.Context, see func(*emit.Held) error
 		t.opener.warnSeldom(t.Name, "a topic has more stray keys than one repair deletes: repair it again")
 	}
 	none := len(finder.found) == 0
-	t.rows.strays.replace(finder.found)
+	finder.memory.Release()
+	t.rows.strays.replace(finder.found, t.Memory)
 	if none {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/catalog"
@@ -33,12 +34,17 @@ type stray struct {
 	key       []byte
 }
 
+// strayBytes returns about the memory of a stray, from the lengths of its row's key and of its own.
+func strayBytes(present, written int) int { return present + written + strayOverhead }
+
 // strays are those of a topic, by the key that their row gets now. A scan finds them, and reports their rows as different. The outlet
 // that then writes such a row deletes them, so tombstone and row have one transaction and one fence. It is safe for concurrent use.
 type strays struct {
 	mu     sync.RWMutex
 	byKey  map[string][]stray
 	expiry *time.Timer
+	bytes  int
+	memory budget.Reservation // for those
 }
 
 func (k *Opener) straysOf(topic string) *strays {
@@ -46,16 +52,29 @@ func (k *Opener) straysOf(topic string) *strays {
 	return s.(*strays)
 }
 
-func (s *strays) replace(found map[string][]stray) {
+func (s *strays) replace(found map[string][]stray, memory budget.Memory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.byKey = found
+	s.memory.Release()
+	s.byKey, s.bytes, s.memory = found, 0, budget.In(memory)
+	for key := range found {
+		s.bytes += s.bytesOf(key)
+	}
+	s.memory.Hold(s.bytes)
 	if s.expiry != nil {
 		s.expiry.Stop()
 	}
 	if len(found) > 0 {
-		s.expiry = time.AfterFunc(straysFor, func() { s.replace(nil) })
+		s.expiry = time.AfterFunc(straysFor, func() { s.replace(nil, nil) })
 	}
+}
+
+// bytesOf returns about the memory of a key's strays. s.mu is held.
+func (s *strays) bytesOf(key string) (n int) {
+	for _, x := range s.byKey[key] {
+		n += strayBytes(len(key), len(x.key))
+	}
+	return n
 }
 
 func (s *strays) of(key []byte) []stray {
@@ -68,8 +87,13 @@ func (s *strays) forget(keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, key := range keys {
+		s.bytes -= s.bytesOf(key)
 		delete(s.byKey, key)
 	}
+	if len(s.byKey) == 0 {
+		s.byKey = nil // a map never shrinks
+	}
+	s.memory.Hold(s.bytes)
 }
 
 // deleteStrays appends a tombstone for each stray of a row's record. It is dated before that record, for consumers that order partitions by time.
@@ -89,12 +113,14 @@ type strayFinder struct {
 	registry *catalog.Catalog
 	readers  map[int32]func([]byte) (encode.Key, bool) // by the id of a schema; nil if that is not one of Avro
 
-	found map[string][]stray
-	bytes int // also of those that found has no room for
+	found  map[string][]stray
+	bytes  int                // also of those that found has no room for
+	memory budget.Reservation // for found
 }
 
-func newStrayFinder(rows *flatRows, registry *catalog.Catalog) *strayFinder {
-	return &strayFinder{rows: rows, registry: registry, readers: map[int32]func([]byte) (encode.Key, bool){}, found: map[string][]stray{}}
+func newStrayFinder(rows *flatRows, registry *catalog.Catalog, memory budget.Memory) *strayFinder {
+	return &strayFinder{rows: rows, registry: registry, readers: map[int32]func([]byte) (encode.Key, bool){}, found: map[string][]stray{},
+		memory: budget.In(memory)}
 }
 
 // add takes a record that is no tombstone. row has its name if the job has written it, and is nil otherwise.
@@ -103,9 +129,10 @@ func (s *strayFinder) add(ctx context.Context, partition int32, r *log.Record, r
 	if !ok || (bytes.Equal(key, r.Key) && partitionOf(s.rows.keying.partitioner, key, s.rows.topic.Partitions) == partition) {
 		return err
 	}
-	s.bytes += len(key) + len(r.Key) + strayOverhead
+	s.bytes += strayBytes(len(key), len(r.Key))
 	if s.bytes <= maxStrayBytes {
 		s.found[string(key)] = append(s.found[string(key)], stray{partition, bytes.Clone(r.Key)})
+		s.memory.Hold(s.bytes)
 	}
 	return nil
 }

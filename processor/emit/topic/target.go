@@ -20,14 +20,14 @@ type target struct {
 	keys   []string // the members of a record's key
 	json   *stored.JSON
 	binary *binaryRows
-	newest newestWindows
+	newest *newestWindows
 }
 
 // Read implements emit.Readable.
 func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) {
 	sink := spec.Sinks[0].(job.KafkaSink)
 	id, _ := spec.Named()
-	topic := stored.Topic{Cluster: k.cluster, Name: sink.Topic}
+	topic := stored.Topic{Cluster: k.cluster, Name: sink.Topic, Memory: spec.Memory}
 	own := ours{spec, hex.EncodeToString(id[:])}
 	if sink.Flat != nil {
 		return k.readFlat(ctx, topic, own, sink)
@@ -41,7 +41,7 @@ func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 		return nil, err
 	}
 	if found[sink.Topic].Compacted {
-		t.newest = newestWindows{}
+		t.newest = newNewestWindows(spec.Memory)
 	}
 	t.binary, err = newBinaryRows(spec, k.Registry, t.keys)
 	if err != nil {
@@ -49,6 +49,9 @@ func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 	}
 	return t, nil
 }
+
+// Close implements emit.Target.
+func (t *target) Close() { t.newest.close() }
 
 // Scan implements emit.Target.
 func (t *target) Scan(ctx context.Context, after int64, see func(*emit.Held) error) error {

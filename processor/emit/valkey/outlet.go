@@ -27,8 +27,11 @@ var (
 // A server answers nobody else while it runs a script, so a call ends at callRows rows, or at the row that passes callBytes.
 const (
 	callRows  = 200
-	callBytes = 1 << 20
+	callBytes = emit.BufferBytes
 )
+
+// idleBytes bounds the buffer that an outlet keeps between transactions, when nobody counts it.
+const idleBytes = 64 << 10
 
 // errLost says that the server lacks writes that it had acknowledged.
 var errLost = fmt.Errorf("%w: the Valkey server was restarted or emptied, has evicted keys, or has failed over to a replica. Missing rows are written again automatically, if they are within the job's `retention`", emit.ErrLost)
@@ -196,6 +199,9 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 		return err
 	}
 	o.cursor = cursor
+	if cap(o.text) > idleBytes {
+		o.text = nil
+	}
 	return nil
 }
 

@@ -7,11 +7,11 @@ package webhook
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"sync"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lease"
 	"github.com/watershed-db/watershed/internal/redial"
@@ -73,7 +73,7 @@ func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
 // rows are held.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	out := &outlet{opener: o, spec: spec, sink: spec.Sinks[0].(job.WebhookSink)}
-	out.progress = o.takeProgress(out.name())
+	out.progress = o.takeProgress(out.name(), spec.Memory)
 	if spec.Epoch == 0 {
 		return out, nil
 	}
@@ -91,13 +91,17 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 }
 
 // takeProgress returns what the last outlet of a name has left.
-func (o *Opener) takeProgress(name string) *progress {
+func (o *Opener) takeProgress(name string, memory budget.Memory) *progress {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	maps.DeleteFunc(o.saved, func(_ string, p *progress) bool { return time.Since(p.leftAt) > forgetAfter })
+	for other, p := range o.saved {
+		if time.Since(p.leftAt) > forgetAfter {
+			o.forget(other)
+		}
+	}
 	p := o.saved[name]
 	if delete(o.saved, name); p == nil {
-		p = newProgress()
+		p = newProgress(memory)
 	}
 	return p
 }
@@ -105,7 +109,16 @@ func (o *Opener) takeProgress(name string) *progress {
 func (o *Opener) saveProgress(name string, p *progress) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.forget(name)
 	p.leftAt, o.saved[name] = time.Now(), p
+}
+
+// forget drops the saved progress of a name, if there is any. o.mu is held.
+func (o *Opener) forget(name string) {
+	if p := o.saved[name]; p != nil {
+		p.memory.Release()
+		delete(o.saved, name)
+	}
 }
 
 // Close closes idle connections, and the writer of dead letters.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -30,6 +31,8 @@ const (
 	quietTries = 3
 	// maxRemembered bounds the rows of a batch that are remembered. Others are delivered again after a failure.
 	maxRemembered = 1 << 18
+	// rememberedBytes is about the memory of each.
+	rememberedBytes = 40
 )
 
 // idempotencyKey is the idempotency key of a version of a row.
@@ -50,10 +53,11 @@ type progress struct {
 	failures  map[idempotencyKey]int
 	notBefore time.Time // the end of the pause after the last reported failure
 	leftAt    time.Time
+	memory    budget.Reservation // for done and failures, as of the last Write
 }
 
-func newProgress() *progress {
-	return &progress{done: map[idempotencyKey]struct{}{}, failures: map[idempotencyKey]int{}}
+func newProgress(memory budget.Memory) *progress {
+	return &progress{done: map[idempotencyKey]struct{}{}, failures: map[idempotencyKey]int{}, memory: budget.In(memory)}
 }
 
 func (p *progress) isDone(i idempotencyKey) bool {
@@ -128,6 +132,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 		})
 	}
 	wg.Wait()
+	o.memory.Hold((len(o.done) + len(o.failures)) * rememberedBytes)
 	return cmp.Or(errs[:]...)
 }
 
@@ -196,7 +201,8 @@ func (o *outlet) deadLetter(ctx context.Context, row *job.Row, id idempotencyKey
 // Commit implements emit.Outlet. A commit without rows comes before each new try of a batch, and so forgets nothing.
 func (o *outlet) Commit(context.Context, string) error {
 	if o.wrote {
-		o.progress, o.wrote = newProgress(), false
+		o.memory.Release()
+		o.progress, o.wrote = newProgress(o.spec.Memory), false
 	}
 	return nil
 }

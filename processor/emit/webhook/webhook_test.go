@@ -283,3 +283,17 @@ func TestSecretsAreCheckedAndThenAuthorizeAndSignRequests(t *testing.T) {
 	r.server.Close()
 	r.want(r.try(node, spec(t, ""), "y"), "does not answer")
 }
+
+func TestDeliveredRowsCountAsMemoryUntilTheirBatchIsCommitted(t *testing.T) {
+	r, memory := receive(t), new(emittest.Memory)
+	node, s := r.opener(), spec(t, "")
+	s.Memory = memory
+	r.refuse("flaky", 500)
+	r.want(r.try(node, s, "good", "flaky"), "attempt 3")
+	saved := memory.Used()
+	r.refuse("none", 500)
+	r.want(r.try(node, s, "good", "flaky"), "")
+	if saved == 0 || memory.Used() != 0 {
+		t.Errorf("%d bytes are held between the tries, and %d afterwards", saved, memory.Used())
+	}
+}

@@ -22,8 +22,9 @@ type memory struct {
 	used atomic.Int64
 }
 
-func (m *memory) Most() int64  { return cmp.Or(m.most, math.MaxInt64) }
-func (m *memory) Give(n int64) { m.used.Add(-n) }
+func (m *memory) Most() int64    { return cmp.Or(m.most, math.MaxInt64) }
+func (m *memory) Charge(n int64) { m.used.Add(n) }
+func (m *memory) Give(n int64)   { m.used.Add(-n) }
 
 func (m *memory) Take(n int64) error {
 	if m.used.Add(n) > m.Most() {

@@ -2,12 +2,14 @@ package repair
 
 import (
 	"slices"
+	"unsafe"
 )
 
 // Index finds the versions and retractions of a target by name. They lie on disk, and memory holds one name for each block of them. It must be closed.
 type Index struct {
 	spool  Spool
 	blocks []indexBlock
+	bytes  int // of those
 
 	// The last block that was read, since names mostly come in order.
 	cached  int
@@ -25,6 +27,7 @@ func NewIndex(dir string, versions *Sorter) (*Index, error) {
 	var first *Entry
 	endBlock := func() {
 		x.blocks = append(x.blocks, indexBlock{*first, *x.spool.Cut()})
+		x.bytes += int(unsafe.Sizeof(indexBlock{})) + len(first.Key)
 		first = nil
 	}
 	err := versions.Drain(func(e *Entry) error {
@@ -47,6 +50,9 @@ func NewIndex(dir string, versions *Sorter) (*Index, error) {
 	}
 	return x, nil
 }
+
+// Bytes returns about how much memory it holds: a name for each block, the last block, and the one that was read.
+func (x *Index) Bytes() int { return x.bytes + 2*blockBytes + cap(x.entries)*entryBytes }
 
 // Find returns the entry of a name and a kind, or nil. It is valid until the next call.
 func (x *Index) Find(n Name, kind Kind) (*Entry, error) {

@@ -8,7 +8,7 @@ import (
 func TestAnIndexFindsExactlyItsNamesInAnyOrder(t *testing.T) {
 	const count = 10_000 // several blocks
 	name := func(i int) Name { return Name{End: int64(i % 7), Key: fmt.Append(nil, "key ", i)} }
-	versions := NewSorter(t.TempDir(), ByWindow)
+	versions := NewSorter(t.TempDir(), ByWindow, nil)
 	defer versions.Close()
 	for i := 1; i < count; i += 2 {
 		if err := versions.Add(&Entry{Name: name(i), Kind: Version, Sum: uint64(i)}); err != nil {

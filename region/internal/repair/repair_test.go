@@ -32,7 +32,7 @@ func must(t testing.TB, err error) {
 func TestASorterKeepsTheHighestOfEachNameAndLeavesNoFile(t *testing.T) {
 	const names = 5000
 	dir := t.TempDir()
-	s := NewSorter(dir, ByWindow)
+	s := NewSorter(dir, ByWindow, nil)
 	defer s.Close()
 	s.most = 50
 	e := &Entry{Kind: Version}
@@ -128,7 +128,7 @@ func TestAComparisonJudgesAsConsumersDo(t *testing.T) {
 			got = append(got, v)
 			return nil
 		}}
-		s := NewSorter("", ByWindow)
+		s := NewSorter("", ByWindow, nil)
 		for _, e := range x.entries {
 			must(t, s.Add(&e))
 		}
@@ -208,7 +208,7 @@ func FuzzDecodeHeld(f *testing.F) {
 
 // An operation is one row that both sides have, the target in no order.
 func BenchmarkCompare(b *testing.B) {
-	s := NewSorter(b.TempDir(), ByWindow)
+	s := NewSorter(b.TempDir(), ByWindow, nil)
 	defer s.Close()
 	e := &Entry{Epoch: 2, Sum: 1}
 	for _, e.Kind = range []Kind{Version, Shown} {

@@ -3,6 +3,9 @@ package repair
 import (
 	"container/heap"
 	"slices"
+	"unsafe"
+
+	"github.com/watershed-db/watershed/internal/budget"
 )
 
 const (
@@ -11,7 +14,12 @@ const (
 	runKeyBytes = 2 << 20
 	// maxRuns bounds the runs that it merges, each with up to two blocks in memory.
 	maxRuns = 128
+	// runStep is what a Sorter reserves at a time. The first step is never refused, so that its runs don't get too short.
+	runStep = 1 << 20
 )
+
+// entryBytes is the memory of an Entry besides its key.
+const entryBytes = int(unsafe.Sizeof(Entry{}))
 
 // Sorter sorts any number of entries in about 12 MiB. Of those with one name and kind it keeps the highest, so its file grows with the
 // names of a target and not with their versions. It must be closed.
@@ -22,11 +30,14 @@ type Sorter struct {
 	keys    []byte // what entries point into
 	spool   *Spool
 	runs    []*Run
+
+	memory budget.Reservation
+	room   int // the part of it for entries and keys, which keep their capacity
 }
 
-// NewSorter returns a Sorter that spills into a directory.
-func NewSorter(dir string, order Order) *Sorter {
-	return &Sorter{order: order, most: runEntries, spool: &Spool{Dir: dir}}
+// NewSorter returns a Sorter that spills into a directory, and does so sooner if the memory has no room. That may be nil.
+func NewSorter(dir string, order Order, memory budget.Memory) *Sorter {
+	return &Sorter{order: order, most: runEntries, spool: &Spool{Dir: dir}, memory: budget.In(memory)}
 }
 
 // Add adds a copy of an entry.
@@ -35,7 +46,7 @@ func (s *Sorter) Add(e *Entry) error {
 	s.entries = append(s.entries, *e)
 	s.entries[len(s.entries)-1].Key = s.keys[len(s.keys)-len(e.Key):]
 	switch {
-	case len(s.entries) < s.most && len(s.keys) < runKeyBytes:
+	case len(s.entries) < s.most && len(s.keys) < runKeyBytes && s.reserve():
 		return nil
 	case len(s.runs) < maxRuns:
 		return s.spill()
@@ -47,6 +58,21 @@ func (s *Sorter) Add(e *Entry) error {
 	s.runs = []*Run{merged.Cut()}
 	return err
 }
+
+// reserve reports whether the entries may stay in memory.
+func (s *Sorter) reserve() bool {
+	if len(s.entries)*entryBytes+len(s.keys) <= s.room {
+		return true
+	}
+	if s.room > 0 && !s.memory.Grow(runStep) {
+		return false
+	}
+	s.room += runStep
+	s.charge()
+	return true
+}
+
+func (s *Sorter) charge() { s.memory.Hold(s.room + len(s.runs)*2*blockBytes) }
 
 // spill makes a run of the entries in memory.
 func (s *Sorter) spill() error {
@@ -66,6 +92,7 @@ func (s *Sorter) spill() error {
 	s.runs = append(s.runs, s.spool.Cut())
 	s.entries = s.entries[:0]
 	s.keys = s.keys[:0]
+	s.charge()
 	return nil
 }
 
@@ -94,8 +121,11 @@ func (s *Sorter) Drain(see func(*Entry) error) error {
 	return nil
 }
 
-// Close frees the Sorter's file.
-func (s *Sorter) Close() { s.spool.Close() }
+// Close frees the Sorter's file and memory.
+func (s *Sorter) Close() {
+	s.spool.Close()
+	s.memory.Release()
+}
 
 // head is a run with its next entry.
 type head struct {

@@ -64,9 +64,11 @@ func (s *Spool) flush() (err error) {
 
 // Cut returns the entries that were added since the last Cut.
 func (s *Spool) Cut() *Run {
-	r := &Run{file: s.file, blocks: s.blocks, tail: s.tail}
+	r := &Run{file: s.file, blocks: s.blocks}
 	s.blocks = nil
-	s.tail = nil
+	if len(s.tail) > 0 { // an empty one would keep a block's memory alive
+		r.tail, s.tail = s.tail, nil
+	}
 	return r
 }
 

@@ -10,8 +10,9 @@ import (
 
 type bound struct{ used, most int64 }
 
-func (b *bound) Most() int64  { return b.most }
-func (b *bound) Give(n int64) { b.used -= n }
+func (b *bound) Most() int64    { return b.most }
+func (b *bound) Charge(n int64) { b.used += n }
+func (b *bound) Give(n int64)   { b.used -= n }
 func (b *bound) Take(n int64) error {
 	if b.used+n > b.most {
 		return errors.New("full")

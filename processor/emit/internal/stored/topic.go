@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 )
@@ -26,6 +27,7 @@ const (
 type Topic struct {
 	Cluster log.Cluster
 	Name    string
+	Memory  budget.Memory // is charged for the keys of LastRecords; may be nil
 }
 
 // History implements emit.Target.

@@ -67,7 +67,7 @@ type State struct {
 // New returns the first outbox of a generation of which nothing was sent.
 func New() State {
 	return State{Outlet: unnamedOutlet, Full: crdt.MinTime, Partial: crdt.MinTime, Shown: crdt.MinTime, Theirs: crdt.MinTime,
-		dirty: &dirtySet{map[window]uint64{}, map[int64]int{}}}
+		dirty: newDirtySet()}
 }
 
 // OpenPlan is a batch in progress.
@@ -120,7 +120,18 @@ func below(end int64) int64 {
 type dirtySet struct {
 	index map[window]uint64
 	ends  map[int64]int // dirty rows of each window end
+	bytes int           // about what they take in memory
+	peak  int           // the most rows that index has had
 }
+
+const (
+	// dirtyRowBytes is about the memory of a dirty row besides its key.
+	dirtyRowBytes = 64
+	// keptRoom is for how many rows an empty dirtySet keeps its maps, which never shrink.
+	keptRoom = 1024
+)
+
+func newDirtySet() *dirtySet { return &dirtySet{index: map[window]uint64{}, ends: map[int64]int{}} }
 
 // window is a window of one key.
 type window struct {
@@ -137,6 +148,8 @@ func (m *dirtySet) put(k window, index uint64) {
 	m.index[k] = index
 	if len(m.index) > before {
 		m.ends[k.end]++
+		m.bytes += len(k.key) + dirtyRowBytes
+		m.peak = max(m.peak, len(m.index))
 	}
 }
 
@@ -146,7 +159,23 @@ func (m *dirtySet) delete(k window) {
 	if m.ends[k.end] == 0 {
 		delete(m.ends, k.end)
 	}
+	m.bytes -= len(k.key) + dirtyRowBytes
+	if len(m.index) == 0 {
+		m.clear()
+	}
 }
+
+func (m *dirtySet) clear() {
+	if m.peak > keptRoom {
+		*m = *newDirtySet()
+	}
+	clear(m.index)
+	clear(m.ends)
+	m.bytes = 0
+}
+
+// DirtyBytes returns about the memory of the dirty rows. Only the applying goroutine may call it, and no command may depend on it.
+func (o *State) DirtyBytes() int { return o.dirty.bytes }
 
 // Note updates the figures from the dirty rows.
 func (o *State) Note() {
@@ -183,14 +212,30 @@ func (o *State) load(name, value *registry.Reader) {
 // DirtyRows lists the dirty rows in a view of the store, in order of window end and key, at most limit.
 func (o *State) DirtyRows(view *keyspace.View, id crdt.GenerationID, limit int) ([]DirtyRow, error) {
 	list := slices.Grow([]DirtyRow(nil), min(limit, o.Dirty()))
-	var failed error
-	for m := range scanStored(view, o.key(id), 0, false, &failed) {
+	err := o.EachDirtyRow(view, id, func(m DirtyRow) bool {
 		if len(list) == limit {
+			return false
+		}
+		list = append(list, m.Clone())
+		return true
+	})
+	return list, err
+}
+
+// EachDirtyRow calls see with the same rows until it returns false. A Key is valid during the call.
+func (o *State) EachDirtyRow(view *keyspace.View, id crdt.GenerationID, see func(DirtyRow) bool) (failed error) {
+	for m := range scanStored(view, o.key(id), 0, false, &failed) {
+		if !see(DirtyRow{m.end, m.key, m.index}) {
 			break
 		}
-		list = append(list, DirtyRow{m.end, append([]byte{}, m.key...), m.index})
 	}
-	return list, failed
+	return failed
+}
+
+// Clone returns a copy with its own Key.
+func (m DirtyRow) Clone() DirtyRow {
+	m.Key = append([]byte{}, m.Key...)
+	return m
 }
 
 // Append appends all but the dirty rows.

@@ -111,8 +111,7 @@ func (s *Step) Rewind(t int64) {
 	s.wipeMarks(true)
 	s.retreat(t)
 	s.disown()
-	clear(s.dirty.index)
-	clear(s.dirty.ends)
+	s.dirty.clear()
 	s.Note()
 }
 

@@ -56,9 +56,13 @@ func (g *generation) do(want string, command func(s *Step)) {
 	for key, value := range g.Values {
 		stored.load(&registry.Reader{Reader: wire.Reader{B: []byte(key[len(stored.key(id)):])}}, &registry.Reader{Reader: wire.Reader{B: []byte(value)}})
 	}
-	if stored.Note(); in.Done() != nil || fmt.Sprint(stored.dirty, stored.Pending, stored.Oldest) != fmt.Sprint(g.box.dirty, g.box.Pending, g.box.Oldest) {
+	if stored.Note(); in.Done() != nil || dirtyRowsOf(&stored) != dirtyRowsOf(&g.box) {
 		g.T.Errorf("command %d: stored are %+v, want %+v: %v", g.index, stored, g.box, in.Err)
 	}
+}
+
+func dirtyRowsOf(o *State) string {
+	return fmt.Sprint(o.dirty.index, o.dirty.ends, o.DirtyBytes(), o.Pending, o.Oldest)
 }
 
 // change is a record of key k at a time.

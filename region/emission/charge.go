@@ -1,0 +1,82 @@
+package emission
+
+import (
+	"unsafe"
+
+	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+)
+
+// What an outlet needs so that it loses and repeats no row is charged to Config.SinkMemory, which can't refuse it. The sizes are estimates,
+// taken once for each step or Write.
+
+// These are about the memory of an entry in a nameSet, and in a sinkContents.
+const nameBytes, contentBytes = 24, 80
+
+// charge counts what the runner keeps between its steps.
+func (r *runner) charge() {
+	bytes := r.watchers.bytes() + r.contents.bytes() + r.retracted.bytes()
+	if a := r.appended; a != nil {
+		bytes += a.vanished.bytes() + indexBytes(a.topics)
+	}
+	if u := r.upserted; u != nil {
+		bytes += indexBytes(u.topics)
+	}
+	r.held.Hold(bytes)
+}
+
+func indexBytes(topics []indexedTopic) (n int) {
+	for _, t := range topics {
+		n += t.index.Bytes()
+	}
+	return n
+}
+
+func (w *watchers) bytes() (n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.sets {
+		n += s.bytes()
+	}
+	return n
+}
+
+func (s *nameSet) bytes() int {
+	if s == nil {
+		return 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.hashes) * nameBytes
+}
+
+func (t *sinkContents) bytes() int {
+	if t == nil {
+		return 0
+	}
+	return (len(t.rows) + len(t.retracting)) * contentBytes
+}
+
+// batchCharge is what a batch holds besides its rowBuffer, until it has ended.
+type batchCharge struct {
+	memory  budget.Reservation
+	dirty   int // its list of dirty rows
+	written int // rows that the outlet may still hold
+}
+
+// chargeDirty counts the dirty rows that the batch has loaded.
+func (w *writer) chargeDirty(dirty []outbox.DirtyRow) {
+	for _, m := range dirty {
+		w.held.dirty += int(unsafe.Sizeof(m)) + len(m.Key)
+	}
+	w.charge()
+}
+
+// chargeWrite counts the gathered rows as the outlet's.
+func (w *writer) chargeWrite() {
+	w.held.written = min(w.held.written+w.size, emit.BufferBytes)
+	w.charge()
+}
+
+func (w *writer) charge() { w.held.memory.Hold(w.held.dirty + w.held.written + w.vanishing.bytes()) }
