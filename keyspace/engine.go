@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // formatVersion is the version of everything that this package stores. A store of a newer one is refused.
@@ -70,6 +71,7 @@ type engineOptions struct {
 	largeBytes     int
 	logger         hclog.Logger
 	fatal          func(error)
+	filed          chan struct{} // is woken when a flush or an ingestion has added files; may be nil
 	create         bool
 	readOnly       bool
 }
@@ -113,7 +115,11 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
 	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes}
-	opts.EventListener.FlushEnd = func(pebble.FlushInfo) { e.unflushed.reset() }
+	opts.EventListener.FlushEnd = func(pebble.FlushInfo) {
+		e.unflushed.reset()
+		clock.Wake(o.filed)
+	}
+	opts.EventListener.TableIngested = func(pebble.TableIngestInfo) { clock.Wake(o.filed) }
 	opts.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{}, e.splits.fileEnd(start), nil
 	}

@@ -32,7 +32,7 @@ func (s *Store) mergeColdFiles(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-s.wrote:
+		case <-s.filed:
 			files := s.spareFiles()
 			if fewest = min(fewest, files); files < max(fewest+passFiles, manyFiles) {
 				continue

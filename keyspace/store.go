@@ -82,7 +82,9 @@ type Store struct {
 	failed atomic.Pointer[error]
 	wake   chan struct{} // to the writer; holds one
 	purges chan struct{} // wakes reclaim
-	wrote  chan struct{} // wakes the merger
+	filed  chan struct{} // wakes the merger when the database has gained files
+	aged   *time.Timer   // wakes the writer; see ageLocked
+	turn   time.Time     // see firstTurn
 	broken chan struct{} // closed by fail
 	quit   chan struct{}
 	tasks  sync.WaitGroup
@@ -104,6 +106,7 @@ type Store struct {
 		applied position          // of the newest command
 		written uint64            // the last index the database has
 		want    uint64            // the index up to which the writer is to write
+		aging   bool              // aged runs
 		closed  bool
 
 		stalls, batches, merges uint64
@@ -116,7 +119,7 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{opts: o, wake: make(chan struct{}, 1), broken: make(chan struct{}), quit: make(chan struct{})}
+	s := &Store{opts: o, wake: make(chan struct{}, 1), filed: make(chan struct{}, 1), broken: make(chan struct{}), quit: make(chan struct{})}
 	s.mu.changed = sync.NewCond(&s.mu.Mutex)
 	s.lock, err = lockDir(o.FS, o.Dir)
 	if err != nil {
@@ -132,7 +135,8 @@ func Open(o Options) (*Store, error) {
 	}
 	s.installLocked(e, at)
 	s.purges = make(chan struct{}, 1)
-	s.wrote = make(chan struct{}, 1)
+	s.aged, s.turn = time.NewTimer(o.MaxAge), firstTurn(o)
+	s.aged.Stop()
 	s.mu.purged = map[string]uint64{}
 	ctx, cancel := context.WithCancel(context.Background())
 	s.tasks.Go(func() {
@@ -154,7 +158,7 @@ const minPebbleMemtable = 64 << 10
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
 		fs: s.opts.FS, cache: s.opts.Cache, pebbleMemtable: uint64(max(s.opts.TableBytes, minPebbleMemtable)), logger: s.opts.Logger, fatal: s.fail,
-		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes,
+		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed,
 	}
 }
 
@@ -232,6 +236,7 @@ func (s *Store) Apply(w *Writes) error {
 		return fmt.Errorf("apply Raft index %d to a state store at index %d: %w", w.Index, s.mu.applied.index, ErrStale)
 	}
 	s.mu.active.apply(w)
+	s.ageLocked()
 	s.notePurgedLocked(w)
 	s.mu.applied = position{w.Index, w.Chain}
 	if s.mu.active.bytes >= s.opts.TableBytes {

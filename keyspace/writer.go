@@ -5,22 +5,19 @@ import (
 	"fmt"
 	"hash/fnv"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // run is the writer: the one goroutine that writes memtables to the database.
 func (s *Store) run() {
-	tick := time.NewTimer(firstAge(s.opts))
-	defer tick.Stop()
+	defer s.aged.Stop()
 	for {
 		select {
 		case <-s.quit:
 			return
 		case <-s.wake:
-		case <-tick.C:
-			tick.Reset(s.opts.MaxAge)
+		case <-s.aged.C:
 			s.mu.Lock()
+			s.mu.aging = false
 			s.freezeLocked()
 			s.mu.want = s.mu.applied.index
 			s.mu.Unlock()
@@ -30,12 +27,24 @@ func (s *Store) run() {
 	}
 }
 
-// firstAge returns the maximum age of a store's first memtable. It is shorter than later ones by an amount derived from the
-// store's directory, so that stores opened together don't all flush together.
-func firstAge(o Options) time.Duration {
+// turnGrid spaces the turns of all stores, so that they fall on moments at which a node wakes up anyway.
+const turnGrid = 100 * time.Millisecond
+
+// firstTurn returns a time within the last MaxAge. The store's turns to write by age follow it at intervals of MaxAge. It is derived from the
+// store's directory, so that stores opened together don't all write together.
+func firstTurn(o Options) time.Time {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(o.Dir))
-	return o.MaxAge * time.Duration(1+h.Sum32()%1024) / 1024
+	turn := time.Now().Add(-o.MaxAge * time.Duration(1023-h.Sum32()%1024) / 1024)
+	return turn.Add(-time.Duration(turn.UnixNano()) % turnGrid)
+}
+
+// ageLocked has the writer write at the store's next turn. Only a command starts that timer, so a store without any never wakes up.
+func (s *Store) ageLocked() {
+	if !s.mu.aging {
+		s.mu.aging = true
+		s.aged.Reset(s.opts.MaxAge - time.Since(s.turn)%s.opts.MaxAge)
+	}
 }
 
 // writeFrozen writes all frozen memtables in one batch, if any is wanted. It reports whether it wrote.
@@ -66,7 +75,6 @@ func (s *Store) writeFrozen() bool {
 		s.mu.batches++
 	}
 	s.mu.changed.Broadcast()
-	clock.Wake(s.wrote)
 	return true
 }
 
