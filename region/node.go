@@ -44,6 +44,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/replicaset"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/standby"
+	"github.com/watershed-db/watershed/region/internal/stepdown"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/owner"
@@ -164,7 +165,7 @@ type Node struct {
 	peers           *peering.Peers
 	owners          *owners
 	emissions       sync.Map // by shard, of the replicas that are here
-	senders         sync.Map // by shard, of the replicas that lead
+	sinkWatch       *stepdown.Watch
 	handovers       *prometheus.CounterVec
 	scans           *repair.Scans
 	emissionMetrics *emission.Metrics
@@ -330,6 +331,7 @@ func (n *Node) wire() (err error) {
 	n.courier = feeding.NewCourier(n.env.Router, n.o.Config.Shards, n.takesFeeds)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Now)
 	n.server = service.New(o)
+	n.sinkWatch = stepdown.New(stepdown.Options{Try: n.server.TryOutlet, Ask: n.server.TryOutletsElsewhere, Logger: n.o.Logger.Named("stepdown")})
 	for _, r := range n.local.All() {
 		n.attach(r)
 	}

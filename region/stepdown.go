@@ -43,54 +43,42 @@ func (n *Node) flipFor(cause string, owned *owner.Shard) func(context.Context, c
 	}
 }
 
-// sender is what the watch of the sinks needs of a shard that this node leads.
+// sender is a shard that this node leads, as the watch of the sinks sees it.
 type sender struct {
+	node    *Node
 	replica *replica.Replica
 	owned   *owner.Shard
 	due     func() []stall.Sight
 }
 
-// watchSender shows a shard to the watch of the sinks while this node leads it.
-func (n *Node) watchSender(s sender) {
-	s.replica.Lead(func(ctx context.Context) {
-		n.senders.Store(s.replica.Shard(), s)
-		<-ctx.Done()
-		n.senders.Delete(s.replica.Shard())
-	})
-}
-
 // watchSinks hands shards over whose rows this node can't write, until ctx ends.
 func (n *Node) watchSinks(ctx context.Context) {
-	if n.o.Config.Witness() || n.o.Parts.Sinks == nil {
-		return
+	if !n.o.Config.Witness() && n.o.Parts.Sinks != nil {
+		n.sinkWatch.Run(ctx)
 	}
-	stepdown.New(stepdown.Options{Look: n.ownedShards, Try: n.server.TryOutlet, Ask: n.server.TryOutletsElsewhere,
-		Logger: n.o.Logger.Named("stepdown")}).Run(ctx)
 }
 
-// ownedShards implements stepdown.Options.Look.
-func (n *Node) ownedShards() (list []stepdown.Shard) {
-	away := absence.Away(n.env.Router.State(0))
-	for _, value := range n.senders.Range {
-		s := value.(sender)
-		st := s.replica.State()
-		others := lists.Filter(st.Members(s.replica.Config()), func(id crdt.RegionID) bool { return id != n.o.Config.RegionID() })
-		if !st.Owns() || len(others) == 0 {
+// Applied implements stepdown.Source.
+func (s *sender) Applied() uint64 { return s.replica.State().Index }
+
+// Look implements stepdown.Source.
+func (s *sender) Look() (stepdown.Shard, bool) {
+	n, st := s.node, s.replica.State()
+	others := lists.Filter(st.Members(s.replica.Config()), func(id crdt.RegionID) bool { return id != n.o.Config.RegionID() })
+	if !st.Owns() || len(others) == 0 {
+		return stepdown.Shard{}, false
+	}
+	shard := stepdown.Shard{
+		ID: s.replica.Shard(), Epoch: uint64(st.Epoch()), Outlets: map[stepdown.Outlet]string{}, Due: s.due(),
+		Successors: absence.Successors(st, others, absence.Away(n.env.Router.State(0)), n.logs.Of), Flip: n.flipFor(causeSink, s.owned),
+	}
+	for _, g := range st.Generations() {
+		if g.Plan.Emit.EveryRegion || g.Regional() || !g.Plan.Needs().Shards {
 			continue
 		}
-		shard := stepdown.Shard{
-			ID: s.replica.Shard(), Epoch: uint64(st.Epoch()), Outlets: map[stepdown.Outlet]string{}, Due: s.due(),
-			Successors: absence.Successors(st, others, away, n.logs.Of), Flip: n.flipFor(causeSink, s.owned),
+		for _, sink := range g.Plan.Emit.Sinks {
+			shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: job.OutletOf(sink)}] = g.Name
 		}
-		for _, g := range st.Generations() {
-			if g.Plan.Emit.EveryRegion || g.Regional() || !g.Plan.Needs().Shards {
-				continue
-			}
-			for _, sink := range g.Plan.Emit.Sinks {
-				shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: job.OutletOf(sink)}] = g.Name
-			}
-		}
-		list = append(list, shard)
 	}
-	return list
+	return shard, true
 }

@@ -44,9 +44,16 @@ type Shard struct {
 	Flip       func(ctx context.Context, to crdt.RegionID) error
 }
 
+// Source is a shard that this node leads.
+type Source interface {
+	// Applied returns the index of the last command that the shard has applied. Only a command changes its epoch, or makes rows due.
+	Applied() uint64
+	// Look describes the shard. It returns false unless the region owns it, and there is another region.
+	Look() (Shard, bool)
+}
+
 // Options says what a Watch works on.
 type Options struct {
-	Look func() []Shard
 	// Try returns why this node can't write to an outlet.
 	Try func(context.Context, Outlet) error
 	// Ask has all nodes of the other regions try some outlets, and returns the responses that it gets.
@@ -61,7 +68,15 @@ type Watch struct {
 	warned    clock.Seldom
 
 	mu     sync.Mutex
-	shards []watched
+	shards []followed
+}
+
+// followed is a Source with the result of the last look at it.
+type followed struct {
+	source  Source
+	applied uint64 // before that look
+	quiet   bool   // it has found no rows to send
+	last    watched
 }
 
 // watched is a Shard with what earlier looks have found under the same epoch. It is immutable.
@@ -82,6 +97,17 @@ func New(o Options) *Watch {
 	return &Watch{o: o, handovers: map[keyspace.ShardID][]time.Time{}}
 }
 
+// Follow watches a shard until ctx ends. It is a task of the shard's leader.
+func (w *Watch) Follow(ctx context.Context, s Source) {
+	w.mu.Lock()
+	w.shards = append(w.shards, followed{source: s})
+	w.mu.Unlock()
+	<-ctx.Done()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.shards = slices.DeleteFunc(w.shards, func(f followed) bool { return f.source == s })
+}
+
 // Run watches until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
 	stuck := make(chan struct{})
@@ -92,22 +118,40 @@ func (w *Watch) Run(ctx context.Context) {
 		}
 	})()
 	for clock.Sleep(ctx, clock.Next(lookEvery)) {
-		if now := time.Now(); len(stuckOutlets(w.look(now), now)) > 0 {
+		if now := time.Now(); len(stuckOutlets(w.lookAtActive(now), now)) > 0 {
 			clock.Wake(stuck)
 		}
 	}
 }
 
-// look brings the shards up to date, and returns them.
+// look brings all shards up to date, and returns those that the region owns.
 func (w *Watch) look(now time.Time) []watched {
+	return w.lookAt(now, func(*followed) bool { return true })
+}
+
+// lookAtActive is look without the shards that can't be stuck: they had no rows to send, and have applied nothing since.
+func (w *Watch) lookAtActive(now time.Time) []watched {
+	return w.lookAt(now, func(f *followed) bool { return !f.quiet || f.applied != f.source.Applied() })
+}
+
+func (w *Watch) lookAt(now time.Time, wanted func(*followed) bool) (list []watched) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	before := map[keyspace.ShardID]watched{}
-	for _, s := range w.shards {
-		before[s.ID] = s
+	for i := range w.shards {
+		f := &w.shards[i]
+		if !wanted(f) {
+			continue
+		}
+		f.applied = f.source.Applied()
+		if s, owned := f.source.Look(); owned {
+			f.last = f.last.next(s, now)
+			list = append(list, f.last)
+		} else {
+			f.last = watched{}
+		}
+		f.quiet = len(f.last.progress) == 0
 	}
-	w.shards = lists.Map(w.o.Look(), func(s Shard) watched { return before[s.ID].next(s, now) })
-	return w.shards
+	return list
 }
 
 // next returns what is known of a shard after another look.

@@ -32,25 +32,29 @@ type faults map[string]fault // by region and sink, as in "a x"
 
 // world is the regions a and b with one node each, one shard, and the sinks x and y.
 type world struct {
-	mu     sync.Mutex
-	faults faults
-	owner  crdt.RegionID
-	flips  int
-	done   map[string]int64
-	leads  []keyspace.ShardID // the node that responds
-	asked  func()             // nil, or called when a request for trials ends
+	mu      sync.Mutex
+	faults  faults
+	owner   crdt.RegionID
+	flips   int
+	applied uint64
+	idle    bool // no rows are due
+	looks   int
+	done    map[string]int64
+	leads   []keyspace.ShardID // the node that responds
+	asked   func()             // nil, or called when a request for trials ends
 }
 
 // start runs both watches, and returns when a has owned the shard for a long time.
 func start(t *testing.T) *world {
 	w := &world{owner: "a", done: map[string]int64{}, leads: []keyspace.ShardID{0}}
 	for self, other := range map[crdt.RegionID]crdt.RegionID{"a": "b", "b": "a"} {
-		t.Cleanup(clock.Beside(t.Context(), New(Options{
-			Look:   func() []Shard { return w.look(self, other) },
+		watch := New(Options{
 			Try:    func(ctx context.Context, o Outlet) error { return w.try(ctx, self, o) },
 			Ask:    func(ctx context.Context, list []Outlet) []Response { return w.ask(ctx, other, list) },
 			Logger: hclog.NewNullLogger(),
-		}).Run))
+		})
+		t.Cleanup(clock.Beside(t.Context(), watch.Run))
+		t.Cleanup(clock.Beside(t.Context(), func(ctx context.Context) { watch.Follow(ctx, replica{w, self, other}) }))
 	}
 	pass(t, time.Minute)
 	return w
@@ -68,11 +72,24 @@ func (w *world) with(do func()) {
 	do()
 }
 
-func (w *world) look(self, other crdt.RegionID) []Shard {
+// replica is the shard in one region.
+type replica struct {
+	w           *world
+	self, other crdt.RegionID
+}
+
+func (r replica) Applied() (index uint64) {
+	r.w.with(func() { index = r.w.applied })
+	return index
+}
+
+func (r replica) Look() (Shard, bool) {
+	w, self, other := r.w, r.self, r.other
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.looks++
 	if w.owner != self {
-		return nil
+		return Shard{}, false
 	}
 	s := Shard{Epoch: uint64(w.flips), Outlets: map[Outlet]string{}, Successors: []crdt.RegionID{other}}
 	s.Flip = func(_ context.Context, to crdt.RegionID) error {
@@ -86,13 +103,17 @@ func (w *world) look(self, other crdt.RegionID) []Shard {
 		s.Outlets[Outlet{Name: sink}] = "job"
 		s.Due = append(s.Due, stall.Sight{Part: stall.Part{Work: stall.Work{Kind: stall.Rows, Subject: sink}}, Done: w.done[sink]})
 	}
-	return []Shard{s}
+	if w.idle {
+		s.Due = nil
+	}
+	return s, true
 }
 
 func (w *world) flip(to crdt.RegionID) {
 	w.with(func() {
 		w.owner = to
 		w.flips++
+		w.applied++
 	})
 }
 
@@ -164,6 +185,26 @@ func TestAShardMovesOnceToARegionThatCanWriteMore(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnIdleShardIsSkippedUntilItAppliesACommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.with(func() { w.idle = true })
+		pass(t, lookEvery)
+		w.with(func() { w.looks = 0 })
+		w.set(faults{"a x": refused})
+		pass(t, time.Hour)
+		w.with(func() {
+			if w.looks > 0 {
+				t.Errorf("%d looks at an idle shard", w.looks)
+			}
+			w.idle = false
+			w.applied++
+		})
+		pass(t, 2*time.Second)
+		w.want(t, "b", 1)
+	})
 }
 
 func TestAShardStaysIfNoRegionCanWriteMore(t *testing.T) {
