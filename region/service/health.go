@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/health"
@@ -14,6 +15,11 @@ import (
 type healthService struct {
 	*health.Server // knows the watchers, and whether the node is stopping
 	ready          func() bool
+	watchers       *atomic.Int64
+}
+
+func newHealthService(ready func() bool) healthService {
+	return healthService{health.NewServer(), ready, new(atomic.Int64)}
 }
 
 // watchedEvery is how often watchers' status is updated.
@@ -25,8 +31,16 @@ func (h healthService) Check(ctx context.Context, in *healthv1.HealthCheckReques
 	return h.Server.Check(ctx, in)
 }
 
+// List implements the service.
+func (h healthService) List(ctx context.Context, in *healthv1.HealthListRequest) (*healthv1.HealthListResponse, error) {
+	h.update()
+	return h.Server.List(ctx, in)
+}
+
 // Watch implements the service.
 func (h healthService) Watch(in *healthv1.HealthCheckRequest, stream healthv1.Health_WatchServer) error {
+	h.watchers.Add(1)
+	defer h.watchers.Add(-1)
 	h.update()
 	return h.Server.Watch(in, stream)
 }
@@ -40,10 +54,12 @@ func (h healthService) update() {
 	h.SetServingStatus("", now)
 }
 
-// run updates the status until done is closed.
+// run updates the status for the watchers, if there are any, until ctx ends. Every other call updates it by itself.
 func (h healthService) run(ctx context.Context) {
 	for clock.Sleep(ctx, clock.Next(watchedEvery)) {
-		h.update()
+		if h.watchers.Load() > 0 {
+			h.update()
+		}
 	}
 }
 

@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/history"
 	"github.com/watershed-db/watershed/region/internal/summary"
 	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -93,13 +95,13 @@ func heldMemory() uint64 {
 // lookAtShard adds a replica to a status and to the jobs. table may be nil.
 func (r *Reporter) lookAtShard(here *replica.Replica, table *placement.Table, to *reportv1.Status, jobs *jobLook) history.Shard {
 	id, st := here.Shard(), here.State()
-	owner, epoch := st.Owner()
+	region, epoch := st.Owner()
 	to.Replicas = append(to.Replicas, uint32(id))
 	if !here.IsLeader() {
 		if here.Leader().ID == "" {
-			to.Shards = append(to.Shards, &reportv1.ShardStatus{Shard: uint32(id), Owner: string(owner), Epoch: uint64(epoch)})
+			to.Shards = append(to.Shards, &reportv1.ShardStatus{Shard: uint32(id), Owner: string(region), Epoch: uint64(epoch)})
 		}
-		return history.Shard{Owner: string(owner)}
+		return history.Shard{Owner: string(region)}
 	}
 	out := summary.AddLeader(to, r.describeShard(here))
 	if table != nil && !table.Placed(int(id), out.Voters) {
@@ -108,12 +110,31 @@ func (r *Reporter) lookAtShard(here *replica.Replica, table *placement.Table, to
 	if owned := r.o.Owners.Shard(id); owned != nil {
 		v := owned.View()
 		out.Unserved, out.Lacking = !v.Serves && (v.Owner == r.o.RegionID() || v.Phase == election.Claiming), lists.Strings(v.Lacking)
-		if sizes, err := owned.Sizes(); err == nil { // else the replica is damaged, which the status says
-			out.Conflicts = uint64(sizes.Conflicts)
-		}
+		out.Conflicts = r.conflictsOf(here, owned)
 	}
 	jobs.addShard(st, uint32(id), r.o.Gauges.Waits(id), here.LeftOutRows())
-	return history.Shard{Leads: true, Term: out.Term, Owner: string(owner)}
+	return history.Shard{Leads: true, Term: out.Term, Owner: string(region)}
+}
+
+// conflictCount is the number of a shard's unsettled conflicts, as it was last read.
+type conflictCount struct {
+	owned   *owner.Shard
+	changed <-chan struct{} // closed when it may be out of date
+	count   uint64
+}
+
+// conflictsOf returns the number of a shard's unsettled conflicts. It reads the store only after a command that can have changed it.
+func (r *Reporter) conflictsOf(here *replica.Replica, owned *owner.Shard) uint64 {
+	if known := r.conflicts[here.Shard()]; known.owned == owned && !clock.Closed(known.changed) {
+		return known.count
+	}
+	changed := here.Reconfigured()
+	sizes, err := owned.Sizes()
+	if err != nil { // the replica is damaged, which the status says
+		return 0
+	}
+	r.conflicts[here.Shard()] = conflictCount{owned, changed, uint64(sizes.Conflicts)}
+	return uint64(sizes.Conflicts)
 }
 
 // sightOfRegistry returns what a state of shard 0 says, and which nodes are silent.

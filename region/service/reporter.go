@@ -65,15 +65,16 @@ type Reporter struct {
 	freshTrials shared[*reportv1.Trial]
 
 	// Only look uses these, and looks runs one at a time.
-	seen  history.Sight
-	still map[crdt.GenerationID]standstill
+	seen      history.Sight
+	still     map[crdt.GenerationID]standstill
+	conflicts map[keyspace.ShardID]conflictCount
 
 	mu     sync.Mutex
 	writes map[string]float64 // by table
 }
 
 func newReporter(s *Server) *Reporter {
-	r := &Reporter{Server: s, started: time.Now(), writes: map[string]float64{}}
+	r := &Reporter{Server: s, started: time.Now(), writes: map[string]float64{}, conflicts: map[keyspace.ShardID]conflictCount{}}
 	r.events.Region, r.events.Node = s.o.Region, s.o.Node
 	r.looks.keep, r.looks.logger = shareLooks, s.o.Logger
 	r.trials = standby.New(s.takeoverChecks, s.o.Registerer)

@@ -15,7 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/health"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
@@ -175,7 +174,7 @@ func New(o Options) *Server {
 	})
 	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)
 	s.Reporter, s.overview = newReporter(s), newOverviewService(s)
-	s.health = healthService{health.NewServer(), func() bool { return s.NotReady() == "" }}
+	s.health = newHealthService(func() bool { return s.NotReady() == "" })
 	s.inProcess = newPipes()
 	s.bounds = newBounds(o.Limits, o.Bounds)
 	s.show(o.Bounds)
