@@ -69,7 +69,7 @@ type Config struct {
 const (
 	// checkEvery bounds how often the shard's state is checked for jobs and owners.
 	checkEvery = 50 * time.Millisecond
-	// sweepEvery is how often the owner looks for the tables of folds whose jobs are gone, among at most maxTables.
+	// sweepEvery is how often at most the owner looks for the tables of folds whose jobs are gone, among at most maxTables.
 	sweepEvery = 10 * time.Second
 	maxTables  = 1 << 13
 	// writeWithin bounds the wait for an entry, so that whoever waits can say why.
@@ -187,22 +187,36 @@ func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (el
 	return res.At, err
 }
 
-// sweeps removes what is left of the folds of deleted jobs, while the region owns the shard.
+// sweeps removes what is left of the folds of deleted jobs, while the region owns the shard. If nothing is left, only a change of the
+// shard's generations, its owned log or its owner can leave something.
 func (f *Folding) sweeps(ctx context.Context) {
 	for clock.Sleep(ctx, clock.Next(sweepEvery)) {
-		for more := true; more && f.c.Replica.State().Owns(); {
-			var err error
-			if more, err = f.sweep(ctx); err != nil && ctx.Err() == nil {
-				f.c.Logger.Debug("the fold of a deleted job can't be removed", "error", err)
-			}
+		changed := f.c.Replica.Reconfigured()
+		if f.sweepAll(ctx) && clock.Await(ctx, changed) != nil {
+			return
 		}
 	}
 }
 
-// sweep removes as much as one entry may, and reports whether there was anything.
-func (f *Folding) sweep(ctx context.Context) (bool, error) {
+// sweepAll removes all that it can, and reports whether this region has nothing left to remove.
+func (f *Folding) sweepAll(ctx context.Context) (clean bool) {
+	for f.c.Replica.State().Owns() {
+		more, left, err := f.sweep(ctx)
+		if err != nil && ctx.Err() == nil {
+			f.c.Logger.Debug("the fold of a deleted job can't be removed", "error", err)
+		}
+		if !more {
+			return !left && err == nil
+		}
+	}
+	return true
+}
+
+// sweep removes as much as one entry may, and reports whether there was anything. left says that it has found the table of a generation
+// that the shard doesn't have, even if the registry has yet to end that generation.
+func (f *Folding) sweep(ctx context.Context) (more, left bool, err error) {
 	var op *ownedtable.Op
-	err := f.withSnapshot(func(snap *shard.Snapshot) error {
+	err = f.withSnapshot(func(snap *shard.Snapshot) error {
 		r, err := snap.Owned()
 		if err != nil {
 			return err
@@ -213,6 +227,7 @@ func (f *Folding) sweep(ctx context.Context) (bool, error) {
 			if !ok || snap.Generation(id) != nil {
 				continue
 			}
+			left = true
 			var v *foldlog.View
 			if v, err = foldlog.At(r, r.Held(), id); err == nil && f.c.Gone(id, v.Job) {
 				op, err = v.Remove()
@@ -221,8 +236,8 @@ func (f *Folding) sweep(ctx context.Context) (bool, error) {
 		return err
 	})
 	if err != nil || op == nil {
-		return false, err
+		return false, left, err
 	}
 	_, err = f.write(ctx, op, true)
-	return err == nil, err
+	return err == nil, left, err
 }
