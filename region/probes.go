@@ -13,7 +13,7 @@ func (n *Node) openProbe() (err error) {
 	c := n.o.Config
 	o := probe.Options{
 		Deployment: c.Deployment, Region: c.Region, Node: c.Node, Listen: n.host.Addr().String(),
-		Peers: n.probeTargets, Groups: n.candidacies, DiskState: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
+		Peers: n.probeTargets, Groups: n.appendCandidacies, DiskState: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
 		Lost:   n.breakConnections,
 		Logger: n.o.Logger.Named("probe"), Sign: n.env.Guard.Mode().DialsTLS(),
 	}
@@ -41,17 +41,12 @@ func (n *Node) probeTargets() map[string]string {
 	return peers
 }
 
-// candidacies returns each local group's standing in an election.
-func (n *Node) candidacies() []probe.Candidacy {
-	out := make([]probe.Candidacy, 0, n.local.Shards())
-	for shard := range uint32(n.local.Shards()) {
-		g := n.host.Group(shard)
-		if g == nil {
-			continue
-		}
+// appendCandidacies appends each local group's standing in an election.
+func (n *Node) appendCandidacies(out []probe.Candidacy) []probe.Candidacy {
+	for _, g := range n.host.Groups() {
 		s := g.Candidacy()
 		out = append(out, probe.Candidacy{
-			Shard: shard, Term: s.Term, LastTerm: s.LastTerm, LastIndex: s.LastIndex, Voters: s.Voters,
+			Shard: g.Shard(), Term: s.Term, LastTerm: s.LastTerm, LastIndex: s.LastIndex, Voters: s.Voters,
 			Votes: s.Votes, Follows: s.Follows, Leads: s.Leads, Asks: s.Asks, Leader: s.Leader,
 		})
 	}

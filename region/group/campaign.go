@@ -51,6 +51,7 @@ func (g *Group) leadIfOnlyVoter() {
 	for {
 		for g.raft.State() != raft.Leader && g.onlyVoter() {
 			if g.raft.State() == raft.Follower { // as a candidate it has all votes as soon as its own is stored
+				g.electsItself.Store(true)
 				g.Campaign()
 			}
 			if !g.pause(onlyVoterPause) {
@@ -62,6 +63,17 @@ func (g *Group) leadIfOnlyVoter() {
 		case <-g.stopped:
 			return
 		}
+	}
+}
+
+// leaseChecksEvery spaces the moments at which only voters begin to lead.
+const leaseChecksEvery = 100 * time.Millisecond
+
+// alignLeaseChecks delays an only voter that has stored the first entry of its term. Raft then starts the timer by which it checks its lease.
+// With followers that timer follows their heartbeats, which all groups share. Without any, each group would wake the node at a moment of its own.
+func (g *Group) alignLeaseChecks() {
+	if g.electsItself.Swap(false) {
+		g.pause(clock.Next(leaseChecksEvery))
 	}
 }
 

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"strconv"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -22,19 +21,10 @@ type Candidacy struct {
 
 // Candidacy describes the group at this moment. What Raft changes meanwhile may be seen in part.
 func (g *Group) Candidacy() Candidacy {
-	role := g.raft.State()
+	role, term, end := g.raft.State(), g.raft.CurrentTerm(), g.logEnd()
 	s := Candidacy{
-		Term: g.raft.CurrentTerm(), LastTerm: g.log.LastTerm(), LastIndex: g.raft.LastIndex(), Leader: g.Leader().ID,
-		Follows: role == raft.Follower || role == raft.Candidate, Leads: g.IsLeader(),
-	}
-	if last, _ := g.log.LastIndex(); last < s.LastIndex { // Raft says it nowhere else
-		s.LastTerm, _ = strconv.ParseUint(g.raft.Stats()["last_snapshot_term"], 10, 64)
-	}
-	for _, server := range g.servers() {
-		if server.Suffrage == raft.Voter {
-			s.Voters++
-			s.Votes = s.Votes || string(server.ID) == g.host.cfg.NodeID && !g.host.StaleDisk()
-		}
+		Term: term, LastTerm: end.term, LastIndex: end.index, Voters: end.voters, Votes: end.isVoter && !g.host.StaleDisk(),
+		Follows: role == raft.Follower || role == raft.Candidate, Leads: g.IsLeader(), Leader: g.leader().ID,
 	}
 	s.Asks = role == raft.Candidate && g.transport.tally.canWin(s.Term, s.Voters)
 	return s

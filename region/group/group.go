@@ -34,9 +34,10 @@ type Group struct {
 	started               atomic.Bool   // Raft exists: others may use it
 	hasData               atomic.Bool   // see isEmpty
 	awaitsAdmission       atomic.Bool   // see Await
+	electsItself          atomic.Bool   // see alignLeaseChecks
 	outdatedCandidateTerm atomic.Uint64 // the last term at which a candidate asked here whose log ends before this member's
 	raft                  *raft.Raft
-	configuration         atomic.Pointer[configurationAt] // see servers
+	committedEnd          atomic.Pointer[logEnd] // see logEnd
 	reads                 readRounds
 	underWay              *limit.Limit // bytes of commands without an outcome
 	backlog               Backlog
@@ -144,7 +145,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 		h.remove(g)
 		return nil, err
 	}
-	g.started.Store(true)
+	h.publish(g)
 	return g, nil
 }
 
@@ -248,7 +249,7 @@ func (g *Group) run() error {
 	v := store.NewVotes(g.stable)
 	log := markedLog{termFirstLog{countedLog{g.log, &g.backlog}, v}, &g.catchUp.endMarker}
 	var err error
-	g.raft, err = raft.NewRaft(rc, g.fsm, log, v, termFirstSnapshots{g.snapshots, v}, g.transport)
+	g.raft, err = raft.NewRaft(rc, g.fsm, observedLog{log, g}, v, termFirstSnapshots{g.snapshots, v}, g.transport)
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), g.transport.Close())
 	}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,8 +40,9 @@ type Host struct {
 
 	mu struct {
 		sync.Mutex
-		groups map[uint32]*Group
-		closed bool
+		groups  map[uint32]*Group
+		running []*Group // those that have started, by shard
+		closed  bool
 	}
 }
 
@@ -166,6 +168,19 @@ func (h *Host) Group(shard uint32) *Group {
 	return nil
 }
 
+// Groups returns the groups that are running, in the order of their shards. Callers must not change the result.
+func (h *Host) Groups() []*Group {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.mu.running
+}
+
+// listLocked updates what Groups returns.
+func (h *Host) listLocked() {
+	h.mu.running = lists.Filter(slices.Collect(maps.Values(h.mu.groups)), func(g *Group) bool { return g.started.Load() })
+	slices.SortFunc(h.mu.running, func(a, b *Group) int { return cmp.Compare(a.shard, b.shard) })
+}
+
 // termOf returns the term that a group is at here, 0 where it doesn't run. For transport.NodeWide it is what was counted of the node that asks.
 func (h *Host) termOf(node string, shard uint32) uint64 {
 	if shard == transport.NodeWide {
@@ -252,11 +267,20 @@ func (h *Host) add(g *Group) error {
 	return nil
 }
 
+// publish lets others use a group whose Raft exists.
+func (h *Host) publish(g *Group) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	g.started.Store(true)
+	h.listLocked()
+}
+
 func (h *Host) remove(g *Group) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.mu.groups[g.shard] == g {
 		delete(h.mu.groups, g.shard)
+		h.listLocked()
 	}
 }
 

@@ -108,6 +108,7 @@ func (g *Group) watchLeader(notify <-chan bool, known <-chan raft.Observation) {
 		select {
 		case leads := <-notify:
 			now = Leadership{Leader: leads, Term: g.raft.CurrentTerm()}
+			g.transport.WakePipelines()
 		case <-known:
 			g.leaderships.learned()
 		case <-changed:
@@ -134,6 +135,14 @@ func (g *Group) tellLeader() {
 // Leader returns the member that leads the group as far as this node knows, or the zero Member. While the disk stalls that
 // is the one to whom leadership was handed.
 func (g *Group) Leader() Member {
+	if m := g.leader(); m.ID != "" {
+		return g.host.member(m.ID, m.Address)
+	}
+	return Member{}
+}
+
+// leader is Leader with the address that Raft has, which may be outdated.
+func (g *Group) leader() Member {
 	if g.raft.State() == raft.Leader && g.host.Stalled() {
 		if transferee := g.transferee.Load(); transferee != nil {
 			return *transferee
@@ -141,10 +150,7 @@ func (g *Group) Leader() Member {
 		return Member{}
 	}
 	address, id := g.raft.LeaderWithID()
-	if id == "" {
-		return Member{}
-	}
-	return g.host.member(string(id), string(address))
+	return Member{ID: string(id), Address: string(address)}
 }
 
 // Term returns the term that this node is at.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -188,30 +187,6 @@ func (g *Group) HandTo(ctx context.Context, id string) error {
 	}))
 }
 
-// configurationAt is Raft's configuration while its log ends at an index.
-type configurationAt struct {
-	lastIndex uint64
-	servers   []raft.Server
-}
-
-// servers returns the group's members as its Raft sees them, committed or not. Callers must not change the result.
-//
-// Raft's GetConfiguration allocates a future and a channel, so its result is cached for as long as the log doesn't grow. Only a fully
-// committed log is cached: it can't be truncated, and Raft has applied its configurations. A leader extends its log before it uses
-// a new configuration, so it never gets an older one from here. A follower does, until it has finished appending.
-func (g *Group) servers() []raft.Server {
-	last := g.raft.LastIndex()
-	if c := g.configuration.Load(); c != nil && c.lastIndex == last {
-		return c.servers
-	}
-	committed := g.raft.CommitIndex() >= last
-	servers := g.raft.GetConfiguration().Configuration().Servers
-	if committed {
-		g.configuration.Store(&configurationAt{last, servers})
-	}
-	return servers
-}
-
 // voters lists the group's voters as its Raft sees them, committed or not.
 func (g *Group) voters() []Member {
 	var out []Member
@@ -229,6 +204,4 @@ func (g *Group) Voters() []string {
 }
 
 // isVoter reports whether this node is one of the voters.
-func (g *Group) isVoter() bool {
-	return slices.ContainsFunc(g.voters(), func(m Member) bool { return m.ID == g.host.cfg.NodeID })
-}
+func (g *Group) isVoter() bool { return g.logEnd().isVoter }

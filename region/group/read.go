@@ -166,6 +166,9 @@ func (g *Group) termAt(index uint64) uint64 {
 	return entry.Term
 }
 
+// Indexes returns the commit index and the last index of the log.
+func (g *Group) Indexes() (commit, last uint64) { return g.raft.CommitIndex(), g.raft.LastIndex() }
+
 // LogBounds returns the first index that the log still holds and the last one that the machine has applied.
 func (g *Group) LogBounds() (first, applied uint64) {
 	first, _ = g.log.FirstIndex()

@@ -67,7 +67,8 @@ func NewDetector(self string, timing Timing) *Detector {
 	return &Detector{self: self, timing: timing, pause: timing.Interval, peers: map[string]*peer{}, groups: map[uint32]*leaderless{}}
 }
 
-// Heard takes a packet of another node. One that was overtaken by a later one of the same start is dropped.
+// Heard takes a packet of another node. One that was overtaken by a later one of the same start is dropped. The caller may
+// reuse the memory of its Groups.
 func (d *Detector) Heard(now time.Time, p Packet) {
 	was := d.peers[p.Node]
 	if p.Node == d.self || was != nil && was.last.Boot == p.Boot && p.Sequence <= was.last.Sequence {
@@ -76,21 +77,26 @@ func (d *Detector) Heard(now time.Time, p Packet) {
 	if was == nil && len(d.peers) >= MaxNodes {
 		return
 	}
-	var stand map[uint32]Candidacy
 	if was != nil && slices.Equal(was.last.Groups, p.Groups) { // as in most probes
-		stand = was.candidacyOf
-	} else {
-		stand = make(map[uint32]Candidacy, len(p.Groups))
-		for _, g := range p.Groups {
-			stand[g.Shard] = g
-		}
+		p.Groups = was.last.Groups
+		*was = peer{heard: now, idle: haveLeaders(p.Groups), last: p, candidacyOf: was.candidacyOf}
+		return
 	}
-	d.peers[p.Node] = &peer{heard: now, idle: was != nil && idle(was.last.Groups, p.Groups), last: p, candidacyOf: stand}
+	p.Groups = slices.Clone(p.Groups)
+	candidacyOf := make(map[uint32]Candidacy, len(p.Groups))
+	for _, g := range p.Groups {
+		candidacyOf[g.Shard] = g
+	}
+	d.peers[p.Node] = &peer{heard: now, last: p, candidacyOf: candidacyOf}
 }
 
 // idle reports whether a node's groups have leaders, and have logged nothing between two probes.
 func idle(before, now []Candidacy) bool {
-	return slices.Equal(before, now) && !slices.ContainsFunc(now, func(g Candidacy) bool { return g.Lost })
+	return slices.Equal(before, now) && haveLeaders(now)
+}
+
+func haveLeaders(groups []Candidacy) bool {
+	return !slices.ContainsFunc(groups, func(g Candidacy) bool { return g.Lost })
 }
 
 // Pause returns the time from the last Tick to the next. Being woken for probes is half of what an idle node costs. So the pause is

@@ -62,7 +62,7 @@ func (w *world) run(d time.Duration) {
 			others := slices.DeleteFunc([]string{"a", "b", "c"}, func(o string) bool { return o == node })
 			p := Packet{Boot: 1, Sequence: w.sequence, Stalled: w.stalled[node], Node: node,
 				Views: det.Views(w.now, others), Groups: own}
-			p, err := Decode(p.Append(nil))
+			p, err := Decode(p.Append(nil), nil)
 			if err != nil {
 				w.t.Fatal(err)
 			}
@@ -307,5 +307,18 @@ func TestOvertakenPacketIsDropped(t *testing.T) {
 	d.Forget(func(string) bool { return false })
 	if d.Known("a") {
 		t.Error("it was to be forgotten")
+	}
+}
+
+// The prober decodes all packets into one buffer.
+func TestADetectorKeepsNoMemoryOfItsCaller(t *testing.T) {
+	d, now := NewDetector("b", DefaultTiming()), time.Unix(1_800_000_000, 0)
+	buffer := []Candidacy{{Shard: 1, Term: 2, Voters: 3, Votes: true, Leads: true, Leader: "a"}}
+	d.Heard(now, Packet{Node: "a", Sequence: 1, Groups: buffer})
+	buffer[0].Leads = false
+	d.Heard(now, Packet{Node: "a", Sequence: 2, Groups: buffer})
+	own := []Candidacy{{Shard: 1, Term: 2, Voters: 3, Votes: true, Follows: true, Leader: "a"}}
+	if d.Tick(now, own, false, 0); !own[0].Lost {
+		t.Error("a has said that it no longer leads, and still counts as the leader")
 	}
 }

@@ -39,7 +39,7 @@ func TestADiskReportDecodesToItselfAndADamagedOneIsRefused(t *testing.T) {
 // A build that does not know DiskReports must take none for a probe, and the other way round.
 func TestDiskReportsAndProbesAreNotTakenForEachOther(t *testing.T) {
 	r, p := sampleRoom(), sample()
-	if _, err := Decode(r.Append(nil)); !errors.Is(err, ErrPacket) {
+	if _, err := Decode(r.Append(nil), nil); !errors.Is(err, ErrPacket) {
 		t.Errorf("a Room as a Packet: %v", err)
 	}
 	if _, err := DecodeDiskReport(p.Append(nil)); !errors.Is(err, ErrPacket) {

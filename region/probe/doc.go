@@ -1,6 +1,6 @@
 // Package probe finds out within a few hundred milliseconds that a node of the region no longer serves, so that Raft's
 // heartbeats can be slow and cheap: a node sends one small datagram to every other every 50 ms, for all groups together,
-// where Raft would send one per group. While its groups are idle it sends one every 100 ms.
+// where Raft would send one per group. While its groups are idle it sends one every 100 ms. The only node of a region doesn't look at its groups.
 //
 // With every tenth probe, a node also sends its free disk space (DiskReport). That is a separate datagram, so that builds which
 // don't know it still understand the probes.

@@ -145,7 +145,8 @@ func appendName(dst []byte, name string) []byte {
 }
 
 // Decode reads a whole datagram. Its errors are ErrPacket and ErrVersion, which says both versions.
-func Decode(raw []byte) (Packet, error) {
+// The packet's Groups reuse the memory of buffer, which may be nil.
+func Decode(raw []byte, buffer []Candidacy) (Packet, error) {
 	const fixed = len(magic) + 1
 	if len(raw) < fixed+4 || len(raw) > MaxPacket || string(raw[:len(magic)]) != magic {
 		return Packet{}, ErrPacket
@@ -163,7 +164,7 @@ func Decode(raw []byte) (Packet, error) {
 		p.Views = append(p.Views, View{Node: d.name(), Dead: d.byte(1) == 1})
 	}
 	groups := d.number(MaxGroups)
-	p.Groups = slices.Grow(p.Groups, min(int(groups), len(d.rest)/7)) // a candidacy takes 7 bytes or more
+	p.Groups = slices.Grow(buffer[:0], min(int(groups), len(d.rest)/7)) // a candidacy takes 7 bytes or more
 	for range groups {
 		p.Groups = append(p.Groups, d.candidacy(&p))
 	}

@@ -25,7 +25,7 @@ func sample() Packet {
 
 func TestAnEncodedPacketDecodesToItself(t *testing.T) {
 	want := sample()
-	got, err := Decode(want.Append(nil))
+	got, err := Decode(want.Append(nil), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,10 +40,10 @@ func TestBrokenPacketsAreRefused(t *testing.T) {
 	for i := range raw {
 		broken := append([]byte(nil), raw...)
 		broken[i] ^= 0x10
-		if _, err := Decode(broken); err == nil {
+		if _, err := Decode(broken, nil); err == nil {
 			t.Errorf("byte %d flipped is not seen", i)
 		}
-		if _, err := Decode(raw[:i]); err == nil {
+		if _, err := Decode(raw[:i], nil); err == nil {
 			t.Errorf("%d bytes of %d pass", i, len(raw))
 		}
 	}
@@ -55,7 +55,7 @@ func TestNewerIsRefused(t *testing.T) {
 	raw := p.Append(nil)
 	raw[len(magic)] = Version + 1
 	want := fmt.Sprintf("%d, and this build supports %d", Version+1, Version)
-	if _, err := Decode(raw); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), want) {
+	if _, err := Decode(raw, nil); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), want) {
 		t.Errorf("a newer version gives %v", err)
 	}
 }
@@ -72,11 +72,11 @@ func FuzzDecode(f *testing.F) {
 	f.Add((&Packet{Node: "a"}).Append(nil))
 	f.Add([]byte("WSPB\x01"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		p, err := Decode(raw)
+		p, err := Decode(raw, nil)
 		if err != nil {
 			return
 		}
-		again, err := Decode(p.Append(nil))
+		again, err := Decode(p.Append(nil), nil)
 		if err != nil || !reflect.DeepEqual(p, again) {
 			t.Errorf("%+v reads back as %+v, %v", p, again, err)
 		}
@@ -92,7 +92,7 @@ func TestTheProbeOfTheLargestRegionIsRead(t *testing.T) {
 	for shard := range uint32(placement.MaxShards) {
 		p.Groups = append(p.Groups, Candidacy{Shard: shard, Term: 1 << 30, LastTerm: 1 << 30, LastIndex: 1 << 50, Voters: 5, Leader: leader})
 	}
-	if got, err := Decode(p.Append(nil)); err != nil || !reflect.DeepEqual(got, p) {
+	if got, err := Decode(p.Append(nil), nil); err != nil || !reflect.DeepEqual(got, p) {
 		t.Errorf("%d views and %d groups are read: %v", len(got.Views), len(got.Groups), err)
 	}
 }

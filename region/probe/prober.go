@@ -25,8 +25,8 @@ type Options struct {
 	Conn   net.PacketConn
 	// Peers gives the other nodes of the region and the UDP addresses of their Probers. It may change from call to call.
 	Peers func() map[string]string
-	// Groups returns the state of this node's groups, at most MaxGroups.
-	Groups func() []Candidacy
+	// Groups appends the state of this node's groups, at most MaxGroups.
+	Groups func([]Candidacy) []Candidacy
 	// DiskState, where set, tells what is free and what is kept free of this node's disk, in bytes, and whether it lacks room.
 	DiskState func() (free, floor uint64, short bool)
 	// Stalled reports whether this node's disk hangs.
@@ -57,7 +57,9 @@ type Prober struct {
 	key      []byte // the local one; nil if it does not sign
 	keys     keys
 
-	toldShort bool // of Run
+	toldShort bool        // of Run
+	own       []Candidacy // Run's buffer for this node's groups
+	decoded   []Candidacy // read's buffer for those of another node
 
 	mu struct {
 		sync.Mutex
@@ -138,7 +140,12 @@ func (p *Prober) pause() time.Duration {
 
 // tick decides, tells the others how things stand, and returns the shards to campaign for.
 func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []uint32 {
-	peers, own, stalled := p.o.Peers(), p.o.Groups(), p.o.Stalled()
+	peers, stalled := p.o.Peers(), p.o.Stalled()
+	own := p.own[:0]
+	if len(peers) > 0 { // else there is nobody to tell, and no other leader to lose
+		own = p.o.Groups(own)
+	}
+	p.own = own
 	names := lists.SortedKeys(peers)
 	there := func(node string) bool { return peers[node] != "" }
 	p.mu.Lock()
@@ -239,10 +246,11 @@ func (p *Prober) take(ctx context.Context, raw []byte) error {
 
 // receive handles a datagram that is a Packet.
 func (p *Prober) receive(ctx context.Context, raw, mac []byte) error {
-	packet, err := Decode(raw)
+	packet, err := Decode(raw, p.decoded)
 	if err != nil {
 		return err
 	}
+	p.decoded = packet.Groups
 	if packet.Identity != p.identity || p.o.Peers()[packet.Node] == "" {
 		return errStranger
 	}

@@ -49,7 +49,7 @@ func newFleetWith(t *testing.T, adjust func(*Options), nodes ...string) *fleet {
 				}
 				return peers
 			},
-			Groups: func() []Candidacy {
+			Groups: func([]Candidacy) []Candidacy {
 				return []Candidacy{{Shard: 1, Term: 2, Voters: 3, Votes: true, Leads: node == "a", Follows: node != "a", Leader: "a"}}
 			},
 			Stalled:  func() bool { return false },

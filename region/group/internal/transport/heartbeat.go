@@ -88,7 +88,9 @@ func (t *Transport) sendHeartbeats(id raft.ServerID, target raft.ServerAddress, 
 			return nil // Raft no longer looks at the answer
 		}
 		sent := time.Now()
-		if err := t.call(id, target, args, resp); err != nil {
+		err := t.call(id, target, args, resp)
+		t.wakeIfEnded()
+		if err != nil {
 			return err
 		}
 		t.acks.note(id, args, resp, sent)

@@ -56,6 +56,7 @@ type pipeline struct {
 	closed    chan struct{}
 	closeErr  error
 	sent      sentState                   // what AppendEntries sent last; only that uses it
+	sentAt    time.Time                   // and when
 	repeated  bool                        // its last call sent nothing
 	settled   chan struct{}               // signalled when a message has its answer
 	term      atomic.Uint64               // of its messages; 0 before the first
@@ -74,6 +75,7 @@ type sentState struct {
 // has missed it. The pipeline sends a repeat only after a connection has ended: otherwise nothing can be missed, and repeats would be
 // most of what an idle group costs.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	p.blockWhileIdle(args)
 	if err := p.transport.awaitDisk(args.Term); err != nil {
 		return nil, err
 	}
@@ -91,7 +93,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 			return nil, nil // which Raft does not look at
 		}
 	}
-	p.sent, p.repeated = now, false
+	p.sent, p.sentAt, p.repeated = now, time.Now(), false
 	select {
 	case p.onTrunk <- struct{}{}:
 	case <-p.closed:
@@ -117,10 +119,13 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return nil, nil
 }
 
+// inFlight reports whether a message is on its way.
+func (p *pipeline) inFlight() bool { return len(p.onTrunk) > 0 || p.onOwn.Load() > 0 }
+
 // awaitAnswer waits while a message is on its way. In a transfer of leadership, Raft repeats without a pause until the follower has
 // answered. A single repeat also occurs under load, and must not hold up the entries behind it.
 func (p *pipeline) awaitAnswer() {
-	if len(p.onTrunk) == 0 && p.onOwn.Load() == 0 {
+	if !p.inFlight() {
 		return
 	}
 	select {
