@@ -27,8 +27,8 @@ const (
 func View(local *router.Local) []*regionv1.GroupView {
 	var out []*regionv1.GroupView
 	for _, r := range local.All() {
-		st := r.Status()
-		v := &regionv1.GroupView{Shard: uint32(r.Shard()), Leads: r.IsLeader(), Term: st.Term, Commit: st.Commit, Last: st.LastLog}
+		v := &regionv1.GroupView{Shard: uint32(r.Shard()), Term: r.Term(), Leads: r.IsLeader()}
+		v.Commit, v.Last = r.Indexes()
 		if now, err := r.Membership(); err == nil {
 			v.Index = now.Index
 			for _, s := range now.Seats {
@@ -61,19 +61,18 @@ func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Obs
 	c.noteIsolated(byNode)
 	o := placement.Observed{Groups: make([]placement.GroupState, len(t.Shards)), Up: map[string]bool{}, Unfit: map[string]bool{}}
 	leading := make([]*regionv1.GroupView, len(t.Shards))
-	seen := make([]map[string]*regionv1.GroupView, len(t.Shards))
+	seen := make(map[string][]*regionv1.GroupView, len(nodes)) // by node and shard
 	for i, n := range nodes {
 		o.Up[n.ID] = up[i]
 		o.Unfit[n.ID] = c.Isolated(n.ID) || (c.o.Short != nil && c.o.Short(n.ID))
+		groups := make([]*regionv1.GroupView, len(t.Shards))
+		seen[n.ID] = groups
 		for _, v := range views[i].GetGroups() {
 			s := int(v.GetShard())
 			if s >= len(t.Shards) {
 				continue
 			}
-			if seen[s] == nil {
-				seen[s] = map[string]*regionv1.GroupView{}
-			}
-			seen[s][n.ID] = v
+			groups[s] = v
 			if v.GetLeads() && (leading[s] == nil || v.GetTerm() > leading[s].GetTerm()) {
 				leading[s], o.Groups[s].Leader = v, n.ID
 			}
@@ -86,7 +85,10 @@ func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Obs
 		g := &o.Groups[s]
 		g.Index = lead.GetIndex()
 		for _, seat := range lead.GetSeats() {
-			v := seen[s][seat.GetNode()]
+			var v *regionv1.GroupView
+			if groups := seen[seat.GetNode()]; groups != nil {
+				v = groups[s]
+			}
 			caught := v != nil && v.GetTerm() == lead.GetTerm() && min(v.GetLast(), v.GetCommit())+slack >= lead.GetCommit() &&
 				v.GetIndex() > 0
 			g.Members = append(g.Members, placement.Member{ID: seat.GetNode(), Voter: seat.GetVoter(), Caught: caught})

@@ -381,6 +381,14 @@ func (r *Replica) Status() group.Status {
 	return group.Status{Shard: uint32(r.id), Role: "Damaged", Applied: r.State().Index, Staleness: math.MaxInt64}
 }
 
+// Indexes returns Status().Commit and Status().LastLog, without the cost of the rest.
+func (r *Replica) Indexes() (commit, last uint64) {
+	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
+		return g.Indexes()
+	}
+	return 0, 0
+}
+
 // Term is Status().Term, without the cost of the rest.
 func (r *Replica) Term() uint64 {
 	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
