@@ -14,7 +14,7 @@ import (
 const (
 	// campaignStep is how much longer each next survivor waits, so that they don't split the vote.
 	campaignStep = 120 * time.Millisecond
-	// goneWithin is how long a peer that may be ending is watched, and goneCheckPause is between two looks.
+	// goneWithin is how long a peer that may be ending is watched, and goneCheckPause is the first pause between two looks.
 	goneWithin     = 500 * time.Millisecond
 	goneCheckPause = 25 * time.Millisecond
 )
@@ -89,8 +89,9 @@ func (g *Group) shouldCampaign(peer string) bool {
 	if g.raft.State() != raft.Follower || g.Leader().ID != peer || !g.isVoter() {
 		return false
 	}
+	pause := clock.Backoff{First: goneCheckPause, Last: goneWithin / 4} // each look is a handshake, and all groups of a live peer may look at once
 	for began := time.Now(); !g.gone(peer); {
-		if time.Since(began) > goneWithin || !g.pause(goneCheckPause) || g.Leader().ID != peer {
+		if time.Since(began) > goneWithin || !g.pause(pause.Next()) || g.Leader().ID != peer {
 			return false
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
-	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/watershed-db/watershed/region/internal/watchdog"
 )
@@ -55,9 +54,10 @@ func (h *channel) dial(ctx context.Context, address string) (net.Conn, error) {
 	return w, nil
 }
 
-// ping sends a health check, since gRPC has no call that sends an HTTP/2 ping. Any response will do.
+// ping calls a method that does not exist, since gRPC has no call that sends an HTTP/2 ping. The refusal waits for no disk.
+// While the connection has as many streams as the node allows, ping waits, and so the watchdog gives no verdict.
 func (h *channel) ping(ctx context.Context) {
-	go func() { _, _ = healthv1.NewHealthClient(h.client).Check(ctx, &healthv1.HealthCheckRequest{}) }()
+	_, _ = h.client.NewStream(ctx, &grpc.StreamDesc{}, "/watershed.Connection/Ping") // it ends with ctx
 }
 
 // dialAnother returns nil if the node completes the handshake of a new connection.

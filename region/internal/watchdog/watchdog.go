@@ -33,7 +33,7 @@ const (
 
 // Options says how a Watchdog acts on its connection.
 type Options struct {
-	// Ping sends a request that the node answers at once. It must not wait for the response.
+	// Ping sends a request that the node answers at once. It returns when that is on its way, and must not wait for the response.
 	Ping func(context.Context)
 	// Dial opens another connection to the node, waits for its handshake, and closes it.
 	Dial func(context.Context) error

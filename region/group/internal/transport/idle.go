@@ -18,7 +18,7 @@ import (
 //   - The pipeline or the transport is closed.
 
 const (
-	// idleAfter is how long after its last message a pipeline may block. By then Raft has read the response, and a transfer of
+	// idleAfter is how long after its last response a pipeline may block. By then Raft has read that, and a transfer of
 	// leadership needs nothing more from the pipeline.
 	idleAfter = 500 * time.Millisecond
 	// maxIdle bounds how long it blocks.
@@ -57,7 +57,13 @@ func (t *Transport) wakeIfEnded() {
 func (p *pipeline) isIdle(args *raft.AppendEntriesRequest) bool {
 	t, last := p.transport, args.PrevLogEntry
 	return len(args.Entries) == 0 && args.LeaderCommitIndex == last && p.sent == sentState{last, last, t.ended()} &&
-		time.Since(p.sentAt) >= idleAfter && !p.inFlight() && t.group().LastIndex() <= last && t.Leads(args.Term)
+		!p.inFlight() && p.quietFor(idleAfter) && t.group().LastIndex() <= last && t.Leads(args.Term)
+}
+
+// quietFor reports whether the last response is at least so old.
+func (p *pipeline) quietFor(d time.Duration) bool {
+	last := p.lastReply.Load()
+	return last != nil && time.Since(*last) >= d
 }
 
 // blockWhileIdle returns when a message is worth sending, or Raft may have another one.

@@ -41,7 +41,7 @@ func newIdleRig(t *testing.T, commit uint64) (*idleRig, *raft.AppendEntriesReque
 	args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 9, PrevLogTerm: 1, LeaderCommitIndex: commit}
 	must(r.AppendEntries(args, new(raft.AppendEntriesResponse)))
 	awaitCondition(t, "the response", func() bool { return !r.inFlight() })
-	r.sentAt = r.sentAt.Add(-idleAfter)
+	r.lastReply.Store(new(time.Now().Add(-idleAfter)))
 	return r, args
 }
 

@@ -56,7 +56,7 @@ type pipeline struct {
 	closed    chan struct{}
 	closeErr  error
 	sent      sentState                   // what AppendEntries sent last; only that uses it
-	sentAt    time.Time                   // and when
+	lastReply atomic.Pointer[time.Time]   // when the last answer came; nil before the first
 	repeated  bool                        // its last call sent nothing
 	settled   chan struct{}               // signalled when a message has its answer
 	term      atomic.Uint64               // of its messages; 0 before the first
@@ -93,7 +93,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 			return nil, nil // which Raft does not look at
 		}
 	}
-	p.sent, p.sentAt, p.repeated = now, time.Now(), false
+	p.sent, p.repeated = now, false
 	select {
 	case p.onTrunk <- struct{}{}:
 	case <-p.closed:
@@ -137,6 +137,7 @@ func (p *pipeline) awaitAnswer() {
 
 // answered hands an answer to Raft, without waiting. It returns false if that has closed the pipeline.
 func (p *pipeline) answered(f raft.AppendFuture) bool {
+	p.lastReply.Store(new(time.Now()))
 	goesOn := f.Error() == nil && f.Response().Success
 	if goesOn {
 		p.transport.acks.stored(p.id, f.Request())

@@ -20,6 +20,9 @@ import (
 
 var errNoAnswer = errors.New("the other node is reachable, but its replica of this Raft group did not respond to a Raft message. Raft retries; if this persists, check that node's log")
 
+// errTrunkFull says that the other end may have stopped reading, so that an unanswered ping proves nothing.
+var errTrunkFull = errors.New("too many Raft messages wait for their responses")
+
 // trunk is the end of a trunk that has dialled it.
 type trunk struct {
 	conn     net.Conn
@@ -48,7 +51,12 @@ type awaited struct {
 func newTrunk(conn net.Conn, kind trunkKind, timeout time.Duration, dial func(context.Context) error, hung func()) *trunk {
 	k := &trunk{conn: conn, kind: kind, timeout: timeout, due: make(chan struct{}, 1), ended: make(chan struct{})}
 	k.mu.waiting = map[uint32]awaited{}
-	k.watchdog = watchdog.New(watchdog.Options{Ping: k.ping, Dial: dial, Hung: hung})
+	k.watchdog = watchdog.New(watchdog.Options{Ping: k.ping, Hung: hung, Dial: func(ctx context.Context) error {
+		if k.unanswered() > kind.maxBatches {
+			return errTrunkFull
+		}
+		return dial(ctx)
+	}})
 	return k
 }
 
