@@ -168,8 +168,10 @@ type PullRequest struct {
 	TakesShort    bool                   `protobuf:"varint,9,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`          // in the first message: the puller understands Standing.moves and Entry.ranges
 	// In the first message: a random number that the puller's streams over one connection share, and this stream's number among them. The
 	// puller then understands PullResponse.heartbeat.
-	Link          uint64 `protobuf:"fixed64,10,opt,name=link,proto3" json:"link,omitempty"`
-	Stream        uint64 `protobuf:"varint,11,opt,name=stream,proto3" json:"stream,omitempty"`
+	Link          uint64   `protobuf:"fixed64,10,opt,name=link,proto3" json:"link,omitempty"`
+	Stream        uint64   `protobuf:"varint,11,opt,name=stream,proto3" json:"stream,omitempty"`
+	SendsWatches  bool     `protobuf:"varint,20,opt,name=sends_watches,json=sendsWatches,proto3" json:"sends_watches,omitempty"` // in the first message: the puller names in watched every job that its region reads
+	Watched       [][]byte `protobuf:"bytes,21,rep,name=watched,proto3" json:"watched,omitempty"`                                // generations whose rows in this shard are being read in the puller's region
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -279,6 +281,20 @@ func (x *PullRequest) GetStream() uint64 {
 		return x.Stream
 	}
 	return 0
+}
+
+func (x *PullRequest) GetSendsWatches() bool {
+	if x != nil {
+		return x.SendsWatches
+	}
+	return false
+}
+
+func (x *PullRequest) GetWatched() [][]byte {
+	if x != nil {
+		return x.Watched
+	}
+	return nil
 }
 
 // Standing is a shard's progress in one generation. A stream's first Standing of a generation is complete; later ones hold
@@ -3906,7 +3922,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06shards\x18\x05 \x01(\rR\x06shards\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\rR\aversion\"#\n" +
 	"\aRemoved\x12\x18\n" +
-	"\aregions\x18\x01 \x01(\fR\aregions\"\xef\x02\n" +
+	"\aregions\x18\x01 \x01(\fR\aregions\"\xae\x03\n" +
 	"\vPullRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\x04R\x06cursor\x12\x16\n" +
@@ -3921,7 +3937,9 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"takesShort\x12\x12\n" +
 	"\x04link\x18\n" +
 	" \x01(\x06R\x04link\x12\x16\n" +
-	"\x06stream\x18\v \x01(\x04R\x06stream\"\xfa\x02\n" +
+	"\x06stream\x18\v \x01(\x04R\x06stream\x12#\n" +
+	"\rsends_watches\x18\x14 \x01(\bR\fsendsWatches\x12\x18\n" +
+	"\awatched\x18\x15 \x03(\fR\awatched\"\xfa\x02\n" +
 	"\bStanding\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +

@@ -3395,7 +3395,9 @@ type UnflushedRequest_Read struct {
 	Sources       [][]byte               `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`         // crdt.AppendSource
 	Offsets       []int64                `protobuf:"varint,5,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // for each source, the offset below which records are wanted
 	Watch         bool                   `protobuf:"varint,6,opt,name=watch,proto3" json:"watch,omitempty"`
-	AllShards     bool                   `protobuf:"varint,7,opt,name=all_shards,json=allShards,proto3" json:"all_shards,omitempty"` // of a watch
+	AllShards     bool                   `protobuf:"varint,7,opt,name=all_shards,json=allShards,proto3" json:"all_shards,omitempty"` // of a watch, or with follow
+	Follow        bool                   `protobuf:"varint,8,opt,name=follow,proto3" json:"follow,omitempty"`
+	Remote        bool                   `protobuf:"varint,9,opt,name=remote,proto3" json:"remote,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3475,6 +3477,20 @@ func (x *UnflushedRequest_Read) GetWatch() bool {
 func (x *UnflushedRequest_Read) GetAllShards() bool {
 	if x != nil {
 		return x.AllShards
+	}
+	return false
+}
+
+func (x *UnflushedRequest_Read) GetFollow() bool {
+	if x != nil {
+		return x.Follow
+	}
+	return false
+}
+
+func (x *UnflushedRequest_Read) GetRemote() bool {
+	if x != nil {
+		return x.Remote
 	}
 	return false
 }
@@ -3564,13 +3580,13 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\asources\x18\x04 \x03(\fR\asources\x12\x18\n" +
 	"\aoffsets\x18\x05 \x03(\x03R\aoffsets\"\x0e\n" +
-	"\fWantResponse\"\xcc\x02\n" +
+	"\fWantResponse\"\xfc\x02\n" +
 	"\x10UnflushedRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12@\n" +
 	"\x05reads\x18\x02 \x03(\v2*.watershed.region.v1.UnflushedRequest.ReadR\x05reads\x12\x1a\n" +
-	"\bfollowed\x18\x03 \x01(\bR\bfollowed\x1a\xb9\x01\n" +
+	"\bfollowed\x18\x03 \x01(\bR\bfollowed\x1a\xe9\x01\n" +
 	"\x04Read\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
@@ -3581,7 +3597,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\aoffsets\x18\x05 \x03(\x03R\aoffsets\x12\x14\n" +
 	"\x05watch\x18\x06 \x01(\bR\x05watch\x12\x1d\n" +
 	"\n" +
-	"all_shards\x18\a \x01(\bR\tallShards\"\xa8\x01\n" +
+	"all_shards\x18\a \x01(\bR\tallShards\x12\x16\n" +
+	"\x06follow\x18\b \x01(\bR\x06follow\x12\x16\n" +
+	"\x06remote\x18\t \x01(\bR\x06remote\"\xa8\x01\n" +
 	"\x11UnflushedResponse\x12F\n" +
 	"\aflushes\x18\x01 \x03(\v2,.watershed.region.v1.UnflushedResponse.FlushR\aflushes\x1aK\n" +
 	"\x05Flush\x12\x12\n" +
