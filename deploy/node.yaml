@@ -184,7 +184,8 @@ kafka:
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker reads less. Fetched records take up to as much again. 16MiB or more. Default: 256MiB
 #  flush_interval: 40ms        # how long records gather before they go to the shards; longer with many jobs, shards or partitions, or a backlog,
-                              # shorter if they close a window or are being read (docs/reference/jobs.md). Not set: 40ms, or 200ms while nobody would notice
+                              # shorter if they close a window or are being read (docs/reference/jobs.md). Not set: 40ms, or 200ms while nobody would notice.
+                              # If it is set, jobs that nobody reads are replicated as often as the others
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s
 #  tasks: 0                    # how many tasks divide a job's partitions on this node. Each uses up to one core, and flushes by itself.
                               # Default: 0, which is one task, and up to one for each core while a job needs them

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -186,5 +187,34 @@ func TestAReadHurriesWhatItWaitsFor(t *testing.T) {
 	f.send(0, 1000, "a")
 	if n := <-rows; n != 1 {
 		t.Errorf("%d rows", n)
+	}
+}
+
+// Any read makes the workers of the other regions flush for it. They don't send that back.
+func TestTheWorkersOfAnotherRegionLearnOfReads(t *testing.T) {
+	t.Parallel()
+	regions := newClusters(t, 2, 1, "a", "b")
+	a, b := regions[0], regions[1]
+	heardInA, heardInB := a.hear(), b.hear()
+	for name, consistency := range map[string]watershedv1.Consistency{
+		"local": watershedv1.Consistency_CONSISTENCY_LOCAL, "linearizable": watershedv1.Consistency_CONSISTENCY_LINEARIZABLE,
+	} {
+		id := crdt.GenerationID(a.apply(0, strings.Replace(toyJob, "name: toy", "name: "+name, 1)).GetJob().GetGeneration())
+		remote := func(d flush.Demand) bool { return d.Generation == id && d.Follow && d.Remote }
+		if heardInA(remote) {
+			t.Errorf("job %s is followed before it is read", name)
+		}
+		in := toyScan(consistency)
+		in.Selection.Job = name
+		until(t, "all workers of the other region know", func(context.Context) error {
+			_, _, err := b.scan(0, in)
+			if !heardInA(remote) {
+				return errors.Join(errors.New("some do not"), err)
+			}
+			return nil
+		})
+		if heardInB(remote) {
+			t.Errorf("the reads of job %s have come back", name)
+		}
 	}
 }

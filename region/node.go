@@ -282,7 +282,7 @@ func (n *Node) wire() (err error) {
 		founded, layout.Holders = nil, nil
 	}
 	n.env.Router = router.New(router.Options{
-		Deployment: c.Deployment, Self: c.Node, Layout: layout, Local: n.local, Conns: n.env.Conns, Dead: n.dead,
+		Deployment: c.Deployment, Self: c.Node, Layout: layout, Local: n.local, Conns: n.env.Conns, Dead: n.dead, TellRegions: n.tellRegions(),
 		Ahead: func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source {
 			return n.peers.Ahead(id, generation)
 		},

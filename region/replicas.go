@@ -128,3 +128,11 @@ func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
 func (n *Node) nodeIDs() []string {
 	return lists.Map(n.env.Router.Nodes(), func(x router.Node) string { return x.ID })
 }
+
+// tellRegions returns the node's router.Options.TellRegions. The router is made before the peers.
+func (n *Node) tellRegions() func(keyspace.ShardID, crdt.GenerationID) {
+	if len(n.o.Config.Regions) < 2 {
+		return nil
+	}
+	return func(id keyspace.ShardID, generation crdt.GenerationID) { n.peers.Watch(id, generation) }
+}

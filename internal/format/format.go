@@ -53,6 +53,7 @@ const (
 	Completion  = 17 // a half-applied file completes or rolls back by itself
 	FixedEpoch  = 17 // the epoch of rows that every region writes to its own topics does not follow the owners
 	StopCauses  = 17 // a stopped source has a code beside its message
+	Watches     = 17 // a shard's leader tells the workers which jobs other regions read
 	Succession  = 17 // a deposed owner adds no entry to the registry after one of its successor's
 )
 

@@ -9,7 +9,7 @@ import (
 )
 
 // MaxWait is the longest that the budget holds a batch back. It stays below the 5 s that a read waits for the records that it names:
-// the demands of other regions don't reach this worker.
+// such a read in another region does not get a flush of its own.
 const MaxWait = 3 * time.Second
 
 const (
@@ -17,10 +17,12 @@ const (
 	backlogWait = 2 * time.Second
 	// unwatchedIntervals is for how many intervals records gather, at least, while nobody waits for them.
 	unwatchedIntervals = 5
+	// replicationWait is the longest that the Replication account holds a batch back. A source that stands for two seconds can look absent.
+	replicationWait = time.Second
 
 	// Prices are processor time. They are constants, or one slow shard would slow every job.
 	advancePrice, rangePrice = 400 * time.Microsecond, 36 * time.Microsecond
-	// recordIncome is what each record that is read adds to the budget: a large load can afford more flushes.
+	// recordIncome is what each record that is read adds to the account of watches: a large load can afford more flushes.
 	recordIncome = 40 * time.Nanosecond
 	// narrowWeight is the part of a job with one busy shard, by that of a job with many. Little serves the first in full.
 	narrowWeight = 3
@@ -35,12 +37,13 @@ const (
 	Reads
 	Watches
 	Followers
+	Replication // a limit within Followers, which pays for the same batches
 	Nobody
 	accounts
 )
 
 // dilution says how many seconds each account needs to earn one of processor time.
-var dilution = [accounts]time.Duration{Reads: 8, Watches: 8, Followers: 8, Nobody: 32}
+var dilution = [accounts]time.Duration{Reads: 8, Watches: 8, Followers: 8, Replication: 16, Nobody: 32}
 
 // Batch is what the rule knows of a shard's batch.
 type Batch struct {
@@ -54,13 +57,15 @@ type Batch struct {
 	Pressing bool // the rows of a window, a task that ends, or reading, for memory
 	Read     bool // a read of its records
 	Watched  bool // a watch, a local read, or a job that acts on each record
-	Followed bool // another region, or a query of closed windows
+	Followed bool // a query of closed windows, or a query or sink of a job that is replicated
+	// Replicated says that other regions take the batch, whether or not anybody waits for it there.
+	Replicated bool
 }
 
 // Rule decides for all batches of a node: a batch goes when its deadline has come and its waiter's account can pay. Set the intervals
 // before the first use. It is not safe for concurrent use.
 type Rule struct {
-	Interval      time.Duration // the deadline of watchers and followers
+	Interval      time.Duration // the deadline of watchers, followers and replication
 	EmptyInterval time.Duration // the deadline of a batch without news
 
 	accounts [accounts]income.Account
@@ -71,8 +76,10 @@ func (r *Rule) Due(b Batch) (at time.Time, payer Account) {
 	if b.Pressing {
 		return b.Flushed, Free
 	}
+	followed := b.Followed || b.Watched && b.Replicated
+	unwatched := !b.Watched && !followed
 	deadline := r.Interval
-	if !b.Watched && !b.Followed {
+	if unwatched && !b.Replicated {
 		deadline *= unwatchedIntervals
 	}
 	if !b.News {
@@ -80,7 +87,8 @@ func (r *Rule) Due(b Batch) (at time.Time, payer Account) {
 	} else if !b.Live {
 		deadline = max(r.Interval, backlogWait)
 	}
-	for account, waits := range [accounts]bool{Watches: b.Watched, Followers: b.Followed, Nobody: !b.Watched && !b.Followed} {
+	waiters := [accounts]bool{Watches: b.Watched, Followers: followed, Replication: unwatched && b.Replicated, Nobody: unwatched && !b.Replicated}
+	for account, waits := range waiters {
 		if !waits {
 			continue
 		}
@@ -96,12 +104,12 @@ func (r *Rule) Due(b Batch) (at time.Time, payer Account) {
 	return at, payer
 }
 
-// dueFor returns when a batch is due for one waiter. An account may go into debt for a batch that is as old as the debt is long, or
-// as many times older as it is dearer than the cheapest. So old and cheap batches go first, and no queue is needed.
+// dueFor returns when a batch is due for one waiter.
 func (r *Rule) dueFor(b Batch, a Account, deadline time.Duration) (time.Time, Account) {
-	weight := float64(price(b.Ranges)) / float64(advancePrice)
-	debt := r.accounts[a].Debt(b.Job, b.Flushed) // as of Flushed; it falls while the batch ages
-	wait := time.Duration(float64(debt) * weight / (1 + weight))
+	wait := r.heldFor(b, a)
+	if a == Replication {
+		wait = max(min(wait, replicationWait), r.heldFor(b, Followers))
+	}
 	if wait >= MaxWait {
 		wait, a = MaxWait, Free
 	}
@@ -110,6 +118,14 @@ func (r *Rule) dueFor(b Batch, a Account, deadline time.Duration) (time.Time, Ac
 		wait -= (time.Duration(b.Flushed.UnixNano()) + wait) % deadline
 	}
 	return b.Flushed.Add(wait), a
+}
+
+// heldFor returns for how long after its last flush an account holds a batch back. An account may go into debt for a batch that is as old as
+// the debt is long, or as many times older as it is dearer than the cheapest. So old and cheap batches go first, and no queue is needed.
+func (r *Rule) heldFor(b Batch, a Account) time.Duration {
+	weight := float64(price(b.Ranges)) / float64(advancePrice)
+	debt := r.accounts[a].Debt(b.Job, b.Flushed) // as of Flushed; it falls while the batch ages
+	return time.Duration(float64(debt) * weight / (1 + weight))
 }
 
 func price(ranges int) time.Duration { return advancePrice + time.Duration(ranges)*rangePrice }
@@ -121,11 +137,14 @@ func (r *Rule) Pay(now time.Time, a Account, job income.Job, busy, ranges int) {
 	}
 	weight := max(narrowWeight/float64(max(busy, 1)), 1)
 	r.accounts[a].Pay(now, income.Payment{Job: job, Weight: weight, Price: price(ranges) * dilution[a], MaxDebt: 2 * MaxWait})
+	if a == Replication {
+		r.Pay(now, Followers, job, busy, ranges)
+	}
 }
 
-// Earn credits the accounts of watchers and followers for records that a job has read.
+// Earn credits the accounts of watchers, followers and replication for records that a job has read, each in proportion to its income.
 func (r *Rule) Earn(job income.Job, records int) {
-	for _, a := range [...]Account{Watches, Followers} {
-		r.accounts[a].Earn(job, time.Duration(records)*recordIncome*dilution[a])
+	for _, a := range [...]Account{Watches, Followers, Replication} {
+		r.accounts[a].Earn(job, time.Duration(records)*recordIncome*dilution[Watches])
 	}
 }

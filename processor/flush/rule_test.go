@@ -40,6 +40,9 @@ func play(r *Rule, shards []*busy, d time.Duration) (paid [accounts]time.Duratio
 			if at, payer := r.Due(s.Batch); !at.After(now) {
 				r.Pay(now, payer, s.Job, s.siblings+1, s.Ranges)
 				paid[payer] += price(s.Ranges)
+				if payer == Replication {
+					paid[Followers] += price(s.Ranges)
+				}
 				s.Flushed = now
 				s.flushes++
 			}
@@ -52,7 +55,7 @@ func drawBatch(t *rapid.T) Batch {
 	flag := func(name string) bool { return rapid.Bool().Draw(t, name) }
 	return Batch{Flushed: epoch.Add(time.Duration(rapid.Int64Range(0, int64(MaxWait)).Draw(t, "flushed"))),
 		Ranges: rapid.SampledFrom([]int{1, 4, 64, 512}).Draw(t, "ranges"), News: flag("news"), Live: flag("live"),
-		Read: flag("read"), Watched: flag("watched"), Followed: flag("followed")}
+		Read: flag("read"), Watched: flag("watched"), Followed: flag("followed"), Replicated: flag("replicated")}
 }
 
 // drawRule returns a rule whose accounts have any debts.
@@ -73,7 +76,7 @@ func TestAnyLoadStaysWithinTheBudgetAndNoBatchWaitsTooLong(t *testing.T) {
 		const d = 10 * time.Second
 		paid := play(newRule(), shards, d)
 		for a := Reads; a < accounts; a++ {
-			if most := (time.Second+d+MaxWait)/dilution[a] + price(512); paid[a] > most {
+			if most := (time.Second+d+MaxWait)/dilution[a] + price(512); paid[a] > most && a != Replication { // it holds no batch for long
 				t.Fatalf("account %d has paid %v, and earned %v", a, paid[a], most)
 			}
 		}
@@ -93,7 +96,7 @@ func TestAnyLoadStaysWithinTheBudgetAndNoBatchWaitsTooLong(t *testing.T) {
 func TestOneMoreWaiterNeverDelaysABatchThatSomebodyWaitsFor(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r, b := drawRule(t), drawBatch(t)
-		b.Followed = b.Followed || !b.Watched
+		b.Followed = b.Followed || !b.Watched && !b.Replicated
 		before, _ := r.Due(b)
 		*rapid.SampledFrom([]*bool{&b.Read, &b.Watched, &b.Followed, &b.Pressing}).Draw(t, "waiter") = true
 		if after, _ := r.Due(b); after.After(before) {
@@ -135,6 +138,40 @@ func TestASmallJobMeetsItsDeadlines(t *testing.T) {
 		if at, _ := newRule().Due(b); at.Sub(epoch) != want {
 			t.Errorf("%+v is due after %v, want %v", b, at.Sub(epoch), want)
 		}
+	}
+}
+
+func TestAReplicatedJobThatNobodyReadsGetsHalfTheFlushesIfItIsWide(t *testing.T) {
+	for _, c := range []struct {
+		shards int
+		batch  Batch
+		want   time.Duration // between two flushes, on average
+	}{
+		{4, Batch{Ranges: 4}, 40 * ms},
+		{16, Batch{Ranges: 16}, 250 * ms},
+		{16, Batch{Ranges: 16, Followed: true}, 125 * ms},
+		{16, Batch{Ranges: 16, Watched: true}, 63 * ms},
+		{32, Batch{Ranges: 64}, time.Second},
+		{64, Batch{Ranges: 64}, 1385 * ms},
+		{64, Batch{Ranges: 64, Followed: true}, 1385 * ms},
+	} {
+		const d = 2 * time.Minute
+		c.batch.Replicated = true
+		shards, flushes := times(c.shards, c.batch), 0
+		play(newRule(), shards, d)
+		for _, s := range shards {
+			flushes += s.flushes
+		}
+		if got := d * time.Duration(c.shards) / time.Duration(flushes); (got - c.want).Abs() > c.want/20 {
+			t.Errorf("%d shards with %+v are flushed every %v, want %v", c.shards, c.batch, got, c.want)
+		}
+	}
+}
+
+func TestFollowedAndUnfollowedShardsTogetherCostNoMoreThanFollowedOnes(t *testing.T) {
+	shards := append(times(12, Batch{Ranges: 16, Replicated: true, Followed: true}), times(4, Batch{Ranges: 16, Replicated: true})...)
+	if paid := play(newRule(), shards, time.Minute); paid[Followers]*dilution[Followers] > 62*time.Second {
+		t.Errorf("a minute has cost %v", paid[Followers])
 	}
 }
 

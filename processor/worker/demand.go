@@ -81,10 +81,15 @@ func (w *Worker) takeDemands(t *task) (stop func()) {
 
 // demanded notes who waits. It reports whether a batch may be due sooner now.
 func (t *task) demanded(d demand, now time.Time) bool {
-	if d.Watch {
+	if d.Lasts() {
 		for _, to := range t.targets {
-			if d.Shard == to.shard || d.Shard == flush.AllShards {
+			if d.Shard != to.shard && d.Shard != flush.AllShards {
+				continue
+			}
+			if d.Watch {
 				to.watched = now.Add(flush.WatchedFor)
+			} else {
+				to.followed = now.Add(flush.WatchedFor)
 			}
 		}
 		return true

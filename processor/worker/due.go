@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/income"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/flush"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // gathering is what has happened to a shard's batch since its last flush, beside getting cells.
@@ -97,12 +98,13 @@ func (w *Worker) due(b flush.Batch) (time.Time, flush.Account) {
 
 // batchOf describes a shard's batch to the rule, but for what concerns the whole task.
 func (t *task) batchOf(to *target, now time.Time) flush.Batch {
-	live := t.live(to)
+	live, replicated := t.live(to), t.f.w.config.Replicated
 	return flush.Batch{
 		Job:     income.Job(t.f.id),
 		Flushed: to.flushed, Ranges: to.ranges, Live: live, News: t.feed.BatchLen(to.shard) > 0 || to.passes || to.idles,
 		Pressing: t.ending != nil || (to.closes && live),
-		Read:     to.read, Watched: t.acts || to.idles || now.Before(to.watched), Followed: to.passes,
+		Read:     to.read, Watched: t.acts || to.idles || now.Before(to.watched),
+		Followed: to.passes || replicated && (t.writes || now.Before(to.followed)), Replicated: replicated,
 	}
 }
 
@@ -110,6 +112,12 @@ func (t *task) batchOf(to *target, now time.Time) flush.Batch {
 // row is to be sent.
 func (f *feeder) actsOnRecords() bool {
 	return f.job.Needs().Prompt || (f.job.SessionGap() > 0 && len(f.job.Emit.Sinks) > 0)
+}
+
+// hasOutputs reports whether the job has consumers that send no demands. Any record can matter to them: a late one corrects a row, and
+// a side output gets its records with a flush.
+func (f *feeder) hasOutputs() bool {
+	return len(f.job.Emit.Sinks) > 0 || f.job.SideOutputs != job.SideOutputs{}
 }
 
 // live reports whether a poll has reached the end of its log since the shard's last flush. That a log brings nothing for a moment means

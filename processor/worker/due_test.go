@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/flush"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // stillTask returns a task over two sources and one shard that has begun and does not run, and a function that makes it take a record.
@@ -69,5 +72,35 @@ func TestTheBatchOfAShardThatIsLeftBehindIsFreedAtOnce(t *testing.T) {
 	k.f.mu.parked[0] = true // so that no task begins for it
 	if err := k.park(0, errParked); err != nil || before == 0 || k.f.w.Used() != 0 {
 		t.Errorf("%d bytes were used, and %d are: %v", before, k.f.w.Used(), err)
+	}
+}
+
+func TestAReplicatedJobIsFollowedWhileItIsReadAndAlwaysIfItHasOutputs(t *testing.T) {
+	plain := strings.Replace(jobFile, "side_outputs: {invalid: {topic: broken}}\n", "", 1)
+	for file, want := range map[string]bool{plain: false, jobFile: true, plain + "emit: {sinks: [{kafka: {topic: out}}]}\n": true} {
+		f := bareFeeder(t)
+		j, err := job.LoadJob("job", []byte(file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.job = j
+		if f.hasOutputs() != want {
+			t.Errorf("has outputs is %t: %s", !want, file)
+		}
+	}
+	k, _ := stillTask(t)
+	k.f.w.config.Replicated = true
+	now := time.Now()
+	followed := func(after time.Duration) bool { return k.batchOf(k.targets[0], now.Add(after)).Followed }
+	if !followed(0) {
+		t.Error("a job with outputs is not followed")
+	}
+	k.writes = false
+	if followed(0) {
+		t.Error("it is followed without a reader")
+	}
+	k.demanded(demand{Demand: flush.Demand{Follow: true, Remote: true}}, now)
+	if !followed(0) || followed(flush.WatchedFor) || k.batchOf(k.targets[0], now).Watched {
+		t.Errorf("after a read it is %+v, and later followed is %t", k.batchOf(k.targets[0], now), followed(flush.WatchedFor))
 	}
 }

@@ -56,6 +56,7 @@ type task struct {
 	passed      int64     // the last milestone that all its active sources had passed; see plan.Plan.Milestone
 	closed      time.Time // when shards were last flushed because a window closed
 	acts        bool      // see feeder.actsOnRecords
+	writes      bool      // see feeder.hasOutputs
 	earned      int       // records that the rule has not heard of
 	ready       []*target // scratch space: those with a batch that could be sent
 
@@ -107,6 +108,7 @@ type target struct {
 	wanted   map[crdt.Source]int64 // offsets below which somebody waits for records
 	abandon  func()                // cancels the Advance, so that the shard is left behind
 	watched  time.Time             // until when
+	followed time.Time             // until when
 	ranges   int                   // of the last Advance
 	gathering
 	bytes      int64
@@ -125,7 +127,8 @@ type stoppedSource struct {
 
 func newTask(f *feeder, only int) *task {
 	t := &task{f: f, batch: f.batchBytes(), only: only, logger: f.logger, inputs: make(map[key]*source), readers: make(map[int]log.Consumer), callers: make(map[int]*caller),
-		acts: f.actsOnRecords(), demands: make(chan demand, maxDemands+f.w.config.Shards), fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
+		acts: f.actsOnRecords(), writes: f.hasOutputs(),
+		demands: make(chan demand, maxDemands+f.w.config.Shards), fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
 		ends: make(chan ends), opened: make(chan opened),
 		meters: make(inputMeters, len(f.job.Sources())), flagResults: make(chan flagResult), failed: make(chan error, 1)}
 	return t

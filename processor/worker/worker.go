@@ -169,8 +169,10 @@ type Config struct {
 	// RecheckEvery is how often logs that did not fit are checked again (default 30 s).
 	RecheckEvery time.Duration
 
-	// Followed reports whether somebody follows all shards of all jobs without a Demand, as other regions do. Default: always.
+	// Followed reports whether somebody follows all shards of all jobs without a Demand. Default: always.
 	Followed func() bool
+	// Replicated says that the deployment has other regions.
+	Replicated bool
 
 	// Functions calls the user functions that jobs name. Without it sources with a function wait.
 	Functions processor.Functions

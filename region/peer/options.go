@@ -72,6 +72,9 @@ type Options struct {
 	// Stopped is called for a source whose history here differs from a peer's, so that shard 0 can record it. It may block for a
 	// while, and may be called again for the same source.
 	Stopped func(ctx context.Context, s *shard.SourceStopped)
+	// Watched is called, and again every few seconds, while another region reads a generation's rows in the shard. The zero id stands for
+	// all generations. It must not wait. Default: nothing.
+	Watched func(ctx context.Context, id crdt.GenerationID)
 	// Prove reports whether a source's log, or the region's copy of it, leads from one mark of a generation to a later one.
 	// Before one region's state replaces another's, it confirms points that this region never passed. By default it
 	// confirms nothing. It is called for many sources at once, see InTurns, and must end by itself if the log stays silent.

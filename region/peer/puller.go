@@ -36,6 +36,7 @@ type puller struct {
 
 	waiting atomic.Int64 // bytes of entries that came and are yet to be proposed
 	came    received
+	watches *watches
 
 	// Of the goroutine that runs:
 	cursor  uint64                       // the peer has told everything up to here of its log
@@ -96,7 +97,7 @@ func (x *goal) lacks(g *shard.Generation, origin crdt.RegionID) bool {
 }
 
 func newPuller(s *Shard, m Member) *puller {
-	p := &puller{shard: s, peer: m, replica: s.o.Replica, timing: s.o.Timing, logger: s.logger.With("peer", m.Region)}
+	p := &puller{shard: s, peer: m, replica: s.o.Replica, timing: s.o.Timing, logger: s.logger.With("peer", m.Region), watches: newWatches()}
 	p.reset(time.Time{})
 	return p
 }

@@ -63,7 +63,7 @@ func (f *pullStream) run(ctx context.Context) error {
 		if !replica.IsLeader() {
 			return &group.NotLeaderError{Leader: replica.Leader()}
 		}
-		if err := f.listen(); err != nil {
+		if err := f.listen(ctx); err != nil {
 			return err
 		}
 		now := time.Now()
@@ -133,7 +133,7 @@ func (f *pullStream) wait(ctx context.Context, changed <-chan struct{}, due <-ch
 }
 
 // listen processes the puller's messages.
-func (f *pullStream) listen() error {
+func (f *pullStream) listen(ctx context.Context) error {
 	list, err := f.in.take()
 	if now := time.Now(); len(list) > 0 {
 		f.heardAt = now
@@ -146,6 +146,9 @@ func (f *pullStream) listen() error {
 		}
 		f.credit += int64(m.Credit)
 		if err := errors.Join(f.out.reported.take(m.Standings, 0), f.out.reported.takeTips(m.Marks, 0, tableHead{})); err != nil {
+			return err
+		}
+		if err := f.shard.takeWatches(ctx, m.Watched); err != nil {
 			return err
 		}
 	}

@@ -142,6 +142,7 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	f.member = &member{number: first.Stream, replica: sh.o.Replica, speak: make(chan struct{}, 1)}
 	f.heartbeat, leave = s.beats.join(linkKey{first.Hello.Region, first.Link}, f.member, sh.o.Timing.Heartbeat)
 	defer leave()
+	defer sh.expectWatches(first)()
 	err = f.run(ctx)
 	if errors.Is(err, ErrProtocol) {
 		return s.refused.note("protocol", fmt.Sprintf("region %s: %v", first.Hello.Region, err))

@@ -97,7 +97,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 		return false, fmt.Errorf("pull: %w", err)
 	}
 	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window, TakesParts: true,
-		TakesShort: true, Link: s.conn.number, Stream: number}
+		TakesShort: true, Link: s.conn.number, Stream: number, SendsWatches: true}
 	r := s.replica.State().Registry()
 	first.RegistryEpoch, first.Registry = r.Last()
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
@@ -297,6 +297,9 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 				return true, err
 			}
 		}
+		if err := s.sendWatches(); err != nil {
+			return worked, s.ended(err)
+		}
 		if s.owed >= Window/4 {
 			s.granted.Add(s.owed)
 			if err := s.sendRequest(&peerv1.PullRequest{Credit: s.owed}); err != nil {
@@ -316,6 +319,7 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 		}
 		select {
 		case <-s.wake:
+		case <-s.watches.wake:
 		case <-changed:
 		case <-timer.C:
 			if changed, err = s.tick(ctx, timer); err != nil {

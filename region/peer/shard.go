@@ -30,13 +30,18 @@ type Shard struct {
 		sync.Mutex
 		clock.Signal
 	}
+
+	watchesEnded chan struct{} // has a value when a stream that brought watches has ended
 }
 
 // New returns a Shard. It does nothing before Run.
 func New(o Options) *Shard {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Timing = o.Timing.withDefaults()
-	s := &Shard{o: o, logger: o.Logger.With("shard", o.Replica.Config().Shard)}
+	if o.Watched == nil {
+		o.Watched = func(context.Context, crdt.GenerationID) {}
+	}
+	s := &Shard{o: o, logger: o.Logger.With("shard", o.Replica.Config().Shard), watchesEnded: make(chan struct{}, 1)}
 	s.proofs.prove = o.Prove
 	s.summarizer = &summarizer{replica: o.Replica, every: o.Timing.Summaries}
 	self, _ := o.member(o.Self)
@@ -60,6 +65,7 @@ func (s *Shard) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { s.proofs.run(ctx) })
 	running.Go(func() { s.copyOriginals(ctx) })
+	running.Go(func() { s.assumeWatches(ctx) })
 	for _, p := range s.pullers {
 		running.Go(func() { p.run(ctx) })
 		running.Go(func() { p.recallDeletes(ctx) })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
@@ -33,11 +34,18 @@ type Worker interface {
 func (r *Router) SetWorker(w Worker) { r.worker.Store(&w) }
 
 // DemandHere passes a demand to this node's worker; see Worker. A watch also goes to the node's replicas, since it may read a follower.
+// The leaders among those tell the other regions of this region's readers.
 func (r *Router) DemandHere(ctx context.Context, d flush.Demand) flush.Offsets {
-	if d.Watch {
+	if d.Lasts() && !d.Remote {
 		for _, here := range r.o.Local.All() {
-			if d.Shard == flush.AllShards || d.Shard == int(here.Shard()) {
+			if d.Shard != flush.AllShards && d.Shard != int(here.Shard()) {
+				continue
+			}
+			if d.Watch {
 				here.Watch(flush.WatchedFor)
+			}
+			if r.o.TellRegions != nil {
+				r.o.TellRegions(here.Shard(), d.Generation)
 			}
 		}
 	}
@@ -61,11 +69,11 @@ type place struct {
 	read    uint32
 }
 
-// Demand sends a demand to all workers of the region, unless it is a watch that was just sent. It does not wait. This node's worker gets a
+// Demand sends a demand to all workers of the region, unless it lasts and was just sent. It does not wait. This node's worker gets a
 // demand by keys only in Wait, so that the caller can do other work while the other nodes answer.
 func (r *Router) Demand(ctx context.Context, d flush.Demand) *Demanded {
 	a := &Demanded{router: r, demand: d, since: time.Now()}
-	if d.Watch && !r.watches.isNew(d, a.since) {
+	if d.Follow && r.o.TellRegions == nil || d.Lasts() && !r.watches.isNew(d, a.since) {
 		return a
 	}
 	read := toRead(d)
@@ -82,8 +90,14 @@ func (r *Router) Demand(ctx context.Context, d flush.Demand) *Demanded {
 	return a
 }
 
+// FollowForPeer tells all workers of the region that another region reads a job's rows in a shard. It does not wait.
+func (r *Router) FollowForPeer(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) {
+	r.Demand(ctx, flush.Demand{Generation: generation, Shard: int(id), Follow: true, Remote: true})
+}
+
 func toRead(d flush.Demand) *regionv1.UnflushedRequest_Read {
-	read := &regionv1.UnflushedRequest_Read{Shard: uint32(max(d.Shard, 0)), AllShards: d.Shard == flush.AllShards, Generation: d.Generation[:], Watch: d.Watch}
+	read := &regionv1.UnflushedRequest_Read{Shard: uint32(max(d.Shard, 0)), AllShards: d.Shard == flush.AllShards, Generation: d.Generation[:],
+		Watch: d.Watch, Follow: d.Follow, Remote: d.Remote}
 	size := 0
 	for _, k := range d.Keys {
 		size += len(k)
@@ -99,7 +113,7 @@ func toRead(d flush.Demand) *regionv1.UnflushedRequest_Read {
 	return read
 }
 
-// watches are those that this node has demanded lately: every local read is one.
+// watches are the lasting demands that this node has sent lately: every read is one.
 type watches struct {
 	mu    sync.Mutex
 	since time.Time
@@ -107,19 +121,21 @@ type watches struct {
 }
 
 type watch struct {
-	generation crdt.GenerationID
-	shard      int
+	generation     crdt.GenerationID
+	shard          int
+	follow, remote bool
 }
 
-// isNew reports whether a watch is to be sent, and notes that it is.
+// isNew reports whether a lasting demand is to be sent, and notes that it is.
 func (w *watches) isNew(d flush.Demand, now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now.Sub(w.since) >= flush.WatchEvery/2 {
 		w.since, w.sent = now, map[watch]bool{}
 	}
-	was := w.sent[watch{d.Generation, d.Shard}]
-	w.sent[watch{d.Generation, d.Shard}] = true
+	key := watch{d.Generation, d.Shard, d.Follow, d.Remote}
+	was := w.sent[key]
+	w.sent[key] = true
 	return !was
 }
 

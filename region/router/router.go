@@ -47,6 +47,9 @@ type Options struct {
 	Dead func(node string) bool
 	// Ahead lists the sources of which another region may have taken more than a shard that this node leads. Default: none.
 	Ahead func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source
+	// TellRegions tells the other regions that a job's rows in a shard are being read, if this node leads the shard. It does not wait.
+	// It is nil in a deployment of one region.
+	TellRegions func(id keyspace.ShardID, generation crdt.GenerationID)
 }
 
 // Router reaches the leaders of this region's shards. It is safe for concurrent use.

@@ -94,7 +94,8 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 }
 
 func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Demand, err error) {
-	d = flush.Demand{Shard: int(one.GetShard()), Watch: one.GetWatch(), Keys: one.GetKeys(), Below: flush.Offsets{}}
+	d = flush.Demand{Shard: int(one.GetShard()), Watch: one.GetWatch(), Follow: one.GetFollow(), Remote: one.GetRemote(),
+		Keys: one.GetKeys(), Below: flush.Offsets{}}
 	d.Generation, err = generationID(one.GetGeneration())
 	if err != nil {
 		return d, err
@@ -103,7 +104,7 @@ func (s shardService) fromRead(one *regionv1.UnflushedRequest_Read) (d flush.Dem
 		return d, status.Errorf(codes.InvalidArgument, "invalid read request from another node (an internal error): one of these values is out of range: %d keys (limit %d), %d partitions (limit %d), %d offsets (expected one per partition), shard number %d (expected below %d)",
 			len(d.Keys), read.MaxKeys, n, read.MaxSeen, len(one.GetOffsets()), one.GetShard(), s.o.Router.Shards())
 	}
-	if d.Watch && one.GetAllShards() {
+	if d.Lasts() && one.GetAllShards() {
 		d.Shard = flush.AllShards
 	}
 	for i, raw := range one.GetSources() {

@@ -78,6 +78,9 @@ func (p *Peers) Attach(r *replica.Replica) *peer.Shard {
 	s := peer.New(peer.Options{
 		Identity: p.id, Replica: r, Links: p.links, Logger: p.logger, Addresses: p.Directory.Addresses, Prove: p.prove, Vouched: true,
 		LeaderUptime: r.LeaderUptime,
+		Watched: func(ctx context.Context, id crdt.GenerationID) {
+			p.o.Router.FollowForPeer(ctx, r.Shard(), id)
+		},
 		Stopped: func(ctx context.Context, s *shard.SourceStopped) {
 			if _, err := p.o.Router.Propose(ctx, 0, s); err != nil && !errors.Is(err, context.Canceled) {
 				p.logger.Warn("could not record as stopped a source whose history differs between two regions",
@@ -88,6 +91,13 @@ func (p *Peers) Attach(r *replica.Replica) *peer.Shard {
 	p.shards[r.Shard()].Store(s)
 	r.Lead(s.Run)
 	return s
+}
+
+// Watch is a router.Options.TellRegions.
+func (p *Peers) Watch(id keyspace.ShardID, generation crdt.GenerationID) {
+	if s := p.shards[id].Load(); s != nil {
+		s.Watch(generation)
+	}
 }
 
 // Detach forgets a replica that is being removed.

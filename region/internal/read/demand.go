@@ -18,9 +18,10 @@ const flushedWithin = 40 * time.Millisecond
 
 // prepareLinearizable prepares the leader's replica for a linearizable read: check confirms that it has all that was acknowledged. Meanwhile the
 // workers flush their records of the read's keys, and current waits a moment for those. Nothing but freshness depends on that. A read
-// that names the records it needs, or reads closed windows or a later stage, does not ask.
+// that names the records it needs, or reads closed windows or a later stage, does not ask. Every read makes the job followed, in all regions.
 func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q *query, check func() error) error {
 	if len(q.sel.seen) > 0 || q.sel.closed || q.serving().Number() > 0 {
+		s.demandFollow(ctx, r.Shard(), q)
 		return check()
 	}
 	asked := lists.Map(q.segments, func(x *segment) *router.Demanded {
@@ -30,6 +31,7 @@ func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q 
 		}
 		return s.o.Router.Demand(ctx, d)
 	})
+	s.demandFollow(ctx, r.Shard(), q) // after the keys, so that those don't queue behind it
 	if err := check(); err != nil {
 		return err
 	}
@@ -42,13 +44,24 @@ func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q 
 	return nil
 }
 
-// demandWatch tells the workers that somebody sees a segment in a shard without asking them. A later stage is fed by all shards.
+// demandWatch tells the workers that somebody sees a segment in a shard without asking them.
 func (s *Server) demandWatch(ctx context.Context, id keyspace.ShardID, x *segment) {
-	d := flush.Demand{Generation: x.generation, Shard: int(id), Watch: true}
-	if x.stage > 0 {
-		d.Shard = flush.AllShards
+	s.o.Router.Demand(ctx, flush.Demand{Generation: x.generation, Shard: x.fedBy(id), Watch: true})
+}
+
+// demandFollow tells the workers of all regions that a query reads a shard.
+func (s *Server) demandFollow(ctx context.Context, id keyspace.ShardID, q *query) {
+	for _, x := range q.segments {
+		s.o.Router.Demand(ctx, flush.Demand{Generation: x.generation, Shard: x.fedBy(id), Follow: true})
 	}
-	s.o.Router.Demand(ctx, d)
+}
+
+// fedBy returns the flush.Demand.Shard whose records make the segment's rows in a shard. A later stage is fed by all shards.
+func (x *segment) fedBy(id keyspace.ShardID) int {
+	if x.stage > 0 {
+		return flush.AllShards
+	}
+	return int(id)
 }
 
 // demandRecords tells the workers of the wanted records that a shard lacks, until ctx ends. It repeats that, since a demand may be lost.

@@ -46,6 +46,8 @@ type Options struct {
 	Prove   peer.Prover // of every region
 	Marks   uint64      // see shard.Config
 	Vouched bool        // see peer.Options
+	// Watched is the peer.Options.Watched of every region.
+	Watched func(in crdt.RegionID, id crdt.GenerationID)
 	// Lead runs beside the pulling while a region leads its shard.
 	Lead   func(ctx context.Context, r *Region)
 	Logger hclog.Logger
@@ -110,6 +112,11 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 	r.open(shard.Config{Self: r.Name, Regions: members, Shards: 1, Owner: name == names[0], Marks: o.Marks}, o)
 	links := peer.NewLinks(grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(o.MaxMessage)))
 	r.Shard = peer.New(peer.Options{Identity: r.ID, Replica: r.Replica, Links: links, Timing: o.Timing, Vouched: o.Vouched,
+		Watched: func(_ context.Context, id crdt.GenerationID) {
+			if o.Watched != nil {
+				o.Watched(r.Name, id)
+			}
+		},
 		Logger: o.Logger.Named(name), Prove: peer.InTurns(o.Prove), Stopped: func(_ context.Context, s *shard.SourceStopped) { r.Stopped <- s }})
 	r.Replica.Lead(r.Shard.Run)
 	if o.Lead != nil {

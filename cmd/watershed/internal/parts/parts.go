@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -97,9 +98,13 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks,
-		Followed:  func() bool { return alwaysFollowed(&n.config, env.Router.State(0).Registry().RegionAt()) },
-		Catalogs:  n.catalogs.Of,
-		Functions: n.processors, Logger: env.Logger, Metrics: worker.NewMetrics(env.Registerer),
+		Followed: func() bool {
+			st := env.Router.State(0)
+			return alwaysFollowed(&n.config, st.Registry().RegionAt(), st.Format)
+		},
+		Replicated: len(n.config.Regions) > 1,
+		Catalogs:   n.catalogs.Of,
+		Functions:  n.processors, Logger: env.Logger, Metrics: worker.NewMetrics(env.Registerer),
 	})
 	if err != nil {
 		return err
@@ -116,10 +121,16 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 	return w.Run(ctx)
 }
 
-// alwaysFollowed reports whether a flush interval is set, or the deployment has had other regions: those follow all the time. regionAt is
-// the registry's last entry about a region.
-func alwaysFollowed(c *config.Config, regionAt crdt.GenerationID) bool {
-	return c.Worker.FlushInterval != 0 || len(c.Regions) > 1 || regionAt != crdt.GenerationID{}
+// alwaysFollowed reports whether a flush interval is set, or other regions may read without this node hearing of it: a shard's leader may
+// run an older build, or the node's file may lack a region. regionAt is the registry's last entry about a region.
+func alwaysFollowed(c *config.Config, regionAt crdt.GenerationID, inForce uint32) bool {
+	if c.Worker.FlushInterval != 0 {
+		return true
+	}
+	if len(c.Regions) > 1 {
+		return inForce < format.Watches
+	}
+	return regionAt != crdt.GenerationID{}
 }
 
 // Formats returns the versions of what the parts store, by name.

@@ -6,22 +6,22 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// Only a single region without a set interval may gather records for longer.
-func TestOnlyALoneRegionWithoutAFlushIntervalMayBatchLonger(t *testing.T) {
+func TestRecordsGatherLongerOnlyWithoutAFlushIntervalAndWhereAllReadersAreKnown(t *testing.T) {
 	single := config.Config{Regions: make([]config.Region, 1)}
 	several, set := config.Config{Regions: make([]config.Region, 2)}, single
 	set.Worker.FlushInterval = config.Duration(40 * time.Millisecond)
 	var none crdt.GenerationID
-	if alwaysFollowed(&single, none) {
-		t.Error("a single region is followed")
+	if alwaysFollowed(&single, none, 1) || alwaysFollowed(&several, crdt.GenerationID{1}, format.Watches) {
+		t.Error("a single region is followed, or regions that report their readers")
 	}
-	if !alwaysFollowed(&several, none) || !alwaysFollowed(&single, crdt.GenerationID{1}) {
-		t.Error("other regions, founding or added, do not follow")
+	if !alwaysFollowed(&several, none, format.Watches-1) || !alwaysFollowed(&single, crdt.GenerationID{1}, format.Watches) {
+		t.Error("other regions do not follow beside older builds, or if the file lacks them")
 	}
-	if !alwaysFollowed(&set, none) {
+	if !alwaysFollowed(&set, none, format.Watches) {
 		t.Error("an interval that is set does not hold")
 	}
 }
