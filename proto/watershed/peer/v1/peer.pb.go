@@ -166,6 +166,8 @@ type PullRequest struct {
 	Marks         []byte                 `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                                       // crdt/table's Marks of the puller, when they have changed
 	TakesParts    bool                   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"`          // in the first message: the puller understands PullResponse.more_standings
 	TakesShort    bool                   `protobuf:"varint,9,opt,name=takes_short,json=takesShort,proto3" json:"takes_short,omitempty"`          // in the first message: the puller understands Standing.moves and Entry.ranges
+	// The reply to a Heartbeat: it stands for an empty request on each of these streams of the link. In ascending order.
+	IdleStreams []uint64 `protobuf:"varint,12,rep,packed,name=idle_streams,json=idleStreams,proto3" json:"idle_streams,omitempty"`
 	// In the first message: a random number that the puller's streams over one connection share, and this stream's number among them. The
 	// puller then understands PullResponse.heartbeat.
 	Link          uint64   `protobuf:"fixed64,10,opt,name=link,proto3" json:"link,omitempty"`
@@ -267,6 +269,13 @@ func (x *PullRequest) GetTakesShort() bool {
 		return x.TakesShort
 	}
 	return false
+}
+
+func (x *PullRequest) GetIdleStreams() []uint64 {
+	if x != nil {
+		return x.IdleStreams
+	}
+	return nil
 }
 
 func (x *PullRequest) GetLink() uint64 {
@@ -590,12 +599,13 @@ func (x *PullResponse) GetHeartbeat() *Heartbeat {
 
 // Heartbeat stands for an empty PullResponse on each of some streams of one link. Any stream of that link may carry it.
 type Heartbeat struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Streams       []uint64               `protobuf:"varint,1,rep,packed,name=streams,proto3" json:"streams,omitempty"`
-	Sent          []uint64               `protobuf:"varint,2,rep,packed,name=sent,proto3" json:"sent,omitempty"`       // by stream: the responses before it, without heartbeats and those with more_standings
-	Applied       []uint64               `protobuf:"varint,3,rep,packed,name=applied,proto3" json:"applied,omitempty"` // by stream: as in PullResponse
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Streams        []uint64               `protobuf:"varint,1,rep,packed,name=streams,proto3" json:"streams,omitempty"`
+	Sent           []uint64               `protobuf:"varint,2,rep,packed,name=sent,proto3" json:"sent,omitempty"`                                    // by stream: the responses before it, without heartbeats and those with more_standings
+	Applied        []uint64               `protobuf:"varint,3,rep,packed,name=applied,proto3" json:"applied,omitempty"`                              // by stream: as in PullResponse
+	ReplyRequested bool                   `protobuf:"varint,4,opt,name=reply_requested,json=replyRequested,proto3" json:"reply_requested,omitempty"` // the puller is to send PullRequest.idle_streams on the stream that carries this
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
@@ -647,6 +657,13 @@ func (x *Heartbeat) GetApplied() []uint64 {
 		return x.Applied
 	}
 	return nil
+}
+
+func (x *Heartbeat) GetReplyRequested() bool {
+	if x != nil {
+		return x.ReplyRequested
+	}
+	return false
 }
 
 type Entry struct {
@@ -3922,7 +3939,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06shards\x18\x05 \x01(\rR\x06shards\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\rR\aversion\"#\n" +
 	"\aRemoved\x12\x18\n" +
-	"\aregions\x18\x01 \x01(\fR\aregions\"\xae\x03\n" +
+	"\aregions\x18\x01 \x01(\fR\aregions\"\xd1\x03\n" +
 	"\vPullRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\x04R\x06cursor\x12\x16\n" +
@@ -3934,7 +3951,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\vtakes_parts\x18\b \x01(\bR\n" +
 	"takesParts\x12\x1f\n" +
 	"\vtakes_short\x18\t \x01(\bR\n" +
-	"takesShort\x12\x12\n" +
+	"takesShort\x12!\n" +
+	"\fidle_streams\x18\f \x03(\x04R\vidleStreams\x12\x12\n" +
 	"\x04link\x18\n" +
 	" \x01(\x06R\x04link\x12\x16\n" +
 	"\x06stream\x18\v \x01(\x04R\x06stream\x12#\n" +
@@ -3980,11 +3998,12 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\vtakes_short\x18\r \x01(\bR\n" +
 	"takesShort\x12!\n" +
 	"\fskips_echoes\x18\x0f \x01(\bR\vskipsEchoes\x12:\n" +
-	"\theartbeat\x18\x0e \x01(\v2\x1c.watershed.peer.v1.HeartbeatR\theartbeat\"S\n" +
+	"\theartbeat\x18\x0e \x01(\v2\x1c.watershed.peer.v1.HeartbeatR\theartbeat\"|\n" +
 	"\tHeartbeat\x12\x18\n" +
 	"\astreams\x18\x01 \x03(\x04R\astreams\x12\x12\n" +
 	"\x04sent\x18\x02 \x03(\x04R\x04sent\x12\x18\n" +
-	"\aapplied\x18\x03 \x03(\x04R\aapplied\"O\n" +
+	"\aapplied\x18\x03 \x03(\x04R\aapplied\x12'\n" +
+	"\x0freply_requested\x18\x04 \x01(\bR\x0ereplyRequested\"O\n" +
 	"\x05Entry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\fR\acommand\x12\x16\n" +
