@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/group"
 )
@@ -24,14 +26,23 @@ const steadyFor = 30 * time.Second
 // leadership is one uninterrupted period of leading the shard.
 type leadership struct {
 	began  time.Time
+	ended  <-chan struct{}
 	steady bool // earlier leaders have already recovered what the region may have forgotten
 
 	mu    sync.Mutex
 	actor table.Actor // drawn for this leadership; 0 for not yet
 }
 
-func (s *Shard) newLeadership(now time.Time) *leadership {
-	return &leadership{began: now, steady: s.o.LeaderUptime != nil && s.o.LeaderUptime() >= steadyFor}
+func (s *Shard) newLeadership(ctx context.Context, now time.Time) *leadership {
+	return &leadership{began: now, ended: ctx.Done(), steady: s.o.LeaderUptime != nil && s.o.LeaderUptime() >= steadyFor}
+}
+
+// deposed returns a channel that is closed when the present leadership ends, or nil if there is none.
+func (s *Shard) deposed() <-chan struct{} {
+	if now := s.leadership.Load(); now != nil && !clock.Closed(now.ended) {
+		return now.ended
+	}
+	return nil
 }
 
 // Actor returns the actor as which the region writes tables while this node leads the shard; it writes once the shard has begun as that
@@ -84,7 +95,7 @@ func (s *Shard) CheckRecovered(silence time.Duration) error {
 		return fmt.Errorf("%w: this node has just become the shard's leader, and is not ready yet", group.ErrUnavailable)
 	}
 	for _, p := range s.pullers {
-		p.mu.Lock()
+		p.lockUpToDate()
 		told, answered := p.in.reported.tips, p.in.answered
 		if p.in.heard.After(answered) {
 			answered = p.in.heard

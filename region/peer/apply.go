@@ -218,7 +218,7 @@ func (s *session) comparePoints(ctx context.Context) error {
 	if s.rewind(st) || s.rewindEarly() || !s.shard.isMember(s.peer.Region) {
 		return errAgain
 	}
-	s.mu.Lock()
+	s.lockUpToDate()
 	now := comparison{st.Index, s.news, s.cursor}
 	heard := s.in.heard
 	if now == s.looked && s.even {

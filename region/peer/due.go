@@ -26,7 +26,7 @@ func (s *Shard) Due() (list []stall.Sight) {
 
 // due appends what is due from the peer.
 func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall.Sight {
-	p.mu.Lock()
+	p.lockUpToDate()
 	told, tips, failed := maps.Clone(p.in.reported.told), p.in.reported.tips, maps.Clone(p.in.failed)
 	silent, ended := !p.in.connected || now.Sub(p.in.heard) > p.timing.Silence, p.in.ended
 	p.mu.Unlock()

@@ -31,6 +31,8 @@ type heartbeat struct {
 
 	mu      sync.Mutex
 	members []*member
+	replied time.Time // when the puller last said which of its streams are idle
+	beats   int
 }
 
 // member is a stream as its heartbeat sees it.
@@ -40,8 +42,10 @@ type member struct {
 	speak   chan struct{} // has a value when the stream has to send a message of its own
 
 	mu            sync.Mutex
-	waits         bool   // it has sent all that it can
-	sent, applied uint64 // see peerv1.Heartbeat; while it waits
+	heard         time.Time // when the puller last sent a request on it, or named it as idle
+	waits         bool      // it has sent all that it can
+	notified      bool      // it is woken when the shard's leadership ends; while it waits
+	sent, applied uint64    // see peerv1.Heartbeat; while it waits
 }
 
 // join adds a stream to its link's heartbeat, which goes on until the last one has left.
@@ -82,10 +86,17 @@ func (h *heartbeat) remove(m *member) (left int) {
 func (h *heartbeat) beat() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	n := len(h.members)
-	out := &peerv1.Heartbeat{Streams: make([]uint64, 0, n), Sent: make([]uint64, 0, n), Applied: make([]uint64, 0, n)}
+	n, now := len(h.members), time.Now()
+	if n == 0 {
+		return
+	}
+	out := &peerv1.Heartbeat{Streams: make([]uint64, 0, n), Sent: make([]uint64, 0, n), Applied: make([]uint64, 0, n),
+		ReplyRequested: !clock.SameInterval(h.replied, now, sayEvery)}
+	// A node whose disk stalls leads no shard, although no leadership may end. Any one shard shows that, so they are asked in turn.
+	h.beats++
+	inDoubt := !h.members[h.beats%n].replica.IsLeader()
 	for _, m := range h.members {
-		if !h.shared || !m.replica.IsLeader() || m.replica.Busy() || !m.appendTo(out) {
+		if !h.shared || m.replica.Busy() || !m.appendTo(out, now, inDoubt) {
 			clock.Wake(m.speak)
 		}
 	}
@@ -101,21 +112,46 @@ func (h *heartbeat) beat() {
 	}
 }
 
-// appendTo lists the stream in a heartbeat, if it waits.
-func (m *member) appendTo(out *peerv1.Heartbeat) bool {
+// takeReply counts the puller's reply to a heartbeat as a request on each stream that it names.
+func (h *heartbeat) takeReply(now time.Time, idle []uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.replied = now
+	for _, m := range h.members {
+		if _, named := slices.BinarySearch(idle, m.number); named {
+			m.hear(now)
+		}
+	}
+}
+
+// appendTo lists the stream in a heartbeat, if it waits and has no reason to end.
+func (m *member) appendTo(out *peerv1.Heartbeat, now time.Time, inDoubt bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.waits {
-		out.Streams, out.Sent, out.Applied = append(out.Streams, m.number), append(out.Sent, m.sent), append(out.Applied, m.applied)
+	if !m.waits || now.Sub(m.heard) >= pullerSilence || (inDoubt || !m.notified) && !m.replica.IsLeader() {
+		return false
 	}
-	return m.waits
+	out.Streams, out.Sent, out.Applied = append(out.Streams, m.number), append(out.Sent, m.sent), append(out.Applied, m.applied)
+	return true
+}
+
+func (m *member) hear(now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.heard = now
+}
+
+func (m *member) timedOut(now time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return now.Sub(m.heard) >= pullerSilence
 }
 
 // wait lets the heartbeat speak for the stream, until work is called.
-func (m *member) wait(sent, applied uint64) {
+func (m *member) wait(sent, applied uint64, notified bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.waits, m.sent, m.applied = true, sent, applied
+	m.waits, m.sent, m.applied, m.notified = true, sent, applied, notified
 }
 
 func (m *member) work() {

@@ -57,8 +57,9 @@ type nodePair struct {
 	served  []*twin
 	pullers []*peer.Shard
 
-	mu   sync.Mutex
-	sent []int // for each response, how many streams it lists as a heartbeat
+	mu       sync.Mutex
+	sent     []int // for each response, how many streams it lists as a heartbeat
+	requests []int // for each request, how many streams it names as idle
 }
 
 type notedStream struct {
@@ -71,6 +72,14 @@ func (s notedStream) SendMsg(m any) error {
 	s.pair.sent = append(s.pair.sent, len(m.(*peerv1.PullResponse).GetHeartbeat().GetStreams()))
 	s.pair.mu.Unlock()
 	return s.ServerStream.SendMsg(m)
+}
+
+func (s notedStream) RecvMsg(m any) error {
+	err := s.ServerStream.RecvMsg(m)
+	s.pair.mu.Lock()
+	defer s.pair.mu.Unlock()
+	s.pair.requests = append(s.pair.requests, len(m.(*peerv1.PullRequest).GetIdleStreams()))
+	return err
 }
 
 func newNodePair(t *testing.T) *nodePair {
@@ -150,6 +159,15 @@ func TestIdleShardsShareOneHeartbeat(t *testing.T) {
 	now := time.Now()
 	p.awaitHeard(now, 0, 1, 2, 3)
 	p.Await("heartbeats to keep a shard level", func() bool { return p.pullers[0].Peers()[0].Level.After(now) })
+}
+
+func TestIdleShardsShareOneKeepalive(t *testing.T) {
+	p := newNodePair(t)
+	p.Await("two requests in a row that name all streams", func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return slices.Equal(p.requests[max(len(p.requests)-2, 0):], []int{twins, twins})
+	})
 }
 
 func TestAStuckShardFallsSilentBehindAHealthyNodesHeartbeat(t *testing.T) {

@@ -3,7 +3,9 @@ package peer
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -19,6 +21,19 @@ type listeners struct {
 	last     uint64
 	sessions map[uint64]*session // by number
 	stop     context.CancelFunc  // ends watch
+}
+
+// listener is a session as its link sees it. A heartbeat that repeats the last one touches nothing else of the session.
+type listener struct {
+	// While a stream is covered, heartbeats with sent and applied count for it, and listeners.watch stands in for its watchdog.
+	// All three are guarded by listeners.mu.
+	covered       bool
+	sent, applied uint64
+
+	heard    atomic.Pointer[time.Time] // when the last heartbeat that counts came; nil for never
+	ended    atomic.Bool               // the stream has failed
+	idle     atomic.Bool               // the session has nothing to do, and may send no keepalives
+	replyDue atomic.Bool               // the stream has carried a heartbeat that requests a reply
 }
 
 // add gives a session its number. The caller must remove it.
@@ -44,14 +59,37 @@ func (l *listeners) remove(number uint64) {
 	}
 }
 
-// watch stirs the shards whose peers are late, until ctx ends.
+// idle returns the numbers of the idle sessions and of the one that replies, in ascending order.
+func (l *listeners) idle(replies *session) []uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	list := make([]uint64, 0, len(l.sessions))
+	for number, s := range l.sessions {
+		if s == replies || s.listener.idle.Load() {
+			list = append(list, number)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// watch wakes the sessions and stirs the shards whose peers are late, until ctx ends.
 func (l *listeners) watch(ctx context.Context) {
 	for clock.Sleep(ctx, clock.Next(lateEvery)) {
 		now := time.Now()
 		l.mu.Lock()
 		for _, s := range l.sessions {
+			if x := &s.listener; x.covered {
+				silence := now.Sub(*x.heard.Load())
+				if silence < lateAfter {
+					continue
+				}
+				x.covered = false
+				s.watch.resume(silence)
+			}
 			if !s.punctual(now) {
 				s.shard.stir()
+				clock.Wake(s.wake) // it has to send keepalives: a large message may be under way
 			}
 		}
 		l.mu.Unlock()
@@ -67,32 +105,50 @@ func (l *listeners) take(m *peerv1.Heartbeat) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, number := range m.Streams {
-		if s := l.sessions[number]; s != nil {
-			s.takeHeartbeat(now, m.Sent[i], m.Applied[i])
+		s := l.sessions[number]
+		if s == nil {
+			continue
+		}
+		x, sent, applied := &s.listener, m.Sent[i], m.Applied[i]
+		repeated := x.covered && x.sent == sent && x.applied == applied
+		if !x.ended.Load() && (repeated || s.cover(sent, applied)) {
+			x.heard.Store(&now)
 		}
 	}
 	return nil
 }
 
-// takeHeartbeat counts a heartbeat as an empty message of the stream, unless it has overtaken one of the messages sent before it.
-func (s *session) takeHeartbeat(now time.Time, sent, applied uint64) {
+// cover takes a heartbeat as an empty message of the stream. It returns false if that has overtaken one of the messages sent before it.
+// The caller holds listeners.mu.
+func (s *session) cover(sent, applied uint64) bool {
 	s.queue.Lock()
-	inOrder := s.queue.messages >= max(sent, 1) && s.queue.err == nil
+	inOrder := s.queue.messages >= max(sent, 1)
 	moved := inOrder && applied > s.queue.applied
 	if moved {
 		s.enqueue(queuedMessage{applied: applied})
 	}
 	s.queue.Unlock()
 	if !inOrder {
-		return
+		return false
 	}
-	s.watch.reset()
+	s.listener.covered, s.listener.sent, s.listener.applied = true, sent, applied
+	s.watch.suspend()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if moved && !s.settled { // the index matters only for finding a gap
 		clock.Wake(s.wake)
 	}
-	s.hear(now)
+	return true
+}
+
+// lockUpToDate locks mu, and adds the latest heartbeat to in.heard and in.level. Call it before reading those, or unsettling the session.
+func (p *puller) lockUpToDate() {
+	p.mu.Lock()
+	if s := p.in.session; s != nil {
+		if at := s.listener.heard.Load(); at != nil && at.After(p.in.heard) {
+			s.hear(*at)
+		}
+	}
 }
 
 // hear notes a sign of life. The caller holds puller.mu.
@@ -105,7 +161,7 @@ func (s *session) hear(now time.Time) {
 
 // punctual reports whether the peer has sent its summaries, and is not late.
 func (p *puller) punctual(now time.Time) bool {
-	p.mu.Lock()
+	p.lockUpToDate()
 	defer p.mu.Unlock()
 	return p.in.connected && now.Sub(p.in.heard) < lateAfter
 }
@@ -113,9 +169,7 @@ func (p *puller) punctual(now time.Time) bool {
 // Calm reports whether all other regions are connected and punctual. If so, stirred is closed as soon as one of them reports a change or
 // loses its stream, and well before one has been silent for LeastSilence.
 func (s *Shard) Calm() (stirred <-chan struct{}, calm bool) {
-	s.stirred.Lock()
-	stirred = s.stirred.Next()
-	s.stirred.Unlock()
+	stirred = s.nextStir()
 	now := time.Now()
 	for _, p := range s.pullers {
 		if s.isMember(p.peer.Region) && !p.punctual(now) {
@@ -123,6 +177,12 @@ func (s *Shard) Calm() (stirred <-chan struct{}, calm bool) {
 		}
 	}
 	return stirred, true
+}
+
+func (s *Shard) nextStir() <-chan struct{} {
+	s.stirred.Lock()
+	defer s.stirred.Unlock()
+	return s.stirred.Next()
 }
 
 func (s *Shard) stir() {

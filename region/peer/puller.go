@@ -52,8 +52,9 @@ type puller struct {
 
 	mu sync.Mutex
 	in struct { // by mu
+		session   *session // nil between two streams
 		reported  *peerSummaries
-		heard     time.Time
+		heard     time.Time // see lockUpToDate, also for level
 		answered  time.Time // when a node of the region last said anything, if only that it does not lead the shard
 		connected bool
 		level     time.Time
@@ -260,9 +261,13 @@ func (p *puller) try(ctx context.Context, address string, forwarded bool) (worke
 		return false, err
 	}
 	s := &session{puller: p, conn: conn}
+	p.mu.Lock()
+	p.in.session = s
+	p.mu.Unlock()
 	worked, err = s.run(ctx)
 	p.waiting.Store(0) // what came last is pulled again
-	p.mu.Lock()
+	p.lockUpToDate()
+	p.in.session = nil
 	p.in.connected, p.in.ended = false, fmt.Sprint("the last stream ended: ", err)
 	p.mu.Unlock()
 	p.shard.stir()
@@ -309,7 +314,7 @@ func (p *puller) isStopped(id crdt.GenerationID, src crdt.Source) bool {
 
 // view returns what is known of the peer, compared with the local state st. It leaves out View.Behind.
 func (p *puller) view(st *shard.State) View {
-	p.mu.Lock()
+	p.lockUpToDate()
 	v := View{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected, Level: p.in.level,
 		Told: maps.Clone(p.in.reported.told), Tables: entriesBehind(st.Tables(), p.in.reported.tips),
 		TableSummary: tables.Summary{Actor: p.in.reported.tables.actor, Tips: p.in.reported.tips, Floor: p.in.reported.tables.floor, Swept: p.in.reported.tables.swept}}

@@ -20,7 +20,8 @@ import (
 const (
 	maxCredit     = 64 << 20 // bytes that a puller may be owed
 	pullerSilence = 10 * time.Second
-	maxRegistry   = 2 << 20 // bytes of registry entries in a message, unless one batch has more; with maxParted they fit into a command
+	longestWait   = time.Minute // between two steps of a stream
+	maxRegistry   = 2 << 20     // bytes of registry entries in a message, unless one batch has more; with maxParted they fit into a command
 )
 
 // pullStream serves one Pull stream.
@@ -46,7 +47,6 @@ type pullStream struct {
 	lastAt  time.Time  // when summaries were last looked at
 	told    summaries  // that the teller has seen last
 	indexed bool       // one of them had an index above 0
-	heardAt time.Time
 
 	toldAt    time.Time // when it last sent a summary
 	postponed uint64    // the shard's index when summaries were last postponed
@@ -55,7 +55,7 @@ type pullStream struct {
 func (f *pullStream) run(ctx context.Context) error {
 	replica := f.shard.o.Replica
 	defer f.out.close()
-	f.heardAt, f.speaks = time.Now(), true
+	f.speaks = true
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -83,7 +83,7 @@ func (f *pullStream) run(ctx context.Context) error {
 
 // due returns when the next step is due if nothing changes. now is the time of the last one.
 func (f *pullStream) due(now time.Time) time.Time {
-	at := f.heardAt.Add(pullerSilence)
+	at := now.Add(longestWait)
 	summaries := f.teller.due()
 	if f.lastAt.IsZero() || !f.shard.summarizer.current(f.told.edition) {
 		summaries = now
@@ -109,7 +109,8 @@ func (f *pullStream) wait(ctx context.Context, changed <-chan struct{}, due <-ch
 	if time.Since(f.bulkAt) < f.shard.o.Timing.Silence {
 		carry = nil
 	}
-	f.member.wait(f.sent, f.out.sentThrough())
+	deposed := f.shard.deposed()
+	f.member.wait(f.sent, f.out.sentThrough(), deposed != nil)
 	defer f.member.work()
 	for {
 		select {
@@ -121,6 +122,7 @@ func (f *pullStream) wait(ctx context.Context, changed <-chan struct{}, due <-ch
 		case <-f.member.speak:
 			f.speaks = true
 		case <-changed:
+		case <-deposed:
 		case <-f.in.wake:
 		case <-due:
 		case <-ctx.Done():
@@ -136,8 +138,8 @@ func (f *pullStream) wait(ctx context.Context, changed <-chan struct{}, due <-ch
 func (f *pullStream) listen(ctx context.Context) error {
 	list, err := f.in.take()
 	if now := time.Now(); len(list) > 0 {
-		f.heardAt = now
-	} else if now.Sub(f.heardAt) >= pullerSilence && err == nil {
+		f.member.hear(now)
+	} else if err == nil && f.member.timedOut(now) {
 		err = status.Error(codes.DeadlineExceeded, "replication stream timed out: no message from the receiving region. The stream is closed, and that region reconnects automatically")
 	}
 	for _, m := range list {
@@ -145,6 +147,9 @@ func (f *pullStream) listen(ctx context.Context) error {
 			return fmt.Errorf("%w: a flow control credit of %d bytes, added to the current %d, exceeds the limit of %d. The replication stream is closed", ErrProtocol, m.Credit, f.credit, maxCredit)
 		}
 		f.credit += int64(m.Credit)
+		if len(m.IdleStreams) > 0 {
+			f.heartbeat.takeReply(time.Now(), m.IdleStreams)
+		}
 		if err := errors.Join(f.out.reported.take(m.Standings, 0), f.out.reported.takeTips(m.Marks, 0, tableHead{})); err != nil {
 			return err
 		}

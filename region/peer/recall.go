@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -22,6 +23,9 @@ const recallRows = shard.ExpireSlots / 2
 
 // recallPatience is for how many turns a Recall waits until the shard has reached its points.
 const recallPatience = 30
+
+// recallRest is the most turns that a walk pauses while neither region's shard is seen to change. The peer drops deletes without telling.
+const recallRest = 32
 
 // Recall answers with the shard.Winners of a stretch of rows, unless the caller has the same.
 func (s *Server) Recall(req *peerv1.RecallRequest, stream grpc.ServerStreamingServer[peerv1.RecallResponse]) error {
@@ -71,9 +75,19 @@ func (s *Shard) read(id crdt.GenerationID, f func(*shard.Snapshot, *shard.Genera
 // recallDeletes walks over the tables whose deletes are dropped, again and again until ctx ends, and takes back those that hide a
 // version in the peer's region. The jobs take turns, so the cost does not grow with their number or size.
 func (p *puller) recallDeletes(ctx context.Context) {
-	var last map[crdt.GenerationID][]byte
+	var (
+		last             map[crdt.GenerationID][]byte
+		changed, stirred <-chan struct{}
+		rest             = clock.Backoff{First: p.timing.Recall, Last: recallRest * p.timing.Recall}
+		settled          = map[crdt.GenerationID]bool{} // true after a whole walk without a change; false during that walk
+	)
 	for clock.Sleep(ctx, clock.Next(p.timing.Recall)) {
-		changed, next := p.replica.Changed(), map[crdt.GenerationID][]byte{}
+		if changed == nil || clock.Closed(changed) || clock.Closed(stirred) {
+			changed, stirred = p.replica.Changed(), p.shard.nextStir()
+			rest.Reset()
+			clear(settled)
+		}
+		next, compared := map[crdt.GenerationID][]byte{}, true
 		for _, g := range p.replica.State().Generations() {
 			if !g.MayHaveDropped() || g.Regional() {
 				continue
@@ -85,11 +99,21 @@ func (p *puller) recallDeletes(ctx context.Context) {
 			if err != nil {
 				p.logger.Debug("dropped deletes were not compared", "job", g.Name, "error", err)
 				at = last[g.ID]
+			} else if done, begun := settled[g.ID]; begun || len(last[g.ID]) == 0 {
+				settled[g.ID] = done || len(at) == 0
 			}
-			next[g.ID] = at
+			next[g.ID], compared = at, compared && settled[g.ID]
 		}
 		if last = next; len(next) == 0 {
 			_ = clock.Await(ctx, changed) // the loop ends with the context
+		} else if compared {
+			clear(settled)
+			select {
+			case <-time.After(rest.Next() - p.timing.Recall):
+			case <-changed:
+			case <-stirred:
+			case <-ctx.Done():
+			}
 		}
 	}
 }

@@ -139,7 +139,7 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 		f.out.scanned = 0
 	}
 	var leave func()
-	f.member = &member{number: first.Stream, replica: sh.o.Replica, speak: make(chan struct{}, 1)}
+	f.member = &member{number: first.Stream, replica: sh.o.Replica, speak: make(chan struct{}, 1), heard: time.Now()}
 	f.heartbeat, leave = s.beats.join(linkKey{first.Hello.Region, first.Link}, f.member, sh.o.Timing.Heartbeat)
 	defer leave()
 	defer sh.expectWatches(first)()

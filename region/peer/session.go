@@ -25,12 +25,14 @@ const Window = 8 << 20
 // maxQueue bounds the messages with entries that wait here; a peer that keeps to its credit sends fewer.
 const maxQueue = 1 << 12
 
-// sayEvery is the longest interval between a puller's messages. It is well below pullerSilence.
+// sayEvery is the longest interval between a puller's messages on a stream, or the replies to heartbeats that stand for them. It is well
+// below pullerSilence.
 const sayEvery = 3 * time.Second
 
 // session is one Pull stream of a puller.
 type session struct {
 	*puller
+	listener listener
 	conn     *link
 	stream   grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.PullResponse]
 	watch    *watchdog
@@ -62,7 +64,7 @@ type session struct {
 		applied  uint64 // the highest of all items so far
 		err      error  // what ended the stream
 	}
-	wake chan struct{} // has a value when the queue has changed
+	wake chan struct{} // has a value when the queue has changed, or a tick is needed
 }
 
 var errSilent = errors.New("replication stream timed out: no message from the sending region. This region reconnects automatically; if this persists, check the network between the regions")
@@ -113,7 +115,10 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 // sendRequest sends a request with the changes to the summaries.
 func (s *session) sendRequest(m *peerv1.PullRequest) error {
 	now := time.Now()
-	due := m.Hello != nil || m.Credit > 0 || !clock.SameInterval(s.saidAt, now, sayEvery)
+	if s.listener.replyDue.Swap(false) {
+		m.IdleStreams = s.conn.listeners.idle(s)
+	}
+	due := m.Hello != nil || m.Credit > 0 || len(m.IdleStreams) > 0 || !clock.SameInterval(s.saidAt, now, sayEvery)
 	if due || s.reportsPromptly() {
 		all, err := s.shard.summarizer.summarize()
 		if err != nil {
@@ -170,6 +175,7 @@ func (s *session) receive(watch *watchdog) {
 		s.queue.Lock()
 		if err != nil {
 			s.queue.err = err
+			s.listener.ended.Store(true)
 		} else {
 			s.enqueue(queuedMessage{m.Entries, m.Registry, m.Applied})
 			s.queue.messages++
@@ -195,6 +201,10 @@ func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
 			if err := s.conn.listeners.take(m.Heartbeat); err != nil {
 				return nil, err
 			}
+			if m.Heartbeat.ReplyRequested {
+				s.listener.replyDue.Store(true)
+				clock.Wake(s.wake)
+			}
 			continue
 		}
 		watch.reset()
@@ -208,7 +218,7 @@ func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
 
 func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	now := time.Now()
-	s.mu.Lock()
+	s.lockUpToDate()
 	defer s.mu.Unlock()
 	news := len(m.Standings) > 0 || m.Marks != nil
 	s.settled = s.settled && !news
@@ -279,6 +289,7 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 	timer := time.NewTimer(clock.Next(s.timing.Summaries))
 	defer timer.Stop()
 	var changed <-chan struct{} // set while ticks have nothing to do
+	woken := false
 	for {
 		items, err := s.dequeue()
 		if err != nil {
@@ -287,10 +298,12 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 			}
 			return worked, err
 		}
-		if changed != nil && (len(items) > 0 || clock.Closed(changed)) {
+		if changed != nil && (len(items) > 0 || woken || clock.Closed(changed)) {
 			changed = nil
+			s.listener.idle.Store(false)
 			timer.Reset(clock.Next(s.timing.Summaries))
 		}
+		woken = false
 		for _, x := range items {
 			worked = true
 			if err := s.take(ctx, x); err != nil {
@@ -319,6 +332,7 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 		}
 		select {
 		case <-s.wake:
+			woken = true
 		case <-s.watches.wake:
 		case <-changed:
 		case <-timer.C:
@@ -334,9 +348,11 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 	}
 }
 
-// tick reports the shard's points to the peer, and compares them with the peer's. If that leaves nothing to do, it sets the timer only for
-// the next keepalive, and returns a channel that is closed when the shard changes.
+// tick reports the shard's points to the peer, and compares them with the peer's. If that leaves nothing to do, the session is idle,
+// and tick returns a channel that is closed when the shard changes. An idle session needs no keepalives of its own while heartbeats list it.
+// Otherwise it is woken, by the peer's messages or because the peer is late.
 func (s *session) tick(ctx context.Context, again *time.Timer) (changed <-chan struct{}, err error) {
+	s.listener.idle.Store(false)
 	changed = s.replica.Changed()
 	if err := s.sendRequest(&peerv1.PullRequest{}); err != nil {
 		return nil, s.ended(err)
@@ -344,11 +360,15 @@ func (s *session) tick(ctx context.Context, again *time.Timer) (changed <-chan s
 	if err := s.comparePoints(ctx); err != nil {
 		return nil, err
 	}
-	if !s.even || s.tables.early > 0 || s.reportsPromptly() && !s.shard.summarizer.current(s.edition) {
+	reported := s.shard.summarizer.current(s.edition)
+	if !s.even || s.tables.early > 0 || s.reportsPromptly() && !reported {
 		again.Reset(clock.Next(s.timing.Summaries))
 		return nil, nil
 	}
-	again.Reset(clock.Next(sayEvery))
+	if !reported {
+		again.Reset(clock.Next(sayEvery))
+	}
+	s.listener.idle.Store(true)
 	return changed, nil
 }
 

@@ -60,7 +60,7 @@ func (s *Shard) Run(ctx context.Context) {
 	for _, p := range s.pullers {
 		p.reset(now)
 	}
-	s.leadership.Store(s.newLeadership(now))
+	s.leadership.Store(s.newLeadership(ctx, now))
 	defer s.leadership.Store(nil)
 	var running sync.WaitGroup
 	running.Go(func() { s.proofs.run(ctx) })
@@ -88,9 +88,9 @@ func (s *Shard) Member() uint16 {
 	return self.Number
 }
 
-// Floors returns, for each generation, the highest horizon that this region allows. They may be slightly stale, and lack a new
-// generation. The caller must not change them.
-func (s *Shard) Floors() (map[crdt.GenerationID]int64, error) {
+// Floors returns, for each generation, the highest horizon that this region allows. Unless they are current, they are slightly
+// stale, and may lack a new generation. The caller must not change them.
+func (s *Shard) Floors() (floors map[crdt.GenerationID]int64, current bool, err error) {
 	return s.summarizer.allFloors()
 }
 
@@ -175,7 +175,7 @@ func (s *Shard) Contacts() []Contact {
 	var list []Contact
 	for _, p := range s.pullers {
 		if s.isMember(p.peer.Region) {
-			p.mu.Lock()
+			p.lockUpToDate()
 			list = append(list, Contact{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected})
 			p.mu.Unlock()
 		}

@@ -20,7 +20,7 @@ import (
 // Silent lists the other regions that were not heard for some time.
 func (s *Shard) Silent(d time.Duration) (list []crdt.RegionID) {
 	for _, p := range s.pullers {
-		p.mu.Lock()
+		p.lockUpToDate()
 		heard := p.in.heard
 		p.mu.Unlock()
 		if s.isMember(p.peer.Region) && time.Since(heard) > d {

@@ -293,11 +293,12 @@ func (t *summarizer) invalidate() {
 }
 
 // allFloors returns the floors without the work of summaries, which a region without peers never needs.
-func (t *summarizer) allFloors() (map[crdt.GenerationID]int64, error) {
+func (t *summarizer) allFloors() (floors map[crdt.GenerationID]int64, current bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	err := t.takeFloors(time.Now(), t.replica.State())
-	return t.floors, err
+	st := t.replica.State()
+	err = t.takeFloors(time.Now(), st)
+	return t.floors, t.floorsFor >= st.Index, err
 }
 
 // takeFloors computes the floors, if the shard has changed.

@@ -38,6 +38,20 @@ func (s *Shard) Vouch(now time.Time, after time.Duration) {
 	if !s.tellsIdle(time.Now()) {
 		s.summarizer.invalidate() // what it would tell again is from before
 	}
+	s.vouch(now, after)
+}
+
+// KeepVouching is Vouch for a caller that has checked nothing and must not wait. It returns false, and does nothing, once peers are no
+// longer told the flags.
+func (s *Shard) KeepVouching(now time.Time, after time.Duration) bool {
+	if now.UnixNano() >= s.vouched.tells.Load() {
+		return false
+	}
+	s.vouch(now, after)
+	return true
+}
+
+func (s *Shard) vouch(now time.Time, after time.Duration) {
 	s.vouched.tells.Store(now.Add(after / 2).UnixNano())
 	s.vouched.holds.Store(now.Add(after).UnixNano())
 }

@@ -46,11 +46,12 @@ type watchdog struct {
 	link   *link
 	giveUp func()
 
-	mu       sync.Mutex
-	patience time.Duration
-	timer    *time.Timer
-	received int64 // by the link, when the timer was set
-	rounds   int   // left
+	mu        sync.Mutex
+	patience  time.Duration
+	timer     *time.Timer
+	received  int64 // by the link, when the timer was set
+	rounds    int   // left
+	suspended bool
 }
 
 // watch starts a watchdog for a stream of the link. The caller must stop it.
@@ -66,8 +67,30 @@ func (l *link) watch(patience time.Duration, giveUp func()) *watchdog {
 func (w *watchdog) reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.received, w.rounds = w.link.received.Load(), maxBusyRounds
-	w.timer.Reset(w.patience)
+	w.restart(0)
+}
+
+// restart sets the timer for a stream that has been silent for some time. The caller holds mu.
+func (w *watchdog) restart(silence time.Duration) {
+	w.received, w.rounds, w.suspended = w.link.received.Load(), maxBusyRounds, false
+	w.timer.Reset(w.patience - silence)
+}
+
+// suspend stops the timer until the next message. The caller must call resume if the stream falls silent.
+func (w *watchdog) suspend() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.suspended = true
+	w.timer.Stop()
+}
+
+// resume undoes suspend, for a stream that has been silent for some time.
+func (w *watchdog) resume(silence time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.suspended {
+		w.restart(silence)
+	}
 }
 
 // setTimeout sets the patience, from now on.
@@ -75,7 +98,9 @@ func (w *watchdog) setTimeout(patience time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.patience = patience
-	w.timer.Reset(patience)
+	if !w.suspended {
+		w.timer.Reset(patience)
+	}
 }
 
 func (w *watchdog) stop() {
