@@ -148,6 +148,7 @@ type Node struct {
 	bounds   *limit.Set
 	disk     *limit.Disk
 	readers  *limit.Readers
+	poller   clock.Poller // for the shards that are idle
 	memories
 	host            *group.Host
 	admission       *admission.Node

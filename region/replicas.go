@@ -120,7 +120,7 @@ func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
 		},
 		Registry: func() *registry.Registry { return n.env.Router.State(0).Registry() },
 		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
-		LeaderUptime: r.LeaderUptime, Wall: n.owners.wall.Settled, Logger: n.o.Logger.Named("upkeep"),
+		LeaderUptime: r.LeaderUptime, Wall: n.owners.wall.Settled, Poller: &n.poller, Logger: n.o.Logger.Named("upkeep"),
 	}
 }
 

@@ -14,7 +14,7 @@ func TestTheMajorityDecidesWhoseHashChainIsRight(t *testing.T) {
 		voters int
 		want   Comparison
 	}{
-		{"alone", nil, 1, Right},
+		{"alone", nil, 1, Alone},
 		{"nobody answers", nil, 3, Undecided},
 		{"all agree", []crdt.Hash{a, a}, 3, Right},
 		{"one is down", []crdt.Hash{a}, 3, Right},

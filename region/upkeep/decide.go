@@ -28,6 +28,8 @@ type Decider struct {
 	// CheckEvery is the interval between comparisons of replicas; 0 means 10 s.
 	CheckEvery time.Duration
 
+	due time.Time // see Due
+
 	horizons map[crdt.GenerationID]time.Time // when one was last proposed
 	clocks   map[crdt.GenerationID]eventClock
 	staged   map[copyOf]time.Time // when an abandoned copy was first seen
@@ -49,22 +51,24 @@ type copyOf struct {
 
 // Observation is what the leader sees at one moment.
 type Observation struct {
-	Now     time.Time
-	Wall    time.Time // by which sessions end
-	State   *shard.State
-	Peers   []peer.View                 // all other members
-	Floors  map[crdt.GenerationID]int64 // own, of the generations that have one
-	Joining bool                        // a copy is being filled
-	Members []crdt.RegionID             // all regions that count now
-	Actor   table.Actor                 // under which the region is to write tables; 0: it does not
-	Begins  bool                        // the shard may begin as that, where it is drawn
-	Merge   *tables.Merge               // what is to be merged next of a copy of tables; nil for nothing
+	Now         time.Time
+	Wall        time.Time // by which sessions end
+	State       *shard.State
+	Peers       []peer.View                 // all other members
+	Floors      map[crdt.GenerationID]int64 // own, of the generations that have one
+	FloorsStale bool                        // they are those of an earlier state
+	Joining     bool                        // a copy is being filled
+	Members     []crdt.RegionID             // all regions that count now
+	Actor       table.Actor                 // under which the region is to write tables; 0: it does not
+	Begins      bool                        // the shard may begin as that, where it is drawn
+	Merge       *tables.Merge               // what is to be merged next of a copy of tables; nil for nothing
 	// Registry is this node's copy of the registry, which may be behind; nil for none.
 	Registry *registry.Registry
 }
 
 // Decide returns what to propose, in order. Where one of them fails, those after it must not be proposed.
 func (d *Decider) Decide(s *Observation) []shard.Command {
+	d.due = time.Time{}
 	list := slices.Concat(dropLostGenerations(s), stopped(s), paused(s), followIdleFlags(s), advanceIdleTime(s))
 	if reach := d.reach(s); reach != nil {
 		list = append(list, reach)
@@ -75,7 +79,30 @@ func (d *Decider) Decide(s *Observation) []shard.Command {
 	list = append(list, d.abandoned(s)...)
 	list = append(list, d.tables(s)...)
 	list = append(list, d.followOwners(s)...)
-	return append(list, d.check(s)...)
+	list = append(list, d.check(s)...)
+	if s.Joining || s.FloorsStale { // they end without a signal
+		d.dueAt(s.Now)
+	}
+	return list
+}
+
+// Due returns when to decide again, even if the shard, the registry and the peers' reports stay the same and all peers are heard.
+// It returns the zero time for never.
+func (d *Decider) Due() time.Time { return d.due }
+
+func (d *Decider) dueAt(at time.Time) {
+	if d.due.IsZero() || at.Before(d.due) {
+		d.due = at
+	}
+}
+
+// reached reports whether a deadline has come, and otherwise notes it for Due. Every wait for a time has to go through here.
+func (d *Decider) reached(now, deadline time.Time) bool {
+	if now.Before(deadline) {
+		d.dueAt(deadline)
+		return false
+	}
+	return true
 }
 
 // dropLostGenerations drops the generations that the registry has lost. The coordinator knows only those of shards that its node holds.
@@ -288,7 +315,7 @@ func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 	}
 	for _, g := range s.State.Generations() {
 		h, ok := s.Floors[g.ID]
-		if !ok || s.Now.Sub(d.horizons[g.ID]) < horizonEvery || !(s.sender(g) || g.Plan.Expires()) {
+		if !ok || !d.reached(s.Now, d.horizons[g.ID].Add(horizonEvery)) || !(s.sender(g) || g.Plan.Expires()) {
 			continue
 		}
 		h = min(h, d.retained(g))
@@ -343,7 +370,7 @@ func (d *Decider) abandoned(s *Observation) (list []shard.Command) {
 				since = s.Now
 			}
 			d.staged[key] = since
-			if s.Now.Sub(since) >= stageAfter {
+			if d.reached(s.Now, since.Add(stageAfter)) {
 				list = append(list, &shard.StageAbandon{Generation: g.ID, Origin: region, Copy: n})
 			}
 		}
@@ -356,7 +383,8 @@ func (d *Decider) check(s *Observation) []shard.Command {
 	if d.checked.IsZero() {
 		d.checked = s.Now
 	}
-	if s.Now.Sub(d.checked) < cmp.Or(d.CheckEvery, checkEvery) || s.State.Index <= d.compared+1 { // the last check is a command, too
+	unchecked := s.State.Index > d.compared+1 // the last check is a command, too
+	if !unchecked || !d.reached(s.Now, d.checked.Add(cmp.Or(d.CheckEvery, checkEvery))) {
 		return nil
 	}
 	d.checked, d.compared = s.Now, s.State.Index

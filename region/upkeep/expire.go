@@ -28,6 +28,7 @@ const maxSpared = 10_000
 type expirer struct {
 	replica Replica
 	walks   map[crdt.GenerationID]expiryWalk
+	steps   int // so far
 }
 
 // expiryWalk is how far the expirer has come in one generation.
@@ -100,6 +101,7 @@ func (e *expirer) advance(ctx context.Context, id crdt.GenerationID, w *expiryWa
 
 // step deletes what has expired in one stretch of slots, and returns where the next one begins.
 func (e *expirer) step(ctx context.Context, id crdt.GenerationID, w *expiryWalk) (next *crdt.Slot, expired int, err error) {
+	e.steps++
 	snap, err := e.replica.Snapshot()
 	if err != nil {
 		return nil, 0, err

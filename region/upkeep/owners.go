@@ -9,7 +9,7 @@ import (
 // followOwners moves the cursors of the last stages that another region sends, as far as that one has sent. They hold this region's floor.
 // The first stage's shards have other owners, and would else go by floors that were told before a change of owner.
 func (d *Decider) followOwners(s *Observation) (list []shard.Command) {
-	if s.Now.Sub(d.followed) < horizonEvery {
+	if !d.reached(s.Now, d.followed.Add(horizonEvery)) {
 		return nil
 	}
 	for _, g := range s.State.Generations() {

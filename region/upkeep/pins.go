@@ -44,7 +44,7 @@ type pinRound struct {
 
 // commands returns what brings the pins up to date.
 func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
-	if p.replica.State().Format < format.PinnedMarks {
+	if st := p.replica.State(); st.Format < format.PinnedMarks || len(st.Generations()) == 0 {
 		return nil, nil
 	}
 	snap, err := p.replica.Snapshot()

@@ -23,16 +23,18 @@ type Replica interface {
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
 	Changed() <-chan struct{}
+	Busy() bool
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 }
 
 // Options says what Run works on.
 type Options struct {
 	// Compare tells whether a majority of the replicas holds a chain at an index (default: it does). It also stops a leader
-	// that is Wrong.
+	// that is Wrong. Only one that is Right proposes the check.
 	Compare func(ctx context.Context, index uint64, chain crdt.Hash) Comparison
 	Replica Replica
-	Peers   *peer.Shard // of the same shard
+	Peers   *peer.Shard   // of the same shard
+	Poller  *clock.Poller // shared by the node's shards (default: one for this shard)
 	// Registry returns this node's copy of the registry; nil if generations are not dropped here.
 	Registry func() *registry.Registry
 	// LeaderUptime returns for how long the shard has had leaders without a break. Default: forever.
@@ -58,8 +60,7 @@ const (
 	warnEvery = 30
 )
 
-// Run maintains a shard until ctx ends. Call it while this node leads the shard.
-func Run(ctx context.Context, o Options) {
+func (o Options) withDefaults() Options {
 	o.UnreachableAfter = cmp.Or(o.UnreachableAfter, 3*time.Second)
 	o.Every = cmp.Or(o.Every, 200*time.Millisecond)
 	if o.Now == nil {
@@ -68,30 +69,26 @@ func Run(ctx context.Context, o Options) {
 	if o.Wall == nil {
 		o.Wall = o.Now
 	}
+	if o.Registry == nil {
+		o.Registry = func() *registry.Registry { return nil }
+	}
+	o.Poller = cmp.Or(o.Poller, new(clock.Poller))
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
+	return o
+}
+
+// Run maintains a shard until ctx ends. Call it while this node leads the shard.
+func Run(ctx context.Context, o Options) {
+	o = o.withDefaults()
 	logger := o.Logger.With("shard", o.Replica.Config().Shard)
+	defer clock.Beside(ctx, func(ctx context.Context) { clean(ctx, o, logger) })() // it may read for long, and the rounds must not pause
 	d := &Decider{UnreachableAfter: o.UnreachableAfter, CheckEvery: o.CheckEvery}
-	pins, pinned := &pinner{replica: o.Replica}, time.Time{}
-	defer clock.Beside(ctx, func(ctx context.Context) { // it may read for long, and the rounds below must not pause
-		failures := 0
-		t, e, h := &trimmer{replica: o.Replica}, &expirer{replica: o.Replica}, &hider{replica: o.Replica}
-		for clock.Sleep(ctx, clock.Next(pinRounds*o.Every)) {
-			if changed := o.Replica.Changed(); len(o.Replica.State().Generations()) == 0 && clock.Await(ctx, changed) != nil {
-				return
-			}
-			if err := errors.Join(h.round(ctx), t.round(ctx), e.round(ctx)); err == nil || ctx.Err() != nil {
-				failures = 0
-			} else if failures++; failures%warnEvery == 0 {
-				logger.Warn("expired events or old versions of a table's rows can't be deleted, and take up disk", "error", err)
-			}
-		}
-	})()
+	pins, pinned, pinsStale := &pinner{replica: o.Replica}, time.Time{}, false
 	away := o.LeaderUptime != nil && o.LeaderUptime() < steadyFor
-	last := time.Now().Round(0) // by the wall clock: the runtime's own one stands still while the machine sleeps
-	for r := newRest(o); ctx.Err() == nil; {
+	for r := (&rest{o: o, vouched: time.Now().Round(0)}); ctx.Err() == nil; r.pause(ctx, d.Due()) {
 		now := time.Now().Round(0)
-		away = away || now.Sub(last) > o.UnreachableAfter // the process was paused: nobody heard of this region
-		last = now
+		away = away || now.Sub(r.vouched) > o.UnreachableAfter // the process was paused: nobody heard of this region
+		r.vouched = now
 		err := error(nil)
 		if away {
 			err = forget(ctx, o)
@@ -100,17 +97,38 @@ func Run(ctx context.Context, o Options) {
 		if err == nil {
 			o.Peers.Vouch(now, o.UnreachableAfter)
 		}
-		rests := r.look(time.Now())
+		pinsStale = r.look() || pinsStale
 		if err == nil {
 			err = runOnce(ctx, o, d, logger)
 		}
-		if err == nil && !rests && time.Since(pinned) >= pinRounds*o.Every {
-			pinned, err = time.Now(), pin(ctx, o, pins)
+		if err == nil && pinsStale && d.reached(o.Now(), pinned.Add(pinRounds*o.Every)) {
+			pinned, err = o.Now(), pin(ctx, o, pins)
+			pinsStale = err != nil
 		}
 		if err != nil && ctx.Err() == nil {
 			logger.Debug("upkeep failed", "error", err)
+			d.dueAt(o.Now())
 		}
-		r.pause(ctx, err != nil)
+	}
+}
+
+// clean deletes expired events and obsolete versions until ctx ends. After two rounds on the same state, since the hider compares two, and
+// with nothing left to read, it waits for a change.
+func clean(ctx context.Context, o Options, logger hclog.Logger) {
+	t, e, h := &trimmer{replica: o.Replica}, &expirer{replica: o.Replica}, &hider{replica: o.Replica}
+	var last <-chan struct{}
+	for failures := 0; clock.Sleep(ctx, clock.Next(pinRounds*o.Every)); {
+		changed, steps := o.Replica.Changed(), t.steps+e.steps
+		err := errors.Join(h.round(ctx), t.round(ctx), e.round(ctx))
+		if err == nil || ctx.Err() != nil {
+			failures = 0
+		} else if failures++; failures%warnEvery == 0 {
+			logger.Warn("expired events or old versions of a table's rows can't be deleted, and take up disk", "error", err)
+		}
+		if done := changed == last && steps == t.steps+e.steps; err == nil && done || len(o.Replica.State().Generations()) == 0 {
+			_ = clock.Await(ctx, changed) // the loop ends with the context
+		}
+		last = changed
 	}
 }
 
@@ -144,20 +162,18 @@ func pin(ctx context.Context, o Options, p *pinner) error {
 // runOnce looks at the shard and proposes what is to be done.
 func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error {
 	s := &Observation{Peers: o.Peers.Reports(), State: o.Replica.State(), Joining: o.Peers.Joining(),
-		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter)}
-	if o.Registry != nil {
-		s.Registry = o.Registry()
-	}
+		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter), Registry: o.Registry()}
 	s.Members = s.State.Members(o.Replica.Config())
 	var err error
 	s.Merge, err = nextMerge(o.Replica)
 	if err != nil {
 		return err
 	}
-	s.Floors, err = o.Peers.Floors()
+	floors, current, err := o.Peers.Floors()
 	if err != nil {
 		return err
 	}
+	s.Floors, s.FloorsStale = floors, !current
 	s.Now, s.Wall = o.Now(), o.Wall()
 	for _, c := range d.Decide(s) {
 		if check, ok := c.(*shard.Check); ok && o.Compare != nil {
@@ -174,6 +190,7 @@ func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) er
 		if err != nil {
 			return err
 		}
+		d.dueAt(s.Now) // also if it was refused before it reached the shard
 		if r, ok := c.(*shard.Reach); ok {
 			logger.Info("regions that can't be reached", "regions", lists.Strings(r.Unreachable), "left out by", len(r.Excluded))
 		}

@@ -167,7 +167,7 @@ func TestSourcesStayIdleWhileTheLeaderWaitsForASilentReplica(t *testing.T) {
 func TestRegionsForgetSessions(t *testing.T) {
 	var later atomic.Int64
 	w := peertest.New(t, peertest.Options{Lead: func(ctx context.Context, r *peertest.Region) {
-		upkeep.Run(ctx, upkeep.Options{Replica: r.Replica, Peers: r.Shard, Every: 20 * time.Millisecond,
+		upkeep.Run(ctx, upkeep.Options{Replica: r.Replica, Peers: r.Shard, Every: 2 * time.Millisecond, // nothing but a look notices the jump
 			Now: func() time.Time { return time.Now().Add(time.Duration(later.Load())) }})
 	}}, "a", "b")
 	id := tabledef.IDOf(1, 1)

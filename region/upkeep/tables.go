@@ -31,12 +31,14 @@ func (d *Decider) tables(s *Observation) (list []shard.Command) {
 	for i := range s.Peers {
 		others = append(others, s.Peers[i].TableSummary)
 	}
-	if !begun && s.Actor > 0 && takesWrites(s.State) && (s.Begins || !s.Actor.Drawn()) {
-		if c := t.BeginAs(s.Actor, s.Wall.Add(-beginLife).UnixMilli(), others); c != nil {
+	if !begun && takesWrites(s.State) {
+		if s.Actor == 0 || s.Actor.Drawn() && !s.Begins {
+			d.dueAt(s.Now) // a new leader waits for a few seconds at most
+		} else if c := t.BeginAs(s.Actor, s.Wall.Add(-beginLife).UnixMilli(), others); c != nil {
 			list = append(list, c)
 		}
 	}
-	if begun && s.Now.Sub(d.floored) >= floorEvery {
+	if begun && d.reached(s.Now, d.floored.Add(floorEvery)) {
 		if c := t.NextFloor(others); c != nil {
 			d.floored = s.Now
 			list = append(list, c)
@@ -45,9 +47,13 @@ func (d *Decider) tables(s *Observation) (list []shard.Command) {
 		}
 	}
 	old := s.Wall.Add(-SessionLife).UnixMilli()
-	if begun && (t.Open > 0 || hasRetiredTips(t)) && s.Now.Sub(d.closed) >= closeEvery && old > t.Closed {
-		d.closed = s.Now
-		list = append(list, &tables.Close{Actor: t.Actor, Born: old})
+	if begun && (t.Open > 0 || hasRetiredTips(t)) && d.reached(s.Now, d.closed.Add(closeEvery)) {
+		if old > t.Closed {
+			d.closed = s.Now
+			list = append(list, &tables.Close{Actor: t.Actor, Born: old})
+		} else {
+			d.dueAt(s.Now.Add(time.Duration(min(t.Closed-old+1, closeEvery.Milliseconds())) * time.Millisecond))
+		}
 	}
 	if s.Merge != nil {
 		list = append(list, s.Merge)
@@ -87,7 +93,7 @@ func (d *Decider) abandonedTables(s *Observation) []shard.Command {
 	if d.beside != x.Copy {
 		d.beside, d.besideSince = x.Copy, s.Now
 	}
-	if s.Now.Sub(d.besideSince) < stageAfter {
+	if !d.reached(s.Now, d.besideSince.Add(stageAfter)) {
 		return nil
 	}
 	return []shard.Command{&tables.Abandon{Copy: x.Copy}}

@@ -15,6 +15,7 @@ const readsPerVersion = 4
 type trimmer struct {
 	replica Replica
 	walks   map[originOf]walk
+	steps   int // so far
 }
 
 type originOf struct {
@@ -86,6 +87,7 @@ func (t *trimmer) advance(ctx context.Context, of originOf, w *walk, now extent)
 
 // step trims one stretch of slots, and returns where the next one begins.
 func (t *trimmer) step(ctx context.Context, of originOf, from []byte) (next []byte, err error) {
+	t.steps++
 	snap, err := t.replica.Snapshot()
 	if err != nil {
 		return nil, err

@@ -21,8 +21,10 @@ import (
 const (
 	// lookEvery is the longest pause between two looks, unless the shard is at rest.
 	lookEvery = 200 * time.Millisecond
-	// restFor is that pause for a shard at rest. It is for what an operator declares, and for a disk that fills.
-	restFor = 2 * time.Second
+	// restFor is that pause for a shard at rest. No decision depends on it.
+	restFor = time.Minute
+	// pollEvery is how often the node's poller looks, for a shard at rest, at what an operator declares and at the disks.
+	pollEvery = 2 * time.Second
 	// movedWithin is how long a source counts as moving after a record. It is less than logwatch.Noticed.
 	movedWithin = 2 * time.Second
 	// connectWithin is what a new leader allows for reaching its peers, before their silence counts.
@@ -51,6 +53,7 @@ type Options struct {
 	Peers            func() []peer.View
 	Calm             func() (stirred <-chan struct{}, calm bool) // see peer.Shard.Calm
 	Logs             *logwatch.Watch
+	Poller           *clock.Poller // shared by the node's shards
 	Flip             func(ctx context.Context, to crdt.RegionID) error
 	UnreachableAfter time.Duration
 	Logger           hclog.Logger
@@ -79,10 +82,13 @@ func Run(ctx context.Context, o Options) {
 	defer clock.Beside(ctx, func(ctx context.Context) { l.handOver(ctx, successors) })()
 	for sleep(ctx, lookEvery); ctx.Err() == nil; {
 		if o.Replica.State().Format < format.Absence {
+			if changed := o.Replica.Changed(); o.Replica.State().Format < format.Absence {
+				_ = clock.Await(ctx, changed) // the loop ends with the context
+			}
 			sleep(ctx, lookEvery)
 			continue
 		}
-		troubled := o.Logs.Troubled()
+		troubled, first := o.Logs.Troubled(), o.First()
 		stirred, calm := o.Calm()
 		s := l.look(time.Now())
 		err := l.act(ctx, s)
@@ -96,24 +102,30 @@ func Run(ctx context.Context, o Options) {
 			}
 		}
 		if err == nil && calm && s.rests() && o.Replica.Room() == nil {
-			l.rest(ctx, s.state, stirred, troubled)
+			l.rest(ctx, s.state, first, stirred, troubled)
 		} else {
 			sleep(ctx, s.due(clock.Next(lookEvery)))
 		}
 	}
 }
 
-// rest waits while the shard keeps a state, and nothing is wrong with its peers or with any log.
-func (l *leader) rest(ctx context.Context, st *shard.State, stirred, troubled <-chan struct{}) {
+// rest waits while the shard keeps a state, shard 0 keeps the registry and the declarations of first, and nothing is wrong with the peers,
+// with any log or with the disks.
+func (l *leader) rest(ctx context.Context, st, first *shard.State, stirred, troubled <-chan struct{}) {
 	changed := l.Replica.Changed()
 	if l.Replica.State() != st {
 		return
 	}
+	jobs, declared := first.Registry(), first.Note(awayNote).Revision
+	needsRoom := slices.ContainsFunc(st.Generations(), needsOwner)
+	disturbed, stop := l.Poller.While(pollEvery, func(time.Time) bool {
+		now := l.First()
+		return now.Registry() == jobs && now.Note(awayNote).Revision == declared && (!needsRoom || l.Replica.Room() == nil)
+	})
+	defer stop()
 	select {
 	case <-clock.At(restFor):
-		if _, calm := l.Calm(); calm {
-			return
-		}
+	case <-disturbed:
 	case <-changed:
 	case <-stirred:
 	case <-troubled:

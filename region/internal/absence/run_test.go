@@ -55,12 +55,12 @@ func TestAShardAtRestLooksSeldomAndLeavesASilentRegionOutOnTime(t *testing.T) {
 		r := newRig(t, partial400)
 		s := &runningShard{Machine: r.machine}
 		defer clock.Beside(t.Context(), func(ctx context.Context) {
-			Run(ctx, Options{Replica: s, First: s.State, Contacts: s.contacts, Calm: s.calm, Logs: new(logwatch.Watch),
+			Run(ctx, Options{Replica: s, First: s.State, Contacts: s.contacts, Calm: s.calm, Logs: new(logwatch.Watch), Poller: new(clock.Poller),
 				UnreachableAfter: 3 * time.Second, Logger: hclog.NewNullLogger()})
 		})()
 		clock.Sleep(t.Context(), time.Minute+100*time.Millisecond)
 		s.mu.Lock()
-		if s.looks > 45 {
+		if s.looks > 15 {
 			t.Errorf("%d looks in a minute", s.looks)
 		}
 		s.silent = time.Now()
@@ -74,6 +74,24 @@ func TestAShardAtRestLooksSeldomAndLeavesASilentRegionOutOnTime(t *testing.T) {
 		synctest.Wait()
 		if g := s.State().Generation(r.job.ID); !g.Without(crdt.RegionID("b")) {
 			t.Errorf("after 400 ms of silence, left out are %+v", g.Absence)
+		}
+	})
+}
+
+func TestADeclarationReachesAShardAtRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, first := newRig(t, ""), newRig(t, "")
+		s := &runningShard{Machine: r.machine}
+		defer clock.Beside(t.Context(), func(ctx context.Context) {
+			Run(ctx, Options{Replica: s, First: first.machine.State, Contacts: s.contacts, Calm: s.calm, Logs: new(logwatch.Watch),
+				Poller: new(clock.Poller), UnreachableAfter: 3 * time.Second, Logger: hclog.NewNullLogger()})
+		})()
+		clock.Sleep(t.Context(), 10*time.Second)
+		first.apply(Declare(first.machine.State(), "b", true))
+		clock.Sleep(t.Context(), pollEvery+lookEvery)
+		synctest.Wait()
+		if a := s.State().Generation(r.job.ID).Absence; !a.Sinks {
+			t.Errorf("the declaration has not been noticed: %+v", a)
 		}
 	})
 }
