@@ -40,6 +40,7 @@ type member struct {
 	number  uint64 // by which the puller knows the stream
 	replica Replica
 	speak   chan struct{} // has a value when the stream has to send a message of its own
+	busy    bool          // at the last beat; by heartbeat.mu
 
 	mu            sync.Mutex
 	heard         time.Time // when the puller last sent a request on it, or named it as idle
@@ -95,8 +96,11 @@ func (h *heartbeat) beat() {
 	// A node whose disk stalls leads no shard, although no leadership may end. Any one shard shows that, so they are asked in turn.
 	h.beats++
 	inDoubt := !h.members[h.beats%n].replica.IsLeader()
+	for _, m := range h.members { // in a loop without locks, where the cache misses overlap
+		m.busy = m.replica.Busy()
+	}
 	for _, m := range h.members {
-		if !h.shared || m.replica.Busy() || !m.appendTo(out, now, inDoubt) {
+		if !h.shared || m.busy || !m.appendTo(out, now, inDoubt) {
 			clock.Wake(m.speak)
 		}
 	}

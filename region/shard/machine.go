@@ -72,7 +72,7 @@ type Machine struct {
 	totals    *totals.Cache // likewise
 
 	mu struct { // held while store and state change together
-		sync.Mutex
+		visibleMutex
 		changed, reconfigured clock.Signal
 		closed                bool
 		taps                  []*Tap
@@ -267,12 +267,22 @@ func (m *Machine) Reconfigured() <-chan struct{} {
 }
 
 // Busy reports whether Changed or Snapshot would have to wait now, as they do while a command is stored. It does not wait.
-func (m *Machine) Busy() bool {
-	if !m.mu.TryLock() {
-		return true
-	}
-	m.mu.Unlock()
-	return false
+func (m *Machine) Busy() bool { return m.mu.held.Load() }
+
+// visibleMutex is a mutex whose state can be read. That is much cheaper than TryLock for a caller that asks many shards.
+type visibleMutex struct {
+	mutex sync.Mutex
+	held  atomic.Bool
+}
+
+func (v *visibleMutex) Lock() {
+	v.mutex.Lock()
+	v.held.Store(true)
+}
+
+func (v *visibleMutex) Unlock() {
+	v.held.Store(false)
+	v.mutex.Unlock()
 }
 
 // ErrClosed says that a Machine was closed.

@@ -46,7 +46,7 @@ func (r *rest) pause(ctx context.Context, due time.Time) {
 	if !clock.Sleep(ctx, clock.Next(r.o.Every)) || !r.calm || clock.Closed(r.changed) || clock.Closed(r.stirred) {
 		return
 	}
-	wait := clock.Next(restRounds * r.o.Every)
+	wait := restRounds*r.o.Every + clock.Next(r.o.Every)
 	if !due.IsZero() {
 		wait = min(wait, due.Sub(r.o.Now()))
 	}

@@ -124,7 +124,7 @@ func (l *leader) rest(ctx context.Context, st, first *shard.State, stirred, trou
 	})
 	defer stop()
 	select {
-	case <-clock.At(restFor):
+	case <-time.After(restFor + clock.Next(lookEvery)):
 	case <-disturbed:
 	case <-changed:
 	case <-stirred:
