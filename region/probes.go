@@ -68,5 +68,10 @@ func (n *Node) breakConnections(node string) {
 	}
 }
 
+// unfitToLead reports whether a node's leaderships should move: its disk is full, or it is cut off from another node that runs.
+func (n *Node) unfitToLead(node string) bool {
+	return n.lacksDiskSpace(node) || n.prober.PartlyCutOff(node)
+}
+
 // dead reports whether a node of the region is known not to serve any more.
 func (n *Node) dead(node string) bool { return n.prober != nil && n.prober.Dead(node) }

@@ -51,7 +51,7 @@ func (g *GroupState) voters() int {
 type Observed struct {
 	Groups []GroupState    // by shard
 	Up     map[string]bool // nodes that answer
-	Unfit  map[string]bool // nodes that should not lead: their disks are full, or they alone can't reach Kafka
+	Unfit  map[string]bool // nodes that should not lead: their disks are full, or they can't reach Kafka or each other
 }
 
 // Step is one change of one group, for the configuration at Index: the group refuses it for any other.

@@ -298,11 +298,13 @@ func compareLogs(a, b *Candidacy) int {
 	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 }
 
-// Views lists what this node has seen of the named nodes.
+// Views lists this node, and what it has seen of the named nodes. It omits those that it has never heard.
 func (d *Detector) Views(now time.Time, nodes []string) []View {
-	views := make([]View, len(nodes))
-	for i, node := range nodes {
-		views[i] = View{Node: node, Dead: d.Dead(now, node)}
+	views := make([]View, 0, len(nodes)+1)
+	for _, node := range nodes {
+		if d.Known(node) {
+			views = append(views, View{Node: node, Dead: d.Dead(now, node)})
+		}
 	}
-	return views
+	return append(views, View{Node: d.self})
 }

@@ -5,9 +5,11 @@
 // With every tenth probe, a node also sends its free disk space (DiskReport). That is a separate datagram, so that builds which
 // don't know it still understand the probes.
 //
+// Probes also reveal two nodes that can't reach each other while a third one reaches both (partial.go).
+//
 // Nodes that have TLS sign both kinds (envelope.go).
 //
-// Only the timing of elections depends on it. A survivor is told to ask for votes at once, as it is told when leadership is
+// Only who leads, and when, depends on it. A survivor is told to ask for votes at once, as it is told when leadership is
 // handed over; votes, terms and logs are checked as usual, except that followers vote even if they heard from a leader
 // lately. If datagrams don't get through, nobody counts as dead, and Raft's own timeouts apply.
 package probe

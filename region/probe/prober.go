@@ -64,6 +64,7 @@ type Prober struct {
 	mu struct {
 		sync.Mutex
 		detector *Detector
+		partial  partialPartition
 		dead     map[string]bool // as it was logged
 		warned   map[string]bool // that nothing was ever heard of it
 	}
@@ -167,6 +168,7 @@ func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []u
 		p.send(raw, at[name])
 		p.report(now, name, now.Sub(began))
 	}
+	p.notePartialPartition(now, packet.Views)
 	p.counts.late.Store(d.Late())
 	p.sendDiskReport(sequence, at)
 	p.disks.forget(now, there)
