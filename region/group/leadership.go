@@ -108,7 +108,6 @@ func (g *Group) watchLeader(notify <-chan bool, known <-chan raft.Observation) {
 		select {
 		case leads := <-notify:
 			now = Leadership{Leader: leads, Term: g.raft.CurrentTerm()}
-			g.transport.WakePipelines()
 		case <-known:
 			g.leaderships.learned()
 		case <-changed:

@@ -46,7 +46,7 @@ func (g *Group) logEnd() logEnd {
 // servers returns the group's members as its Raft sees them, committed or not. Callers must not change the result.
 func (g *Group) servers() []raft.Server { return g.logEnd().servers }
 
-// observedLog tells its group when the log has grown.
+// observedLog tells its group when it has stored the first entry of a term.
 type observedLog struct {
 	markedLog
 	g *Group
@@ -57,7 +57,6 @@ func (l observedLog) StoreLogs(entries []*raft.Log) error {
 	if err := l.markedLog.StoreLogs(entries); err != nil {
 		return err
 	}
-	l.g.transport.WakePipelines()
 	if len(entries) == 1 && entries[0].Type == raft.LogNoop {
 		l.g.alignLeaseChecks()
 	}

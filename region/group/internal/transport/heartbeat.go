@@ -88,9 +88,7 @@ func (t *Transport) sendHeartbeats(id raft.ServerID, target raft.ServerAddress, 
 			return nil // Raft no longer looks at the answer
 		}
 		sent := time.Now()
-		err := t.call(id, target, args, resp)
-		t.wakeIfEnded()
-		if err != nil {
+		if err := t.call(id, target, args, resp); err != nil {
 			return err
 		}
 		t.acks.note(id, args, resp, sent)

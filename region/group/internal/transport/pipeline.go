@@ -56,7 +56,6 @@ type pipeline struct {
 	closed    chan struct{}
 	closeErr  error
 	sent      sentState                   // what AppendEntries sent last; only that uses it
-	lastReply atomic.Pointer[time.Time]   // when the last answer came; nil before the first
 	repeated  bool                        // its last call sent nothing
 	settled   chan struct{}               // signalled when a message has its answer
 	term      atomic.Uint64               // of its messages; 0 before the first
@@ -75,7 +74,6 @@ type sentState struct {
 // has missed it. The pipeline sends a repeat only after a connection has ended: otherwise nothing can be missed, and repeats would be
 // most of what an idle group costs.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	p.blockWhileIdle(args)
 	if err := p.transport.awaitDisk(args.Term); err != nil {
 		return nil, err
 	}
@@ -119,13 +117,10 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return nil, nil
 }
 
-// inFlight reports whether a message is on its way.
-func (p *pipeline) inFlight() bool { return len(p.onTrunk) > 0 || p.onOwn.Load() > 0 }
-
 // awaitAnswer waits while a message is on its way. In a transfer of leadership, Raft repeats without a pause until the follower has
 // answered. A single repeat also occurs under load, and must not hold up the entries behind it.
 func (p *pipeline) awaitAnswer() {
-	if !p.inFlight() {
+	if len(p.onTrunk) == 0 && p.onOwn.Load() == 0 {
 		return
 	}
 	select {
@@ -137,7 +132,6 @@ func (p *pipeline) awaitAnswer() {
 
 // answered hands an answer to Raft, without waiting. It returns false if that has closed the pipeline.
 func (p *pipeline) answered(f raft.AppendFuture) bool {
-	p.lastReply.Store(new(time.Now()))
 	goesOn := f.Error() == nil && f.Response().Success
 	if goesOn {
 		p.transport.acks.stored(p.id, f.Request())

@@ -35,7 +35,6 @@ type Transport struct {
 	trunks        *Trunks                           // nil for none
 	pipelines     locked.Map[*pipeline, bool]       // the open ones, as keys
 	incarnations  locked.Map[raft.ServerID, uint64] // of the followers' groups, as trunks last told them
-	idle          idlePipelines
 	acks          acks
 	heartbeat     *heartbeat
 	retryWithin   time.Duration // within which a failed request for a vote is worth repeating

@@ -63,7 +63,7 @@ func (t *Transport) ended() uint64 {
 // ExpectSends makes the group's next messages to its followers part of a burst, except those that have to wait for an answer first.
 func (t *Transport) ExpectSends(burst *clock.Burst) {
 	for _, p := range t.pipelines.Keys() {
-		if !p.inFlight() {
+		if len(p.onTrunk) == 0 && p.onOwn.Load() == 0 {
 			burst.Expect()
 			p.burst.Swap(burst).Arrive(nil)
 		}
