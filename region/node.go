@@ -297,7 +297,7 @@ func (n *Node) wire() (err error) {
 	n.carrier = carrier.New(carrier.Options{
 		Deployment: c.Deployment, Self: c.Node, Router: n.env.Router, Conns: n.env.Conns, Founding: founded, Restored: n.admission.Restored(),
 		Found: func(ctx context.Context) error { return workflow.FoundFormat(ctx, n.env.Router) },
-		Short: n.unfitToLead, Log: n.reachesLog, Logger: n.o.Logger.Named("carrier"),
+		Unfit: n.unfitToLead, Log: n.reachesLog, Logger: n.o.Logger.Named("carrier"),
 	})
 	leads := n.newCoordinator(first)
 	first.Lead(n.carrier.Run)

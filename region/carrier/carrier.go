@@ -49,8 +49,8 @@ type Options struct {
 	// Restored is the index of shard 0 that a restored region began at, else 0: a table written at or before that index
 	// describes the region's former nodes.
 	Restored uint64
-	// Short, if set, reports whether a node lacks disk space or a link to another node, and so must not lead.
-	Short func(node string) bool
+	// Unfit, if set, reports whether a node lacks disk space or a link to another node, and so must not lead.
+	Unfit func(node string) bool
 	// Log, if set, reports whether this node certainly reaches the region's Kafka, and whether it certainly does not.
 	Log    func() (reaches, lacks bool)
 	Logger hclog.Logger // default: none

@@ -111,7 +111,7 @@ func (f *fleet) start(i int, self placement.Node, members []group.Member, layout
 		founding = nil
 	}
 	n.carrier = New(Options{Deployment: "test", Self: n.id, Router: n.router, Conns: n.conns, Founding: founding,
-		Short: func(node string) bool { return n.short != nil && n.short(node) },
+		Unfit: func(node string) bool { return n.short != nil && n.short(node) },
 		Log:   func() (bool, bool) { return n.reachesLog.Load(), n.lacksLog.Load() }})
 	server := grpc.NewServer(grpc.WaitForHandlers(true))
 	regionv1.RegisterShardServiceServer(server, n)

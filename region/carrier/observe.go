@@ -64,7 +64,7 @@ func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Obs
 	seen := make(map[string][]*regionv1.GroupView, len(nodes)) // by node and shard
 	for i, n := range nodes {
 		o.Up[n.ID] = up[i]
-		o.Unfit[n.ID] = c.Isolated(n.ID) || (c.o.Short != nil && c.o.Short(n.ID))
+		o.Unfit[n.ID] = c.Isolated(n.ID) || (c.o.Unfit != nil && c.o.Unfit(n.ID))
 		groups := make([]*regionv1.GroupView, len(t.Shards))
 		seen[n.ID] = groups
 		for _, v := range views[i].GetGroups() {

@@ -3,6 +3,7 @@ package workflow
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"time"
 
@@ -88,6 +89,8 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command registry.Co
 	return result, err
 }
 
+var errSuperseded = errors.New("this region no longer owns the catalog, and does not know the new owner yet. Try again, or send the command to another region")
+
 // Enter applies a command to the registry, if this region owns it. The command gets the epoch by which the region owns the
 // registry. This node catches up first: an entry under an older epoch would follow newer ones, or reuse an id.
 func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result, error) {
@@ -108,6 +111,9 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	if err == nil && result.Code == shard.Elsewhere {
 		region, epoch := w.Router.State(0).Owner()
 		err = OwnerStatus(&owner.NotOwnerError{Owner: region, Epoch: epoch})
+		if string(region) == w.Region { // its owned log has yet to hear of its successor
+			err = router.WithDetail(codes.FailedPrecondition, errSuperseded, router.Detail(err))
+		}
 	}
 	return result, err
 }
