@@ -85,7 +85,11 @@ type peerKey struct {
 	key    []byte // nil before the first answer
 	asking bool
 	asked  time.Time
+	failed time.Time // when a datagram was last not signed with key
 }
+
+// awaitsKeyFor is how long after such a datagram the node may have started again, rather than be unreachable.
+const awaitsKeyFor = time.Second
 
 // Key returns the key that this node signs with, nil if it does not sign. The caller does not change it.
 func (p *Prober) Key() []byte { return p.key }
@@ -109,6 +113,7 @@ func (p *Prober) verify(ctx context.Context, node string, datagram, mac []byte) 
 	if k.key != nil && hmac.Equal(mac, macOf(k.key, datagram)) {
 		return nil
 	}
+	k.failed = time.Now()
 	if !k.asking && time.Since(k.asked) >= askEach {
 		k.asking = true
 		p.keys.running.Go(func() { p.ask(ctx, node, k) })
@@ -128,6 +133,14 @@ func (p *Prober) ask(ctx context.Context, node string, k *peerKey) {
 	} else if len(key) == KeySize {
 		k.key = key
 	}
+}
+
+// awaits reports whether a node's datagrams arrive with a key that is not known yet.
+func (k *keys) awaits(now time.Time, node string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	peer := k.of[node]
+	return peer != nil && now.Sub(peer.failed) < awaitsKeyFor
 }
 
 // forget drops the keys of nodes that keep does not name.

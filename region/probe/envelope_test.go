@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -56,6 +57,28 @@ func TestOnlySignedDatagramsCount(t *testing.T) {
 	newer[len(envelopeMagic)]++
 	if err := take(newer); !errors.Is(err, ErrVersion) {
 		t.Errorf("a newer envelope: %v", err)
+	}
+}
+
+func TestANodeWhoseNewKeyIsAwaitedIsNotReportedAsDead(t *testing.T) {
+	p, err := Open(Options{
+		Deployment: "d", Region: "r", Node: "a", Listen: "127.0.0.1:0", Peers: func() map[string]string { return map[string]string{"b": "b:1"} },
+		KeyOf: func(context.Context, string) ([]byte, error) { return nil, errors.New("not connected yet") },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	packet := Packet{Identity: p.identity, Node: "b", Sequence: 1}
+	now := time.Now()
+	p.mu.detector.Heard(now.Add(-time.Minute), packet)
+	if views := p.views(now, []string{"b"}); !slices.Contains(views, View{Node: "b", Dead: true}) {
+		t.Fatalf("while b is silent: %v", views)
+	}
+	_ = p.take(t.Context(), sign(newKey(), packet.Append(nil)))
+	p.keys.running.Wait()
+	if views := p.views(now, []string{"b"}); !slices.Equal(views, []View{{Node: "a"}}) {
+		t.Errorf("after b has started again: %v", views)
 	}
 }
 

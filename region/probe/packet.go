@@ -25,7 +25,7 @@ type Candidacy struct {
 	Lost      bool   // the leader that the node knows, if any, does not serve: what Tick finds
 }
 
-// View is what a node has seen of another.
+// View is what a node has seen of another one that it has heard at some time. A node also lists itself, which older builds don't.
 type View struct {
 	Node string
 	Dead bool

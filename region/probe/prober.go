@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -160,7 +161,7 @@ func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []u
 	campaign := d.Tick(now, own, stalled, rand.Float64())
 	packet := Packet{
 		Identity: p.identity, Boot: p.boot, Sequence: sequence, Stalled: stalled, Node: p.o.Node,
-		Views: d.Views(now, names), Groups: own,
+		Views: p.views(now, names), Groups: own,
 	}
 	raw := sign(p.key, packet.Append(nil))
 	for _, name := range names {
@@ -173,6 +174,12 @@ func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []u
 	p.sendDiskReport(sequence, at)
 	p.disks.forget(now, there)
 	return campaign
+}
+
+// views leaves out a node that seems dead only because its new key is not known yet. Nodes learn that key at different times, which would
+// look like a partial partition. The caller holds p.mu.
+func (p *Prober) views(now time.Time, nodes []string) []View {
+	return slices.DeleteFunc(p.mu.detector.Views(now, nodes), func(v View) bool { return v.Dead && p.keys.awaits(now, v.Node) })
 }
 
 // send sends to one peer, if its address is known. What is lost on the way is not sent again.
