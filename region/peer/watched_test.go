@@ -47,12 +47,16 @@ func TestAllJobsCountAsWatchedWhileARegionDoesNotSayWhatItReads(t *testing.T) {
 	})
 	older := hello()
 	older.Region, older.Member = "c", 3
-	if _, err := ask(t, a, &peerv1.PullRequest{Hello: older}).Recv(); err != nil {
+	stream := ask(t, a, &peerv1.PullRequest{Hello: older})
+	if _, err := stream.Recv(); err != nil {
 		t.Fatal(err)
 	}
 	before := told(crdt.GenerationID{})
 	w.Between("a", "c", (*peertest.Proxy).Cut)
-	w.Await("all jobs are watched, and stay so", func() bool { return told(crdt.GenerationID{}) >= before+2 })
+	w.Await("all jobs are watched, and stay so", func() bool {
+		_ = stream.Send(&peerv1.PullRequest{}) // or the stream would time out, which has the same effect
+		return told(crdt.GenerationID{}) >= before+2
+	})
 }
 
 func addBothScopes(t *testing.T, r *peertest.Region) (global, regional *peertest.Job) {
