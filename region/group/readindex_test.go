@@ -143,3 +143,23 @@ func BenchmarkReadIndex(b *testing.B) {
 		})
 	}
 }
+
+// A grant of a lease rests on this check, so it must fail for a node that only believes that it leads.
+func TestACheckOfLeadershipNeedsAMajorityAtTheTerm(t *testing.T) {
+	const lease = 10 * time.Second
+	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = lease, lease })
+	c.nodes[0].group.Campaign()
+	c.propose("a")
+	at := c.leader()
+	leader, follower := c.nodes[at].group, c.nodes[(at+1)%3].group
+	passes := func(g *Group, term uint64) bool { return g.CheckLeadership(term)(t.Context()) }
+	c.await("a check that passes", func() bool { return passes(leader, leader.Term()) })
+	if passes(leader, leader.Term()+1) || passes(follower, follower.Term()) {
+		t.Error("a check passes for another term, or on a follower")
+	}
+	c.kill((at + 1) % 3)
+	c.kill((at + 2) % 3)
+	if passes(leader, leader.Term()) {
+		t.Error("a check passes without a majority")
+	}
+}
