@@ -17,6 +17,8 @@ const (
 	backlogWait = 2 * time.Second
 	// unwatchedIntervals is for how many intervals records gather, at least, while nobody waits for them.
 	unwatchedIntervals = 5
+	// maxStepIntervals bounds how far apart the moments of flushes are moved. Longer steps would gather bursts that delay other jobs.
+	maxStepIntervals = 4
 	// replicationWait is the longest that the Replication account holds a batch back. A source that stands for two seconds can look absent.
 	replicationWait = time.Second
 
@@ -114,10 +116,23 @@ func (r *Rule) dueFor(b Batch, a Account, deadline time.Duration) (time.Time, Ac
 		wait, a = MaxWait, Free
 	}
 	wait = max(wait, deadline)
-	if deadline > 0 { // all workers flush at the same moments, so their Advances share fsyncs, packets and wake-ups
-		wait -= (time.Duration(b.Flushed.UnixNano()) + wait) % deadline
+	if deadline > 0 {
+		wait = r.aligned(b.Flushed, deadline, wait)
 	}
 	return b.Flushed.Add(wait), a
+}
+
+// aligned shortens a wait so that it ends at a multiple of a step: the deadline, doubled for as long as the batch waits that long anyway.
+// All workers and shards then flush at the same few moments, so their Advances share fsyncs, packets and wake-ups.
+func (r *Rule) aligned(flushed time.Time, deadline, wait time.Duration) time.Duration {
+	roundDown := func(wait, step time.Duration) time.Duration {
+		return wait - (time.Duration(flushed.UnixNano())+wait)%step
+	}
+	step, least := deadline, time.Duration(0)
+	for ; 2*step <= min(wait, maxStepIntervals*r.Interval); step *= 2 {
+		least = roundDown(2*step-1, step) // or a longer wait could end sooner than a shorter one
+	}
+	return max(least, roundDown(wait, step))
 }
 
 // heldFor returns for how long after its last flush an account holds a batch back. An account may go into debt for a batch that is as old as

@@ -21,6 +21,7 @@ type busy struct {
 	Batch
 	siblings int // other busy shards of its job
 	flushes  int
+	moments  []time.Time
 	longest  time.Duration // between two of them
 }
 
@@ -45,6 +46,7 @@ func play(r *Rule, shards []*busy, d time.Duration) (paid [accounts]time.Duratio
 				}
 				s.Flushed = now
 				s.flushes++
+				s.moments = append(s.moments, now)
 			}
 		}
 	}
@@ -123,6 +125,39 @@ func TestAllBatchesButThoseOfReadsGoOnOneClock(t *testing.T) {
 			t.Fatalf("flushed at %v, and due at %v", b.Flushed.Sub(epoch), at.Sub(epoch))
 		}
 	})
+}
+
+func TestALongerWaitNeverEndsSooner(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r, flushed := newRule(), drawBatch(t).Flushed
+		var last time.Duration
+		for wait := r.Interval; wait < 10*r.Interval; wait += ms {
+			got := r.aligned(flushed, r.Interval, wait)
+			if got < last || got > wait {
+				t.Fatalf("a wait of %v ends after %v, and the next shorter one after %v", wait, got, last)
+			}
+			last = got
+		}
+	})
+}
+
+// Each moment costs an fsync on every replica, and a packet on every link, however many Advances it has.
+func TestTheShardsOfAWideJobAreFlushedTogether(t *testing.T) {
+	r, shards := newRule(), times(16, Batch{Ranges: 16, Replicated: true})
+	for i, s := range shards {
+		s.Flushed = epoch.Add(-time.Duration(i) * 15 * ms)
+	}
+	const d = time.Minute
+	play(r, shards, d)
+	moments := map[time.Time]bool{}
+	for _, s := range shards {
+		for _, at := range s.moments {
+			moments[at] = true
+		}
+	}
+	if each := len(shards[0].moments); len(moments) > 2*each {
+		t.Errorf("a shard was flushed %d times, and all of them at %d moments", each, len(moments))
+	}
 }
 
 func TestASmallJobMeetsItsDeadlines(t *testing.T) {
