@@ -118,6 +118,10 @@ func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
 		Compare: func(ctx context.Context, index uint64, chain crdt.Hash) upkeep.Comparison {
 			return replicas.Compare(ctx, r, index, chain)
 		},
+		Alone: func() bool {
+			now, err := r.Membership()
+			return err == nil && len(now.Seats) == 1
+		},
 		Registry: func() *registry.Registry { return n.env.Router.State(0).Registry() },
 		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
 		LeaderUptime: r.LeaderUptime, Wall: n.owners.wall.Settled, Poller: &n.poller, Logger: n.o.Logger.Named("upkeep"),

@@ -10,15 +10,11 @@ const (
 	Undecided Comparison = iota // no majority is known to agree: nobody can say who is wrong
 	Right                       // a majority agrees with the leader: replicas that differ stop
 	Wrong                       // a majority agrees on something else: the leader stops
-	Alone                       // there is no other replica, so nothing to check
 )
 
 // CompareChains compares the leader's chain with those that other replicas told. replicas is the number of all replicas, with a vote or
 // without; one that told no chain agrees with nobody.
 func CompareChains(own crdt.Hash, told []crdt.Hash, replicas int) Comparison {
-	if replicas == 1 {
-		return Alone
-	}
 	count := map[crdt.Hash]int{own: 1}
 	for _, chain := range told {
 		count[chain]++

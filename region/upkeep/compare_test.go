@@ -14,7 +14,7 @@ func TestTheMajorityDecidesWhoseHashChainIsRight(t *testing.T) {
 		voters int
 		want   Comparison
 	}{
-		{"alone", nil, 1, Alone},
+		{"alone", nil, 1, Right},
 		{"nobody answers", nil, 3, Undecided},
 		{"all agree", []crdt.Hash{a, a}, 3, Right},
 		{"one is down", []crdt.Hash{a}, 3, Right},

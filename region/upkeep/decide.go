@@ -57,6 +57,7 @@ type Observation struct {
 	Peers       []peer.View                 // all other members
 	Floors      map[crdt.GenerationID]int64 // own, of the generations that have one
 	FloorsStale bool                        // they are those of an earlier state
+	Alone       bool                        // the shard has no other replica
 	Joining     bool                        // a copy is being filled
 	Members     []crdt.RegionID             // all regions that count now
 	Actor       table.Actor                 // under which the region is to write tables; 0: it does not
@@ -378,13 +379,13 @@ func (d *Decider) abandoned(s *Observation) (list []shard.Command) {
 	return list
 }
 
-// check has the replicas compared periodically, while there are new commands.
+// check has the replicas compared periodically, while there are several, and new commands.
 func (d *Decider) check(s *Observation) []shard.Command {
 	if d.checked.IsZero() {
 		d.checked = s.Now
 	}
 	unchecked := s.State.Index > d.compared+1 // the last check is a command, too
-	if !unchecked || !d.reached(s.Now, d.checked.Add(cmp.Or(d.CheckEvery, checkEvery))) {
+	if s.Alone || !unchecked || !d.reached(s.Now, d.checked.Add(cmp.Or(d.CheckEvery, checkEvery))) {
 		return nil
 	}
 	d.checked, d.compared = s.Now, s.State.Index

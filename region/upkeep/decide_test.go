@@ -31,6 +31,7 @@ type bench struct {
 	peers   []peer.View // b, c
 	floor   int64
 	joining bool
+	alone   bool
 }
 
 func newBench(t *testing.T, options ...string) *bench {
@@ -71,7 +72,7 @@ func (b *bench) apply(list ...shard.Command) {
 }
 
 func (b *bench) decide() []shard.Command {
-	return b.d.Decide(&Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Joining: b.joining, Members: []crdt.RegionID{"a", "b", "c"},
+	return b.d.Decide(&Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Joining: b.joining, Alone: b.alone, Members: []crdt.RegionID{"a", "b", "c"},
 		Floors: map[crdt.GenerationID]int64{b.job.ID: b.floor}})
 }
 
@@ -345,7 +346,12 @@ func TestReplicasAreCompared(t *testing.T) {
 	if n := compared(); n != 0 {
 		t.Fatalf("%d checks at first", n)
 	}
+	b.alone = true
 	b.pass(checkEvery, 0, 1)
+	if n := compared(); n != 0 {
+		t.Fatalf("%d checks of an only replica", n)
+	}
+	b.alone = false
 	if n := compared(); n != 1 {
 		t.Fatalf("%d checks after a while", n)
 	}

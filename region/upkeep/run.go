@@ -32,6 +32,8 @@ type Options struct {
 	// Compare tells whether a majority of the replicas holds a chain at an index (default: it does). It also stops a leader
 	// that is Wrong. Only one that is Right proposes the check.
 	Compare func(ctx context.Context, index uint64, chain crdt.Hash) Comparison
+	// Alone reports whether the shard has no other replica to compare with (default: it has one).
+	Alone   func() bool
 	Replica Replica
 	Peers   *peer.Shard   // of the same shard
 	Poller  *clock.Poller // shared by the node's shards (default: one for this shard)
@@ -68,6 +70,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Wall == nil {
 		o.Wall = o.Now
+	}
+	if o.Alone == nil {
+		o.Alone = func() bool { return false }
 	}
 	if o.Registry == nil {
 		o.Registry = func() *registry.Registry { return nil }
@@ -162,7 +167,7 @@ func pin(ctx context.Context, o Options, p *pinner) error {
 // runOnce looks at the shard and proposes what is to be done.
 func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error {
 	s := &Observation{Peers: o.Peers.Reports(), State: o.Replica.State(), Joining: o.Peers.Joining(),
-		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter), Registry: o.Registry()}
+		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter), Registry: o.Registry(), Alone: o.Alone()}
 	s.Members = s.State.Members(o.Replica.Config())
 	var err error
 	s.Merge, err = nextMerge(o.Replica)
