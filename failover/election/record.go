@@ -42,6 +42,9 @@ func FoundOwned(self MemberID, c Config, owner MemberID) Record {
 	return r
 }
 
+// Unwritten reports whether the log has no entry beyond the one that every deployment begins with.
+func (r Record) Unwritten() bool { return r.Last <= founded }
+
 // Owns reports whether the member owns the shard according to its record: it has written the first entry of the highest
 // epoch that it promised. State.Serves says whether it may serve.
 func (r Record) Owns() bool {

@@ -190,10 +190,17 @@ func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (el
 // sweeps removes what is left of the folds of deleted jobs, while the region owns the shard. If nothing is left, only a change of the
 // shard's generations, its owned log or its owner can leave something.
 func (f *Folding) sweeps(ctx context.Context) {
-	for clock.Sleep(ctx, clock.Next(sweepEvery)) {
+	for ctx.Err() == nil {
 		changed := f.c.Replica.Reconfigured()
-		if f.sweepAll(ctx) && clock.Await(ctx, changed) != nil {
+		if f.c.Replica.State().Ownership().Record.Unwritten() {
+			_ = clock.Await(ctx, changed) // the loop ends with the context
+			continue
+		}
+		if !clock.Sleep(ctx, clock.Next(sweepEvery)) {
 			return
+		}
+		if changed = f.c.Replica.Reconfigured(); f.sweepAll(ctx) {
+			_ = clock.Await(ctx, changed) // the loop ends with the context
 		}
 	}
 }
