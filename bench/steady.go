@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/embedded"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -48,6 +50,7 @@ func measureSteady(ctx context.Context, args []string) error {
 	f := flags("steady")
 	watershed, jobs := pathFlags(f)
 	baseline := f.String("baseline", "", "another binary of watershed to compare with")
+	rounds := f.Uint("rounds", 1, "how often each build runs; the builds take turns, so that a change of the host's speed affects few ratios")
 	var s steadyLoad
 	f.IntVar(&s.nodes, "nodes", nodes, "nodes of each region")
 	f.IntVar(&s.shards, "shards", 16, "shards")
@@ -57,42 +60,59 @@ func measureSteady(ctx context.Context, args []string) error {
 	f.DurationVar(&s.loaded, "loaded", 40*time.Second, "how long they are measured under the load; 0 leaves that out")
 	f.StringVar(&s.profiles, "profiles", "", "a directory for CPU profiles of the nodes of --watershed; none if empty")
 	_ = f.Parse(args) // exits by itself
+	if *rounds == 0 {
+		return errors.New("--rounds must be at least 1")
+	}
 	s.jobs = *jobs
 	before := load()
-	got, err := s.run(ctx, *watershed)
-	if err != nil {
-		return err
-	}
-	var base steadyCost
-	s.profiles = ""
-	if *baseline != "" {
-		if base, err = s.run(ctx, *baseline); err != nil {
+	var got, base []steadyCost
+	unprofiled := s
+	unprofiled.profiles = ""
+	for range *rounds {
+		c, err := s.run(ctx, *watershed)
+		if err != nil {
+			return err
+		}
+		got = append(got, c)
+		if *baseline == "" {
+			continue
+		}
+		if c, err = unprofiled.run(ctx, *baseline); err != nil {
 			return fmt.Errorf("baseline: %w", err)
 		}
+		base = append(base, c)
 	}
-	fmt.Printf("\n**Two regions of %d nodes, %d shards, %d partitions, %.0f records a second**: load %s before and %s after\n\n",
-		s.nodes, s.shards, s.partitions, s.rate, before, load())
-	got.print(base)
+	fmt.Printf("\n**Two regions of %d nodes, %d shards, %d partitions, %.0f records a second**: medians of %d rounds, load %s before and %s after\n\n",
+		s.nodes, s.shards, s.partitions, s.rate, *rounds, before, load())
+	printSteady(got, base)
 	return nil
 }
 
-func (c steadyCost) print(base steadyCost) {
-	fmt.Println("| | this build | baseline | ratio |\n|---|---|---|---|")
-	row := func(figure string, got, base float64) {
-		if base == 0 {
-			fmt.Printf("| %s | %.0f | | |\n", figure, got)
-		} else {
-			fmt.Printf("| %s | %.0f | %.0f | %.2f |\n", figure, got, base, got/base)
+// printSteady prints the medians of the rounds. base is empty, or has the baseline's cost in each round.
+func printSteady(got, base []steadyCost) {
+	fmt.Println("| | this build | baseline | ratio | least and greatest ratio |\n|---|---|---|---|---|")
+	median := func(values []float64) float64 { return workload.Quantile(values, 0.5) }
+	row := func(name string, figure func(steadyCost) float64) {
+		own := lists.Map(got, figure)
+		if len(base) == 0 {
+			fmt.Printf("| %s | %.0f | | | |\n", name, median(own))
+			return
 		}
+		others := lists.Map(base, figure)
+		ratios := make([]float64, len(own))
+		for i := range own {
+			ratios[i] = own[i] / others[i]
+		}
+		fmt.Printf("| %s | %.0f | %.0f | %.2f | %.2f to %.2f |\n", name, median(own), median(others), median(ratios), slices.Min(ratios), slices.Max(ratios))
 	}
-	row("CPU ms a second without a job", c.idle, base.idle)
-	if len(c.delays) > 0 {
-		row("CPU ms a second under the load", c.loaded, base.loaded)
-		row("Advances a second", c.advances, base.advances)
-		row("ms until the other region shows a record, median", c.delay(0.5), base.delay(0.5))
-		row("the same, 90th percentile", c.delay(0.9), base.delay(0.9))
+	row("CPU ms a second without a job", func(c steadyCost) float64 { return c.idle })
+	if len(got[0].delays) > 0 {
+		row("CPU ms a second under the load", func(c steadyCost) float64 { return c.loaded })
+		row("Advances a second", func(c steadyCost) float64 { return c.advances })
+		row("ms until the other region shows a record, median", func(c steadyCost) float64 { return c.delay(0.5) })
+		row("the same, 90th percentile", func(c steadyCost) float64 { return c.delay(0.9) })
 	}
-	row("MiB resident, of the largest node", float64(c.peakMiB), float64(base.peakMiB))
+	row("MiB resident, of the largest node", func(c steadyCost) float64 { return float64(c.peakMiB) })
 }
 
 func (c steadyCost) delay(quantile float64) float64 {
