@@ -30,8 +30,8 @@ const queueWait = 500 * time.Millisecond
 type memories struct {
 	readMemory, totalsMemory, viewMemory, batchMemory *limit.Limit
 	feedMemory                                        *feeding.Memory
-	// sinkMemory is batchMemory for all else that sinks hold. It is nil on a node without `memory`, where that displaces nothing.
-	sinkMemory budget.Memory
+	// bufferMemory is batchMemory for all other buffers. It is nil on a node without `memory`, where that displaces nothing.
+	bufferMemory budget.Memory
 }
 
 // openBounds sets up the metrics of the node's bounds, and checks the disk for the first time.
@@ -47,6 +47,7 @@ func (n *Node) openBounds() (err error) {
 	n.viewMemory = limit.New("view_bytes", "bytes", int64(c.ViewMemory()), queueWait)
 	n.bounds.Mention("view_bytes", n.viewMemory.Most, n.viewMemory.Used, n.viewMemory.Refused)
 	n.openBuffers()
+	n.env.Buffers = n.bufferMemory
 	n.feedMemory = feeding.NewMemory(int64(c.FeedMemory()), n.batchMemory)
 	n.bounds.Mention("feed_bytes", n.feedMemory.Most, n.feedMemory.Used, n.feedMemory.Waits)
 	n.openReaders()
@@ -63,20 +64,20 @@ func (n *Node) openBounds() (err error) {
 	return nil
 }
 
-// openBuffers sets up the memory for the buffers of sinks and stages. What sinks need beyond it is taken from the caches.
+// openBuffers sets up the memory for buffers. What they need beyond it is taken from the caches.
 func (n *Node) openBuffers() {
 	c := n.o.Config
 	n.batchMemory = limit.New("batch_bytes", "bytes", int64(c.BatchMemory()), queueWait)
 	n.bounds.Mention("batch_bytes", n.batchMemory.Most, n.batchMemory.Used, n.batchMemory.Refused)
 	if c.Memory > 0 {
-		n.sinkMemory = n.batchMemory
+		n.bufferMemory = n.batchMemory
 		n.totalsMemory.Cover(n.batchMemory)
 	}
 	gauge := func(name, help string, value func() int64) {
 		n.metrics.Now.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}
-	gauge("watershed_buffer_used_bytes", "Memory that the buffers of sinks and stages hold. Above its limit, caches get less.", n.batchMemory.Used)
-	gauge("watershed_buffer_limit_bytes", "The part of the node's memory for the buffers of sinks and stages.", n.batchMemory.Most)
+	gauge("watershed_buffer_used_bytes", "Memory that the node's buffers hold. Above its limit, caches get less.", n.batchMemory.Used)
+	gauge("watershed_buffer_limit_bytes", "The part of the node's memory for buffers.", n.batchMemory.Most)
 }
 
 // mergeRate is how many bytes of cold files a node may rewrite in a second, for each of its cores.
@@ -148,7 +149,9 @@ func (n *Node) connections(name string, most int) *limit.Limit {
 
 // peerQueue bounds what waits for other regions.
 func (n *Node) peerQueue() *limit.Limit {
-	return n.bounds.Add(limit.New("peer_queue_bytes", "bytes", int64(n.o.Config.Limits.PeerQueue), queueWait))
+	queue := limit.New("peer_queue_bytes", "bytes", int64(n.o.Config.Limits.PeerQueue), queueWait)
+	queue.ChargeTo(n.bufferMemory)
+	return n.bounds.Add(queue)
 }
 
 // exportBounds shows the bounds that the node's parts keep.

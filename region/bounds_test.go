@@ -238,10 +238,32 @@ func TestSinksDisplaceCachesOnlyOnANodeWithMemory(t *testing.T) {
 		n.metrics = &metrics.Registries{Now: prometheus.NewRegistry()}
 		n.totalsMemory = limit.New("totals_bytes", "bytes", 1<<20, 0)
 		n.openBuffers()
-		held := budget.In(n.sinkMemory)
+		held := budget.In(n.bufferMemory)
 		held.Hold(2 << 30)
 		if refused := n.totalsMemory.Take(1) != nil; refused != (memory > 0) || (n.batchMemory.Used() > 0) != refused {
 			t.Errorf("with memory %s, buffers hold %d bytes, and the caches are refused: %t", memory, n.batchMemory.Used(), refused)
 		}
+	}
+}
+
+func TestBuffersAreEmptyOnceWritesHaveReachedTheOtherRegion(t *testing.T) {
+	t.Parallel()
+	regions := newClustersWith(t, 1, 1, func(o *Options) { o.Config.Memory = 4 << 30 }, "a", "b")
+	regions[0].table(0, "name: visits\ntype: counter\n")
+	s := scribe{regions[0], "visits"}
+	for range 10 {
+		s.write(0, s.prepare(0, "k", increment(1)))
+	}
+	for _, c := range regions {
+		n := c.nodes[0].node
+		until(t, "the writes are applied, and no buffer is left", func(ctx context.Context) error {
+			if _, err := watershedv1.NewTableServiceClient(c.conn(0)).Show(ctx, &watershedv1.ShowTableRequest{Name: "visits"}); err != nil {
+				return err
+			}
+			if got, used := (scribe{c, "visits"}).get(0, "k"), n.batchMemory.Used(); got != "10" || used != 0 || n.env.Buffers == nil {
+				return fmt.Errorf("the counter is at %s, and %d bytes count against %v", got, used, n.env.Buffers)
+			}
+			return nil
+		})
 	}
 }

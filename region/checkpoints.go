@@ -34,6 +34,7 @@ func (n *Node) openCheckpoints() (*service.Checkpoints, error) {
 	logger := n.o.Logger.Named("checkpoint")
 	uploader, err := checkpoint.NewUploader(checkpoint.UploaderOptions{
 		Scope: scope, Store: store, Sources: backup.Sources(n.local), Dir: filepath.Join(c.Data, uploadFolder), Lineage: lineage, Metrics: metrics,
+		Memory: n.bufferMemory,
 	})
 	if err != nil {
 		return nil, err

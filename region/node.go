@@ -23,7 +23,6 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
-	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -53,7 +52,6 @@ import (
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
-	"github.com/watershed-db/watershed/region/trace"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -65,19 +63,6 @@ var (
 	// ErrRemoved says that Run ended because the node was removed from its region. The error is a *RemovedError.
 	ErrRemoved = admission.ErrRemoved
 )
-
-// Env is what a part of a node works with. The parts share it and change nothing in it.
-type Env struct {
-	Config     config.Config
-	Router     *router.Router
-	Conns      *router.Conns // to nodes of any region
-	Guard      *access.Guard
-	Registerer prometheus.Registerer
-	Bounds     *limit.Set    // exports the node's limits
-	Tracer     *trace.Tracer // nil without traces
-	Meter      *meter.Meter
-	Logger     hclog.Logger
-}
 
 // Parts are what a node runs beside its replicas. The caller supplies them.
 type Parts struct {
@@ -248,7 +233,7 @@ func (n *Node) openHost() (err error) {
 		Expelled: func() { close(n.expelled) }, Starts: n.admission,
 		HeartbeatTimeout: c.Raft.Heartbeat.D(), ElectionTimeout: c.Raft.Election.D(), LeaderLeaseTimeout: c.Raft.Lease.D(),
 		CommitTimeout: c.Raft.Commit.D(), ProposeTimeout: c.Raft.Propose.D(), TrailingBytes: uint64(c.Raft.LogBytes),
-		MaxUnderWay: int64(c.Limits.UnderWay), MaxBacklog: int64(c.Limits.Backlog), LogMemory: int64(c.LogMemory()),
+		MaxUnderWay: int64(c.Limits.UnderWay), MaxBacklog: int64(c.Limits.Backlog), LogMemory: int64(c.LogMemory()), Memory: n.bufferMemory,
 	})
 	if err != nil {
 		return err
@@ -288,9 +273,8 @@ func (n *Node) wire() (err error) {
 			return n.peers.Ahead(id, generation)
 		},
 	})
-	n.peers = peering.New(peering.Options{
-		Config: c, Router: n.env.Router, Conns: n.env.Conns, Guard: n.env.Guard, Queue: n.peerQueue(), Prove: n.o.Parts.Prove, Logger: n.o.Logger,
-	})
+	n.peers = peering.New(peering.Options{Config: c, Router: n.env.Router, Conns: n.env.Conns, Guard: n.env.Guard, Queue: n.peerQueue(),
+		Memory: n.bufferMemory, Prove: n.o.Parts.Prove, Logger: n.o.Logger})
 	if err := n.openProbe(); err != nil {
 		return err
 	}
@@ -305,7 +289,7 @@ func (n *Node) wire() (err error) {
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Readers: n.readers, Bounds: n.bounds, Admission: n.admission,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Fits: n.o.Parts.fitSink,
-		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
+		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
 	}
 	o.Layouts, _ = n.o.Parts.Sinks.(emit.Inspector)
 	o.Rules = n.rules

@@ -65,6 +65,7 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 	o.exchange = owner.NewExchange(owner.ExchangeOptions{
 		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.Server.Check,
 		Directory: p.Directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,
+		Memory: env.Buffers,
 		Leader: func(id keyspace.ShardID) string {
 			if n, ok := env.Router.Leader(id); ok && n.ID != c.Node {
 				return n.GRPC

@@ -36,7 +36,7 @@ func (n *Node) emission(id keyspace.ShardID) *emission.Emission {
 func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
 	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Scans: n.scans, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
 		AskOwner: n.server.AskOwner, Beginning: n.beginning, Budget: &n.beats, BatchMemory: n.batchMemory, CalendarMemory: n.totalsMemory,
-		SinkMemory: n.sinkMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
+		SinkMemory: n.bufferMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
 }
 
 // beginning implements emission.Config.Beginning. It covers the ids of the topics, since one that was made anew begins at 0 again.
@@ -126,6 +126,6 @@ func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
 		return sharing.In(st, st.Registry().LineageOf(registry.Entry{Generation: id})).Sharers(id, outlet)
 	}
 	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()+spec.Tag
-	spec.Memory = s.n.sinkMemory
+	spec.Memory = s.n.bufferMemory
 	return nil
 }

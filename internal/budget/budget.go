@@ -49,6 +49,13 @@ func (r *Reservation) Hold(bytes int) {
 	r.Resize(size)
 }
 
+// Insist is Hold, and reports whether there was room to grow. Without room the holder should need less next time.
+func (r *Reservation) Insist(bytes int) (fitted bool) {
+	fitted = r.Resize(int64(bytes))
+	r.Hold(bytes)
+	return fitted
+}
+
 // Grow adds bytes, and reports whether there was room.
 func (r *Reservation) Grow(bytes int) bool { return r.Resize(r.bytes + int64(bytes)) }
 

@@ -3,6 +3,8 @@ package budget
 import (
 	"errors"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 )
 
 // tenBytes admits any request while it is empty, as a node's limits do.
@@ -52,4 +54,25 @@ func TestWhatIsHeldBeyondTheBoundLeavesNoRoomForOthers(t *testing.T) {
 	if !other.Grow(10) {
 		t.Errorf("%d bytes are left", m.used)
 	}
+}
+
+func TestInsistHoldsAlsoWithoutRoom(t *testing.T) {
+	m := &budgettest.Memory{Limit: page}
+	r := In(m)
+	if !r.Insist(page) || r.Insist(2*page) || m.Used() != 2*page {
+		t.Errorf("it holds %d bytes", m.Used())
+	}
+}
+
+func TestAClosedAccountCountsNothing(t *testing.T) {
+	m := new(budgettest.Memory)
+	a := Open(m)
+	a.Add(3 * page)
+	if a.Add(-page); m.Used() != 2*page {
+		t.Errorf("it holds %d bytes", m.Used())
+	}
+	a.Close()
+	a.Add(-page)
+	a.Add(9 * page)
+	m.WantReleased(t, 3*page)
 }

@@ -19,6 +19,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
+// DefaultPartBytes is the default of Options.PartBytes.
+const DefaultPartBytes = 8 << 20
+
 // Options says how an S3 is used. Zero fields take the defaults that their comments name.
 type Options struct {
 	Location
@@ -36,7 +39,7 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	o.Attempts = cmp.Or(o.Attempts, 3)
 	o.Within = cmp.Or(o.Within, 30*time.Second)
-	o.PartBytes = cmp.Or(o.PartBytes, 8<<20)
+	o.PartBytes = cmp.Or(o.PartBytes, DefaultPartBytes)
 	return o
 }
 

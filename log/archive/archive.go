@@ -11,12 +11,16 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/log"
 )
 
 // Archive is the place of one region's files. It is safe for concurrent use.
 type Archive struct {
+	// Memory, if set, is charged for the files that are being read. Set it before the first read.
+	Memory budget.Memory
+
 	store  store
 	place  string // for people; it holds no secret
 	region crdt.RegionID
@@ -39,7 +43,7 @@ type store interface {
 func Open(ctx context.Context, url string, region crdt.RegionID) (*Archive, error) {
 	if filepath.IsAbs(url) {
 		url = filepath.Clean(url)
-		return &Archive{folder(url), url, region}, nil
+		return &Archive{store: folder(url), place: url, region: region}, nil
 	}
 	at, err := objects.ParseLocation(url)
 	if err != nil {
@@ -49,7 +53,7 @@ func Open(ctx context.Context, url string, region crdt.RegionID) (*Archive, erro
 	if err != nil {
 		return nil, fmt.Errorf("archive %s: %w", at, err)
 	}
-	return &Archive{&bucket{s3: s3}, at.String(), region}, nil
+	return &Archive{store: &bucket{s3: s3}, place: at.String(), region: region}, nil
 }
 
 // Close closes idle connections.
@@ -102,7 +106,10 @@ func (c chain) summary(ctx context.Context, from int64) (summary, error) {
 func (c chain) load(ctx context.Context, from int64, f *file) error {
 	content, err := c.store.read(ctx, c.key(from))
 	if err == nil {
+		f.held.Hold(f.size() + len(content))
 		err = f.decode(content)
+		f.held.Release()
+		f.fitted = f.held.Insist(f.size())
 	}
 	if err == nil {
 		err = c.owns(f.summary, from)

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
@@ -23,8 +25,6 @@ const (
 	clusterTurn = time.Millisecond
 )
 
-var spareFiles = sync.Pool{New: func() any { return new(file) }}
-
 var errClosed = errors.New("the consumer is closed")
 
 // consumer reads each partition from the archive until the cluster holds the rest, and then hands it to the cluster's consumer.
@@ -33,7 +33,8 @@ type consumer struct {
 	cluster log.Consumer
 	ctx     context.Context // ends with Close
 	close   context.CancelFunc
-	slots   chan struct{} // a value for each file that is held
+	slots   *semaphore.Weighted // one for each file that is held
+	tight   atomic.Bool         // the last file has found no room in the memory, so the next one takes all slots
 
 	mu        sync.Mutex
 	streams   map[log.Partition]*stream // all assigned partitions
@@ -60,6 +61,7 @@ type piece struct {
 	log.Batch
 	of      *stream
 	file    *file
+	slots   int64 // that the file takes
 	reached chan struct{}
 }
 
@@ -138,17 +140,20 @@ func (c *consumer) follow(ctx context.Context, s *stream, at *cursor) {
 
 // readFile passes the next file on, and reports whether it could.
 func (c *consumer) readFile(ctx context.Context, s *stream, at *cursor) bool {
-	select {
-	case c.slots <- struct{}{}:
-	case <-ctx.Done():
+	p := piece{of: s, slots: 1}
+	if c.tight.Load() {
+		p.slots = filesAhead
+	}
+	if c.slots.Acquire(ctx, p.slots) != nil {
 		return false
 	}
-	p := piece{of: s, file: spareFiles.Get().(*file)}
+	p.file = c.log.archive.newFile()
 	records, err := at.next(ctx, p.file, c.share())
 	if err != nil {
 		c.release(p)
 		return false
 	}
+	c.tight.Store(!p.file.fitted)
 	p.Batch = log.Batch{Partition: s.partition, Records: records, Start: p.file.From, End: at.span.End, Next: at.at.Read}
 	c.push(p)
 	return true
@@ -176,8 +181,8 @@ func (c *consumer) push(p piece) {
 
 func (c *consumer) release(p piece) {
 	if p.file != nil {
-		spareFiles.Put(p.file)
-		<-c.slots
+		p.file.free()
+		c.slots.Release(p.slots)
 	}
 }
 
@@ -293,6 +298,13 @@ func (c *consumer) Close() {
 	c.mu.Unlock()
 	for _, s := range streams {
 		s.stop()
+	}
+	c.mu.Lock()
+	left := append(c.queue, c.current)
+	c.queue, c.current = nil, piece{}
+	c.mu.Unlock()
+	for _, p := range left {
+		c.release(p)
 	}
 	c.cluster.Close()
 }

@@ -74,8 +74,8 @@ func (c chain) seek(ctx context.Context, pos log.Position, span log.Span) (*curs
 		return nil, fmt.Errorf("%w: the partition now starts at offset %d, and the archive has no file for offset %d in %s/%s. A job that needs this offset stops reading the partition: see \"The archive has a hole\" in the runbook", log.ErrRecordsGone, span.Start, offset, c.place, c.prefix)
 	}
 	found := &cursor{chain: c, at: pos, from: from, span: span}
-	f := spareFiles.Get().(*file)
-	defer spareFiles.Put(f)
+	f := c.newFile()
+	defer f.free()
 	for try := *found; ; {
 		// A file that ends below the offset proves nothing, and the next one is missing.
 		if records, err := try.next(ctx, f, 1); err != nil || len(records) > 0 || try.done() && f.Next > offset {

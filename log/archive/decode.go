@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"unsafe"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -21,6 +24,28 @@ type file struct {
 	headers []crdt.Header // of all records
 	plain   []byte        // the pages, which records and headers point into
 	levels  [2][]byte
+
+	held   budget.Reservation // for all of that
+	fitted bool               // there was room for it
+}
+
+var spareFiles = sync.Pool{New: func() any { return new(file) }}
+
+// newFile returns a file to load into, which has to be freed.
+func (a *Archive) newFile() *file {
+	f := spareFiles.Get().(*file)
+	f.held = budget.In(a.Memory)
+	return f
+}
+
+func (f *file) free() {
+	f.held.Release()
+	spareFiles.Put(f)
+}
+
+// size returns the memory that the file takes, which may be left from a larger one.
+func (f *file) size() int {
+	return cap(f.plain) + cap(f.records)*int(unsafe.Sizeof(log.Record{})) + cap(f.headers)*int(unsafe.Sizeof(crdt.Header{}))
 }
 
 // page is a page of plain values, each with its levels: see appendRow.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/watershed-db/watershed/log"
 )
@@ -37,7 +38,7 @@ func (l *Log) Open(logger hclog.Logger) (log.Consumer, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &consumer{log: l, cluster: cluster, slots: make(chan struct{}, filesAhead), streams: map[log.Partition]*stream{}}
+	c := &consumer{log: l, cluster: cluster, slots: semaphore.NewWeighted(filesAhead), streams: map[log.Partition]*stream{}}
 	c.ctx, c.close = context.WithCancel(context.Background())
 	return c, nil
 }
@@ -111,8 +112,8 @@ func (l *Log) Fetch(ctx context.Context, p log.Partition, offset int64, maxBytes
 	if at == nil {
 		return nil, 0, errors.Join(err, failed)
 	}
-	f := spareFiles.Get().(*file)
-	defer spareFiles.Put(f)
+	f := l.archive.newFile()
+	defer f.free()
 	all, err := at.next(ctx, f, maxRows)
 	if err != nil {
 		return nil, 0, err

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/log"
@@ -251,4 +252,23 @@ func TestThePositionOfAnUnknownTopicIsCheckedByItsArchivedRecord(t *testing.T) {
 	w.replace(w.p, 2, nil)
 	_, err = w.cursor(t.Context(), pos)
 	wantError(t, err, log.ErrRecordsGone, fileName(2))
+}
+
+func TestFilesCountAsMemoryAndAreNotReadAheadWithoutRoom(t *testing.T) {
+	w := newWorld(t)
+	w.produce(w.p, upTo(4*filesAhead)...)
+	records := w.move(w.p, 2)
+	for _, limit := range []int64{1 << 30, 0} {
+		memory := &budgettest.Memory{Limit: limit}
+		w.archive.Memory = memory
+		c := w.consumer(w.position(w.p, nil))
+		wantRead(t, c, records[:4])
+		if held := c.(*consumer).current.slots; memory.Used() == 0 || (held == filesAhead) != (limit == 0) {
+			t.Errorf("in %d bytes it holds %d, and a file takes %d slots", limit, memory.Used(), held)
+		}
+		c.Close()
+		_, _, err := w.Fetch(t.Context(), w.p, 0, 1)
+		must(t, err)
+		memory.WantReleased(t, 1)
+	}
 }

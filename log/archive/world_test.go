@@ -120,7 +120,7 @@ func connect(t testing.TB, addrs []string) *world {
 	must(t, err)
 	t.Cleanup(w.client.Close)
 	w.raw = w.producer()
-	w.adm, w.Log = kadm.NewClient(w.raw), NewLog(impatient{w.client}, &Archive{w.files, "/lake", "east"})
+	w.adm, w.Log = kadm.NewClient(w.raw), NewLog(impatient{w.client}, &Archive{store: w.files, place: "/lake", region: "east"})
 	return w
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/apache/pulsar-client-go/pulsar"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/offsets"
 	realpulsar "github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/log"
@@ -274,4 +275,19 @@ func TestEachClusterReadsOnlyItsOwnMessagesOfAReplicatedTopic(t *testing.T) {
 		}
 		wantValues(t, records, from, from+10)
 	}
+}
+
+func TestWhatIsReadAheadCountsAsMemoryUntilItIsPolledOrTheConsumerIsClosed(t *testing.T) {
+	f, memory := withRides(t), new(budgettest.Memory)
+	c := dial(t, Config{URL: f.broker.URL() + "/" + f.namespace, AdminURL: f.broker.AdminURL()})
+	c.Memory = memory
+	f.send(t, 0, 2000, 10)
+	r := follow(t, c, log.Position{Partition: rides})
+	eventually(t, "the reader's queue is counted", func() bool { return memory.Used() >= readAhead*100 })
+	wantValues(t, logtest.Read(t, r, 2000), 0, 2000)
+	eventually(t, "nothing is counted at the log's end", func() bool { return memory.Used() == 0 })
+	f.send(t, 2000, 2010, 10)
+	eventually(t, "the batch that waits is counted", func() bool { return memory.Used() > 0 })
+	r.Close()
+	eventually(t, "nothing is counted after Close", func() bool { return memory.Used() == 0 })
 }

@@ -35,6 +35,9 @@ const (
 	exclusive         // so too, and it is the only producer
 )
 
+// readAhead is how many messages a reader asks for before they are needed.
+const readAhead = 1000
+
 // reader returns messages as long as its first connection lasts. The broker may skip some without a word.
 type reader interface {
 	// next waits for a message. It fails with errBroken when the connection has ended, or with the error of ctx.

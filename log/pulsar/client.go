@@ -11,12 +11,16 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 )
 
 // Client is a namespace of a Pulsar cluster. It is safe for concurrent use.
 type Client struct {
+	// Memory, if set, is charged for what consumers have read ahead. Set it before the first Open.
+	Memory budget.Memory
+
 	admin   *admin
 	brokers brokers
 	logger  hclog.Logger

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 )
@@ -19,6 +20,8 @@ const (
 	batchBytes = 256 << 10
 	// reconnects is how often a partition tries to go on after its connection has ended, before it stops and says why.
 	reconnects = 10
+	// recountEvery is how often the memory of a partition is estimated again while it waits for a poll.
+	recountEvery = time.Second
 )
 
 var errClosed = errors.New("the consumer is closed")
@@ -106,12 +109,11 @@ func doubted(err error) error {
 // follow delivers a partition's records until it stops or is removed. pos is the position before those that were read already.
 func (r *consumer) follow(ctx context.Context, s *stream, pos log.Position, records []log.Record) {
 	defer s.close()
+	held := budget.In(r.c.Memory)
+	defer held.Release()
 	deliver := func(b log.Batch) {
 		b.Partition = pos.Partition
-		select {
-		case r.batches <- delivery{b, ctx}:
-		case <-ctx.Done():
-		}
+		r.deliver(ctx, s, b, &held)
 	}
 	var hasher crdt.Hasher
 	var err error
@@ -130,6 +132,21 @@ func (r *consumer) follow(ctx context.Context, s *stream, pos log.Position, reco
 		if err != nil {
 			deliver(log.Batch{Err: doubted(err)})
 			return
+		}
+	}
+}
+
+// deliver waits until a poll takes a stream's batch. It counts that batch, and what the stream's reader gets meanwhile.
+func (r *consumer) deliver(ctx context.Context, s *stream, b log.Batch, held *budget.Reservation) {
+	for {
+		held.Hold(s.bytes + s.bytesAhead())
+		select {
+		case r.batches <- delivery{b, ctx}:
+			held.Hold(s.bytesAhead())
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(recountEvery):
 		}
 	}
 }

@@ -13,9 +13,6 @@ import (
 	"github.com/apache/pulsar-client-go/pulsar/backoff"
 )
 
-// readAhead is how many messages a reader asks for before they are needed.
-const readAhead = 1000
-
 // readers are those that are open, by the name of their subscription and by their id.
 type readers = sync.Map
 

@@ -128,6 +128,16 @@ func (s *stream) read(ctx context.Context, maxBytes int) (records []log.Record, 
 	return s.records, err
 }
 
+// bytesAhead estimates what the reader has queued, which the library does not tell: the messages up to the log's last known end, each as
+// large as the records of the last read.
+func (s *stream) bytesAhead() int {
+	if len(s.records) == 0 {
+		return 0
+	}
+	behind := offsets.Entry(s.c.lastSeen(s.Partition).committed) - offsets.Entry(s.next)
+	return int(min(max(behind, 0), readAhead)) * (s.bytes / len(s.records))
+}
+
 // gather takes the messages that come at once, or finds out why none comes.
 func (s *stream) gather(ctx context.Context, maxBytes int) error {
 	waiting, cancel := context.WithTimeout(ctx, quietAfter)

@@ -20,9 +20,9 @@ import (
 const (
 	// maxReason bounds the bytes of the reason why a record is invalid.
 	maxReason = 400
-	// partBytes is the approximate size of the rows that Make passes on at once; headerBytes is a row's overhead for each
-	// header of its record.
-	partBytes, headerBytes = 4 << 20, 40
+	// partBytes is the approximate size of the rows that Make passes on at once, and that Kafka's client sends at once.
+	// headerBytes is a row's overhead for each header of its record.
+	partBytes, headerBytes = 512 << 10, 40
 )
 
 // Maker makes the messages of one source of a pipe. It is not safe for concurrent use.

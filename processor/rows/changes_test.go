@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -238,7 +239,7 @@ func TestPairsComeInOrderWithinAnyRoom(t *testing.T) {
 		stage, arrivals := joinOf(t, anyJoin(rng), 0), anyArrivals(rng)
 		origins := deltasOf(stage, arrivals[:min(len(arrivals), 120)])
 		reader, _ := readerOf(stage, origins, crdt.MinTime)
-		reader.InOrder(1 + rng.IntN(1000))
+		reader.InOrder(1+rng.IntN(1000), nil)
 		last := crdt.Slot{Time: crdt.MinTime}
 		got := joinRows(t, func(emit func(*rows.Row) error) error {
 			return reader.Rows(rows.Everything(), func(r *rows.Row) error {
@@ -253,5 +254,24 @@ func TestPairsComeInOrderWithinAnyRoom(t *testing.T) {
 		if !maps.Equal(got, allRows(t, stage, origins)) {
 			t.Errorf("seed %d: the rows differ", seed)
 		}
+	}
+}
+
+func TestPairsAreSortedInMorePassesWhenTheMemoryHasNoRoom(t *testing.T) {
+	stage := joinOf(t, "window: {global: true}, join: {type: inner}")
+	origins := deltasOf(stage, slices.Concat(steady(0, 1, 200, 0, 1), steady(1, 1, 200, 0, 1)))
+	var moves [2]int
+	for i, limit := range []int64{8 << 20, 0} {
+		memory, pairs := &budgettest.Memory{Limit: limit}, 0
+		reader, moved := readerOf(stage, origins, crdt.MinTime)
+		reader.InOrder(0, memory)
+		if err := reader.Rows(rows.Everything(), func(*rows.Row) error { pairs++; return nil }); err != nil || pairs != 200*200 {
+			t.Fatalf("%d pairs: %v", pairs, err)
+		}
+		memory.WantReleased(t, min(limit, 1<<20))
+		moves[i] = *moved
+	}
+	if moves[1] <= moves[0] {
+		t.Errorf("cursors move %v times", moves)
 	}
 }

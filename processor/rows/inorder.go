@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// sortBytes bounds the rows of one key and window that are sorted at once.
-const sortBytes = 8 << 20
+// sortBytes bounds the rows of one key and window that are sorted at once. A sorter reserves sortStep at a time, and may hold that much without asking.
+const sortBytes, sortStep = 8 << 20, 1 << 20
 
 // sorter holds rows of the present key and window, since pairs are not made in the order of their names.
 type sorter struct {
@@ -20,6 +21,7 @@ type sorter struct {
 	held     []heldRow
 	bytes    []byte
 	spare    []byte
+	memory   budget.Reservation // for the rows of a key
 }
 
 // heldRow has its key in the sorter's bytes, followed by its values.
@@ -31,8 +33,10 @@ type heldRow struct {
 const heldRowSize = 32
 
 // InOrder makes the reader give the rows of a key in the order of their names, without their events. A key whose rows take more than room
-// bytes is read several times; 0 stands for the usual room.
-func (r *JoinReader) InOrder(room int) { r.sorter.room = cmp.Or(room, sortBytes) }
+// bytes, or than the memory has left, is read several times. 0 stands for the usual room, and the memory may be nil.
+func (r *JoinReader) InOrder(room int, memory budget.Memory) {
+	r.sorter.room, r.sorter.memory = cmp.Or(room, sortBytes), budget.In(memory)
+}
 
 // Only makes the reader give no rows but those whose keys pass a test.
 func (r *JoinReader) Only(wanted func(key []byte) bool) { r.wanted = wanted }
@@ -67,13 +71,15 @@ func (r *JoinReader) joinKey() {
 		s.from, s.to = s.to, s.from[:0]
 	}
 	r.emit = emit
+	s.memory.Release()
 }
 
 func (s *sorter) hold(row *Row) error {
 	start := len(s.bytes)
 	s.bytes = crdt.AppendValues(append(s.bytes, row.Key...), row.Values...)
 	s.held = append(s.held, heldRow{int32(start), int32(start + len(row.Key)), int32(len(s.bytes)), row.Time, row.Due})
-	if len(s.held) > 1 && len(s.bytes)+heldRowSize*len(s.held) > s.room {
+	size := len(s.bytes) + heldRowSize*len(s.held)
+	if len(s.held) > 1 && (size > s.room || !s.memory.Resize(int64(size/sortStep*sortStep))) {
 		s.shrink()
 	}
 	return nil

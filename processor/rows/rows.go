@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
@@ -87,6 +88,18 @@ type Row struct {
 
 // IntactIn reports whether Intact has the bit of a place.
 func (r *Row) IntactIn(place int) bool { return r.Intact>>place&1 != 0 }
+
+// Size returns about how much memory the row takes.
+func (r *Row) Size() int {
+	return int(unsafe.Sizeof(*r)) + len(r.Key) + sizeOfValues(r.KeyValues) + sizeOfValues(r.Values)
+}
+
+func sizeOfValues(values []crdt.Value) (n int) {
+	for _, v := range values {
+		n += int(unsafe.Sizeof(v)) + len(v.Text())
+	}
+	return n
+}
 
 // Global reports whether r is a row of the global window.
 func (r *Row) Global() bool { return r.End == crdt.MaxTime }

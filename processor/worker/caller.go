@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
@@ -26,6 +27,8 @@ const (
 	// maxAnswered is about how many bytes the answer to a poll may take, rowBytes what a row takes beside its values. firstPoll is for the first
 	// poll, of which nobody knows how many rows it will give.
 	maxAnswered, rowBytes, firstPoll = 32 << 20, 200, 256
+	// tightAnswered takes the place of maxAnswered while the node's memory has no room.
+	tightAnswered = 1 << 20
 )
 
 var errNoFunctions = errors.New("the job calls a UDF, but this node has no UDF servers: add processors to its configuration")
@@ -45,6 +48,7 @@ type caller struct {
 	limit     int                                 // of records in the next poll
 	answered  func(p log.Partition, offset int64) // nil, or hears how far the function has come within a poll
 	callTimer
+	held    callMemory
 	failure atomic.Pointer[string] // why there is no answer, nil while there are answers
 }
 
@@ -75,6 +79,7 @@ func (t *task) newCaller(s *source) (*caller, error) {
 	}
 	a := &caller{functions: t.f.w.config.Functions, process: in.Process, schemas: schemas, scout: scout, metrics: t.f.w.metrics, limit: pollLimit,
 		passed: t.f.passedOf(s.ID.Input), logger: t.logger}
+	a.held.Reservation = budget.In(t.f.w.config.Buffers)
 	a.answered = func(p log.Partition, offset int64) { t.f.answeredUpTo(s.ID.Input, p, offset) }
 	if in.Process != nil {
 		a.limit, a.logger = firstPoll, t.logger.With("function", in.Process.Call())
@@ -117,6 +122,7 @@ func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*processor.L
 	if asked == nil {
 		return looked, nil
 	}
+	a.held.asking(asked)
 	asked.Answered = func(rows int) {
 		if p, offset, ok := recordAt(batches, looked.Record(rows-1)); ok && a.answered != nil {
 			a.answered(p, offset+1)
@@ -128,6 +134,7 @@ func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*processor.L
 		answer, err := a.call(ctx, a.functions, a.process, asked, a.metrics)
 		if err == nil {
 			a.failure.Store(nil)
+			a.held.answered(asked, answer)
 			a.adjustPollSize(answer)
 			a.scout.Answer(looked, answer)
 			return looked, nil
@@ -190,12 +197,39 @@ func (a *caller) pollSize() int {
 }
 
 // adjustPollSize has the next poll bring as many records as are likely to be answered within bounds.
-func (a *caller) adjustPollSize(answer *sheet.Answer) { a.limit = nextPoll(a.limit, answer) }
+func (a *caller) adjustPollSize(answer *sheet.Answer) { a.limit = a.held.nextPoll(a.limit, answer) }
+
+// callMemory counts a poll's arguments for a function, and their answer, until it is released.
+type callMemory struct {
+	budget.Reservation
+	tight bool // the last answer has found no room
+}
+
+func (m *callMemory) asking(asked *sheet.Sheet) { m.Hold(asked.Size()) }
+
+func (m *callMemory) answered(asked *sheet.Sheet, answer *sheet.Answer) {
+	m.tight = !m.Insist(asked.Size() + sizeOfAnswer(answer))
+}
+
+func sizeOfAnswer(answer *sheet.Answer) int {
+	bytes, rows := answer.Size()
+	return bytes + rowBytes*rows
+}
+
+// release says that the task has taken the last poll, or never will.
+func (a *caller) release() {
+	if a != nil {
+		a.held.Release()
+	}
+}
 
 // nextPoll returns the limit of the poll after one that had a limit and got an answer.
-func nextPoll(limit int, answer *sheet.Answer) int {
-	bytes, rows := answer.Size()
-	fits := maxAnswered * answer.Records() / max(1, bytes+rowBytes*rows)
+func (m *callMemory) nextPoll(limit int, answer *sheet.Answer) int {
+	most := maxAnswered
+	if m.tight {
+		most = tightAnswered
+	}
+	fits := most * answer.Records() / max(1, sizeOfAnswer(answer))
 	return max(1, min(fits, 4*limit, sheet.MaxBatch))
 }
 

@@ -38,6 +38,7 @@ func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, ra
 	if calls != nil && calls.process != nil { // the function may hang
 		ctx = loan.Long(ctx)
 	}
+	defer calls.release()
 	for {
 		batches, err := r.Poll(ctx, rate.pollSize(calls.pollSize(), limitedPoll))
 		if ctx.Err() != nil {
@@ -67,6 +68,7 @@ func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, ra
 		}
 		select {
 		case <-f.ack:
+			calls.release()
 		case <-ctx.Done():
 			return nil
 		}

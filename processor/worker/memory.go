@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/flush"
 )
 
@@ -54,4 +56,31 @@ func (t *task) largeBatch() int {
 		return min(max(ready/len(t.ready), 1), t.batch/2)
 	}
 	return t.batch / 2
+}
+
+// unsentBytes is about how much of a transaction Kafka's client holds at most: one flight on its way, and the next one.
+const unsentBytes = 1 << 20
+
+// writeMemory counts the messages that Kafka's client may hold of an open transaction.
+type writeMemory struct {
+	held    budget.Reservation
+	written int
+}
+
+func (m *writeMemory) add(bytes int) {
+	m.written = min(m.written+bytes, unsentBytes)
+	m.held.Hold(m.written)
+}
+
+// release is for the end of the transaction.
+func (m *writeMemory) release() {
+	m.written = 0
+	m.held.Release()
+}
+
+func sizeOfAll(messages []log.Message) (size int) {
+	for i := range messages {
+		size += int(sizeOf(&messages[i]))
+	}
+	return size
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/loan"
 	"github.com/watershed-db/watershed/log"
@@ -50,6 +51,8 @@ type pipeTask struct {
 	written time.Time // when the last cursor was committed
 	retrier *pipe.Retrier
 	passed  map[int64]string // see pipe.Maker.Passed
+	calling callMemory
+	writing writeMemory
 
 	mu struct {
 		sync.Mutex
@@ -63,6 +66,7 @@ type pipeTask struct {
 
 func (f *feeder) newPipeTask(s Source, canary *pipe.Canary) *pipeTask {
 	p := &pipeTask{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll, passed: make(map[int64]string)}
+	p.calling.Reservation, p.writing.held = budget.In(f.w.config.Buffers), budget.In(f.w.config.Buffers)
 	p.retrier = p.newRetrier(canary)
 	if f.job.Sources()[0].Process == nil {
 		p.limit = plainPoll
@@ -131,6 +135,8 @@ func (p *pipeTask) work(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer p.calling.Release()
+	defer p.writing.release()
 	defer w.Close()
 	maps.DeleteFunc(p.passed, func(offset int64, _ string) bool { return offset < w.Point().Offset })
 	maker.ForwardDuplicates(p.f.w.config.Deployment)
@@ -177,12 +183,26 @@ func (p *pipeTask) openWriter(ctx context.Context) (*pipe.Writer, error) {
 	return w, err
 }
 
+// write adds a part of a poll's messages to the transaction. Only those that a function has made take memory of their own worth counting:
+// a select passes on little at a time, and a copy shares the bytes of the fetched records.
+func (p *pipeTask) write(ctx context.Context, w *pipe.Writer, part []log.Message, made bool) error {
+	size := sizeOfAll(part)
+	p.writing.add(size)
+	if made {
+		held := budget.In(p.f.w.config.Buffers)
+		held.Hold(size)
+		defer held.Release()
+	}
+	return w.Write(ctx, part)
+}
+
 // commit commits the given number of written messages, and the point that they lead to.
 func (p *pipeTask) commit(ctx context.Context, w *pipe.Writer, messages int, to crdt.Point) error {
 	from := w.Point()
 	if err := w.Commit(ctx, to); err != nil {
 		return fmt.Errorf("the pipe can't commit its output rows: %w", err)
 	}
+	p.writing.release()
 	p.written = time.Now()
 	for o, n := range to.Counts {
 		p.f.w.metrics.records[o].Add(float64(n - from.Counts[o]))
@@ -246,10 +266,11 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 		if at, err = maker.Make(at, poll, answer, func(part []log.Message) error {
 			defer work.Set(work.Set(meter.Blocked))
 			messages += len(part)
-			return w.Write(ctx, part)
+			return p.write(ctx, w, part, maker.Calls())
 		}); err != nil {
 			return fmt.Errorf("the pipe can't write its output rows: %w", err)
 		}
+		p.calling.Release()
 		age := time.Since(p.written)
 		if behind && broken == nil && age < catchUpFor && !maker.Calls() {
 			continue
@@ -277,6 +298,7 @@ func (p *pipeTask) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, err
 		p.limit = min(2*p.limit, max(p.limit, firstPoll))
 		return nil, nil
 	}
+	p.calling.asking(asked)
 	began := time.Now()
 	answer, err := p.call(ctx, p.f.w.config.Functions, p.f.job.Sources()[0].Process, asked, p.f.w.metrics)
 	took := time.Since(began)
@@ -297,7 +319,8 @@ func (p *pipeTask) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, err
 	if err != nil {
 		return nil, err
 	}
+	p.calling.answered(asked, answer)
 	inTime := int(float64(asked.Rows) * float64(pipePace) / float64(max(took, time.Microsecond)))
-	p.limit = max(1, min(inTime, nextPoll(p.limit, answer)))
+	p.limit = max(1, min(inTime, p.calling.nextPoll(p.limit, answer)))
 	return answer, nil
 }

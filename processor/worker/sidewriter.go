@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
@@ -123,6 +124,9 @@ func (a *sideWriters) commit(ctx context.Context, o *sideWriter, list []sideReco
 	if len(messages) == 0 {
 		return nil
 	}
+	writing := writeMemory{held: budget.In(a.w.config.Buffers)} // the records themselves count as their task's
+	writing.add(sizeOfAll(messages))
+	defer writing.release()
 	if err := o.writer.Write(ctx, messages); err != nil {
 		return err
 	}

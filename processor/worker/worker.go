@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/cputime"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
@@ -168,6 +169,9 @@ type Config struct {
 	Tasks int
 	// RecheckEvery is how often logs that did not fit are checked again (default 30 s).
 	RecheckEvery time.Duration
+
+	// Buffers, if set, is charged for what Memory does not bound: the calls of functions, and what pipes and side outputs are writing.
+	Buffers budget.Memory
 
 	// Followed reports whether somebody follows all shards of all jobs without a Demand. Default: always.
 	Followed func() bool

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 )
@@ -59,6 +60,7 @@ type UploaderOptions struct {
 	// Lineage is the history that this node belongs to, as far as it knows.
 	Lineage *Lineage
 	Metrics *Metrics
+	Memory  budget.Memory // if set, it is charged for the part of a file that is being uploaded
 	// Grace is how long a table is kept that no manifest names. An upload of a shard must take less than a quarter of it
 	// (default 3 h).
 	Grace time.Duration
@@ -360,5 +362,8 @@ func (u *Uploader) sendFile(ctx context.Context, path, key string, size int64) e
 		return fmt.Errorf("read checkpoint: %w", err)
 	}
 	defer f.Close()
+	held := budget.In(u.o.Memory)
+	held.Hold(int(min(size, objects.DefaultPartBytes)))
+	defer held.Release()
 	return u.o.Store.Upload(ctx, key, f, size)
 }

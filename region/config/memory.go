@@ -49,7 +49,7 @@ func (c Config) ReadMemory() Size { return c.share(8, 16<<20, 2<<30) }
 // FeedMemory returns how much the rows may take that are on their way between stages.
 func (c Config) FeedMemory() Size { return c.share(16, 16<<20, 512<<20) }
 
-// BatchMemory returns how much stages and sinks may hold of rows that they can't send yet, or would rather send together.
+// BatchMemory returns the part for buffers, such as the rows that stages and sinks can't send yet, or would rather send together.
 func (c Config) BatchMemory() Size { return c.share(16, 16<<20, 1<<30) }
 
 // ViewMemory returns how much the earlier states may hold together, with which stages and sinks compare a shard's present one.

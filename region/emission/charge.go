@@ -1,8 +1,6 @@
 package emission
 
 import (
-	"unsafe"
-
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -67,9 +65,7 @@ type batchCharge struct {
 
 // chargeDirty counts the dirty rows that the batch has loaded.
 func (w *writer) chargeDirty(dirty []outbox.DirtyRow) {
-	for _, m := range dirty {
-		w.held.dirty += int(unsafe.Sizeof(m)) + len(m.Key)
-	}
+	w.held.dirty += outbox.SizeOf(dirty)
 	w.charge()
 }
 

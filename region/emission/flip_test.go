@@ -8,10 +8,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -38,6 +40,9 @@ type pair struct {
 	// tables are the sinks of a second outlet, which the job has with an even seed.
 	tables map[crdt.RegionID]*sink
 	hooks  map[crdt.RegionID]*endpoint // for a job with hookSink
+
+	memory  budgettest.Memory // of both
+	padding atomic.Int64      // see padded
 
 	mu       sync.Mutex
 	emission map[crdt.RegionID]*Emission
@@ -83,7 +88,7 @@ func mortal(seed uint64) *sink {
 // emit is a task of a region's leader.
 func (p *pair) emit(ctx context.Context, r *peertest.Region) {
 	e := New(Config{Replica: r.Replica, Sinks: byOutlet{job.KafkaKind: p.sinks[r.Name], table: p.tables[r.Name], hook: p.hooks[r.Name]},
-		Others: r.Shard})
+		Others: padded{r.Shard, &p.padding}, SinkMemory: &p.memory})
 	p.mu.Lock()
 	p.emission[r.Name] = e
 	p.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
@@ -98,6 +99,9 @@ func (h *successor) take(ctx context.Context) error {
 	if last.Full < first.Full || last.Partial < first.Partial { // it has forgotten dirty rows since
 		return h.take(ctx)
 	}
+	held := budget.In(h.e.c.SinkMemory)
+	held.Hold(outbox.SizeOf(last.Dirty))
+	defer held.Release()
 	c := &outbox.Inherit{Step: outbox.InheritDirty, Since: begun, Shown: last.Shown, Timeline: last.Timeline}
 	size := 0
 	for _, m := range last.Dirty {

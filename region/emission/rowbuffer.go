@@ -2,7 +2,6 @@ package emission
 
 import (
 	"sync"
-	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
@@ -35,14 +34,7 @@ func newRowBuffer(memory budget.Memory) *rowBuffer {
 func (g *rowBuffer) keep(row job.Row) {
 	row.Key, row.KeyValues, row.Values = keep(&g.keys, row.Key), keep(&g.values, row.KeyValues), keep(&g.values, row.Values)
 	g.rows = append(g.rows, row)
-	g.size += int(unsafe.Sizeof(row)) + len(row.Key) + sizeOfValues(row.KeyValues) + sizeOfValues(row.Values)
-}
-
-func sizeOfValues(values []crdt.Value) (n int) {
-	for _, v := range values {
-		n += int(unsafe.Sizeof(v)) + len(v.Text())
-	}
-	return n
+	g.size += row.Size()
 }
 
 // full reports whether the rows have to be passed on before another is kept.

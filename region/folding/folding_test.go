@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -457,7 +457,7 @@ func TestForgottenRowsComeUnderAHigherEpoch(t *testing.T) {
 
 func TestEventsAndRowsCountAsMemoryUntilTheyAreSent(t *testing.T) {
 	t.Parallel()
-	r, s, memory := newRig(t), &sink{}, new(emittest.Memory)
+	r, s, memory := newRig(t), &sink{}, new(budgettest.Memory)
 	_, stop := r.lead(s, func(f *Folding) { f.c.Memory = memory })
 	r.bring("a", some(0, 10, 3, 40_000)...)
 	r.pass(100_000)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 	"github.com/watershed-db/watershed/region/limit"
@@ -16,6 +17,7 @@ import (
 // wait. What a start replays does not count; Config.SnapshotBytes bounds that. It is safe for concurrent use.
 type Backlog struct {
 	most int64
+	held *budget.Account // counts mu.bytes too
 
 	mu struct {
 		sync.Mutex
@@ -62,6 +64,7 @@ func (b *Backlog) dropped(index uint64) {
 func (b *Backlog) commitLocked(index uint64) {
 	for n := b.mu.committed; n < len(b.mu.spans) && b.mu.spans[n].last <= index; n++ {
 		b.mu.committed, b.mu.bytes = n+1, b.mu.bytes+b.mu.spans[n].bytes
+		b.held.Add(int(b.mu.spans[n].bytes))
 	}
 }
 
@@ -77,6 +80,7 @@ func (b *Backlog) applied(index uint64) {
 		b.mu.committed--
 	}
 	if b.mu.bytes < was {
+		b.held.Add(int(b.mu.bytes - was))
 		b.mu.moved.Send()
 	}
 }

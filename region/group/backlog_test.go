@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -178,4 +179,25 @@ func TestTheBacklogEndsWithTheLastCommand(t *testing.T) {
 	if err := b.room(4); err != nil || b.Used() != 0 {
 		t.Errorf("all commands are applied: %v, %d bytes", err, b.Used())
 	}
+}
+
+func TestCommandsCountAsMemoryUntilTheyAreAppliedOrTheGroupStops(t *testing.T) {
+	const size = 64 << 10
+	memory := new(budgettest.Memory)
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Memory = memory })
+	m := c.restartSlow(0)
+	g := c.nodes[c.leader()].group
+	m.holding.Lock()
+	apply := sync.OnceFunc(m.holding.Unlock)
+	defer apply()
+	g.Submit(t.Context(), make([]byte, size))
+	c.await("the command counts as a proposal and as backlog", func() bool {
+		return g.backlog.room(g.raft.CommitIndex()) == nil && memory.Used() >= 2*size
+	})
+	apply()
+	c.await("the applied command is released", func() bool { return memory.Used() == 0 })
+
+	g.held.Add(size) // as a proposal that Raft never answers
+	c.kill(0)
+	memory.WantReleased(t, 2*size)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/group/internal/transport"
@@ -103,6 +104,8 @@ type Config struct {
 
 	// LogMemory is the size of the log store's cache, and of each of its tables in memory (default 16 MiB).
 	LogMemory int64
+	// Memory, if set, is charged for what MaxUnderWay and MaxBacklog bound.
+	Memory budget.Memory
 
 	logFS vfs.FS // of the log store; nil for the disk. Tests have it fail.
 }

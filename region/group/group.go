@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 	"github.com/watershed-db/watershed/region/group/internal/store"
 	"github.com/watershed-db/watershed/region/limit"
@@ -41,6 +42,7 @@ type Group struct {
 	reads                 readRounds
 	underWay              *limit.Limit // bytes of commands without an outcome
 	backlog               Backlog
+	held                  *budget.Account        // for both
 	transferee            atomic.Pointer[Member] // to whom leadership was handed when the disk stalled; nil while it doesn't
 
 	leaderships *leaderships
@@ -119,7 +121,8 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	}
 	g.underWay = limit.New("shard_proposal_bytes", "bytes", h.cfg.MaxUnderWay, busyWait)
 	g.catchUp.g = g
-	g.backlog.most = h.cfg.MaxBacklog
+	g.held = budget.Open(h.cfg.Memory)
+	g.backlog.most, g.backlog.held = h.cfg.MaxBacklog, g.held
 	g.fsm = &fsm{
 		machine: machine, fs: vfs.Default, dir: dir, applied: &g.applied, backlog: &g.backlog, due: make(chan struct{}, 1),
 		limitEntries: spread(h.cfg.SnapshotEntries, h.cfg.NodeID, shard), limitBytes: spread(h.cfg.SnapshotBytes, h.cfg.NodeID, shard),
@@ -301,6 +304,7 @@ func (g *Group) halt(transfer bool) error {
 		stopped := g.raft.Shutdown().Error()
 		close(g.ended)
 		g.running.Wait()
+		g.held.Close() // Raft leaves commands unapplied, and proposals without an outcome
 		g.host.remove(g)
 		g.stopErr = errors.Join(closed, stopped)
 	})

@@ -93,11 +93,13 @@ func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Propo
 		close(p.done)
 		return p
 	}
+	g.held.Add(len(command))
 	future := g.raft.ApplyLog(raft.Log{Data: command, Extensions: appendChecksum(nil, command)}, timeout)
 	go func() {
 		defer g.calls.end()
 		defer close(p.done)
 		defer g.underWay.Give(size)
+		defer g.held.Add(-int(size))
 		if err := future.Error(); err != nil {
 			p.err = g.proposeError(err)
 			return

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/watershed-db/watershed/internal/budget"
 )
 
 // Every *Exhausted matches ErrExhausted.
@@ -37,7 +39,8 @@ type Limit struct {
 	wait       time.Duration
 	used       atomic.Int64
 	refused    atomic.Uint64
-	covered    *Limit // see Cover
+	covered    *Limit        // see Cover
+	memory     budget.Memory // see ChargeTo
 }
 
 // New returns a limit of most units (such as "bytes" or "scans"). name, in snake case, says what is limited. wait is the
@@ -59,6 +62,9 @@ func (l *Limit) Take(n int64) error {
 			return &Exhausted{fmt.Sprintf("%s: %d of %d %s are in use, %d more are asked for", l.name, taken, l.most, l.unit, n), l.wait}
 		}
 		if l.used.CompareAndSwap(used, used+n) {
+			if l.memory != nil {
+				l.memory.Charge(n)
+			}
 			return nil
 		}
 	}
@@ -66,13 +72,20 @@ func (l *Limit) Take(n int64) error {
 
 // Charge reserves n units until Give releases them, even beyond the bound.
 func (l *Limit) Charge(n int64) {
-	if l != nil {
-		l.used.Add(n)
+	if l == nil {
+		return
+	}
+	l.used.Add(n)
+	if l.memory != nil {
+		l.memory.Charge(n)
 	}
 }
 
 // Cover makes l smaller by what is charged to another limit beyond its bound. Call it before l is used.
 func (l *Limit) Cover(other *Limit) { l.covered = other }
+
+// ChargeTo makes the bytes that l admits count against a memory too, which never refuses them and may be nil. Call it before l is used.
+func (l *Limit) ChargeTo(memory budget.Memory) { l.memory = memory }
 
 // excess returns the units that are reserved beyond the bound.
 func (l *Limit) excess() int64 {
@@ -84,8 +97,12 @@ func (l *Limit) excess() int64 {
 
 // Give releases n reserved units.
 func (l *Limit) Give(n int64) {
-	if l != nil {
-		l.used.Add(-n)
+	if l == nil {
+		return
+	}
+	l.used.Add(-n)
+	if l.memory != nil {
+		l.memory.Give(n)
 	}
 }
 

@@ -195,3 +195,15 @@ func TestALimitShrinksByTheExcessOfTheOneThatItCovers(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestWhatALimitAdmitsIsChargedToItsMemory(t *testing.T) {
+	queue, memory := New("queue", "bytes", 10, 0), New("buffers", "bytes", 1, 0)
+	queue.ChargeTo(memory)
+	queue.Charge(1)
+	if queue.Take(7) != nil || queue.Take(7) == nil || memory.Used() != 8 {
+		t.Errorf("the queue has %d bytes, and the memory %d", queue.Used(), memory.Used())
+	}
+	if queue.Give(8); memory.Used() != 0 {
+		t.Errorf("%d bytes are left", memory.Used())
+	}
+}

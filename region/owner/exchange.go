@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -41,9 +42,10 @@ type ExchangeOptions struct {
 	// itself and where none is known.
 	Leader func(keyspace.ShardID) string
 	Shards int
-	Clock  Clock        // that of the shards
-	Wall   *WallClock   // is told of the clocks of nodes that answer
-	Logger hclog.Logger // default: none
+	Clock  Clock         // that of the shards
+	Wall   *WallClock    // is told of the clocks of nodes that answer
+	Memory budget.Memory // if set, it is charged for the messages that wait
+	Logger hclog.Logger  // default: none
 }
 
 // Directory knows where the nodes of other regions are; *peer.Directory is one.
@@ -128,7 +130,7 @@ func (x *Exchange) senderTo(r route) *sender {
 		return nil
 	}
 	l = newSender(&peerv1.OwnRequest{Hello: x.o.Hello(r.from), Forwarded: r.near}, &x.dropped)
-	l.heard = x.o.Wall.Observe
+	l.heard, l.held = x.o.Wall.Observe, budget.Open(x.o.Memory)
 	l.conn = func(address string) (*grpc.ClientConn, error) { return x.o.Conn(r.to, address) }
 	l.forget, l.addresses = x.o.Forget, func() []string { return x.o.Directory.Addresses(crdt.RegionID(r.to)) }
 	if r.near {

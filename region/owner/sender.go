@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
@@ -45,6 +46,7 @@ type sender struct {
 	first     *peerv1.OwnRequest                   // without messages: what a stream begins with
 	dropped   *atomic.Uint64
 	up        atomic.Bool
+	held      *budget.Account // for mu.bytes
 
 	mu struct {
 		sync.Mutex
@@ -79,6 +81,7 @@ func (l *sender) put(shard uint32, m election.Message, entries [][]byte) {
 			return
 		}
 		l.mu.messages, l.mu.bytes = append(l.mu.messages, x), l.mu.bytes+size
+		l.held.Add(size)
 	}
 	clock.Wake(l.wake)
 }
@@ -120,6 +123,7 @@ func (l *sender) take() *peerv1.OwnRequest {
 	out.Messages = append(out.Messages, l.mu.messages[:n]...)
 	l.mu.messages = l.mu.messages[n:]
 	l.mu.bytes -= size
+	l.held.Add(-size)
 	if len(l.mu.messages) == 0 {
 		l.mu.messages = nil
 	}
@@ -158,6 +162,7 @@ func (l *sender) gather(ctx context.Context, rests bool) bool {
 
 // run keeps a stream open until ctx ends.
 func (l *sender) run(ctx context.Context) {
+	defer l.held.Close()
 	for next := 0; ctx.Err() == nil; next++ {
 		addresses := l.addresses()
 		if len(addresses) == 0 {

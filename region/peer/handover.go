@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -145,6 +146,9 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	case err != nil:
 		return router.Status(err, s.address)
 	}
+	held := budget.In(sh.o.Memory)
+	held.Hold(outbox.SizeOf(a.Dirty))
+	defer held.Release()
 	out := &peerv1.AccountResponse{Head: &peerv1.AccountHead{Full: a.Full, Partial: a.Partial, Shown: a.Shown,
 		Points: crdt.AppendFrontier(nil, a.Points), Timeline: a.Timeline, Corrections: a.Corrections.Count, Doubt: a.Corrections.Doubt,
 		ContestedAfter: a.Corrections.Contested.After, ContestedUpTo: a.Corrections.Contested.UpTo, RepairOwed: a.RepairOwed, Theirs: a.Theirs}}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -19,7 +20,8 @@ import (
 func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
 	long.Test(t, "it waits for timeouts")
 	t.Parallel()
-	w := peertest.New(t, peertest.Options{}, "a", "b")
+	memory := new(budgettest.Memory)
+	w := peertest.New(t, peertest.Options{Memory: memory}, "a", "b")
 	j := begin(t, w, "emit: {sinks: [{kafka: {topic: out}}]}")
 	owner, next := w.Region("a"), w.Region("b")
 	epoch := uint64(election.EpochOf(2, 2))
@@ -54,6 +56,7 @@ func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
 	if a, err = ask(epoch, at); err != nil || len(a.Dirty) != changed {
 		t.Fatalf("%d rows of %d have changed: %v", len(a.Dirty), changed, err)
 	}
+	w.Await("the dirty rows were counted", func() bool { return memory.Peak() >= changed*200 && memory.Used() == 0 })
 	s := peertest.Source("b", 0)
 	at[s] = at[s].After(40, crdt.Hash{1}, 9000, crdt.Counted)
 	if _, err = ask(epoch, at); !errors.Is(err, shard.ErrHandoverLater) {

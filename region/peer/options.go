@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -85,7 +86,8 @@ type Options struct {
 	Vouched bool
 	// LeaderUptime returns for how long the shard has had leaders without a break. Default: it begins with this one.
 	LeaderUptime func() time.Duration
-	Logger       hclog.Logger // default: none
+	Memory       budget.Memory // if set, it is charged for pulled entries that wait, and for handovers
+	Logger       hclog.Logger  // default: none
 }
 
 // Prover is explained at Options.Prove.

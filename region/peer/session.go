@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -64,7 +65,8 @@ type session struct {
 		applied  uint64 // the highest of all items so far
 		err      error  // what ended the stream
 	}
-	wake chan struct{} // has a value when the queue has changed, or a tick is needed
+	held *budget.Account // for the entries that have come, until they are applied
+	wake chan struct{}   // has a value when the queue has changed, or a tick is needed
 }
 
 var errSilent = errors.New("replication stream timed out: no message from the sending region. This region reconnects automatically; if this persists, check the network between the regions")
@@ -81,6 +83,8 @@ type queuedMessage struct {
 
 // run pulls until the stream breaks or ctx ends. worked reports whether the peer has answered.
 func (s *session) run(ctx context.Context) (worked bool, err error) {
+	s.held = budget.Open(s.shard.o.Memory)
+	defer s.held.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	var receiving sync.WaitGroup
 	defer receiving.Wait()
@@ -245,10 +249,10 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 
 // charge counts what the peer sent against its credit, and fails if it had none left.
 func (s *session) charge(m *peerv1.PullResponse) error {
-	for _, e := range m.Entries {
-		s.received += uint64(costOf(e))
-		s.waiting.Add(costOf(e))
-	}
+	cost := costOfAll(m.Entries)
+	s.received += uint64(cost)
+	s.waiting.Add(cost)
+	s.held.Add(int(cost))
 	if granted := s.granted.Load(); s.received > granted+maxBatch+router.MaxMessage {
 		return fmt.Errorf("%w: it sent %d bytes of entries, exceeding its flow control credit of %d. The replication stream is reopened automatically", ErrProtocol, s.received, granted)
 	}
@@ -258,6 +262,13 @@ func (s *session) charge(m *peerv1.PullResponse) error {
 		return fmt.Errorf("%w: %d messages wait", ErrProtocol, len(s.queue.items))
 	}
 	return nil
+}
+
+func costOfAll(entries []*peerv1.Entry) (cost int64) {
+	for _, e := range entries {
+		cost += costOf(e)
+	}
+	return cost
 }
 
 // enqueue appends an item, or merges it into the last one, so that everything queued is proposed together in one commit.
@@ -306,9 +317,11 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 		woken = false
 		for _, x := range items {
 			worked = true
+			cost := costOfAll(x.entries)
 			if err := s.take(ctx, x); err != nil {
 				return true, err
 			}
+			s.held.Add(-int(cost))
 		}
 		if err := s.sendWatches(); err != nil {
 			return worked, s.ended(err)

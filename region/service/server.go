@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
@@ -120,7 +121,8 @@ type Options struct {
 	Logger     hclog.Logger
 	Registerer prometheus.Registerer
 	Readers    *limit.Readers
-	Bounds     *limit.Set // exports the port's bounds
+	Memory     budget.Memory // if set, it is charged for what watches hold
+	Bounds     *limit.Set    // exports the port's bounds
 }
 
 // Server serves a node's gRPC port.
@@ -170,7 +172,7 @@ func New(o Options) *Server {
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
 	s.reads = read.New(read.Options{
 		Deployment: o.Deployment, Region: o.Region, Router: o.Router, Conns: o.Conns, Coordinator: o.Coordinator,
-		Workflows: s.Workflows, Readers: o.Readers, Bounds: o.Bounds, Registerer: o.Registerer, CheckStage: checkStage,
+		Workflows: s.Workflows, Readers: o.Readers, Bounds: o.Bounds, Registerer: o.Registerer, CheckStage: checkStage, Memory: o.Memory,
 	})
 	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)
 	s.Reporter, s.overview = newReporter(s), newOverviewService(s)

@@ -52,7 +52,7 @@ func (s *Snapshot) computedRows(g *StageView, keys [][]byte, span rows.Span, eac
 	case source.Spec.Needs().Pairs:
 		return s.joined(source, from, span, func(r *rows.JoinReader, span rows.Span) error {
 			if r.Only(wanted); !span.AnyOrder {
-				r.InOrder(0)
+				r.InOrder(0, s.memory)
 			}
 			if keys == nil {
 				return r.Rows(span, project)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
@@ -25,7 +26,7 @@ func TestFilesAreStagedSoonerWhenTheNodesMemoryHasNoRoom(t *testing.T) {
 		limit, peak int64
 		files       int
 	}{{limit: 64 << 20, peak: 4 << 20, files: 1}, {limit: 2 << 20, peak: 2 << 20, files: 2}, {limit: 0, peak: 0, files: 5}} {
-		l, memory := at(t, t.TempDir()), &emittest.Memory{Limit: c.limit}
+		l, memory := at(t, t.TempDir()), &budgettest.Memory{Limit: c.limit}
 		spec := emittest.Spec(t, counts, sink(""))
 		spec.Memory = memory
 		o, err := l.opener().Open(t.Context(), spec)
@@ -36,7 +37,7 @@ func TestFilesAreStagedSoonerWhenTheNodesMemoryHasNoRoom(t *testing.T) {
 		if files := len(matching(all, "out/*/*/*.parquet")); files != c.files || len(l.rows(all, "parquet")) != len(rows) || l.listed(all) != len(rows) {
 			t.Errorf("in %d bytes it writes %d files with %d rows, want %d with %d", c.limit, files, l.listed(all), c.files, len(rows))
 		}
-		if memory.Peak() != c.peak || memory.Used() != 0 {
+		if encoded := memory.Peak() - c.peak; encoded <= 0 || encoded > emit.BufferBytes || memory.Used() != 0 { // the rows compress well
 			t.Errorf("of %d bytes it has taken %d, and kept %d", c.limit, memory.Peak(), memory.Used())
 		}
 		o.Close()
@@ -44,7 +45,7 @@ func TestFilesAreStagedSoonerWhenTheNodesMemoryHasNoRoom(t *testing.T) {
 }
 
 func TestAnAbortedBatchReleasesItsMemory(t *testing.T) {
-	l, memory := at(t, t.TempDir()), &emittest.Memory{Limit: 64 << 20}
+	l, memory := at(t, t.TempDir()), &budgettest.Memory{Limit: 64 << 20}
 	spec := emittest.Spec(t, counts, sink(""))
 	spec.Memory = memory
 	o, err := l.opener().Open(t.Context(), spec)
@@ -55,4 +56,13 @@ func TestAnAbortedBatchReleasesItsMemory(t *testing.T) {
 	if open < emit.BufferBytes || memory.Used() != 0 {
 		t.Errorf("it holds %d bytes, and %d when it is closed", open, memory.Used())
 	}
+}
+
+func TestAFileCountsAsMemoryWhileItIsReadBack(t *testing.T) {
+	l, spec, rows := at(t, t.TempDir()), emittest.Spec(t, counts, sink("")), wideRows()
+	l.must(emittest.Send(t, l.opener(), spec, "1", rows...))
+	memory := new(budgettest.Memory)
+	spec.Memory = memory
+	emittest.Compare(t, l.opener(), spec, emittest.Verdicts{Equal: len(rows)}, rows...)
+	memory.WantReleased(t, 1)
 }

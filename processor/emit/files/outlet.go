@@ -251,8 +251,8 @@ type upload struct {
 }
 
 // uploads names the files of the gathered rows, and with the last ones of a batch its manifest. The files are encoded when their bodies are
-// asked for, one at a time.
-func (o *outlet) uploads(last bool) (list []upload) {
+// asked for, one at a time, and added to encoded.
+func (o *outlet) uploads(last bool, encoded *budget.Account) (list []upload) {
 	var encoding sync.Mutex
 	for _, hour := range lists.SortedKeys(o.hours) {
 		file, i := o.hours[hour], len(o.files)
@@ -265,6 +265,7 @@ func (o *outlet) uploads(last bool) (list []upload) {
 			encoding.Lock()
 			defer encoding.Unlock()
 			body, err := file.encode()
+			encoded.Add(len(body))
 			o.files[i].Bytes = len(body)
 			return body, err
 		})})
@@ -294,10 +295,14 @@ func (o *outlet) manifest(last []upload) ([]byte, error) {
 func (o *outlet) stage(ctx context.Context, last bool) (staged func() error) {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
-	for _, u := range o.uploads(last) {
+	encoded := budget.Open(o.spec.Memory)
+	for _, u := range o.uploads(last, encoded) {
 		g.Go(func() error { return o.store.Upload(ctx, o.key(u.From), u.body) })
 	}
-	return sync.OnceValue(g.Wait)
+	return sync.OnceValue(func() error {
+		defer encoded.Close()
+		return g.Wait()
+	})
 }
 
 // Commit implements emit.Outlet.

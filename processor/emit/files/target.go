@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -125,6 +126,9 @@ func (t *target) eachMove(ctx context.Context, do func(move) error) error {
 
 func (t *target) readFile(ctx context.Context, key string, see func(*emit.Held) error) error {
 	body, _, err := t.store.Get(ctx, key, maxFile)
+	held := budget.In(t.spec.Memory)
+	held.Hold(len(body))
+	defer held.Release()
 	switch {
 	case errors.Is(err, objects.ErrNotFound):
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/pulsar"
@@ -94,7 +95,7 @@ func (o *Opener) client(sink job.Sink) (*pulsar.Client, error) {
 
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	out := &outlet{spec: spec, headers: []crdt.Header{{Key: "job", Value: []byte(spec.Stage.Plan.Name)}}}
+	out := &outlet{spec: spec, memory: budget.In(spec.Memory), headers: []crdt.Header{{Key: "job", Value: []byte(spec.Stage.Plan.Name)}}}
 	if spec.Epoch == 0 { // there is no earlier outlet to end
 		return out, nil
 	}
@@ -124,7 +125,18 @@ type outlet struct {
 	spec    emit.Spec
 	headers []crdt.Header
 	writer  *pulsar.Writer // nil under epoch 0
+
+	unconfirmed int                // bytes that were written since the last flush
+	memory      budget.Reservation // for those
 }
+
+const (
+	// maxUnconfirmed is about how many bytes an outlet writes before it waits for the brokers. It does so sooner if the node's memory has
+	// no room, but not below emit.BufferBytes.
+	maxUnconfirmed = 16 << 20
+	// messageBytes is about what the client library takes for a message, besides its key and value.
+	messageBytes = 256
+)
 
 // Cursors implements emit.Outlet.
 func (*outlet) Cursors(context.Context) ([]string, error) { return []string{""}, nil }
@@ -145,9 +157,26 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 			if err := o.writer.Write(ctx, &m); err != nil {
 				return err
 			}
+			o.unconfirmed += messageBytes + len(m.Key) + len(m.Value)
+		}
+		if o.isFull() {
+			if err := o.flush(ctx); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// isFull reports whether the outlet has to wait for the brokers. It reserves one emit.BufferBytes ahead, of which the caller counts the first.
+func (o *outlet) isFull() bool {
+	return o.unconfirmed >= maxUnconfirmed || !o.memory.Resize(int64(o.unconfirmed/emit.BufferBytes*emit.BufferBytes))
+}
+
+func (o *outlet) flush(ctx context.Context) error {
+	defer o.memory.Release()
+	o.unconfirmed = 0
+	return o.writer.Flush(ctx)
 }
 
 // Commit implements emit.Outlet.
@@ -155,7 +184,7 @@ func (o *outlet) Commit(ctx context.Context, _ string) error {
 	if o.writer == nil {
 		return nil
 	}
-	return o.writer.Flush(ctx)
+	return o.flush(ctx)
 }
 
 // Close implements emit.Outlet.
@@ -163,4 +192,5 @@ func (o *outlet) Close() {
 	if o.writer != nil {
 		o.writer.Close()
 	}
+	o.memory.Release()
 }

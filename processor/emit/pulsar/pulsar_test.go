@@ -8,12 +8,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/sinks"
 	realpulsar "github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -120,5 +122,32 @@ func TestAWrongTargetIsToldWithoutItsURL(t *testing.T) {
 	err := opener(t, sinks.Target{"url": secret(t, "pulsar://user:hush@127.0.0.1")}).Check(specOf(t).Sinks[0])
 	if err == nil || !strings.Contains(err.Error(), "target bus: the Pulsar URL must be pulsar://") || strings.Contains(err.Error(), "hush") {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestUnconfirmedMessagesCountAsMemoryAndAreFlushedWithoutRoom(t *testing.T) {
+	b := realpulsar.Shared(t)
+	namespace := b.Namespace(t)
+	b.Do(t, http.MethodPut, "persistent/"+namespace+"/rows", "")
+	o := opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace)})
+	rows := slices.Repeat([]job.Row{emittest.Typed(0, 1, crdt.Text("k"), crdt.Int(1), crdt.Text(strings.Repeat("x", 100_000)))}, 25)
+	for limit, want := range map[int64]int64{64 << 20: 2 << 20, 1 << 20: 0} {
+		spec, memory := specOf(t), &budgettest.Memory{Limit: limit}
+		spec.Memory = memory
+		out, err := o.Open(t.Context(), spec)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := out.Write(t.Context(), rows); err != nil || memory.Used() != want {
+			t.Errorf("in %d bytes it holds %d, want %d: %v", limit, memory.Used(), want, err)
+		}
+		if err := out.Commit(t.Context(), "1"); err != nil || memory.Used() != 0 {
+			t.Errorf("it holds %d bytes after a commit: %v", memory.Used(), err)
+		}
+		if err := out.Write(t.Context(), rows); err != nil {
+			t.Error(err)
+		}
+		out.Close()
+		memory.WantReleased(t, 1<<20)
 	}
 }

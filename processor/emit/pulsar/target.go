@@ -34,7 +34,7 @@ func (o *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 	if refused := found[sink.Topic].Refused; refused != nil {
 		return nil, stored.Unreadable(refused, "set topic "+sink.Topic+" up as for a source")
 	}
-	return &target{Topic: stored.Topic{Cluster: c, Name: sink.Topic}, spec: spec}, nil
+	return &target{Topic: stored.Topic{Cluster: c, Name: sink.Topic, Memory: spec.Memory}, spec: spec}, nil
 }
 
 // Scan implements emit.Target.

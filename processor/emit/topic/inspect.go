@@ -12,7 +12,7 @@ import (
 func (k *Opener) Inspect(ctx context.Context, spec emit.Spec) (emit.Layout, error) {
 	sink := spec.Sinks[0].(job.KafkaSink)
 	if !sink.HasSchema() {
-		topic := stored.Topic{Cluster: k.cluster, Name: sink.Topic}
+		topic := stored.Topic{Cluster: k.cluster, Name: sink.Topic, Memory: spec.Memory}
 		return topic.Layout(ctx, spec.Stage.Plan.Name)
 	}
 	if k.Registry == nil {

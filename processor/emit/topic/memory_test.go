@@ -1,17 +1,22 @@
 package topic
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
+	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 )
 
 func TestStraysCountAsMemoryUntilTheyAreDeleted(t *testing.T) {
 	rows, keys := movingKeys(60)
-	topic, memory := newTakeover(t), new(emittest.Memory)
+	topic, memory := newTakeover(t), new(budgettest.Memory)
 	topic.writeOld(asLibrdkafka, keys...)
 	s := topic.spec(format.Takeover-1, "text", "form: upsert")
 	s.Memory = memory
@@ -30,7 +35,7 @@ func TestStraysCountAsMemoryUntilTheyAreDeleted(t *testing.T) {
 
 func TestTheKeysOfAScanCountAsMemoryUntilItsTargetIsClosed(t *testing.T) {
 	for _, form := range []string{"upsert", "append", "ranked"} {
-		topic, memory := newTakeover(t), new(emittest.Memory)
+		topic, memory := newTakeover(t), new(budgettest.Memory)
 		s := topic.spec(format.Takeover, "text", "key: [until, k], form: upsert")
 		switch form {
 		case "append":
@@ -48,4 +53,15 @@ func TestTheKeysOfAScanCountAsMemoryUntilItsTargetIsClosed(t *testing.T) {
 			t.Errorf("%s: the scan has held %d bytes, and %d are left", form, memory.Peak(), memory.Used())
 		}
 	}
+}
+
+func TestAFetchCountsAsMemoryUntilItsReadEnds(t *testing.T) {
+	topic, memory := newTakeover(t), new(budgettest.Memory)
+	topic.send(topic.spec(format.Takeover, "text", "form: append"), rowOf(crdt.Text(strings.Repeat("x", 20_000))))
+	enough := errors.New("enough")
+	err := (&stored.Topic{Cluster: topic.k.cluster, Name: "taken", Memory: memory}).Records(t.Context(), func(*log.Record) error { return enough })
+	if !errors.Is(err, enough) {
+		t.Errorf("the read ends with %v", err)
+	}
+	memory.WantReleased(t, 20_000)
 }

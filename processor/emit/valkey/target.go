@@ -8,6 +8,7 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
@@ -123,6 +124,16 @@ func (t *target) readPage(ctx context.Context, names []string, see func(*emit.He
 	if err != nil {
 		return err
 	}
+	size := 0
+	for i, text := range texts {
+		size += len(names[i]) + len(text)
+	}
+	if t.earlier { // each row has a twin
+		size *= 2
+	}
+	held := budget.In(t.spec.Memory)
+	held.Hold(size)
+	defer held.Release()
 	r := stored.NewJSON(t.spec)
 	var pairs []paired
 	var twins []string

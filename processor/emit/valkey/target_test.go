@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/jepsen/valkey"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -41,4 +42,14 @@ func TestAScanAllowsForKeepAndTTL(t *testing.T) {
 	if _, _, err := emittest.ReadBack(t, opener, specOf(t, minutes, ""), 0); !errors.Is(err, emit.ErrUnreadable) {
 		t.Errorf("without the right the scan returns %v, want ErrUnreadable", err)
 	}
+}
+
+func TestAPageCountsAsMemoryWhileItIsRead(t *testing.T) {
+	opener, spec, memory := openerOf(t, limitedURL(t, valkey.Serve(t), "p")), specOf(t, minutes, ""), new(budgettest.Memory)
+	if err := emittest.Send(t, opener, spec, "1", row(0, "x", 1)); err != nil {
+		t.Fatal(err)
+	}
+	spec.Memory = memory
+	emittest.Compare(t, opener, spec, emittest.Verdicts{Equal: 1}, row(0, "x", 1))
+	memory.WantReleased(t, 1)
 }

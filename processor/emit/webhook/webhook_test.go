@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -285,7 +286,7 @@ func TestSecretsAreCheckedAndThenAuthorizeAndSignRequests(t *testing.T) {
 }
 
 func TestDeliveredRowsCountAsMemoryUntilTheirBatchIsCommitted(t *testing.T) {
-	r, memory := receive(t), new(emittest.Memory)
+	r, memory := receive(t), new(budgettest.Memory)
 	node, s := r.opener(), spec(t, "")
 	s.Memory = memory
 	r.refuse("flaky", 500)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/access"
@@ -32,8 +33,9 @@ type Options struct {
 	Router *router.Router
 	Conns  *router.Conns // to nodes of any region
 	Guard  *access.Guard
-	Queue  *limit.Limit // bounds what waits for other regions
-	Prove  peer.Prover  // may be nil; see peer.Options
+	Queue  *limit.Limit  // bounds what waits for other regions
+	Memory budget.Memory // may be nil; see peer.Options
+	Prove  peer.Prover   // may be nil; see peer.Options
 	Logger hclog.Logger
 }
 
@@ -77,7 +79,7 @@ func New(o Options) *Peers {
 func (p *Peers) Attach(r *replica.Replica) *peer.Shard {
 	s := peer.New(peer.Options{
 		Identity: p.id, Replica: r, Links: p.links, Logger: p.logger, Addresses: p.Directory.Addresses, Prove: p.prove, Vouched: true,
-		LeaderUptime: r.LeaderUptime,
+		LeaderUptime: r.LeaderUptime, Memory: p.o.Memory,
 		Watched: func(ctx context.Context, id crdt.GenerationID) {
 			p.o.Router.FollowForPeer(ctx, r.Shard(), id)
 		},

@@ -13,15 +13,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
-	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -40,6 +38,8 @@ const (
 	atOnce = 2 * time.Millisecond
 	// maxDirty bounds the changed keys that wait to be read. If there are more, all watchers read all rows.
 	maxDirty = 1 << 16
+	// entryBytes is about what a map takes for a changed key or a sent row, besides the key.
+	entryBytes = 64
 )
 
 // broadcasts hold the broadcasts of this node's replicas. Each change is read once, however many watch it.
@@ -88,6 +88,7 @@ func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 		fs.of[k] = f
 		deaf := f.listen()
 		f.stop = clock.Beside(context.Background(), func(ctx context.Context) {
+			defer f.held.Close()
 			defer deaf()
 			defer clock.Beside(ctx, func(ctx context.Context) {
 				for range clock.Rounds(ctx, flush.WatchEvery) {
@@ -120,9 +121,11 @@ type broadcast struct {
 	window     keyspace.Window
 	spec       *plan.Stage
 	slots      plan.Keys
-	wake       chan struct{} // holds one value
-	stop       func()        // ends the goroutine, and waits for it
-	pace       *pacer        // shared by all broadcasts
+	wake       chan struct{}   // holds one value
+	stop       func()          // ends the goroutine, and waits for it
+	pace       *pacer          // shared by all broadcasts
+	memory     budget.Memory   // may be nil
+	held       *budget.Account // for mu.keyBytes
 
 	computed  bool                     // the stage is not stored
 	tap       *shard.Tap               // then nil only while the replica is away
@@ -135,6 +138,7 @@ type broadcast struct {
 		sync.Mutex
 		dirty    map[string]ends      // by key: the window ends that changed
 		emptied  map[sentKey]struct{} // rows that have lost a slot
+		keyBytes int                  // about what both take
 		restored bool                 // the replica's state was replaced
 		all      bool                 // too many keys changed, or it is unknown which
 		look     bool                 // something else changed: check copies and watermark
@@ -150,56 +154,10 @@ type broadcast struct {
 // ends are the lowest and the highest of some window ends.
 type ends struct{ from, to int64 }
 
-// changes are rows that changed. Many watchers share them, so nobody may modify them.
-type changes struct {
-	g      *shard.StageView
-	name   string // of the generation, as rows have it
-	state  *watershedv1.ShardState
-	bare   *watershedv1.ShardState // the same without points
-	rows   []*job.Row
-	vanish bool // some of the rows have no slots any more
-
-	converting  sync.Once
-	as          []*watershedv1.Row
-	full, brief sharedMessage // with the state's points, and without
-}
-
-// sharedMessage is a WatchResponse that is encoded for the first watcher that needs it.
-type sharedMessage struct {
-	once    sync.Once
-	encoded *encoded
-	err     error
-}
-
-// reflects returns the state that the rows reflect.
-func (t *changes) reflects(omitPoints bool) *watershedv1.ShardState {
-	if omitPoints {
-		return t.bare
-	}
-	return t.state
-}
-
-// shown returns the rows as they are sent. Nobody may modify them.
-func (t *changes) shown() []*watershedv1.Row {
-	t.converting.Do(func() {
-		t.as = lists.Map(t.rows, func(r *job.Row) *watershedv1.Row { return answer.Row(r, t.state.GetShard(), t.name) })
-	})
-	return t.as
-}
-
-// message returns all rows as one message.
-func (t *changes) message(omitPoints bool) (*encoded, error) {
-	m := &t.full
-	if omitPoints {
-		m = &t.brief
-	}
-	m.once.Do(func() { m.encoded, m.err = encode(t.shown(), t.reflects(omitPoints)) })
-	return m.encoded, m.err
-}
-
 func newBroadcast(s *Server, w *watch) *broadcast {
 	f := &broadcast{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
 		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.broadcasts.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
+	f.memory, f.held = s.o.Memory, budget.Open(s.o.Memory)
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
@@ -269,6 +227,7 @@ func (f *broadcast) observe(c shard.Change) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	before := f.mu.keyBytes
 	f.mu.look, f.mu.all, f.mu.restored = f.mu.look || c.Whole, f.mu.all || c.Restored, f.mu.restored || c.Restored
 	for i := range added {
 		slot := added[i].Slot
@@ -291,10 +250,12 @@ func (f *broadcast) observe(c shard.Change) {
 		x, ok := f.mu.dirty[string(key)]
 		if !ok {
 			x = ends{from, to}
+			f.mu.keyBytes += entryBytes + len(key)
 		}
 		f.mu.dirty[string(key)] = ends{min(x.from, from), max(x.to, to)}
 		f.mu.all = len(f.mu.dirty) >= maxDirty
 	}
+	f.held.Add(f.mu.keyBytes - before)
 	clock.Wake(f.wake)
 }
 
@@ -331,6 +292,8 @@ func (f *broadcast) changedRows() (t *changes, err error) {
 	f.mu.Lock()
 	dirty, emptied, all, restored := f.mu.dirty, f.mu.emptied, f.mu.all, f.mu.restored
 	f.mu.dirty, f.mu.emptied, f.mu.all, f.mu.look, f.mu.restored = map[string]ends{}, map[sentKey]struct{}{}, false, false, false
+	defer f.held.Add(-f.mu.keyBytes)
+	f.mu.keyBytes = 0
 	f.mu.Unlock()
 	snap, err := f.replica.Snapshot()
 	if err != nil {
@@ -446,6 +409,8 @@ func (f *broadcast) tell(ctx context.Context, t *changes) {
 	slices.SortFunc(all, func(a, b audience) int { return cmp.Compare(len(a.of), len(b.of)) })
 	var need, have time.Duration // in total, and from the turns so far
 	for _, a := range all {
+		a.t.charge(f.memory)
+		defer a.t.release()
 		need += time.Duration(len(a.of)) * a.each()
 	}
 	for _, a := range all {

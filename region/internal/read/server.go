@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/limit"
@@ -22,7 +23,8 @@ type Options struct {
 	Coordinator *coordinator.Coordinator
 	Workflows   *workflow.Runner
 	Readers     *limit.Readers
-	Bounds      *limit.Set // exports the bounds of watches
+	Bounds      *limit.Set    // exports the bounds of watches
+	Memory      budget.Memory // if set, it is charged for what watches hold
 	Registerer  prometheus.Registerer
 	// CheckStage returns why the caller of a read may not see the rows of a stage that is not its job's last, or nil.
 	CheckStage func(context.Context, *plan.Stage) error

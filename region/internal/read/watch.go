@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -139,6 +140,8 @@ type watch struct {
 	since    uint64
 	sent     map[sentKey]struct{} // rows that were sent, so that they can be retracted; nil if there were too many
 	sessions sentSessions         // their bounds, for a session window
+	keyBytes float64              // about the mean length of their keys
+	held     budget.Reservation   // for sent and sessions, as of the last message
 
 	mu struct {
 		sync.Mutex
@@ -167,8 +170,9 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 	}
 	w.since = at.Index
 	w.segment.awaitFed(ctx, w.replica)
+	w.held = budget.In(w.server.o.Memory)
+	defer w.close()
 	defer w.server.broadcasts.join(w.server, w)()
-	defer w.forget()
 	if w.view.outdated(w.replica.State()) { // the broadcast has seen that before this watch joined it
 		return errOtherTimeline
 	}
@@ -190,10 +194,17 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 	}
 }
 
+// close frees what the watch holds. Its queue stays empty, also if the broadcast is still telling it of rows.
+func (w *watch) close() {
+	w.rescanAll()
+	w.forget()
+}
+
 // enqueue queues rows that changed. It does not block.
 func (w *watch) enqueue(t *changes) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	t.retain()
 	w.mu.rows += len(t.rows)
 	w.mu.queue = append(w.mu.queue, t)
 	if w.mu.all || w.mu.rows > maxQueued {
@@ -207,6 +218,7 @@ func (w *watch) dropQueue() {
 	if slices.ContainsFunc(w.mu.queue, func(t *changes) bool { return t.vanish }) {
 		w.mu.err = cmp.Or(w.mu.err, errMissedRetractions)
 	}
+	releaseAll(w.mu.queue)
 	w.mu.all, w.mu.queue, w.mu.rows = true, nil, 0
 }
 
@@ -232,6 +244,7 @@ func (w *watch) flush(ctx context.Context) error {
 	queue, all, err := w.mu.queue, w.mu.all, w.mu.err
 	w.mu.queue, w.mu.rows, w.mu.all = nil, 0, false
 	w.mu.Unlock()
+	defer releaseAll(queue)
 	switch {
 	case err != nil:
 		return err
@@ -325,6 +338,7 @@ func (w *watch) expire(g *shard.StageView) {
 func (w *watch) forget() {
 	w.server.remembered.Give(int64(len(w.sent)))
 	w.sent, w.sessions = nil, nil
+	w.held.Release()
 }
 
 // remember records that a row was sent, if there is room.
@@ -334,6 +348,7 @@ func (w *watch) remember(k sentKey) {
 	case len(w.sent) >= maxSent || w.server.remembered.Take(1) != nil:
 		w.forget()
 	default:
+		w.keyBytes += (float64(len(k.key)) - w.keyBytes) / float64(len(w.sent)+1)
 		w.sent[k] = struct{}{}
 	}
 }
@@ -395,6 +410,7 @@ func (b *watchBatch) flush() error {
 	if len(b.rows) == 0 {
 		return nil
 	}
+	b.held.Hold((len(b.sent) + len(b.sessions)) * (entryBytes + int(b.keyBytes)))
 	rows := b.rows
 	b.rows, b.size = nil, answer.Page{}
 	if b.of != nil && !b.own && len(rows) == len(b.of.rows) {

@@ -34,7 +34,9 @@ func (f *broadcast) dropsDeletes() bool {
 // noteEmptied remembers the rows that may have vanished with a deleted slot. f.mu is held.
 func (f *broadcast) noteEmptied(key []byte, from, to int64) {
 	for end := from; len(f.mu.emptied) < maxDirty; end = f.window.NextEnd(end) {
+		before := len(f.mu.emptied)
 		f.mu.emptied[sentKey{end, string(key)}] = struct{}{}
+		f.mu.keyBytes += (len(f.mu.emptied) - before) * (entryBytes + len(key))
 		if end >= to {
 			return
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/watershed-db/watershed/processor/emit/emittest"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
 )
 
 // addNames gives a Sorter entries with different names.
@@ -19,7 +19,7 @@ func addNames(t *testing.T, s *Sorter, count int) {
 func TestASorterSpillsSoonerWhenTheNodesMemoryHasNoRoom(t *testing.T) {
 	const count = runEntries - 1
 	for limit, spills := range map[int64]bool{64 << 20: false, 0: true} {
-		memory := &emittest.Memory{Limit: limit}
+		memory := &budgettest.Memory{Limit: limit}
 		s := NewSorter(t.TempDir(), ByWindow, memory)
 		addNames(t, s, count)
 		if used := memory.Used(); (len(s.runs) > 0) != spills || used < runStep || (used < 2*runStep) != spills {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -43,9 +44,10 @@ type Options struct {
 	Group func(*group.Config)
 	// Queue bounds what waits for pullers in every region; see peer.NewServer.
 	Queue   *limit.Limit
-	Prove   peer.Prover // of every region
-	Marks   uint64      // see shard.Config
-	Vouched bool        // see peer.Options
+	Memory  budget.Memory // of every region; see peer.Options
+	Prove   peer.Prover   // of every region
+	Marks   uint64        // see shard.Config
+	Vouched bool          // see peer.Options
 	// Watched is the peer.Options.Watched of every region.
 	Watched func(in crdt.RegionID, id crdt.GenerationID)
 	// Lead runs beside the pulling while a region leads its shard.
@@ -111,7 +113,7 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 	slices.Sort(members)
 	r.open(shard.Config{Self: r.Name, Regions: members, Shards: 1, Owner: name == names[0], Marks: o.Marks}, o)
 	links := peer.NewLinks(grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(o.MaxMessage)))
-	r.Shard = peer.New(peer.Options{Identity: r.ID, Replica: r.Replica, Links: links, Timing: o.Timing, Vouched: o.Vouched,
+	r.Shard = peer.New(peer.Options{Identity: r.ID, Replica: r.Replica, Links: links, Timing: o.Timing, Vouched: o.Vouched, Memory: o.Memory,
 		Watched: func(_ context.Context, id crdt.GenerationID) {
 			if o.Watched != nil {
 				o.Watched(r.Name, id)

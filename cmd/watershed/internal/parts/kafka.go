@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/archive"
@@ -38,7 +39,8 @@ type cluster struct {
 	rejects *emit.Rejects
 	archive string // the URL of its topics' archive, or ""
 	region  crdt.RegionID
-	memory  int64 // for fetched records; 0 for the default
+	memory  int64         // for fetched records; 0 for the default
+	buffers budget.Memory // for what is read from Pulsar or the archive; may be nil
 	logger  hclog.Logger
 	every   time.Duration // pause between refused logins; 0 means loginEvery
 	up      chan struct{} // closed when client and outlets are set
@@ -109,13 +111,19 @@ func (k *cluster) connect(ctx context.Context) error {
 // dial opens the archive, if there is one, and connects to the cluster. Without the archive, jobs would begin too late.
 func (k *cluster) dial(ctx context.Context) (client, error) {
 	if k.pulsar != nil {
-		return pulsar.Dial(ctx, PulsarConfig(k.pulsar), k.logger)
+		c, err := pulsar.Dial(ctx, PulsarConfig(k.pulsar), k.logger)
+		if err != nil {
+			return nil, err
+		}
+		c.Memory = k.buffers
+		return c, nil
 	}
 	if k.archive != "" && k.files == nil {
 		files, err := archive.Open(ctx, k.archive, k.region)
 		if err != nil {
 			return nil, err
 		}
+		files.Memory = k.buffers
 		k.mu.Lock()
 		k.files = files
 		k.mu.Unlock()

@@ -81,6 +81,7 @@ func (n *Node) Close() {
 func (n *Node) work(ctx context.Context, env *region.Env) error {
 	n.router.Store(env.Router)
 	env.Registerer.MustRegister(n.rejects)
+	n.kafka.buffers = env.Buffers
 	if err := n.kafka.connect(ctx); err != nil {
 		return nil // ctx has ended
 	}
@@ -97,7 +98,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		Cluster: n.kafka.own, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(n.kafka.shared, of) },
 		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
-		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks,
+		EmptyInterval: n.config.Worker.EmptyInterval.D(), Tasks: n.config.Worker.Tasks, Buffers: env.Buffers,
 		Followed: func() bool {
 			st := env.Router.State(0)
 			return alwaysFollowed(&n.config, st.Registry().RegionAt(), st.Format)

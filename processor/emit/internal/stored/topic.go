@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
@@ -27,7 +28,7 @@ const (
 type Topic struct {
 	Cluster log.Cluster
 	Name    string
-	Memory  budget.Memory // is charged for the keys of LastRecords; may be nil
+	Memory  budget.Memory // is charged for each fetch, and for the keys of LastRecords; may be nil
 }
 
 // History implements emit.Target.
@@ -110,8 +111,11 @@ func (t *Topic) partitions(ctx context.Context, use func(partition) error) error
 }
 
 func (t *Topic) read(ctx context.Context, p log.Partition, at, end int64, see func(*log.Record) error) error {
+	held := budget.In(t.Memory)
+	defer held.Release()
 	for at < end {
 		records, next, err := t.fetch(ctx, p, at)
+		held.Hold(sizeOf(records))
 		for i := 0; i < len(records) && err == nil; i++ {
 			err = see(&records[i])
 		}
@@ -121,6 +125,14 @@ func (t *Topic) read(ctx context.Context, p log.Partition, at, end int64, see fu
 		at = next
 	}
 	return nil
+}
+
+// sizeOf returns about how much memory some records take.
+func sizeOf(records []log.Record) (size int) {
+	for i := range records {
+		size += int(unsafe.Sizeof(records[i])) + len(records[i].Key) + len(records[i].Value)
+	}
+	return size
 }
 
 // confirmMissing returns nil if the topic does not exist. A broker that has just started may not know one of its partitions.

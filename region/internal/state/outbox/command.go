@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"encoding/binary"
+	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -33,6 +34,14 @@ type DirtyRow struct {
 	End   int64
 	Key   []byte
 	Index uint64 // the applied index of the last change
+}
+
+// SizeOf returns about how much memory a list of dirty rows takes.
+func SizeOf(dirty []DirtyRow) (size int) {
+	for _, m := range dirty {
+		size += int(unsafe.Sizeof(m)) + len(m.Key)
+	}
+	return size
 }
 
 // InheritStep says what an Inherit does.

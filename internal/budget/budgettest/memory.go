@@ -1,8 +1,10 @@
-package emittest
+// Package budgettest has a budget.Memory for tests.
+package budgettest
 
 import (
 	"errors"
 	"sync"
+	"testing"
 )
 
 // Memory is a budget.Memory that remembers its highest use.
@@ -54,4 +56,12 @@ func (m *Memory) Peak() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.peak
+}
+
+// WantReleased fails a test unless at least so many bytes were reserved at once, and none are now.
+func (m *Memory) WantReleased(t testing.TB, least int64) {
+	t.Helper()
+	if peak, used := m.Peak(), m.Used(); peak < least || used != 0 {
+		t.Errorf("%d bytes were reserved at once, and %d are left; want at least %d, and none left", peak, used, least)
+	}
 }

@@ -1,0 +1,28 @@
+package region
+
+import (
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/trace"
+)
+
+// Env is what a part of a node works with. The parts share it and change nothing in it.
+type Env struct {
+	Config     config.Config
+	Router     *router.Router
+	Conns      *router.Conns // to nodes of any region
+	Guard      *access.Guard
+	Registerer prometheus.Registerer
+	Bounds     *limit.Set    // exports the node's limits
+	Tracer     *trace.Tracer // nil without traces
+	Buffers    budget.Memory // counts the buffers that have no part of the memory for themselves; may be nil
+	Meter      *meter.Meter
+	Logger     hclog.Logger
+}
