@@ -128,7 +128,7 @@ emit) emit ;;
 flip) flip ;;
 failover) failover ;;
 soak) soak ;;
-week) "$dir/bench" week --watershed "$dir/watershed" ;;
+week) for restarts in true false; do "$dir/bench" week --watershed "$dir/watershed" --restarts=$restarts; done ;;
 loss) loss ;;
 stop) stop ;;
 shards) shards ;;

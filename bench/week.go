@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
@@ -26,31 +27,37 @@ const (
 	spareFiles, bytesPerFile = 100, 8e6
 	// agingWithin bounds each wait for the jobs.
 	agingWithin = 10 * time.Minute
+	// timingNoise is how much a duration's mean may rise beyond levelWithin, because short ones vary with the machine's load.
+	timingNoise = 100 * time.Millisecond
 )
 
 // ageGauge is what must level off.
 type ageGauge struct {
 	name    string
+	noise   float64 // the rise that is allowed beyond levelWithin
 	samples [weeks][]float64
 }
 
 // aging is a run of `bench week`.
 type aging struct {
 	checkpoints
-	start  time.Time     // of the first view
-	every  time.Duration // between two views
-	views  int64         // produced
-	gauges []*ageGauge
+	start     time.Time     // of the first view
+	every     time.Duration // between two views
+	views     int64         // produced
+	restarts  bool          // the node is killed once a day
+	killedCPU time.Duration // what the killed processes have used
+	gauges    []*ageGauge
 }
 
 // measureWeek feeds three weeks of event time to a job with short windows and to one with a join, at the default retention. It fails unless
-// files, disk and memory level off, and the last checkpoint restores the right results.
+// files, disk, memory and the times of checkpoints and restarts level off, and the last checkpoint restores the right results.
 func measureWeek(ctx context.Context, args []string) error {
 	f := flags("week")
 	watershed, jobs := pathFlags(f)
 	every := f.Duration("every", time.Second, "event time between two views")
 	steps := f.Int("steps", 8, "parts in which a day is fed, each followed by a checkpoint")
 	shards := f.Int("shards", 1, "how many shards")
+	restarts := f.Bool("restarts", true, "kill and restart the node once a day; only a run without that can show a memory leak")
 	_ = f.Parse(args) // exits by itself
 	if *steps < 1 || *every < time.Millisecond || day%(*every*clickEvery*time.Duration(*steps)) != 0 {
 		return fmt.Errorf("each of --steps must have a multiple of %d views", clickEvery)
@@ -60,7 +67,7 @@ func measureWeek(ctx context.Context, args []string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	a := &aging{start: time.Now().Add(-(weeks*weekDays + 1) * day).Truncate(day), every: *every}
+	a := &aging{start: time.Now().Add(-(weeks*weekDays + 1) * day).Truncate(day), every: *every, restarts: *restarts}
 	stop, err := a.startStore(ctx, dir)
 	if err != nil {
 		return err
@@ -76,8 +83,11 @@ func measureWeek(ctx context.Context, args []string) error {
 		return err
 	}
 	fmt.Printf("\n**%d days of event time**: %d views, %d shards on one node, %.0f s, %.0f CPU seconds, load %s\n\n", weeks*weekDays, a.views, *shards,
-		took.wall.Seconds(), took.cpu.Seconds(), load())
+		took.wall.Seconds(), (took.cpu + a.killedCPU).Seconds(), load())
 	level := a.printGauges()
+	if a.restarts {
+		fmt.Println("\nThe node was restarted once a day, which hides memory leaks. To look for those, run with --restarts=false.")
+	}
 	a.halt()
 	fmt.Println("\n| the last checkpoint | seconds | | |\n|---|---|---|---|")
 	if err := errors.Join(level, a.restore(ctx, *watershed, dir, func(endpoint string) error { return a.awaitResults(ctx, endpoint) })); err != nil {
@@ -99,10 +109,16 @@ func (a *aging) live(ctx context.Context, jobs string, steps int) error {
 		if err := a.feed(ctx, int64(day/a.every)/int64(steps)); err != nil {
 			return err
 		}
-		if err := a.sample(ctx, step/steps/weekDays); err != nil {
+		week, endsDay := step/steps/weekDays, (step+1)%steps == 0
+		if a.restarts && endsDay { // before the checkpoint, whose flush would leave no log to replay
+			if err := a.crash(ctx, week); err != nil {
+				return fmt.Errorf("day %d: restart: %w", step/steps+1, err)
+			}
+		}
+		if err := a.sample(ctx, week); err != nil {
 			return fmt.Errorf("day %d: %w", step/steps+1, err)
 		}
-		if (step+1)%steps == 0 {
+		if endsDay {
 			a.printDay((step + 1) / steps)
 		}
 	}
@@ -115,9 +131,14 @@ func (a *aging) live(ctx context.Context, jobs string, steps int) error {
 
 // feed produces more views and their clicks, and waits until both jobs have read them.
 func (a *aging) feed(ctx context.Context, views int64) error {
+	const recordsMetric = "watershed_job_records_total"
 	at := func(view int64) int64 { return a.start.UnixMilli() + view*a.every.Milliseconds() }
 	from, to, campaign := a.views, a.views+views, strings.Repeat("&utm_source=newsletter", 12)
-	err := produce(ctx, a.kafka, "views", from, to, func(n int64) []byte {
+	before, err := a.counter(ctx, recordsMetric) // a restart resets it
+	if err != nil {
+		return err
+	}
+	err = produce(ctx, a.kafka, "views", from, to, func(n int64) []byte {
 		return fmt.Appendf(nil, `{"id":%d,"page":"/item/%d?visit=%x%s","ts":%d}`, n, n*7919%100_003, uint64(n)*0x9e3779b97f4a7c15, campaign, at(n))
 	})
 	if err != nil {
@@ -133,20 +154,41 @@ func (a *aging) feed(ctx context.Context, views int64) error {
 	ctx, cancel := context.WithTimeout(ctx, agingWithin)
 	defer cancel()
 	for range clock.Rounds(ctx, 200*time.Millisecond) {
-		read, err := a.counter(ctx, "watershed_job_records_total")
-		if err != nil || int64(read) >= 2*to+to/clickEvery {
+		read, err := a.counter(ctx, recordsMetric)
+		if err != nil || int64(read-before) >= 2*views+views/clickEvery {
 			return err
 		}
 	}
 	return fmt.Errorf("read %d views: %w", to, ctx.Err())
 }
 
+// crash kills the node, starts it again, and notes the time from the signal until it is ready.
+func (a *aging) crash(ctx context.Context, week int) error {
+	used, err := a.cpu()
+	if err != nil {
+		return err
+	}
+	a.killedCPU += used
+	began := time.Now()
+	pid, err := a.signal(0, syscall.SIGKILL)
+	if err != nil {
+		return err
+	}
+	if _, err := a.restart(ctx, 0, pid); err != nil {
+		return err
+	}
+	a.noteTime(week, "ms from SIGKILL until ready", time.Since(began))
+	return nil
+}
+
 // sample makes a checkpoint, and notes all gauges under a week. It fails if there are too many files.
 func (a *aging) sample(ctx context.Context, week int) error {
+	began := time.Now()
 	made, err := a.client.Checkpoint(ctx, "")
 	if err != nil {
 		return err
 	}
+	a.noteTime(week, "ms for a checkpoint", time.Since(began))
 	text, err := a.metrics(ctx, a.http[0])
 	if err != nil {
 		return err
@@ -176,11 +218,22 @@ func (a *aging) sample(ctx context.Context, week int) error {
 }
 
 func (a *aging) note(week int, name string, unit, value float64) {
+	g := a.gauge(name)
+	g.samples[week] = append(g.samples[week], value/unit)
+}
+
+func (a *aging) noteTime(week int, name string, took time.Duration) {
+	a.note(week, name, float64(time.Millisecond), float64(took))
+	a.gauge(name).noise = float64(timingNoise.Milliseconds())
+}
+
+// gauge returns the gauge of a name, which it adds if it is new.
+func (a *aging) gauge(name string) *ageGauge {
 	i := slices.IndexFunc(a.gauges, func(g *ageGauge) bool { return g.name == name })
 	if i < 0 {
 		i, a.gauges = len(a.gauges), append(a.gauges, &ageGauge{name: name})
 	}
-	a.gauges[i].samples[week] = append(a.gauges[i].samples[week], value/unit)
+	return a.gauges[i]
 }
 
 // printDay tells of the progress on the standard error.
@@ -205,9 +258,9 @@ func (a *aging) printGauges() (err error) {
 			}
 			fmt.Printf(" %.0f (%.0f) |", means[week], slices.Max(samples))
 		}
-		rise := means[weeks-1] / means[weeks-2]
-		fmt.Printf(" %.2f |\n", rise)
-		if rise > levelWithin {
+		second, third := means[weeks-2], means[weeks-1]
+		fmt.Printf(" %.2f |\n", third/second)
+		if third > second*levelWithin+g.noise {
 			err = errors.Join(err, fmt.Errorf("no level: %s", g.name))
 		}
 	}
