@@ -3,12 +3,16 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -16,26 +20,26 @@ import (
 // acknowledged writes new keys to a table all the time. Unlike records, a region can't read those again from anywhere.
 type acknowledged struct {
 	t     *testing.T
-	table *client.Table
+	table string
 	stop  func()
 
 	mu   sync.Mutex
 	keys []string
 }
 
-func writeKeys(t *testing.T, endpoint string) *acknowledged {
+func writeKeys(t *testing.T, table, endpoint string) *acknowledged {
 	c, err := client.New([]string{endpoint})
 	noError(t, err)
-	_, err = c.ApplyTable(t.Context(), "keys.yaml", []byte("{name: keys, type: counter}"))
+	_, err = c.ApplyTable(t.Context(), table+".yaml", []byte("{name: "+table+", type: counter}"))
 	noError(t, err)
-	a := &acknowledged{t: t, table: c.Table("keys")}
+	a := &acknowledged{t: t, table: table}
 	ctx, cancel := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
 	for w := range 4 {
 		writers.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
 				key := fmt.Sprint(w, "-", i)
-				if a.table.Increment(ctx, key, 1) == nil {
+				if c.Table(table).Increment(ctx, key, 1) == nil {
 					a.mu.Lock()
 					a.keys = append(a.keys, key)
 					a.mu.Unlock()
@@ -61,20 +65,27 @@ func (a *acknowledged) goesOn() {
 	await(a.t, settleWithin, "more writes", func() (bool, string) { return a.count() > before+40, fmt.Sprint(a.count()-before, " were made") })
 }
 
-// check stops the writes, and looks for each acknowledged one at some nodes.
+// check stops the writes, and waits until some nodes have counted each acknowledged one once.
 func (a *acknowledged) check(nodes ...string) {
+	a.t.Helper()
 	a.stop()
 	c, err := client.New(nodes)
 	noError(a.t, err)
 	defer c.Close()
-	held := map[string]bool{}
-	noError(a.t, c.Table("keys").Scan(a.t.Context(), "", 0, func(v *watershedv1.TableValue) error {
-		held[v.GetKey().GetText()] = true
-		return nil
-	}))
-	if lost := slices.DeleteFunc(slices.Clone(a.keys), func(key string) bool { return held[key] }); len(lost) > 0 {
-		a.t.Errorf("%d of %d acknowledged writes are lost, such as %s", len(lost), len(a.keys), lost[0])
-	}
+	await(a.t, settleWithin, "all acknowledged writes to "+a.table, func() (bool, string) {
+		counts := map[string]int64{}
+		err := c.Table(a.table).Scan(a.t.Context(), "", 0, func(v *watershedv1.TableValue) error {
+			counts[v.GetKey().GetText()] = v.GetCount().GetInt()
+			return nil
+		})
+		if err != nil {
+			return false, err.Error()
+		}
+		if wrong := lists.Filter(a.keys, func(key string) bool { return counts[key] != 1 }); len(wrong) > 0 {
+			return false, fmt.Sprintf("%d of %d keys are wrong at %v, such as %s, which is %d", len(wrong), len(a.keys), nodes, wrong[0], counts[wrong[0]])
+		}
+		return true, ""
+	})
 }
 
 func TestAPilotGrowsToFiveReplicasAlthoughNodesDie(t *testing.T) {
@@ -85,7 +96,7 @@ func TestAPilotGrowsToFiveReplicasAlthoughNodesDie(t *testing.T) {
 	m1 := c.nodes[0]
 	flow, file := newFlow(t, kafka.ListenAddrs()[0], 1), strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
 	c.apply(east, writeJob(t, file))
-	writes := writeKeys(t, m1.GRPC)
+	writes := writeKeys(t, "keys", m1.GRPC)
 	goesOn := func() { t.Helper(); flow.goesOn(); writes.goesOn() }
 	replicate := func(args ...string) result {
 		return watershed(t, nil, slices.Concat([]string{"region", "replicate"}, args, c.endpoint(east))...)
@@ -130,11 +141,65 @@ func TestAPilotGrowsToFiveReplicasAlthoughNodesDie(t *testing.T) {
 	(&checkedSink{read: flow.committed, ordered: true}).check(t, "the topic", flow.end(file))
 }
 
+// The region that grows owns the shards: it writes the sink, and the other region replicates from whichever of its nodes leads.
+func TestOneOfTwoRegionsGrowsToThreeReplicasUnderLoad(t *testing.T) {
+	t.Parallel()
+	binary(t)
+	usKafka, _ := broker(t, "")
+	euKafka, _ := broker(t, "")
+	all := newCluster(t, 4)
+	us, eu := all.addRegion(east, 0, usKafka.ListenAddrs()...), all.addRegion(west, 1, euKafka.ListenAddrs()...)
+	m1, far := us.addNode("m1"), eu.nodes[0]
+	eu.run()
+	us.start()
+	eu.start()
+	flow, farFlow := newFlow(t, usKafka.ListenAddrs()[0], 1), newFlowIn(t, west, euKafka.ListenAddrs()[0], 2)
+	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
+	us.apply(east, writeJob(t, file))
+	writes, farWrites := writeKeys(t, "near", m1.GRPC), writeKeys(t, "far", far.GRPC)
+	goesOn := func() { t.Helper(); flow.goesOn(); writes.goesOn(); farWrites.goesOn() }
+	goesOn()
+
+	// The first node dies while the replicas are copied.
+	m2, m3 := us.add(), us.add()
+	us.carried(m1, m2, m3)
+	goesOn()
+	must(t, "region", "replicate", "3", "--endpoint", m1.GRPC)
+	m1.crash()
+	must(t, "region", "replicate", "3", "--wait", "--timeout", settleWithin.String(), "--endpoint", m2.GRPC)
+	for shard, voters := range us.voters() {
+		if !slices.Equal(voters, []string{"m1", "m2", "m3"}) {
+			t.Fatalf("the voters of shard %d are %v", shard, voters)
+		}
+	}
+	goesOn()
+
+	// The other region's configuration lists only the first node, which is now lost. It has to learn of the new nodes by itself.
+	await(t, settleWithin, west+" to know the new nodes", func() (bool, string) {
+		known, err := os.ReadFile(filepath.Join(far.Data, "addresses.json"))
+		return strings.Contains(string(known), m2.GRPC) && strings.Contains(string(known), m3.GRPC), fmt.Sprint(string(known), err)
+	})
+	m1.lose()
+	flow.goesOn()
+	farWrites.goesOn()
+
+	want := flow.end(file, farFlow)
+	(&checkedSink{read: flow.committed, ordered: true}).check(t, "the topic", want)
+	if rows := farFlow.committed(); len(rows) > 0 {
+		t.Errorf("%s owns no shard, and its topic has %d rows", west, len(rows))
+	}
+	for _, n := range []*node{m2, far} {
+		awaitOraclesRows(t, n.GRPC, want)
+		writes.check(n.GRPC)
+		farWrites.check(n.GRPC)
+	}
+}
+
 func TestAPilotOnMachinesGrowsThroughInit(t *testing.T) {
 	t.Parallel()
 	x := newTerminal(t, "operations/grow.md")
 	install := x.blocks("On machines")[0]
-	clear(x.left) // two tests share the page
+	clear(x.left) // several tests share the page
 	m := newMachines(x)
 	kafka, _ := broker(t, "")
 	more := ", " + m.host(2) + ", " + m.host(3) + "]\n    replication: 3"
@@ -148,9 +213,14 @@ func TestAPilotOnMachinesGrowsThroughInit(t *testing.T) {
 	x.run("watershed job apply " + writeJob(t, file))
 	flow.goesOn()
 
+	// The first node keeps running until there are nodes for its replicas, whichever nodes are named.
 	x.edit("] # more", more)
-	said := x.run(install)
-	if _, after, _ := strings.Cut(said, "3 of 3 shards have 3 replicas"); !strings.Contains(after, "us-east-1: started watershed") {
+	if said := x.run("watershed init rides.yaml; rides/install.sh us-east-2"); !strings.Contains(said, "us-east may not have 3 replicas yet") {
+		t.Errorf("nothing says that the replicas were not added:\n%s", said)
+	}
+	x.refuses("PATIENCE=2 rides/install.sh us-east-1", "does not have 3 replicas yet, so us-east-1 was not restarted")
+	said := x.run("rides/install.sh us-east-1 us-east-2 us-east-3")
+	if _, after, _ := strings.Cut(said, "3 of 3 shards have 3 replicas"); m.restarts() != 1 || !strings.Contains(after, "us-east-1: started watershed") {
 		t.Errorf("the first node is to restart when the others can stand in for it:\n%s", said)
 	}
 	flow.goesOn()
@@ -159,6 +229,47 @@ func TestAPilotOnMachinesGrowsThroughInit(t *testing.T) {
 	flow.goesOn()
 	x.run(install)
 	(&checkedSink{read: flow.committed, ordered: true}).check(t, "the topic", flow.end(file))
+}
+
+// No node is ready before the restore, so the installer must not wait for replicas then.
+func TestAPilotOnMachinesIsRestoredWithThreeReplicas(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, "operations/grow.md")
+	install := x.blocks("On machines")[0]
+	clear(x.left)
+	m := newMachines(x)
+	kafka, _ := broker(t, "")
+	_, bucket := s3.Serve(t)
+	x.run(fmt.Sprintf(`cat > rides.yaml <<END
+deployment: rides
+shards: 2
+regions:
+  - {name: us-east, hosts: [%s], kafka: {brokers: [%q]}, checkpoints: {url: %q}}
+END`, m.host(1), kafka.ListenAddrs()[0], bucket.Place("us")), install)
+	x.before = "source rides/env\n"
+	x.run("watershed table apply "+writeTable(t, "visits", "type: counter\n"), "watershed table incr visits home 7", "watershed checkpoint now")
+
+	loseDisk := func(host string) {
+		x.run("ssh "+host+" systemctl stop watershed", "rm -rf "+m.root(host)+"/var/lib/watershed/*")
+	}
+
+	// The operator first tries more hosts, while the pilot runs with an empty disk.
+	loseDisk(m.host(1))
+	x.run("ssh " + m.host(1) + " systemctl restart watershed")
+	x.eventually("curl --silent http://"+m.host(1)+":7402/readyz", "the node holds nothing")
+	x.edit("], kafka:", ", "+m.host(2)+", "+m.host(3)+"], replication: 3, kafka:")
+	x.refuses("watershed init rides.yaml; PATIENCE=5 rides/install.sh", "us-east-1: has no data, so its restart does not wait")
+
+	for n := 1; n <= 3; n++ {
+		loseDisk(m.host(n))
+	}
+	x.edit("checkpoints: {", "member: 2, checkpoints: {restore: latest, ")
+	if said := x.run(install); !strings.Contains(said, "2 of 2 shards have 3 replicas") {
+		t.Errorf("the installer does not confirm the replicas:\n%s", said)
+	}
+	if got := x.run("watershed table get visits home"); got != "7\n" {
+		t.Errorf("the restored counter is %q, want 7", got)
+	}
 }
 
 func TestTheChartGrowsFromOnePodToThreeReplicas(t *testing.T) {

@@ -140,6 +140,24 @@ func (s *checkedSink) check(t *testing.T, name string, want map[string]sinkRow) 
 	}
 }
 
+// awaitOraclesRows waits until a query of killsJob returns exactly the wanted rows for the windows that have closed.
+func awaitOraclesRows(t *testing.T, endpoint string, want map[string]sinkRow) {
+	t.Helper()
+	await(t, settleWithin, endpoint+" to have the oracle's rows", func() (bool, string) {
+		r := watershed(t, nil, "query", "kills", "--closed", "--consistency", "local", "--output", "jsonl", "--endpoint", endpoint)
+		rows := 0
+		for line := range strings.Lines(string(r.stdout)) {
+			var got sinkRow
+			noError(t, json.Unmarshal([]byte(line), &got))
+			if v, ok := want[got.identity()]; !ok || got.N != v.N || got.Total != v.Total {
+				return false, fmt.Sprintf("it has %+v, want %+v", got, v)
+			}
+			rows++
+		}
+		return r.status == 0 && rows == len(want), fmt.Sprintf("it has %d rows, want %d: %s", rows, len(want), r.stderr)
+	})
+}
+
 // eventFlow produces events without pause, and reads the rows that are committed to Kafka.
 type eventFlow struct {
 	t      *testing.T
@@ -154,6 +172,10 @@ type eventFlow struct {
 }
 
 func newFlow(t *testing.T, address string, seed uint64) *eventFlow {
+	return newFlowIn(t, east, address, seed)
+}
+
+func newFlowIn(t *testing.T, region, address string, seed uint64) *eventFlow {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(minAge),
 		kgo.UnknownTopicRetries(-1), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
@@ -165,7 +187,7 @@ func newFlow(t *testing.T, address string, seed uint64) *eventFlow {
 	cl.AddConsumeTopics("rows")
 	f := &eventFlow{t: t, client: cl, random: rand.New(rand.NewPCG(seed, 2)), now: time.Date(2026, 1, 1, 23, 59, 50, 0, time.UTC).UnixMilli()}
 	for p := range killsPartitions {
-		f.logs = append(f.logs, oracle.Partition{Region: east, Topic: "events", Number: p})
+		f.logs = append(f.logs, oracle.Partition{Region: region, Topic: "events", Number: p})
 	}
 	var reading, producing sync.WaitGroup
 	reading.Go(func() { f.consume(t.Context(), cl) })
@@ -235,9 +257,15 @@ func (f *eventFlow) goesOn() {
 	await(f.t, settleWithin, "more rows", func() (bool, string) { return len(f.committed()) > before+30, fmt.Sprint(before, " are there") })
 }
 
-// end stops the events, closes all their windows, and returns the oracle's rows by identity.
-func (f *eventFlow) end(file string) map[string]sinkRow {
-	f.stop()
+// end stops the events, closes all their windows, and returns the oracle's rows by identity. others are the flows of further regions.
+func (f *eventFlow) end(file string, others ...*eventFlow) map[string]sinkRow {
+	flows := append([]*eventFlow{f}, others...)
+	var logs []oracle.Partition
+	var last int64
+	for _, flow := range flows {
+		flow.stop()
+		logs, last = append(logs, flow.logs...), max(last, flow.now)
+	}
 	o, err := oracle.New([]byte(file), map[string]oracle.Expr{killsHaving: func(env func(string) oracle.Value) (oracle.Value, error) {
 		n, err := env("n").AsInt()
 		return oracle.MakeBool(n%4 != 0), err
@@ -245,13 +273,15 @@ func (f *eventFlow) end(file string) map[string]sinkRow {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	result, err := o.Run(f.logs)
+	result, err := o.Run(logs)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	f.now += time.Minute.Milliseconds()
-	for p := range killsPartitions {
-		f.produce(f.t.Context(), []*kgo.Record{f.event(p, "last", f.now)})
+	for _, flow := range flows {
+		flow.now = last + time.Minute.Milliseconds()
+		for p := range killsPartitions {
+			flow.produce(f.t.Context(), []*kgo.Record{flow.event(p, "last", flow.now)})
+		}
 	}
 	want := map[string]sinkRow{}
 	for _, r := range result.Rows {

@@ -4,8 +4,9 @@
 #   install.sh [--skip-check] [REGION | NODE]...    all if none is named
 #   install.sh --tokens [REGION | NODE]...          only tokens.yaml, on every machine that answers
 #
-# No file comes into force before all machines have tried theirs. A node is restarted only while all others of its region are ready.
-# PATIENCE is how many seconds it waits for one (default 600). Written by `watershed init`, which undoes edits.
+# No file comes into force before all machines have tried theirs. A node is restarted only while all others of its region are ready,
+# and after its region has got the replicas that the deployment's file adds.
+# PATIENCE is how many seconds it waits for a node or for the replicas (default 600). Written by `watershed init`, which undoes edits.
 set -euo pipefail
 cd "$(dirname "$0")"
 export WATERSHED_ACCESS=$PWD/operator WATERSHED_ENDPOINT={{quote .Endpoints}}
@@ -60,10 +61,13 @@ ready() {
   [[ $said == ready* ]]
 }
 
-# The nodes of a region that is not founded have nothing to lose.
+# empty RESPONSE succeeds if that is the response of a node without data, whose region is not founded or has lost its disks.
+empty() { [[ $1 == *"watershed region found"* ]]; }
+
+# An empty node has nothing to lose.
 settled() {
   local said
-  said=$(ready "$@") || [[ $said == *"watershed region found"* ]] || { echo "$said" && false; }
+  said=$(ready "$@") || empty "$said" || { echo "$said" && false; }
 }
 
 others_settled() {
@@ -91,10 +95,41 @@ check() {
 
 start() { machine start | sed "s/^/$id: /"; }
 
+# Succeeds if the file asks for replicas that the region is not known to have, and sets $replicas.
+lacks_replicas() {
+  case $region in
+{{- range $region, $n := .Replicas}}
+    {{$region}}) replicas={{$n}} ;;
+{{- end}}
+    *) return 1 ;;
+  esac
+  [[ ! -e founded/.$region.$replicas ]]
+}
+
+# replicate [CONSEQUENCE] returns when each shard of the region has $replicas replicas.
+replicate() {
+  echo "$region: waiting until each shard has $replicas replicas"
+  watershed region replicate "$replicas" --wait --timeout "${patience}s" --endpoint "${address}7401" --output table ||
+    fail "$region does not have $replicas replicas yet${1:-}. See docs/operations/grow.md, and run this again"
+  touch "founded/.$region.$replicas"
+}
+
+# A shard with one replica is unavailable while its node restarts. A node that is merely not ready may have data, so it waits too.
+replicate_before_restart() {
+  if empty "$(ready "$id" "$address")"; then
+    echo "$id: has no data, so its restart does not wait for $replicas replicas"
+  elif [[ ! -e founded/$region ]]; then # an adopted node may not know this directory's token before it restarts
+    echo "$id: $region is being adopted, so this restart assumes that it already has $replicas replicas"
+  else
+    replicate ", so $id was not restarted"
+  fi
+}
+
 restart() {
   local stale
   stale=$(machine stale)
   [[ -n $stale ]] || return 0
+  if lacks_replicas; then replicate_before_restart; fi
   await others_settled
   machine restart | sed "s/^/$id: /"
   await settled "$id" "$address"
@@ -112,28 +147,24 @@ found() {
   touch "founded/$region"
 }
 
-# Gives a running region the replicas that the file asks for, once. That comes before the restarts, which a single replica would not bear.
-replicate() {
-  local replicas
-  case $region in
-{{- range $region, $n := .Replicas}}
-    {{$region}}) replicas={{$n}} ;;
-{{- end}}
-    *) return 0 ;;
-  esac
-  [[ $chosen == "  " || $chosen == *" $region "* ]] || return 0
-  [[ -e founded/$region && ! -e founded/.$region.$replicas ]] || return 0
-  # A restored region, which has the replicas from the start, is not ready before its nodes have restarted.
-  [[ $1 == last ]] || ready "$id" "$address" >/dev/null || return 0
-  watershed region replicate "$replicas" --wait --timeout "${patience}s" --endpoint "${address}7401" --output table ||
-    fail "$region does not have $replicas replicas yet: see docs/operations/grow.md, and run this again"
-  touch "founded/.$region.$replicas"
-}
-
 finish() {
   await ready "$id" "$address"
   machine clean
   echo "$id: ready"
+}
+
+print_region() { echo "$region"; }
+
+# Adds the replicas that no restart has needed. Only the chosen nodes are known to run, so there must be enough of them.
+grow() {
+  lacks_replicas || return 0
+  local running
+  running=$(each print_region | grep -cxF "$region")
+  if ((running >= replicas)); then
+    replicate
+  else
+    echo "$id: $region may not have $replicas replicas yet, because fewer of its nodes were named. To add the replicas, run install.sh $region"
+  fi
 }
 
 mode= failed=
@@ -155,11 +186,10 @@ fi
 each check
 [[ -z $failed ]] || fail "nothing has come into force, because of$failed. Mend that, or name the regions or nodes to install"
 each start
-each replicate first
 each restart
 each found
 each finish
-each replicate last
+each grow
 if [[ -e founded/.defaults && $# == 0 ]]; then
   await watershed region ready --output table
   await watershed job defaults --unreachable partial=3s
