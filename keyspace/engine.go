@@ -231,11 +231,11 @@ func (e *engine) write(tables []*memtable) error {
 			return errors.Join(fmt.Errorf("build the state store's write batch up to Raft index %d: %w", t.last, err), b.Close())
 		}
 	}
-	last := tables[len(tables)-1]
-	if err := errors.Join(appendMeta(b, sumOfAllMeta(tables)), b.Set(keyApplied, last.position(), nil)); err != nil {
+	last, meta := tables[len(tables)-1], sumOfAllMeta(tables)
+	if err := errors.Join(appendMeta(b, meta), b.Set(keyApplied, last.position(), nil)); err != nil {
 		return errors.Join(fmt.Errorf("build the state store's write batch up to Raft index %d: %w", last.last, err), b.Close())
 	}
-	e.unflushed.add(tables)
+	e.unflushed.add(tables, meta)
 	if err := b.Commit(pebble.NoSync); err != nil {
 		return fmt.Errorf("commit the state store's write batch up to Raft index %d: %w", last.last, err)
 	}

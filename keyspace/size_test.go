@@ -35,3 +35,28 @@ func TestACopyHasASizeWhereverItsSlotsAre(t *testing.T) {
 	check(t, err)
 	expect("in files")
 }
+
+func TestSmallValuesHaveASizeByTheirPrefix(t *testing.T) {
+	o := testOptions(t, vfs.NewMem())
+	o.TableBytes = 16 << 20
+	s := must[*Store](t)(Open(o))
+	defer func() { check(t, s.Close()) }()
+	w := &Writes{Index: 1}
+	for prefix, n := range map[string]int{"large": 5000, "small": 1} {
+		for i := range n {
+			w.Put(MetaKey(fmt.Appendf(nil, "%s %05d", prefix, i)), make([]byte, 100))
+		}
+	}
+	check(t, s.Apply(w))
+	expect := func(where string) {
+		large, small := must[uint64](t)(s.BytesUnder(MetaKey([]byte("large")))), must[uint64](t)(s.BytesUnder(MetaKey([]byte("small"))))
+		if large < 400_000 || large > 800_000 || small > large/5 {
+			t.Errorf("%s: %d and %d bytes", where, large, small)
+		}
+	}
+	must[uint64](t)(s.awaitWritten())
+	expect("in the database's table")
+	_, _, err := s.Checkpoint("copy")
+	check(t, err)
+	expect("in files")
+}

@@ -52,6 +52,9 @@ func (r *Reader) get(key string) ([]byte, error) {
 	return b, nil
 }
 
+// Prefix returns what the stored keys of a table's rows begin with.
+func (r *Reader) Prefix(t TableID) []byte { return []byte(copyKey(r.local.copy) + rowKey(t, nil)) }
+
 // Held is the position up to which the state in force goes: what tables of `region` durability show.
 func (r *Reader) Held() election.Position { return r.local.last }
 

@@ -467,3 +467,24 @@ func TestEventsAndRowsCountAsMemoryUntilTheyAreSent(t *testing.T) {
 		t.Errorf("%d bytes were charged, and %d are left", memory.Peak(), memory.Used())
 	}
 }
+
+func TestTheSizeOfAJobIncludesTheStateOfItsFold(t *testing.T) {
+	t.Parallel()
+	const keys, pad = 50, 20_000
+	r, s := newRig(t), &sink{}
+	size := func(checkpoint string) uint64 {
+		_, _, err := r.store.Checkpoint(checkpoint) // so that all is in files
+		r.check(err)
+		sizes, err := r.StageBytes(r.State().Generation(r.id))
+		r.check(err)
+		return sizes[0]
+	}
+	r.bring("a", some(0, keys, keys, pad)...)
+	r.pass(2000)
+	before := size("before")
+	r.lead(s)
+	r.expect(2000, s)
+	if after := size("after"); after < before+keys*pad/2 {
+		t.Errorf("%d bytes before the fold had any state, and %d with %d bytes of it", before, after, keys*pad)
+	}
+}

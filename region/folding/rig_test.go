@@ -91,6 +91,7 @@ func (c *chain) CallFold(_ context.Context, j *plan.Plan, parts []fold.Part) (re
 type rig struct {
 	t *testing.T
 	*shard.Machine
+	store     *keyspace.Store
 	id        crdt.GenerationID
 	job       *plan.Plan
 	operators map[crdt.RegionID]*processor.Operator
@@ -119,6 +120,7 @@ func newRigOf(t *testing.T, file string) *rig {
 	r.why.Store("")
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), MaxAge: time.Hour, Fatal: fatal})
 	r.check(err)
+	r.store = store
 	r.Machine, err = shard.Open(shard.Options{Store: store, Fatal: fatal, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a", "b"}, Shards: 1, Owner: true}})
 	r.check(err)
 	t.Cleanup(func() { r.check(r.Close()) })

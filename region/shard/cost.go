@@ -6,6 +6,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/region/internal/state/foldlog"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 )
 
 // beginWork returns the time for countWork.
@@ -51,7 +53,7 @@ func chargedFor(st *State, c Command) (key meter.Key, ok bool) {
 	return key, false
 }
 
-// StageBytes estimates the size of each stage's slots. Stages that read topics share their copies, which are divided by counted records.
+// StageBytes estimates the size of each stage's state. Stages that read topics share their copies, which are divided by counted records.
 func (m *Machine) StageBytes(g *Generation) ([]uint64, error) {
 	sizes := make([]uint64, g.Stages())
 	for _, e := range g.edges {
@@ -79,5 +81,27 @@ func (m *Machine) StageBytes(g *Generation) ([]uint64, error) {
 	for i, n := range records {
 		sizes[i] += uint64(float64(shared) * float64(n) / float64(max(all, 1)))
 	}
+	folded, err := m.foldBytes(g)
+	if err != nil {
+		return nil, err
+	}
+	sizes[len(sizes)-1] += folded
 	return sizes, nil
+}
+
+// foldBytes estimates the size of a fold's table: the states and timers of its keys, and the rows that wait for sinks.
+func (m *Machine) foldBytes(g *Generation) (uint64, error) {
+	if !g.Plan.Needs().Owner {
+		return 0, nil
+	}
+	snap, err := m.Snapshot()
+	if err != nil {
+		return 0, err
+	}
+	defer snap.Close()
+	owned, err := snap.Owned()
+	if err != nil {
+		return 0, err
+	}
+	return m.o.Store.BytesUnder(ownedlog.Prefix(owned, foldlog.Table(g.ID)))
 }

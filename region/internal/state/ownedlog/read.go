@@ -11,6 +11,9 @@ import (
 // in a view of its store. The owner's lease says whether the region may answer with them, and the Record which entries are confirmed.
 func Read(view *keyspace.View) (*ownedtable.Reader, error) { return ownedtable.Read(rows{view}) }
 
+// Prefix returns what the keys of a table's rows begin with in the store.
+func Prefix(r *ownedtable.Reader, t ownedtable.TableID) []byte { return rowKey(r.Prefix(t)) }
+
 // rows are the values of failover/ownedtable in a view.
 type rows struct{ view *keyspace.View }
 
