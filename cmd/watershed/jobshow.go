@@ -25,7 +25,8 @@ func newJobList() *cobra.Command {
 		Short: "List the jobs",
 		Long: "List the jobs by name, with their progress in the region that you connect to. The state shows a pause, a rate limit or\n" +
 			"a replay. BUSY is the number of CPU cores that a job has used there in the last minute, SIZE is the size of its state,\n" +
-			"and BACKPRESSURE is the share of that minute that it spent waiting for its shards or sinks.",
+			"and BACKPRESSURE is the share of that minute that it spent waiting for its shards or sinks. BUSY and SIZE include\n" +
+			"a replay and replaced generations, and the column OF WHICH then shows their parts.",
 		Example: "  watershed job list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
@@ -34,7 +35,10 @@ func newJobList() *cobra.Command {
 			return fmt.Errorf("list jobs: %w", err)
 		}
 		costs := askCosts(ctx, cmd, c, "")
-		list := lists.Map(jobs, func(j *watershedv1.Job) listedJob { return listedJob{jobview.NewJob(j), costs[j.GetName()]} })
+		list := lists.Map(jobs, func(j *watershedv1.Job) listedJob {
+			view := jobview.NewJob(j)
+			return listedJob{view, view.TotalCost(costs)}
+		})
 		if f == output.Table {
 			return jobTable(cmd, list)
 		}
@@ -66,13 +70,16 @@ func jobTable(cmd *cobra.Command, list []listedJob) error {
 	if slices.ContainsFunc(list, func(j listedJob) bool { return j.Cost != nil }) {
 		header = append(header, jobview.CostHeader...)
 	}
+	if slices.ContainsFunc(list, func(j listedJob) bool { return j.Cost != nil && len(j.Cost.Others) > 0 }) {
+		header = append(header, "OF WHICH")
+	}
 	t := output.NewTable(cmd.OutOrStdout(), header...)
 	for _, j := range list {
 		stopped := lists.Count(j.Sources, func(s jobview.Source) bool { return s.Stopped != "" })
 		cells := make([]any, len(header))
 		n := copy(cells, []any{j.Name, j.StateText(), len(j.Sources), stopped, j.Behind(), j.Generation})
 		if j.Cost != nil {
-			copy(cells[n:], j.Cost.Cells())
+			copy(cells[n:], append(j.Cost.Cells(), j.Cost.OthersText()))
 		}
 		t.Add(cells...)
 		warn(cmd, j.Name, j.AllWarnings())

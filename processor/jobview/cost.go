@@ -22,6 +22,14 @@ type JobCost struct {
 	Cost
 	Stages []StageCost `json:"stages"`
 	Sinks  []SinkCost  `json:"sinks"`
+	// Others are the generations beside the serving one, if Cost includes them. Stages and Sinks are always those of one generation.
+	Others []GenerationCost `json:"other_generations,omitempty"`
+}
+
+// GenerationCost is the cost of a replay, or of a generation that was replaced.
+type GenerationCost struct {
+	Name string `json:"name"`
+	Cost
 }
 
 // StageCost is the cost of one stage.
@@ -57,6 +65,30 @@ func NewCosts(answer *watershedv1.CostsResponse) map[string]*JobCost {
 	return all
 }
 
+// TotalCost returns the busy time and size of all generations of a job, or nil if its cost is not known. costs is from NewCosts.
+// The backpressure stays that of the serving generation: a replay has a backlog, so it waits for its shards even if all is well.
+func (j Job) TotalCost(costs map[string]*JobCost) *JobCost {
+	if costs[j.Name] == nil {
+		return nil
+	}
+	total := *costs[j.Name]
+	for _, g := range j.Generations {
+		if c := costs[g.Name]; c != nil && g.Generation != j.Generation {
+			total.BusyCores = rounded(total.BusyCores + c.BusyCores)
+			total.StateBytes += c.StateBytes
+			total.Others = append(total.Others, GenerationCost{g.Name, c.Cost})
+		}
+	}
+	return &total
+}
+
+// OthersText says how much of a job's total its other generations cost.
+func (c JobCost) OthersText() string {
+	return strings.Join(lists.Map(c.Others, func(g GenerationCost) string {
+		return fmt.Sprintf("%s (%s, %s)", g.Name, Cores(g.BusyCores), g.size())
+	}), ", ")
+}
+
 func newCost(c *watershedv1.Cost) Cost {
 	return Cost{rounded(c.GetBusyCores()), c.GetStateBytes(), rounded(c.GetBackpressure())}
 }
@@ -67,12 +99,14 @@ func rounded(x float64) float64 { return math.Round(x*1e6) / 1e6 }
 var CostHeader = []string{"BUSY", "SIZE", "BACKPRESSURE"}
 
 // Cells returns a cost for a table. No cell has a space, so `sort -k` can order the lines.
-func (c Cost) Cells() []any {
+func (c Cost) Cells() []any { return []any{Cores(c.BusyCores), c.size(), Percent(c.Backpressure)} }
+
+func (c Cost) size() string {
 	size, units := float64(c.StateBytes), []string{"B", "KiB", "MiB", "GiB", "TiB"}
 	for ; size >= 1024 && len(units) > 1; units = units[1:] {
 		size /= 1024
 	}
-	return []any{Cores(c.BusyCores), fmt.Sprint(math.Round(size*10)/10, units[0]), Percent(c.Backpressure)}
+	return fmt.Sprint(math.Round(size*10)/10, units[0])
 }
 
 // Cores writes a busy time.
