@@ -22,7 +22,8 @@ node: us-east-1
 data: ./watershed-node
 
 # The number of shards that the keys are spread over, 1 to 1024. It is the same in every region, and only a restore can multiply it:
-# docs/operations/more-shards.md. 8 to 32 is right for most.
+# docs/operations/more-shards.md. Choose 32 for a new deployment that may grow (docs/operations/sizing.md), and keep the number of an
+# existing one.
 shards: 8
 
 # All regions of the deployment: the same list in every node's file, even if there is only one region.

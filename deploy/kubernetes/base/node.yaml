@@ -1,6 +1,7 @@
 # The configuration of all nodes of the region. deploy/node.yaml describes every field.
 deployment: rides
 region: us-east
+# Choose 32 for a new deployment that may grow (docs/operations/sizing.md), and keep the number of an existing one.
 shards: 8
 regions:
   - {name: us-east, member: 1}

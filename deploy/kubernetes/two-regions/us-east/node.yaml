@@ -1,6 +1,7 @@
 # The configuration of all nodes of us-east. deploy/node.yaml describes every field.
 deployment: rides
 region: us-east
+# Choose 32 for a new deployment that may grow (docs/operations/sizing.md), and keep the number of an existing one.
 shards: 8
 regions: # the same in both regions, each with the name of its load balancer
   - {name: us-east, member: 1, grpc: ["watershed.us-east.example.org:7401"]}
