@@ -63,14 +63,14 @@ func (r *Replica) start() error {
 	fail := func(err error) { r.fail(l, err) }
 	store, err := keyspace.Open(keyspace.Options{
 		Dir: r.o.Dir, Fatal: fail, Cache: r.o.Cache, Logger: r.logger.Named("store"), TableBytes: r.o.TableBytes,
-		FS: r.o.Host.WatchFS(vfs.Default), Merges: r.o.Merges, Memory: r.o.SinkMemory,
+		FS: r.o.Host.WatchFS(vfs.Default), Merges: r.o.Merges, Memory: r.o.BufferMemory,
 	})
 	if err != nil {
 		l.ended.Store(true)
 		return fmt.Errorf("open shard %d: %w", r.id, err)
 	}
 	l.machine, err = shard.Open(shard.Options{Config: r.o.Shard, Store: store, Fatal: fail, Observe: r.watchers.notify, Memory: r.o.ReadMemory,
-		TotalsMemory: r.o.TotalsMemory, ViewMemory: r.o.ViewMemory, SinkMemory: r.o.SinkMemory, Now: time.Now, Meter: r.o.Meter})
+		TotalsMemory: r.o.TotalsMemory, ViewMemory: r.o.ViewMemory, SinkMemory: r.o.BufferMemory, Now: time.Now, Meter: r.o.Meter})
 	if err != nil {
 		l.ended.Store(true)
 		return errors.Join(err, store.Close())

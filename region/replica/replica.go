@@ -43,8 +43,8 @@ type Options struct {
 	TotalsMemory budget.Memory
 	// ViewMemory, if set, bounds what the views of their outlets keep alive.
 	ViewMemory budget.Memory
-	// SinkMemory, if set, is charged for the dirty rows of their outboxes, and for the large cells of their stores.
-	SinkMemory budget.Memory
+	// BufferMemory, if set, is charged for the dirty rows of their outboxes, and for the large cells of their stores.
+	BufferMemory budget.Memory
 	// Meter, if set, gets the time that commands take to apply.
 	Meter *meter.Meter
 	// Room, if set, is called before a command that grows the state is proposed. The proposer gets its error.
