@@ -256,6 +256,21 @@ func TestAJobSwitchesAtTheNextWindowBackAndInThePast(t *testing.T) {
 	}
 }
 
+func TestASwitchSaysThatItRemovesTheRateLimit(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	lifecycle := watershedv1.NewLifecycleServiceClient(r.a.conn(0))
+	until(t, "the limit", func(ctx context.Context) error {
+		_, err := lifecycle.SetRate(ctx, &watershedv1.SetRateRequest{Name: "toy-v1", Rate: new(int64(50))})
+		return err
+	})
+	r.readBoth(500, 1500, 2500)
+	warnings := r.must(r.a, &watershedv1.SwitchRequest{To: "toy-v2"}).GetWarnings()
+	if !strings.Contains(strings.Join(warnings, " "), "job resume toy --rate 50") {
+		t.Errorf("the switch says %q", warnings)
+	}
+}
+
 func TestARegionThatIsCutOffWhileItHoldsSaysSoAndSwitchesWhenItIsBack(t *testing.T) {
 	t.Parallel()
 	r := newSwitchRig(t)

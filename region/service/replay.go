@@ -242,6 +242,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 		return nil, plan, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	c.out.Generation, c.out.Begun = plan.replay.Name, plan.begins()
+	c.out.Warnings = append(c.out.Warnings, a.rateWarnings(l, plan)...)
 	if old := a.serving.Plan; len(c.in.GetFile()) == 0 && old.SQLNulls && !hasCorrectedSQL(old) && hasCorrectedSQL(a.job) {
 		c.out.Warnings = append(c.out.Warnings, "if the job is written in SQL, this replay keeps its earlier translation: --job FILE.sql --abandon gives it the corrected one")
 	}

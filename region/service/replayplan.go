@@ -141,6 +141,16 @@ func (a replayAsk) withRate(g registry.Generation) registry.Generation {
 	return g
 }
 
+// rateWarnings says that the job's rate limit does not apply to a new replay, which could not catch up under it.
+func (a replayAsk) rateWarnings(l registry.Lineage, p replayPlan) []string {
+	limit := l.Serving().Rate
+	if limit <= 0 || a.in.Rate != nil || !p.begins() {
+		return nil
+	}
+	return []string{fmt.Sprintf("the job's rate limit of %d records a second does not apply to its replay, and ends at the switch: "+
+		"`watershed job resume %s --rate N` limits the replay", limit, p.replay.Name)}
+}
+
 // name returns the next generation's number and name. It skips numbers whose names are taken.
 func (a replayAsk) name(l registry.Lineage, abandoned crdt.GenerationID) (number uint32, name string, err error) {
 	taken := func(name string) bool {

@@ -101,6 +101,29 @@ func TestAJobHasOneReplayAtATime(t *testing.T) {
 	}
 }
 
+func TestAReplaySaysThatItsJobsRateLimitDoesNotApply(t *testing.T) {
+	j := faresJob(t, "fares", "count()", hourly)
+	w := newReplayWorld(t, j)
+	for name, c := range map[string]struct {
+		job   int64
+		own   *int64
+		warns bool
+	}{
+		"a limit":           {7, nil, true},
+		"a rate of its own": {7, new(int64(90)), false},
+		"no limit":          {registry.Unlimited, nil, false},
+		"a pause":           {0, nil, false},
+	} {
+		l, _ := w.reg.Lineage("fares")
+		l.SetRate(nil, c.job)
+		a := replayAsk{in: &watershedv1.ReplayRequest{Rate: c.own}, job: j, serving: w.serving, reg: w.reg}
+		p, err := a.plan(l)
+		if said := a.rateWarnings(l, p); err != nil || (len(said) > 0) != c.warns {
+			t.Errorf("%s: %q, %v", name, said, err)
+		}
+	}
+}
+
 func TestAReplayTakesTheNextNameThatIsFree(t *testing.T) {
 	j := faresJob(t, "fares", "count()", hourly)
 	w := newReplayWorld(t, j, "fares-v2", "fares-v3", "tips")

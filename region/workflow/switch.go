@@ -75,11 +75,20 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 			return Switched{}, err
 		}
 		if after, changed := l.Timeline.FirstChange(next.Timeline); changed && next.Serving().ID == h.To {
-			forecast.Lineage = next
+			forecast.Lineage, forecast.Warnings = next, append(forecast.Warnings, rateWarnings(l, next)...)
 			return Switched{Decision: forecast, After: after}, nil
 		}
 		holds++ // the next forecast says why, if the cause lasts
 	}
+}
+
+// rateWarnings says that a switch has removed the job's rate limit, if it has.
+func rateWarnings(before, after registry.Lineage) []string {
+	had := before.Serving().Rate
+	if had <= 0 || after.Serving().Rate != registry.Unlimited {
+		return nil
+	}
+	return []string{fmt.Sprintf("the switch has removed the job's rate limit: `watershed job resume %s --rate %d` sets it again", after.Job, had)}
 }
 
 // standingBoundary returns the boundary of a switch that was made already. An undo has left none in the timeline.
