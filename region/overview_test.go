@@ -1,6 +1,7 @@
 package region
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -167,4 +169,69 @@ func TestTheManualListsEveryFigure(t *testing.T) {
 			t.Errorf("%s is missing (%v)", name, err)
 		}
 	}
+}
+
+// stoppableClock is a clock for leases that stands while stoppedAt is not 0.
+type stoppableClock struct {
+	began     time.Time
+	stoppedAt atomic.Int64
+}
+
+func (c *stoppableClock) Now() time.Duration {
+	return cmp.Or(time.Duration(c.stoppedAt.Load()), time.Since(c.began))
+}
+
+func (c *stoppableClock) Trusted() bool { return true }
+
+// Nodes cache the number of conflicts. Region a takes two writes while b is down, and loses them to a forced takeover.
+func TestTheOverviewFollowsTheNumberOfConflicts(t *testing.T) {
+	t.Parallel()
+	leases := &stoppableClock{began: time.Now().Add(-time.Hour)}
+	regions := newClustersWith(t, 1, 1, func(o *Options) {
+		if o.Config.Region == "a" {
+			o.Clock = leases
+		}
+	}, "a", "b")
+	a, b := regions[0], regions[1]
+	for _, c := range regions {
+		c.table(0, "name: drivers\ntype: owned\ndurability: region\n")
+	}
+	owns(t, a, 0, "a", "a", "b")
+	until(t, "a lease that never ends", func(context.Context) error {
+		leases.stoppedAt.Store(int64(leases.Now()))
+		if a.nodes[0].node.owners.Shard(0).View().Serves {
+			return nil
+		}
+		leases.stoppedAt.Store(0)
+		return errors.New("it has expired")
+	})
+	b.stop(0)
+	here := scribe{a, "drivers"}
+	here.write(0, here.prepare(0, "k", put("first")))
+	here.write(0, here.prepare(0, "l", put("second")))
+	leases.stoppedAt.Store(0)
+	a.stop(0)
+	b.start(0, Listeners{})
+	b.force(0)
+	a.start(0, Listeners{})
+
+	service := watershedv1.NewClusterServiceClient(a.conn(0))
+	for _, count := range []string{"2 lost writes", "1 lost write"} {
+		awaitOverview(t, a.conn(0), "The ledger of a holds "+count+",", findingsOf)
+		until(t, "a conflict is discarded", func(ctx context.Context) error {
+			list, err := service.Conflicts(ctx, &watershedv1.ConflictsRequest{})
+			if len(list.GetConflicts()) == 0 {
+				return errors.Join(errors.New("no conflict is listed"), err)
+			}
+			_, err = service.DiscardConflict(ctx, &watershedv1.DiscardConflictRequest{Id: list.GetConflicts()[0].GetId(), Reason: "obsolete"})
+			return err
+		})
+	}
+	awaitOverview(t, a.conn(0), "^false$", func(out *watershedv1.OverviewResponse) any {
+		return strings.Contains(fmt.Sprint(findingsOf(out)), "The ledger")
+	})
+}
+
+func findingsOf(out *watershedv1.OverviewResponse) any {
+	return lists.Map(out.GetAnswers(), (*watershedv1.Answer).GetFindings)
 }

@@ -2,7 +2,9 @@ package router
 
 import (
 	"context"
+	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -11,7 +13,9 @@ import (
 	"google.golang.org/grpc/health"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/watershed-db/watershed/region/internal/watchdog"
 	"github.com/watershed-db/watershed/region/internal/watchdog/watchdogtest"
 )
 
@@ -62,4 +66,41 @@ func TestAGRPCConnectionThatHangsIsReplaced(t *testing.T) {
 			t.Fatalf("a %s on a connection that hangs: %v", name, err)
 		}
 	}
+}
+
+// The node allows one stream, and a watch holds that.
+func TestAGRPCConnectionWithoutAFreeStreamIsKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, server := bufconn.Listen(1<<16), grpc.NewServer(grpc.MaxConcurrentStreams(1))
+		healthv1.RegisterHealthServer(server, health.NewServer())
+		go func() { _ = server.Serve(l) }()
+		defer server.Stop()
+		h, wire := new(channel), new(trackedConn)
+		wire.conns = NewConns()
+		wire.watchdog = watchdog.New(watchdog.Options{Ping: h.ping, Dial: func(context.Context) error { return nil },
+			Hung: func() { t.Error("the connection is given up") }})
+		h.current.Store(wire)
+		var err error
+		h.client, err = grpc.NewClient("passthrough:///node", grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithChainUnaryInterceptor(h.watchCall), grpc.WithContextDialer(func(ctx context.Context, _ string) (_ net.Conn, err error) {
+				wire.Conn, err = l.DialContext(ctx)
+				return wire, err
+			}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer h.client.Close()
+		client, request := healthv1.NewHealthClient(h.client), &healthv1.HealthCheckRequest{}
+		watching, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		if _, err := client.Watch(watching, request); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		began := time.Now()
+		time.AfterFunc(time.Minute, cancel)
+		if _, err := client.Check(t.Context(), request); err != nil || time.Since(began) != time.Minute {
+			t.Errorf("a call that waits a minute for the stream ends after %v: %v", time.Since(began), err)
+		}
+	})
 }

@@ -18,6 +18,7 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 		bytes          int           // of the request
 		response, pong time.Duration // how long the request and the ping take
 		handshake      time.Duration
+		fullFor        time.Duration // how long the ping waits for room in the connection
 		downFor        time.Duration
 		pings          int64
 		hungAfter      time.Duration // 0 if it does not hang
@@ -27,6 +28,9 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 		{name: "a retransmitted ping", response: never, pong: 210 * ms, pings: 1},
 		{name: "a slow network", response: never, pong: 900 * ms, handshake: 400 * ms, pings: 1},
 		{name: "a large request", bytes: 4 << 20, response: never, pong: 3 * time.Second, pings: 1},
+		{name: "a full connection", response: 30 * time.Second, fullFor: never, pings: 1},
+		{name: "a ping that has waited for room", response: never, fullFor: 5 * time.Second, pong: 210 * ms, pings: 1},
+		{name: "a hang once there is room", response: never, fullFor: 5 * time.Second, pong: never, pings: 1, hungAfter: 5400 * ms},
 		{name: "a node that is down", response: never, pong: never, downFor: never, pings: 1},
 		{name: "a hang", bytes: 1000, response: never, pong: never, pings: 1, hungAfter: 400 * ms},
 		{name: "a hang that outlasts a partition", response: never, pong: never, downFor: 400 * ms, pings: 1, hungAfter: 600 * ms},
@@ -37,9 +41,11 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 				var pings, hungAfter atomic.Int64
 				var w *Watchdog
 				w = New(Options{
-					Ping: func(context.Context) {
+					Ping: func(ctx context.Context) {
 						pings.Add(1)
-						time.AfterFunc(c.pong, w.Received)
+						if clock.Sleep(ctx, c.fullFor) {
+							time.AfterFunc(c.pong, w.Received)
+						}
 					},
 					Dial: func(ctx context.Context) error {
 						if time.Since(began) < c.downFor || !clock.Sleep(ctx, c.handshake) {
@@ -60,4 +66,21 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The ping is stuck behind a queue of requests, which the node answers one after the other.
+func TestAConnectionThatMakesProgressIsKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := New(Options{
+			Ping: func(context.Context) {},
+			Dial: func(context.Context) error { return nil },
+			Hung: func() { t.Error("the connection is given up") },
+		})
+		defer w.Stop()
+		for range 100 {
+			w.Expect()
+			clock.Sleep(t.Context(), pingAfter+dialAfter+grace-time.Millisecond)
+			w.Received()
+		}
+	})
 }

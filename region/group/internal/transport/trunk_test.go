@@ -2,12 +2,15 @@ package transport
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -273,4 +276,25 @@ func FuzzTrunkBatch(f *testing.F) {
 			t.Errorf("%x is read as %+v", raw, calls)
 		}
 	})
+}
+
+// The other end stops reading while it works on maxBatches, so a ping behind them gets no response.
+func TestAFullTrunkIsNotTakenForOneThatHangs(t *testing.T) {
+	for calls, hangs := range map[int]bool{largeCalls.maxBatches - 1: true, largeCalls.maxBatches: false} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			go func() { _, _ = io.Copy(io.Discard, far) }()
+			var hung atomic.Bool
+			k := newTrunk(near, largeCalls, time.Hour, func(context.Context) error { return nil }, func() { hung.Store(true) })
+			defer k.end(net.ErrClosed)
+			go k.write()
+			for range calls {
+				k.send(1, entryAt(2, 10), nil, func(trunkAnswer, error) {})
+			}
+			<-time.After(time.Minute)
+			if hung.Load() != hangs {
+				t.Errorf("with %d calls before the ping, the trunk counts as hung: %t", calls, hung.Load())
+			}
+		})
+	}
 }
