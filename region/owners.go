@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
@@ -57,11 +55,7 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 	}
 	o.wall = owner.NewWallClock(time.Now, o.clock)
 	o.renewer = owner.NewRenewer(o.clock, c.Ownership.Tick.D())
-	// Notice the end of a partition within about a lease.
-	o.conns = router.NewConns(append(router.DialOptions(), grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
-		MinConnectTimeout: time.Second,
-	}))...).Secure(c.Region, env.Guard.DialOptions)
+	o.conns = router.NewConns().Secure(c.Region, env.Guard.DialOptions)
 	o.exchange = owner.NewExchange(owner.ExchangeOptions{
 		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.Server.Check,
 		Directory: p.Directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,

@@ -71,7 +71,8 @@ func (id *Identity) introduce(c *conn, region string) error {
 }
 
 // DialOptions returns the options that make a gRPC connection go through Dial; none in a mode that dials in plain text.
-// They must come after all others. refused, if not nil, is called with each Refusal.
+// They must come after those that they replace: credentials, and the times for connecting.
+// refused, if not nil, is called with each Refusal.
 func (id *Identity) DialOptions(region string, refused func(error)) []grpc.DialOption {
 	if !id.Mode().DialsTLS() {
 		return nil

@@ -42,11 +42,9 @@ func servingNode(ctx context.Context, c config.Config, guard *access.Guard) stri
 func CheckAlone(ctx context.Context, c config.Config, guard *access.Guard) error {
 	for _, r := range c.Others() {
 		for _, address := range r.GRPC {
-			within, cancel := context.WithTimeout(ctx, peering.NodesWithin)
 			var refused atomic.Bool // a node that refuses this one's certificate, or shows a bad one, is there anyway
 			securing := guard.Identity().DialOptions(r.Name, func(error) { refused.Store(true) })
-			_, err := peering.AskNodes(within, workflow.HelloOf(c, c.Region), address, securing)
-			cancel()
+			_, err := peering.AskNodes(ctx, workflow.HelloOf(c, c.Region), address, securing)
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

@@ -29,9 +29,9 @@ const (
 	// restingLinger is the same once only leases have travelled for restsAfter. They are renewals then, which nobody waits for, and those
 	// of different nodes arrive a few milliseconds apart.
 	restingLinger, restsAfter = 8 * time.Millisecond, 2 * time.Second
-	// unheard is how long a node may leave a message unanswered before another node is tried.
+	// unheard is how long a node may leave a message unanswered before another node is tried. A distant one has longer; see patience.
 	unheard = 600 * time.Millisecond
-	// openWithin is the same for the first message, which may need a new connection.
+	// openWithin is the same for a new connection, and then for the first message.
 	openWithin = 1500 * time.Millisecond
 	// courierPause is the pause between tries when none of a region's nodes answers.
 	courierPause = 50 * time.Millisecond
@@ -199,11 +199,14 @@ func (l *sender) stream(ctx context.Context, address string) error {
 	watchdog := time.AfterFunc(openWithin, func() { cancel(errUnheard) })
 	defer watchdog.Stop()
 	stream, err := peerv1.NewPeerServiceClient(conn).Own(ctx)
-	if err == nil {
-		open.Add(1)
-		err = stream.Send(l.first)
-	}
 	if err != nil {
+		return err // never errUnheard: an attempt to connect goes on, and has its own timeouts
+	}
+	var wait patience
+	wait.begin()
+	watchdog.Reset(openWithin)
+	open.Add(1)
+	if err := stream.Send(l.first); err != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
 	var reading sync.WaitGroup
@@ -219,13 +222,14 @@ func (l *sender) stream(ctx context.Context, address string) error {
 			if ms := answer.GetTimeMs(); ms > 0 {
 				l.heard(address, time.UnixMilli(ms))
 			}
+			wait.answered()
 			if open.Add(-1) == 0 {
 				watchdog.Stop()
 				if open.Load() > 0 { // sent meanwhile
-					watchdog.Reset(unheard)
+					watchdog.Reset(wait.timeout())
 				}
 			} else {
-				watchdog.Reset(unheard)
+				watchdog.Reset(wait.timeout())
 			}
 			l.up.Store(true)
 		}
@@ -240,13 +244,45 @@ func (l *sender) stream(ctx context.Context, address string) error {
 				busy = time.Now()
 			}
 			if open.Add(1) == 1 {
-				watchdog.Reset(unheard)
+				wait.begin()
+				watchdog.Reset(wait.timeout())
 			}
 			if err := stream.Send(x); err != nil {
 				return errors.Join(err, context.Cause(ctx))
 			}
 		}
 	}
+}
+
+// patience adapts a stream's timeout to its round trip. Only the fastest response counts, so a node that was busy for a while gets no more time
+// for that. It is safe for concurrent use.
+type patience struct {
+	mu      sync.Mutex
+	began   time.Time
+	fastest time.Duration // 0 before the first response
+}
+
+// begin notes that a message is sent while no other awaits its response.
+func (p *patience) begin() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.began = time.Now()
+}
+
+// answered notes a response.
+func (p *patience) answered() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if took := time.Since(p.began); p.fastest == 0 || took < p.fastest {
+		p.fastest = took
+	}
+}
+
+// timeout returns how long the next response may take.
+func (p *patience) timeout() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(unheard, p.fastest*3/2)
 }
 
 func queuedSize(x *peerv1.OwnMessage) int { return len(x.Message) + 16 + sizeOf(x.Entries) }

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -10,7 +11,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/connectivity"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/router"
@@ -42,12 +43,7 @@ func (l *link) markHeard() { l.heard.Store(time.Now().UnixMilli()) }
 
 // NewLinks returns an empty set. The options come on top of those of all connections between nodes.
 func NewLinks(options ...grpc.DialOption) *Links {
-	// Notice the end of a partition within about a second: never wait more than half a second to reconnect.
-	quick := grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 500 * time.Millisecond},
-		MinConnectTimeout: time.Second,
-	})
-	return &Links{options: append(append(router.DialOptions(), quick), options...), open: map[router.Target]*link{}}
+	return &Links{options: append(router.DialOptions(), options...), open: map[router.Target]*link{}}
 }
 
 // Secure says how connections are secured. It is called before the first use, and returns l.
@@ -67,11 +63,11 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 		return nil, errors.New("the connections to other regions are closed: the node is stopping")
 	}
 	at := &link{target: target, number: rand.Uint64() | 1}
-	options := slices.Concat(l.options, []grpc.DialOption{grpc.WithContextDialer(at.dial)})
+	options := l.options
 	if l.securing != nil {
 		options = slices.Concat(options, l.securing(target.Region))
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, options...)
+	conn, err := grpc.NewClient("passthrough:///"+address, slices.Concat(options, router.BetweenRegions(at.count, nil))...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
@@ -79,6 +75,20 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 	at.markHeard()
 	l.open[target] = at
 	return at, nil
+}
+
+// pause waits before the next try. If the address can't be connected to, it returns as soon as that succeeds.
+func (l *Links) pause(ctx context.Context, region crdt.RegionID, address string, d time.Duration) {
+	l.mu.Lock()
+	conn := l.open[router.Target{Region: string(region), Address: address}]
+	l.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	if conn != nil && conn.GetState() == connectivity.TransientFailure {
+		conn.WaitForStateChange(ctx, connectivity.TransientFailure)
+		return
+	}
+	<-ctx.Done()
 }
 
 // drop closes a connection that has been silent for a while, so that the next use opens a new one. A connection whose

@@ -171,7 +171,7 @@ func (p *puller) run(ctx context.Context) {
 		}
 		// Skip a node that does not lead at once, and pause after each full round.
 		if failed++; failed%len(addresses) == 0 {
-			backoff.Sleep(ctx)
+			p.shard.o.Links.pause(ctx, p.peer.Region, address, backoff.Next())
 		}
 	}
 }
@@ -271,7 +271,7 @@ func (p *puller) try(ctx context.Context, address string, forwarded bool) (worke
 	p.in.connected, p.in.ended = false, fmt.Sprint("the last stream ended: ", err)
 	p.mu.Unlock()
 	p.shard.stir()
-	if s.silent.Load() {
+	if s.silent.Load() && s.stream != nil { // without a stream it is still connecting, which has its own timeouts
 		p.shard.o.Links.drop(conn, p.timing.Silence)
 	}
 	return worked, err

@@ -107,10 +107,17 @@ func lonelyReceiver(t *testing.T) (*peertest.Region, *peertest.Job) {
 // pullFrom has a region pull from a server as if that were region a, until the test ends.
 func pullFrom(t *testing.T, b *peertest.Region, server peerv1.PeerServiceServer) *peer.Shard {
 	t.Helper()
+	return pullThrough(t, b, server, func(l net.Listener) net.Listener { return l })
+}
+
+// pullThrough is pullFrom with a wrapper around the server's listener.
+func pullThrough(t *testing.T, b *peertest.Region, server peerv1.PeerServiceServer, wrap func(net.Listener) net.Listener) *peer.Shard {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	l = wrap(l)
 	g := grpc.NewServer()
 	peerv1.RegisterPeerServiceServer(g, server)
 	var running sync.WaitGroup

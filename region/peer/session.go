@@ -102,6 +102,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("pull: %w", err)
 	}
+	watch.reset() // connecting may have taken most of its time
 	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window, TakesParts: true,
 		TakesShort: true, Link: s.conn.number, Stream: number, SendsWatches: true}
 	r := s.replica.State().Registry()

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"context"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -32,13 +31,7 @@ func (c countedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	return countedConn{conn, &l.received}, nil
-}
+func (l *link) count(conn net.Conn) net.Conn { return countedConn{conn, &l.received} }
 
 // watchdog gives up a stream that brings no message in time. It waits longer while the connection is busy: a large message, or
 // one that shares a slow link with those of other shards, would otherwise be given up at every try.

@@ -22,13 +22,11 @@ type channel struct {
 	current atomic.Pointer[trackedConn] // the newest; nil before the first
 }
 
-// open returns the client. If it is watched, a connection that hangs is closed as quickly as one to a dead node. Between regions that
-// would be too hasty, since a lost packet takes longer there.
-func (h *channel) open(watched bool) (_ *grpc.ClientConn, err error) {
-	options := append(slices.Clone(h.options), grpc.WithContextDialer(h.dial))
-	if watched {
-		options = append(options, grpc.WithChainUnaryInterceptor(h.watchCall), grpc.WithChainStreamInterceptor(h.watchStream))
-	}
+// open returns the client. A connection that hangs is closed as quickly as one to a dead node. Between regions that would be too
+// hasty, since a lost packet takes longer there, so only connections within the region are channels.
+func (h *channel) open() (_ *grpc.ClientConn, err error) {
+	options := append(slices.Clone(h.options), grpc.WithContextDialer(h.dial),
+		grpc.WithChainUnaryInterceptor(h.watchCall), grpc.WithChainStreamInterceptor(h.watchStream))
 	h.client, err = grpc.NewClient("passthrough:///"+h.address, options...)
 	return h.client, err
 }

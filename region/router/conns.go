@@ -59,6 +59,7 @@ type Conns struct {
 		sync.Mutex
 		open   map[Target]*grpc.ClientConn
 		wires  map[string]map[*trackedConn]struct{} // by address
+		trips  map[Target]time.Duration             // the round trip of the last connection to a node of another region
 		closed bool
 	}
 }
@@ -70,6 +71,7 @@ func NewConns(options ...grpc.DialOption) *Conns {
 	}
 	c := &Conns{options: slices.Clone(options), logger: hclog.NewNullLogger()}
 	c.mu.open, c.mu.wires = make(map[Target]*grpc.ClientConn), make(map[string]map[*trackedConn]struct{})
+	c.mu.trips = make(map[Target]time.Duration)
 	return c
 }
 
@@ -99,11 +101,7 @@ func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
 	if c.mu.closed {
 		return nil, errors.New("the connections to other nodes are closed: this node is stopping")
 	}
-	options := c.options
-	if c.securing != nil {
-		options = slices.Concat(options, c.securing(region))
-	}
-	conn, err := (&channel{conns: c, address: address, options: options}).open(region == c.region)
+	conn, err := c.newClient(target)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
@@ -111,7 +109,41 @@ func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// Break ends the TCP connections to an address: calls in progress there fail as UNAVAILABLE at once, instead of waiting for
+func (c *Conns) newClient(target Target) (*grpc.ClientConn, error) {
+	options := c.options
+	if c.securing != nil {
+		options = slices.Concat(options, c.securing(target.Region))
+	}
+	if target.Region == c.region {
+		return (&channel{conns: c, address: target.Address, options: options}).open()
+	}
+	return grpc.NewClient("passthrough:///"+target.Address, slices.Concat(options, BetweenRegions(nil, func(roundTrip time.Duration) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.mu.open[target] != nil {
+			c.mu.trips[target] = roundTrip
+		}
+	}))...)
+}
+
+// RoundTrip returns the round trip to another region, or 0 if it is unknown. It is measured whenever a connection opens. A busy node makes
+// it seem longer, so the fastest one counts.
+func (c *Conns) RoundTrip(region string) (shortest time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for target, trip := range c.mu.trips {
+		if target.Region == region && (shortest == 0 || trip < shortest) {
+			shortest = trip
+		}
+	}
+	return shortest
+}
+
+// ShortestTry returns the least time that a call to a node of another region should be given. The node may need a round trip of its own,
+// as for a write that a quorum of regions must store.
+func (c *Conns) ShortestTry(region string) time.Duration { return c.RoundTrip(region) * 5 / 2 }
+
+// Break ends the TCP connections to a node of this region: calls in progress there fail as UNAVAILABLE at once, instead of waiting for
 // keepalives to time out. Later calls connect again.
 func (c *Conns) Break(address string) {
 	c.mu.Lock()
@@ -131,6 +163,7 @@ func (c *Conns) Forget(address string) {
 		if target.Address == address {
 			forgotten = append(forgotten, conn)
 			delete(c.mu.open, target)
+			delete(c.mu.trips, target)
 		}
 	}
 	c.mu.Unlock()

@@ -58,17 +58,17 @@ func (s *Server) checkReportRequest(in *reportv1.ReportRequest) error {
 	return nil
 }
 
-// collect returns a report of each region, in about a second whatever hangs. It works for all callers who share the result, so no
+// collect returns a report of each region, in about a second and a round trip whatever hangs. It works for all callers who share the result, so no
 // caller's context ends it.
 func (s *Server) collect(in *reportv1.ReportRequest) []*reportv1.RegionReport {
 	return s.collectUntil(context.Background(), in)
 }
 
 func (s *Server) collectUntil(ctx context.Context, in *reportv1.ReportRequest) []*reportv1.RegionReport {
-	ctx, cancel := context.WithTimeout(ctx, regionReportWithin+trialTime(in))
-	defer cancel()
 	in.Deployment = s.o.Deployment
 	return lists.Concurrently(s.Workflows.Present(), func(r config.Region) *reportv1.RegionReport {
+		ctx, cancel := context.WithTimeout(ctx, regionReportWithin+trialTime(in)+s.o.Conns.RoundTrip(r.Name))
+		defer cancel()
 		out, err := s.collectRegion(ctx, r, in)
 		if err != nil {
 			out = &reportv1.RegionReport{Region: &watershedv1.RegionOverview{Name: r.Name, Note: silence(err)}}

@@ -84,6 +84,7 @@ func (s *Server) AtRegion(ctx context.Context, region string, call func(ctx cont
 		if deadline, ok := ctx.Deadline(); ok {
 			part = max(time.Until(deadline)/time.Duration(len(addresses)-i), time.Millisecond)
 		}
+		part = max(part, s.o.Conns.ShortestTry(r.Name))
 		conn, e := s.o.Conns.ToRegion(r.Name, address)
 		if err = e; err != nil {
 			continue

@@ -65,7 +65,7 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 	if refuse {
 		return out, doubt.Outcome(s.AtOwner(ctx, uint32(id), take))
 	}
-	err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), func(ctx context.Context, region string) error {
+	err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), s.o.Conns.ShortestTry, func(ctx context.Context, region string) error {
 		if region == s.o.Region {
 			return s.AtOwner(ctx, uint32(id), take)
 		}

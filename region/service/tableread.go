@@ -104,7 +104,7 @@ func (s *Server) readTable(ctx context.Context, d table.Def, in *regionv1.ReadTa
 		}))
 	}
 	_ = s.o.Router.Patiently(ctx, id, read.LeaderWithin, func(ctx context.Context) error { // it returns err, or nil
-		if err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), atOwner); elsewhere {
+		if err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), s.o.Conns.ShortestTry, atOwner); elsewhere {
 			return nil // whether another region is only busy can't be told from here
 		}
 		return err

@@ -25,13 +25,15 @@ const (
 // answer names. Sometimes no answer helps: while a shard is handed over, the last owner still names itself, and a lost
 // region is named until another one has taken over. Then SeekOwner asks this region again, until ctx ends. It returns any
 // error that asking another region would not fix. A try in another region is cancelled when later says that this region has
-// heard of an owner newer than epoch, by which the other one was named.
-func SeekOwner(ctx context.Context, self string, later func(epoch uint64) bool, try func(ctx context.Context, region string) error) error {
+// heard of an owner newer than epoch, by which the other one was named. shortest returns the least time that a try in a region needs.
+func SeekOwner(ctx context.Context, self string, later func(epoch uint64) bool, shortest func(region string) time.Duration,
+	try func(ctx context.Context, region string) error,
+) error {
 	region, backoff, within, epoch := self, clock.Backoff{First: seekPause, Last: seekPauses}, seekWithin, uint64(0)
 	for {
 		trying, cancel := ctx, func() {}
 		if region != self {
-			trying, cancel = context.WithTimeout(ctx, within)
+			trying, cancel = context.WithTimeout(ctx, max(within, shortest(region)))
 			within *= 2
 			go endWhen(trying, cancel, later, epoch)
 		}

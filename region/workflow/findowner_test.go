@@ -16,6 +16,24 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
+func near(string) time.Duration { return 0 }
+
+func TestTheFirstTryInADistantRegionHasTimeForItsRoundTrips(t *testing.T) {
+	distant := func(string) time.Duration { return time.Hour }
+	err := SeekOwner(t.Context(), "a", func(uint64) bool { return false }, distant, func(ctx context.Context, region string) error {
+		if region == "a" {
+			return OwnerStatus(&owner.NotOwnerError{Owner: "b", Epoch: election.EpochOf(3, 2)})
+		}
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) <= seekWithin {
+			t.Errorf("the try has %v", time.Until(deadline))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // A call follows the word of each region until one that owns the shard takes it, over the moment when none does.
 func TestACallFollowsRedirectsUntilAnOwnerTakesIt(t *testing.T) {
 	named := func(region crdt.RegionID) error {
@@ -43,7 +61,7 @@ func TestACallFollowsRedirectsUntilAnOwnerTakesIt(t *testing.T) {
 		"refused for what it is":       {[]answer{{"a", named("b")}, {"b", bad}}, codes.InvalidArgument},
 	} {
 		left := slices.Clone(x.answers)
-		err := SeekOwner(t.Context(), "a", never, func(_ context.Context, region string) error {
+		err := SeekOwner(t.Context(), "a", never, near, func(_ context.Context, region string) error {
 			if len(left) == 0 || left[0].region != region {
 				t.Fatalf("%s: %s is asked, %v are left", name, region, left)
 			}
@@ -56,7 +74,7 @@ func TestACallFollowsRedirectsUntilAnOwnerTakesIt(t *testing.T) {
 		}
 	}
 	hung := false
-	err := SeekOwner(t.Context(), "a", never, func(ctx context.Context, region string) error {
+	err := SeekOwner(t.Context(), "a", never, near, func(ctx context.Context, region string) error {
 		switch {
 		case region == "b":
 			hung = true
@@ -72,7 +90,7 @@ func TestACallFollowsRedirectsUntilAnOwnerTakesIt(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()
-	if err := SeekOwner(ctx, "a", never, func(context.Context, string) error { return named("") }); !router.Temporary(err) {
+	if err := SeekOwner(ctx, "a", never, near, func(context.Context, string) error { return named("") }); !router.Temporary(err) {
 		t.Errorf("nobody owns it for long: %v", err)
 	}
 }
@@ -87,7 +105,7 @@ func TestAFrozenOwnerIsNotWaitedFor(t *testing.T) {
 			last = election.EpochOf(4, 3) // c has taken over
 		}
 		return uint64(last) > epoch
-	}, func(ctx context.Context, region string) error {
+	}, near, func(ctx context.Context, region string) error {
 		asked = append(asked, region)
 		switch region {
 		case "a":

@@ -210,8 +210,8 @@ func (w *Runner) view(_ context.Context, here Owner, _ *watershedv1.OwnershipReq
 }
 
 const (
-	// certifiedWithin bounds the wait for the certificate of a flip that is done.
-	certifiedWithin = time.Second
+	// certifiedWithin bounds the wait for the certificate of a flip that is done. It includes a round trip to the new owner.
+	certifiedWithin = 2 * time.Second
 	// toldTurns is how many changes of owner Ownership tells of.
 	toldTurns = 8
 )

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/nemesis"
@@ -95,6 +96,9 @@ func (p *Play) configure() (err error) {
 	}
 	if s.Schedule.Size.Speed > 1 {
 		set("raft", map[string]any{"log_bytes": "64KiB"})
+	}
+	if roundTrip := 2 * s.Schedule.Latency; roundTrip > time.Second/2 {
+		set("ownership", map[string]any{"lease": (2 * roundTrip).String()}) // as docs/reference/limits.md asks
 	}
 	if s.Bucket != "" {
 		s.ConfigureCheckpoints(nil)

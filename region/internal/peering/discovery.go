@@ -26,8 +26,8 @@ import (
 const (
 	// discoverEvery is how often a node asks each other region where its nodes are by default.
 	discoverEvery = 5 * time.Second
-	// NodesWithin bounds one such request.
-	NodesWithin = time.Second
+	// nodesWithin bounds one such request, with its new connection. An address that is silent fails sooner.
+	nodesWithin = router.ConnectWithin
 	// discoverAtOnce is how many addresses of a region are tried at a time.
 	discoverAtOnce = 8
 
@@ -69,15 +69,13 @@ func (p *Peers) Discover(ctx context.Context, every time.Duration) {
 	l.load()
 	for round := range clock.Rounds(ctx, every) {
 		var asking sync.WaitGroup
-		within, cancel := context.WithTimeout(ctx, every) // waiting longer won't help if the region is gone
 		for _, region := range p.Directory.Regions() {
 			if p.id.Removed(region) {
 				continue
 			}
-			asking.Go(func() { l.ask(within, region, round) })
+			asking.Go(func() { l.ask(ctx, region, round) })
 		}
 		asking.Wait()
-		cancel()
 		l.save()
 	}
 }
@@ -85,6 +83,8 @@ func (p *Peers) Discover(ctx context.Context, every time.Duration) {
 // ask gets a region's list of nodes from one of them, and checks which are reachable from here. It asks a different node
 // each round, since one may be out of touch with the rest.
 func (l *discoverer) ask(ctx context.Context, region crdt.RegionID, round int) {
+	ctx, cancel := context.WithTimeout(ctx, 2*nodesWithin) // for the list and a check; waiting longer won't help if the region is gone
+	defer cancel()
 	known := l.Directory.Addresses(region)
 	for i := range known {
 		address := known[(i+round)%len(known)]
@@ -128,12 +128,12 @@ func (p *Peers) Nodes(ctx context.Context, region crdt.RegionID, address string)
 
 // AskNodes asks at an address over a one-off connection, because an unverified address may lead anywhere.
 func AskNodes(ctx context.Context, hello *peerv1.Hello, address string, securing []grpc.DialOption) (*peerv1.NodesResponse, error) {
-	conn, err := grpc.NewClient("passthrough:///"+address, append(router.DialOptions(), securing...)...)
+	conn, err := grpc.NewClient("passthrough:///"+address, slices.Concat(router.DialOptions(), securing, router.BetweenRegions(nil, nil))...)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, NodesWithin)
+	ctx, cancel := context.WithTimeout(ctx, nodesWithin)
 	defer cancel()
 	return peerv1.NewPeerServiceClient(conn).Nodes(ctx, &peerv1.NodesRequest{Hello: hello}, grpc.MaxCallRecvMsgSize(maxAddresses))
 }

@@ -45,6 +45,9 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 	if !r.Witness {
 		c.SchemaRegistries, c.Archive.URL = d.options.SchemaRegistries, d.options.Archive
 	}
+	if lease := 2 * d.options.Delay; lease > time.Second { // the default is too short for this round trip
+		c.Ownership.Lease = config.Duration(lease)
+	}
 	if d.options.Mirror {
 		c.Peers.TakeoverAfter = takeoverAfter
 	}
