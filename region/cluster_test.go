@@ -292,6 +292,13 @@ func (f *feed) goOn(first int64) {
 // send counts one record for each key at a time, and flushes.
 func (f *feed) send(node int, time int64, keys ...string) {
 	f.t.Helper()
+	for id, advance := range f.flush(time, keys...) {
+		f.advance(node, id, advance)
+	}
+}
+
+// flush counts one record for each key at a time, and returns the Advance that each shard must get.
+func (f *feed) flush(time int64, keys ...string) map[keyspace.ShardID][]byte {
 	cells := map[keyspace.ShardID][]crdt.Delta{}
 	counts := map[string]int{}
 	for _, k := range keys {
@@ -310,13 +317,14 @@ func (f *feed) send(node int, time int64, keys ...string) {
 		id := keyspace.ShardOf(key, f.c.config.Shards)
 		cells[id] = append(cells[id], crdt.Delta{Slot: crdt.Slot{Time: end, Key: key}, Cell: cell.AppendTo(nil)})
 	}
+	advances := map[keyspace.ShardID][]byte{}
 	for id, from := range f.at {
 		a := crdt.Advance{Generation: f.id, Origin: f.source.Region, Deltas: cells[id]}
 		a.Ranges = []crdt.Range{{Source: f.source, From: from.Mark(), To: f.next}}
 		slices.SortFunc(a.Deltas, func(x, y crdt.Delta) int { return crdt.CompareSlots(x.Slot, y.Slot) })
-		f.advance(node, id, a.AppendTo(nil))
-		f.at[id] = f.next
+		advances[id], f.at[id] = a.AppendTo(nil), f.next
 	}
+	return advances
 }
 
 // advance proposes at a node, following the leader that the errors name.

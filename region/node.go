@@ -268,10 +268,9 @@ func (n *Node) wire() (err error) {
 		founded, layout.Holders = nil, nil
 	}
 	n.env.Router = router.New(router.Options{
-		Deployment: c.Deployment, Self: c.Node, Layout: layout, Local: n.local, Conns: n.env.Conns, Dead: n.dead, TellRegions: n.tellRegions(),
-		Ahead: func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source {
-			return n.peers.Ahead(id, generation)
-		},
+		Deployment: c.Deployment, Self: c.Node, Layout: layout, Local: n.local, Conns: n.env.Conns,
+		Dead: n.dead, ProbedLeader: n.probedLeader, TellRegions: n.tellRegions(),
+		Ahead: func(id keyspace.ShardID, g crdt.GenerationID) []crdt.Source { return n.peers.Ahead(id, g) },
 	})
 	n.peers = peering.New(peering.Options{Config: c, Router: n.env.Router, Conns: n.env.Conns, Guard: n.env.Guard, Queue: n.peerQueue(),
 		Memory: n.bufferMemory, Prove: n.o.Parts.Prove, Logger: n.o.Logger})

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/probe"
 )
 
@@ -75,3 +76,11 @@ func (n *Node) unfitToLead(node string) bool {
 
 // dead reports whether a node of the region is known not to serve any more.
 func (n *Node) dead(node string) bool { return n.prober != nil && n.prober.Dead(node) }
+
+// probedLeader returns the live node whose probes say that it leads a shard, or "".
+func (n *Node) probedLeader(id keyspace.ShardID) string {
+	if n.prober == nil {
+		return ""
+	}
+	return n.prober.Leader(uint32(id))
+}

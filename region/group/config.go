@@ -72,7 +72,7 @@ type Config struct {
 	CommitTimeout time.Duration
 	// TransportTimeout bounds one remote call (default 5 s); a snapshot gets it once per 256 KiB.
 	TransportTimeout time.Duration
-	// ProposeTimeout bounds Propose and Linearizable where their context does not (default 10 s).
+	// ProposeTimeout bounds Propose, Linearizable and a check of leadership where their context does not (default 10 s).
 	ProposeTimeout time.Duration
 	// StallTimeout is how long one call of the log and stable stores may take before the node gives up its leaderships, until
 	// the call returns (default 1 s).

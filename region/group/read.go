@@ -14,14 +14,14 @@ import (
 // leader, before the call. It returns an index at or above theirs, which the machine has reached. It takes no longer than
 // ctx and Config.ProposeTimeout allow. Errors are *NotLeaderError, ErrUnavailable and ErrStopped.
 func (g *Group) Linearizable(ctx context.Context) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, g.host.cfg.ProposeTimeout)
+	defer cancel()
 	return g.LinearizableFor(ctx, Witness{})
 }
 
-// LinearizableFor is Linearizable for a call that another member has forwarded. If that member's term is proof enough,
-// nobody else is asked.
+// LinearizableFor is Linearizable for a query, which waits for a machine that is behind for as long as ctx allows and this node leads.
+// If another member has forwarded the query, and its term is proof enough, nobody else is asked.
 func (g *Group) LinearizableFor(ctx context.Context, w Witness) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, g.host.cfg.ProposeTimeout)
-	defer cancel()
 	if g.awaitLeader(ctx, time.Now()); !g.IsLeader() {
 		return 0, &NotLeaderError{Leader: g.Leader()}
 	}
@@ -36,7 +36,33 @@ func (g *Group) LinearizableFor(ctx context.Context, w Witness) (uint64, error) 
 	if err != nil {
 		return 0, err
 	}
-	return index, g.WaitApplied(ctx, index)
+	return index, g.waitAppliedAsLeader(ctx, index)
+}
+
+// leadsEvery is the interval at which a read that waits for the machine checks that this node still leads.
+const leadsEvery = time.Second
+
+// waitAppliedAsLeader is WaitApplied that fails once this node no longer leads. The read would still be right, but the machine may
+// hang on the disk that has cost the node its leadership.
+func (g *Group) waitAppliedAsLeader(ctx context.Context, index uint64) error {
+	for g.applied.get() < index {
+		period, cancel := context.WithTimeout(ctx, leadsEvery)
+		err := g.WaitApplied(period, index)
+		cancel()
+		switch {
+		case !errors.Is(err, ErrUnavailable) || ctx.Err() != nil:
+			return err
+		case !g.IsLeader():
+			return &NotLeaderError{Leader: g.Leader()}
+		}
+	}
+	return nil
+}
+
+// Applying reports whether the machine has yet to apply a command at or below a committed index. It is false while the disk stalls.
+func (g *Group) Applying(commit uint64) bool {
+	index, err := g.lastCommand(commit)
+	return err == nil && index > g.applied.get() && !g.host.Stalled()
 }
 
 // WaitApplied returns when the machine has applied the command at index, or one above it.

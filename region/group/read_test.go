@@ -162,3 +162,39 @@ func TestReadsSeeAllAcknowledgedCommandsAfterRestarts(t *testing.T) {
 		})
 	}
 }
+
+func TestAQueryLeavesALeaderThatIsReplacedWhileItsMachineHangs(t *testing.T) {
+	long.Test(t, "it waits for elections and snapshots")
+	c := newCluster(t, 3, nil)
+	m := c.restartSlow(0)
+	g := c.nodes[0].group
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	c.propose("first")
+	c.await("node 0 to lead", func() bool {
+		if lead := c.leader(); lead != 0 {
+			_ = c.nodes[lead].group.HandTo(ctx, c.configs[0].NodeID) // it is repeated
+		}
+		_, err := g.Linearizable(ctx)
+		return err == nil
+	})
+	m.holding.Lock()
+	defer m.holding.Unlock()
+	c.await("a command to be committed", func() bool {
+		soon, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		defer cancel()
+		_, _, _ = c.nodes[c.leader()].group.Propose(soon, []byte("held")) // its result is held up too
+		commit, _ := g.Indexes()
+		return g.Applying(commit)
+	})
+	commit, _ := g.Indexes()
+	ended := make(chan error, 1)
+	go func() { ended <- g.waitAppliedAsLeader(ctx, commit) }()
+	c.await("the query to end", func() bool {
+		_ = g.HandTo(ctx, c.configs[1].NodeID) // it fails once another node leads
+		return len(ended) > 0
+	})
+	if err := <-ended; !errors.Is(err, ErrNotLeader) {
+		t.Errorf("the query ends with %v", err)
+	}
+}

@@ -125,6 +125,19 @@ func (d *Detector) Dead(now time.Time, node string) bool {
 	return p != nil && now.Sub(p.heard) >= d.timing.DeadAfter
 }
 
+// Leader returns the other node that says that it leads a shard, if it is alive and hears this one, or "". Of two, it is the one
+// with the later term.
+func (d *Detector) Leader(now time.Time, shard uint32) (leader string) {
+	var term uint64
+	for node, p := range d.peers {
+		s := p.candidacyOf[shard]
+		if s.Leads && s.Term > term && !d.silent(now, node) && !slices.Contains(p.last.Views, View{Node: d.self, Dead: true}) {
+			leader, term = node, s.Term
+		}
+	}
+	return leader
+}
+
 // Known reports whether a node was ever heard of.
 func (d *Detector) Known(node string) bool { return d.peers[node] != nil }
 

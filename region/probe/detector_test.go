@@ -322,3 +322,26 @@ func TestADetectorKeepsNoMemoryOfItsCaller(t *testing.T) {
 		t.Error("a has said that it no longer leads, and still counts as the leader")
 	}
 }
+
+func TestOnlyALiveNodeCountsAsAShardsLeader(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault func(*world)
+		want  string
+	}{
+		"all is well":          {func(*world) {}, "a"},
+		"it is silent":         {func(w *world) { w.silent["a"] = true }, ""},
+		"its disk hangs":       {func(w *world) { w.stalled["a"] = true }, ""},
+		"it does not hear c":   {func(w *world) { w.cut[[2]string{"c", "a"}] = true }, ""},
+		"it has stepped down":  {func(w *world) { w.set("a", func(g *Candidacy) { g.Leads, g.Leader = false, "" }) }, ""},
+		"b leads a later term": {func(w *world) { w.set("b", func(g *Candidacy) { g.Leads, g.Leader, g.Term = true, "b", 4 }) }, "b"},
+	} {
+		w := newWorld(t, "a", 0)
+		w.groups["c"] = nil
+		w.run(time.Second)
+		c.fault(w)
+		w.run(time.Second)
+		if got := w.detectors["c"].Leader(w.now, 0); got != c.want {
+			t.Errorf("%s: the leader is %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -280,3 +280,10 @@ func (p *Prober) Dead(node string) bool {
 	defer p.mu.Unlock()
 	return p.mu.detector.Dead(time.Now(), node)
 }
+
+// Leader returns the other node that leads a shard and is alive, or ""; see Detector.Leader.
+func (p *Prober) Leader(shard uint32) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.detector.Leader(time.Now(), shard)
+}

@@ -316,15 +316,19 @@ func (r *Replica) Busy() bool { return r.instance.Load().machine.Busy() }
 // Linearizable returns when State and Snapshot reflect every command that was acknowledged before the call, by any
 // leader. It fails if this node does not lead; see group.Linearizable.
 func (r *Replica) Linearizable(ctx context.Context) error {
-	return r.LinearizableFor(ctx, group.Witness{})
+	return r.linearizable(func(g *group.Group) (uint64, error) { return g.Linearizable(ctx) })
 }
 
-// LinearizableFor is Linearizable for a read that another replica's node has sent on; see group.LinearizableFor.
+// LinearizableFor is Linearizable for a query, which only ctx bounds; see group.LinearizableFor.
 func (r *Replica) LinearizableFor(ctx context.Context, w group.Witness) error {
+	return r.linearizable(func(g *group.Group) (uint64, error) { return g.LinearizableFor(ctx, w) })
+}
+
+func (r *Replica) linearizable(wait func(*group.Group) (uint64, error)) error {
 	if err := r.checkHealthy(); err != nil {
 		return err
 	}
-	if _, err := r.instance.Load().group.LinearizableFor(ctx, w); err != nil {
+	if _, err := wait(r.instance.Load().group); err != nil {
 		return fmt.Errorf("shard %d: %w", r.id, err)
 	}
 	return r.checkHealthy() // a damaged replica has not really applied them
@@ -355,6 +359,12 @@ func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 		return err
 	}
 	return r.checkHealthy()
+}
+
+// Applying reports whether this replica has yet to apply a command at or below a committed index; see group.Group.
+func (r *Replica) Applying(commit uint64) bool {
+	g := r.instance.Load().group
+	return g != nil && r.damage.Load() == nil && g.Applying(commit)
 }
 
 // Unapplied calls each with the encoded commands in this node's log that it has not applied; see group.Group.

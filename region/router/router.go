@@ -27,7 +27,7 @@ const (
 	lastPause  = 160 * time.Millisecond
 	// hops is how many redirects in a row a call follows without a pause.
 	hops = 2
-	// attempt bounds one try at a node that may have disappeared silently.
+	// attempt bounds one try at a node that may have disappeared silently. ReadAtLeader extends it for a live leader.
 	attempt = 3 * time.Second
 	// attemptDead bounds an attempt at a node that seems dead. It is not zero, because perhaps only its probes are lost.
 	attemptDead = 300 * time.Millisecond
@@ -45,6 +45,8 @@ type Options struct {
 	Conns      *Conns // shared, not closed by the Router
 	// Dead reports whether a node has gone silent, in which case calls wait less long for it. By default no node is dead.
 	Dead func(node string) bool
+	// ProbedLeader returns the live node whose probes say that it leads a shard, or "". It is for shards without a replica here.
+	ProbedLeader func(id keyspace.ShardID) string
 	// Ahead lists the sources of which another region may have taken more than a shard that this node leads. Default: none.
 	Ahead func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source
 	// TellRegions tells the other regions that a job's rows in a shard are being read, if this node leads the shard. It does not wait.
@@ -167,9 +169,10 @@ type Progress struct {
 	Format uint32
 }
 
-// Points returns a shard's points of a generation. It reflects every command acknowledged before the call.
+// Points returns a shard's points of a generation. It reflects every command acknowledged before the call, so it waits for a shard
+// that is busy; see ReadAtLeader.
 func (r *Router) Points(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) (at Progress, err error) {
-	err = r.AtLeader(ctx, id, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error {
+	err = r.ReadAtLeader(ctx, id, bound, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		if here != nil {
 			at, err = r.LeaderProgress(ctx, here, generation, group.Witness{}) // what ctx may bring along was said before this call
 			return err
@@ -232,17 +235,22 @@ func (r *Router) LeaderProgress(ctx context.Context, here *replica.Replica, gene
 	return at, nil
 }
 
-// AtLeader calls call with this node's replica if it leads the shard, and otherwise with a connection to the leader. If
-// call fails for lack of a leader, it retries, elsewhere if need be, until ctx ends or for 10 s. It converts a status from
-// call back into the underlying error. It returns the last error, or group.ErrUnavailable if there was none.
-func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID,
-	call func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error,
-) error {
+// LeaderCall is a call to a shard's leader. It gets this node's replica if that leads, and otherwise a connection to the leader.
+type LeaderCall = func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error
+
+// AtLeader calls call at a shard's leader. If call fails for lack of a leader, it retries, elsewhere if need be, until ctx ends or for
+// 10 s. It converts a status from call back into the underlying error. It returns the last error, or group.ErrUnavailable if there was none.
+func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID, call LeaderCall) error {
+	ctx, cancel := context.WithTimeout(ctx, bound)
+	defer cancel()
+	return r.retry(ctx, id, func(leader group.Member) error { return r.try(ctx, id, leader, call, context.WithTimeout) })
+}
+
+// retry calls try with the likely leader of a shard, until another try can't help or ctx ends.
+func (r *Router) retry(ctx context.Context, id keyspace.ShardID, try func(leader group.Member) error) error {
 	if int(id) >= r.Shards() {
 		return fmt.Errorf("%w: there is no shard %d: the deployment has %d, numbered from 0", shard.ErrInvalid, id, r.Shards())
 	}
-	ctx, cancel := context.WithTimeout(ctx, bound)
-	defer cancel()
 	var hint group.Member
 	backoff, hopped := clock.Backoff{First: firstPause, Last: lastPause}, 0
 	for turn := 0; ; turn++ {
@@ -250,7 +258,7 @@ func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID,
 		if hint.ID != "" {
 			leader, hint = hint, group.Member{}
 		}
-		err := r.try(ctx, r.Replica(id), leader, call)
+		err := try(leader)
 		if err == nil || !retriable(err) {
 			if leader.ID != "" {
 				r.leaders[id].Store(&leader)
@@ -273,9 +281,11 @@ func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID,
 	}
 }
 
-func (r *Router) try(ctx context.Context, local *replica.Replica, leader group.Member,
-	call func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error,
+// try calls call once. withTimeout bounds a call to another node.
+func (r *Router) try(ctx context.Context, id keyspace.ShardID, leader group.Member, call LeaderCall,
+	withTimeout func(context.Context, time.Duration) (context.Context, context.CancelFunc),
 ) error {
+	local := r.Replica(id)
 	if local != nil && local.IsLeader() {
 		return call(ctx, local, nil)
 	}
@@ -288,10 +298,10 @@ func (r *Router) try(ctx context.Context, local *replica.Replica, leader group.M
 		return fmt.Errorf("%w: %w", group.ErrUnavailable, err)
 	}
 	within := attempt
-	if r.o.Dead != nil && r.o.Dead(leader.ID) {
+	if r.dead(leader.ID) {
 		within = attemptDead
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := withTimeout(ctx, within)
 	defer cancel()
 	return fromStatus(call(AttachWitness(ctx, local), nil, conn), r.member)
 }

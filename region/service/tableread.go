@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
@@ -88,26 +89,31 @@ func (s *Server) readTable(ctx context.Context, d table.Def, in *regionv1.ReadTa
 		err = s.reads.AtHolder(id, func(_ router.Node, there *grpc.ClientConn) error { return ask(ctx, there) })
 		return out, err
 	}
-	elsewhere := false
-	atOwner := func(ctx context.Context, region string) error {
-		if elsewhere = region != s.o.Region; elsewhere {
-			return s.AtRegion(ctx, region, ask)
-		}
-		return s.ownerError(s.o.Router.AtLeader(ctx, id, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
+	inThisRegion := func(ctx context.Context) error {
+		return s.ownerError(s.o.Router.ReadAtLeader(ctx, id, read.LeaderWithin, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
 			if here == nil {
 				return ask(ctx, there)
 			}
-			if err = here.Linearizable(ctx); err == nil {
+			if err = here.LinearizableFor(ctx, group.Witness{}); err == nil {
 				out, err = s.readTableHere(ctx, here, d, in)
 			}
 			return err
 		}))
 	}
-	_ = s.o.Router.Patiently(ctx, id, read.LeaderWithin, func(ctx context.Context) error { // it returns err, or nil
-		if err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), s.o.Conns.ShortestTry, atOwner); elsewhere {
-			return nil // whether another region is only busy can't be told from here
+	// The search for the owner begins with this region. Its time starts after that response, which a busy shard may delay.
+	// Whether another region is only busy can't be told from here.
+	first, isFirst := inThisRegion(ctx), true
+	ctx, cancel := context.WithTimeout(ctx, read.LeaderWithin)
+	defer cancel()
+	err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), s.o.Conns.ShortestTry, func(ctx context.Context, region string) error {
+		switch {
+		case isFirst:
+			isFirst = false
+			return first
+		case region == s.o.Region:
+			return inThisRegion(ctx)
 		}
-		return err
+		return s.AtRegion(ctx, region, ask)
 	})
 	return out, err
 }

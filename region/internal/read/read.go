@@ -26,12 +26,14 @@ import (
 )
 
 const (
-	// LeaderWithin bounds the search for a shard's leader. Like SurelyWithin, it grows while the shard is only busy: see Router.Patiently.
+	// LeaderWithin bounds the search for a shard's leader. Like SurelyWithin, it is extended while the shard is only busy: see Router.ReadAtLeader.
 	LeaderWithin = 4 * time.Second
 	// seenWithin bounds the wait for points that a client has seen.
 	seenWithin = 5 * time.Second
 	// knownWithin bounds the wait for a job that this node does not know yet.
 	knownWithin = 500 * time.Millisecond
+	// busyAfter is how long a replica takes to apply a committed command before it counts as busy.
+	busyAfter = 100 * time.Millisecond
 	// SurelyWithin bounds the wait for everything that the region has acknowledged, before a node says that something does not
 	// exist.
 	SurelyWithin = time.Second
@@ -92,20 +94,52 @@ func Await(ctx context.Context, r *replica.Replica, within time.Duration, wanted
 	}
 }
 
+// awaitBusy is Await for a state that a busy shard may delay. within counts from when one of the delaying replicas was last
+// busy, and the whole wait is at most router.BusyWithin.
+func awaitBusy(ctx context.Context, r *replica.Replica, within time.Duration, delaying []*replica.Replica, wanted func(*shard.State) bool) error {
+	ctx, cancel := context.WithTimeout(ctx, router.BusyWithin)
+	defer cancel()
+	for lastBusy := time.Now(); ; {
+		lags := router.WatchLag(delaying)
+		err := Await(ctx, r, busyAfter, wanted)
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return err
+		case lags():
+			lastBusy = time.Now()
+		case time.Since(lastBusy) >= within:
+			return err
+		}
+	}
+}
+
+// awaitJob waits for a replica to get something that a new or changed job needs. Any busy shard can delay that: the coordinator
+// notifies the shards in rounds that wait for all of them, and a downstream stage is fed by all of them.
+func (s *Server) awaitJob(ctx context.Context, r *replica.Replica, wanted func(*shard.State) bool) error {
+	if wanted(r.State()) { // the usual case
+		return nil
+	}
+	return awaitBusy(ctx, r, knownWithin, s.o.Router.Local().All(), wanted)
+}
+
 // awaitPoints waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. Workers
 // flush what they have read up to there at once.
-func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, v view, x *segment) error {
+func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, q *query, x *segment) error {
 	if len(x.seen) == 0 || x.stage > 0 {
 		return nil
 	}
-	w := x.wanted(v, r.State().Members(r.Config()))
+	w := x.wanted(q.view, r.State().Members(r.Config()))
 	reached := x.reaches(w)
 	if reached(r.State()) {
 		return nil
 	}
 	stop := clock.Beside(ctx, func(ctx context.Context) { s.demandRecords(ctx, r, x, w) })
 	defer stop()
-	if err := Await(ctx, r, seenWithin, reached); err != nil {
+	var delaying []*replica.Replica
+	if !q.sel.local { // for a local read, another node's replica may be further
+		delaying = append(delaying, r)
+	}
+	if err := awaitBusy(ctx, r, seenWithin, delaying, reached); err != nil {
 		return status.Errorf(codes.Unavailable, "shard %d has not yet caught up with the input offsets that the read requires, so its result would be stale: try again", r.Shard())
 	}
 	return nil
@@ -116,14 +150,14 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 	if r.Damage() != nil {
 		return fmt.Errorf("shard %d: %w", r.Shard(), replica.ErrDamaged)
 	}
-	if _, err := q.await(ctx, r); err != nil {
+	if _, err := s.awaitView(ctx, r, q.view); err != nil {
 		return err
 	}
 	for _, x := range q.segments {
-		if err := s.awaitPoints(ctx, r, q.view, x); err != nil {
+		if err := s.awaitPoints(ctx, r, q, x); err != nil {
 			return err
 		}
-		x.awaitFed(ctx, r)
+		s.awaitFed(ctx, r, x)
 	}
 	snap, err := r.Snapshot()
 	if err != nil {
@@ -239,7 +273,7 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 	ask := func(try context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		stream = nil
 		if here != nil {
-			return s.prepareLinearizable(try, here, q, func() error { return here.Linearizable(try) })
+			return s.prepareLinearizable(try, here, q, func() error { return here.LinearizableFor(try, group.Witness{}) })
 		}
 		reading, stop := context.WithCancel(router.AttachWitness(ctx, s.o.Router.Replica(id)))
 		inTime := context.AfterFunc(try, stop)
@@ -260,7 +294,7 @@ func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) 
 		context.AfterFunc(ctx, stop)
 		return nil
 	}
-	err = s.o.Router.Patiently(ctx, id, LeaderWithin, func(search context.Context) error { return s.o.Router.AtLeader(search, id, ask) })
+	err = s.o.Router.ReadAtLeader(ctx, id, LeaderWithin, ask)
 	return stream, first, err
 }
 

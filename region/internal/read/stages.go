@@ -70,10 +70,10 @@ func (q *query) checkStages() error {
 	return nil
 }
 
-// awaitFed waits a moment until all shards have fed the stage that a segment reads.
-func (x *segment) awaitFed(ctx context.Context, r *replica.Replica) {
+// awaitFed waits until all shards have fed the stage that a segment reads, but only a moment unless one is busy.
+func (s *Server) awaitFed(ctx context.Context, r *replica.Replica, x *segment) {
 	if x.stage > 0 {
-		_ = Await(ctx, r, knownWithin, func(st *shard.State) bool { return checkFed(x.in(st)) == nil }) // the read checks again
+		_ = s.awaitJob(ctx, r, func(st *shard.State) bool { return checkFed(x.in(st)) == nil }) // the read checks again
 	}
 }
 

@@ -75,10 +75,10 @@ func (v view) compare(st *shard.State) int {
 	return -1
 }
 
-// await waits a moment for a replica that is behind the view. Its rows would be right, but the next read, at a node that is behind
+// awaitView waits for a replica that is behind the view. Its rows would be right, but the next read, at a node that is behind
 // too, could go back to the earlier timeline.
-func (v view) await(ctx context.Context, r *replica.Replica) (at *shard.State, err error) {
-	err = Await(ctx, r, knownWithin, func(st *shard.State) bool {
+func (s *Server) awaitView(ctx context.Context, r *replica.Replica, v view) (at *shard.State, err error) {
+	err = s.awaitJob(ctx, r, func(st *shard.State) bool {
 		at = st
 		order := v.compare(st)
 		return order > 0 || v.knownTo(st) && order == 0
@@ -110,13 +110,16 @@ func (s *Server) view(ctx context.Context, name string) (v view, err error) {
 	if s.o.Router.Replica(0).Damage() != nil { // a damaged replica may know no jobs
 		return s.viewElsewhere(name)
 	}
-	err = s.Find(ctx, "job", name, func(st *shard.State) bool {
+	known := func(st *shard.State) bool {
 		l, only, ok := st.Registry().Resolve(name)
 		v = newView(l, only, st)
 		return ok && v.knownTo(st)
-	})
+	}
+	err = s.Find(ctx, "job", name, known)
 	if _, _, there := s.o.Router.State(0).Registry().Resolve(name); there && status.Code(err) == codes.NotFound {
-		return v, status.Errorf(codes.Unavailable, "shard 0 has not yet received job %q from the catalog: try again", name)
+		if err = s.awaitJob(ctx, s.o.Router.Replica(0), known); err != nil {
+			return v, status.Errorf(codes.Unavailable, "shard 0 has not yet received job %q from the catalog: try again", name)
+		}
 	}
 	if err == nil && !v.serving().Spec.Needs().Shards {
 		return v, status.Errorf(codes.NotFound, "%s is a pipe (a stateless topic-to-topic job), which has no state to query: read its output from topic %s", name, v.serving().Plan.Forwards())

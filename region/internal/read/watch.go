@@ -164,12 +164,12 @@ func newWatch(s *Server, r *replica.Replica, v view, x *segment, send func(m any
 
 // run sends every change after it has sent to begun, which has room for that, until ctx ends.
 func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
-	at, err := w.view.await(ctx, w.replica)
+	at, err := w.server.awaitView(ctx, w.replica, w.view)
 	if err != nil {
 		return err
 	}
 	w.since = at.Index
-	w.segment.awaitFed(ctx, w.replica)
+	w.server.awaitFed(ctx, w.replica, w.segment)
 	w.held = budget.In(w.server.o.Memory)
 	defer w.close()
 	defer w.server.broadcasts.join(w.server, w)()
