@@ -19,49 +19,45 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// applyTakes is longer than one try of a write at another node, and longer than `raft.propose` in these tests.
-const applyTakes = 3200 * time.Millisecond
+// These writes together take longer than one try at another node, and longer than `raft.propose` in these tests.
+const (
+	applyTakes   = 700 * time.Millisecond
+	writesBehind = 6
+)
+
+// busyPartitions is enough for a write from each until the reads have given up.
+const busyPartitions = 100
 
 // overload makes each replica of a shard take applyTakes for a write of the job toy, and sends writes at that rate. So the shard makes
-// progress, but stays at least one write behind its log until the test ends. It returns when the shard is behind.
-func (w *twins) overload(id keyspace.ShardID, f *feed) {
+// progress, but stays behind its log until the test ends. It returns when the shard is behind.
+func (w *twins) overload(id keyspace.ShardID, generation []byte) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var writers sync.WaitGroup
 	w.t.Cleanup(func() { cancel(); writers.Wait() })
-	applying := make(chan struct{}, 1)
 	for _, n := range w.nodes {
 		if r := n.node.local.Get(id); r != nil {
-			w.t.Cleanup(r.Observe(func(shard.Change) {
-				clock.Wake(applying)
-				clock.Sleep(ctx, applyTakes)
-			}))
+			w.t.Cleanup(r.Observe(func(shard.Change) { clock.Sleep(ctx, applyTakes) }))
 		}
 	}
-	write := func() {
-		in := &regionv1.AdvanceRequest{Deployment: "test", Shard: uint32(id), Advance: f.flush(500, w.keyOn(id))[id]}
+	write := func(partition int32) { // each has a partition of its own, so they may arrive in any order
+		in := &regionv1.AdvanceRequest{Deployment: "test", Shard: uint32(id), Advance: w.feed(generation, partition).flush(500, w.keyOn(id))[id]}
 		for node := range w.nodes { // only the leader accepts it, and its response is late
 			client := regionv1.NewShardServiceClient(w.conn(node))
 			writers.Go(func() { _, _ = client.Advance(ctx, in) })
 		}
 	}
-	write()
-	select {
-	case <-applying:
-	case <-time.After(patience):
-		w.t.Fatal("the first write is not applied")
-	}
 	writers.Go(func() {
-		for ok := true; ok; ok = clock.Sleep(ctx, applyTakes) {
-			write()
+		for n := int32(1); n < busyPartitions && (n <= writesBehind || clock.Sleep(ctx, applyTakes)); n++ {
+			write(n)
 		}
 	})
-	until(w.t, "a write to wait", func(context.Context) error {
+	until(w.t, "the shard to be behind", func(context.Context) error {
 		for _, n := range w.nodes {
-			if r := n.node.local.Get(id); r != nil && r.IsLeader() && r.Status().Commit > r.State().Index {
+			if r := n.node.local.Get(id); r != nil && r.IsLeader() && r.Status().Commit >= r.State().Index+writesBehind/2 {
 				return nil
 			}
 		}
-		return errors.New("none does")
+		return errors.New("it is not")
 	})
 }
 
@@ -71,13 +67,14 @@ func busyRegion(t *testing.T, replicas int, busy keyspace.ShardID) *twins {
 	w := &twins{cluster: newClustersWith(t, 3, 2, func(o *Options) {
 		o.Config.Replication, o.Config.Raft.Propose = replicas, config.Duration(2*time.Second)
 	}, "a")[0]}
+	w.logs.partitions.Store(busyPartitions)
 	w.table(0, "{name: visits, type: counter}")
-	f := w.feed(w.apply(0, toyJob).GetJob().GetGeneration(), 0)
-	f.send(0, 500, "a", "b", "c", "d")
+	generation := w.apply(0, toyJob).GetJob().GetGeneration()
+	w.feed(generation, 0).send(0, 500, "a", "b", "c", "d")
 	for node := range w.nodes {
 		until(t, "a first read", func(ctx context.Context) error { return w.scanToy(ctx, node) })
 	}
-	w.overload(busy, f)
+	w.overload(busy, generation)
 	return w
 }
 
@@ -115,6 +112,12 @@ func TestReadsWaitForAShardThatStaysBehindItsLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := busyRegion(t, c.replicas, c.busy)
+			if c.replicas > 1 { // a new leader must first apply what its predecessor has committed
+				until(t, "another leader", func(ctx context.Context) error {
+					leader, _ := w.leader()
+					return w.nodes[leader].node.local.Get(0).TransferLeadership(ctx, w.config.Nodes[(leader+1)%len(w.nodes)].ID)
+				})
+			}
 			w.readOnce(map[string]func(context.Context, int) error{
 				"a scan": w.scanToy,
 				"a scan of a table": func(ctx context.Context, node int) error {

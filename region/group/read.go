@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -75,17 +76,24 @@ func (g *Group) WaitApplied(ctx context.Context, index uint64) error {
 }
 
 // barrier applies here everything that earlier leaders committed, once a term: before that a new leader does not know its commit index.
+// Only the read round in progress calls it.
 func (g *Group) barrier(ctx context.Context) error {
 	term := g.raft.CurrentTerm()
 	if g.barrierPassed(term) {
 		return nil
 	}
-	timeout := g.host.cfg.ProposeTimeout
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = max(time.Until(deadline), time.Millisecond)
+	pending := &g.reads.barrier
+	err := g.await(ctx, func() raft.Future {
+		if pending.wait == nil || pending.term != term {
+			*pending = pendingBarrier{term, sync.OnceValue(g.raft.Barrier(g.host.cfg.ProposeTimeout).Error)}
+		}
+		return *pending
+	})
+	if ctx.Err() == nil {
+		*pending = pendingBarrier{}
 	}
-	if err := g.readError(g.await(ctx, func() raft.Future { return g.raft.Barrier(timeout) })); err != nil {
-		return err
+	if err != nil {
+		return g.readError(err)
 	}
 	// If the term changed meanwhile, the next read issues the barrier.
 	if g.raft.CurrentTerm() == term {
@@ -96,6 +104,16 @@ func (g *Group) barrier(ctx context.Context) error {
 	}
 	return &NotLeaderError{Leader: g.Leader()}
 }
+
+// pendingBarrier is a barrier that several rounds can wait for. A round that runs out of time leaves it to the next: a new one would
+// queue behind later commands, and none would be passed in time while the machine stays behind.
+type pendingBarrier struct {
+	term uint64
+	wait func() error
+}
+
+// Error implements raft.Future.
+func (b pendingBarrier) Error() error { return b.wait() }
 
 // barrierPassed reports whether the barrier of a term has been passed.
 func (g *Group) barrierPassed(term uint64) bool {

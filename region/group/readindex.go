@@ -19,7 +19,8 @@ type readRounds struct {
 	mu      sync.Mutex
 	next    *readRound // nil while no read waits for one
 	running bool
-	rounds  atomic.Uint64 // so far
+	rounds  atomic.Uint64  // so far
+	barrier pendingBarrier // belongs to the round in progress
 }
 
 // readRound is one check: commit and err are valid once done is closed.
