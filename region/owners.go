@@ -54,7 +54,6 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 		o.clock = owner.NewClock(o.set.Margin / 2)
 	}
 	o.wall = owner.NewWallClock(time.Now, o.clock)
-	o.renewer = owner.NewRenewer(o.clock, c.Ownership.Tick.D())
 	o.conns = router.NewConns().Secure(c.Region, env.Guard.DialOptions)
 	o.exchange = owner.NewExchange(owner.ExchangeOptions{
 		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.Server.Check,
@@ -68,6 +67,7 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 		},
 		Clock: o.clock, Wall: o.wall, Logger: o.logger,
 	})
+	o.renewer = owner.NewRenewer(o.clock, c.Ownership.Tick.D(), o.exchange.Flush)
 	return o
 }
 

@@ -115,6 +115,19 @@ func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m election.Messag
 	}
 }
 
+// Flush sends the queued leases without waiting for those of more shards.
+func (x *Exchange) Flush() { x.flush(false) }
+
+func (x *Exchange) flush(near bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for r, l := range x.mu.senders {
+		if r.near == near {
+			l.flush()
+		}
+	}
+}
+
 // maxSenders bounds the senders of a node: to each region, and from each region to each node of the local one.
 const maxSenders = 1 << 12
 
@@ -190,6 +203,9 @@ func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded boo
 			id, m := list.Message(i)
 			x.deliver(a, uint32(id), m, nil)
 		}
+	}
+	if len(in.GetLeases()) > 0 && !forwarded {
+		x.flush(true)
 	}
 	for _, raw := range in.GetMessages() {
 		m, err := election.DecodeMessage(raw.GetMessage())

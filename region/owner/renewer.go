@@ -22,6 +22,7 @@ const (
 type Renewer struct {
 	clock   Clock
 	tick    time.Duration
+	flush   func()
 	end     context.CancelFunc
 	running sync.WaitGroup
 	added   chan struct{} // has a value after the first shard began to rest
@@ -41,10 +42,11 @@ type restingGrant struct {
 	passed func(context.Context) bool
 }
 
-// NewRenewer returns a Renewer for shards with the given Options.Clock and Options.Tick. Close ends it.
-func NewRenewer(c Clock, tick time.Duration) *Renewer {
+// NewRenewer returns a Renewer for shards with the given Options.Clock and Options.Tick. It calls flush after each round of messages,
+// which then share the wake-up of the tick on every node that they pass; see Exchange.Flush. Close ends it.
+func NewRenewer(c Clock, tick time.Duration, flush func()) *Renewer {
 	ctx, end := context.WithCancel(context.Background())
-	r := &Renewer{clock: c, tick: tick, end: end, added: make(chan struct{}, 1), granted: make(chan struct{}, 1)}
+	r := &Renewer{clock: c, tick: tick, flush: flush, end: end, added: make(chan struct{}, 1), granted: make(chan struct{}, 1)}
 	r.running.Go(func() { r.ticks(ctx) })
 	r.running.Go(func() { r.proves(ctx) })
 	return r
@@ -101,6 +103,7 @@ func (r *Renewer) ticks(ctx context.Context) {
 				l.o.Regions.Send(ask.to, l.id, ask.message, nil)
 			}
 		}
+		r.flush()
 		clear(resting)
 		if !clock.Sleep(ctx, stamp+r.tick-r.clock.Now()) {
 			return
@@ -140,6 +143,7 @@ func (r *Renewer) proves(ctx context.Context) {
 			}
 		}
 		cancel()
+		r.flush()
 		clear(grants)
 	}
 }

@@ -24,11 +24,8 @@ const (
 	maxCourierLeases   = 1 << 10 // messages, each of up to election.MaxLeases shards: as many as may tick apart under load
 	// requestBytes is about how much one message of the stream carries.
 	requestBytes = 2 << 20
-	// linger is how long leases wait for those of other shards, to go in one message.
+	// linger is how long leases wait for those of other shards, to go in one message, unless they are flushed.
 	linger = time.Millisecond
-	// restingLinger is the same once only leases have travelled for restsAfter. They are renewals then, which nobody waits for, and those
-	// of different nodes arrive a few milliseconds apart.
-	restingLinger, restsAfter = 8 * time.Millisecond, 2 * time.Second
 	// unheard is how long a node may leave a message unanswered before another node is tried. A distant one has longer; see patience.
 	unheard = 600 * time.Millisecond
 	// openWithin is the same for a new connection, and then for the first message.
@@ -54,6 +51,7 @@ type sender struct {
 		spare    []election.ShardLease // the array of leases that were sent, for the next ones
 		messages []*peerv1.OwnMessage
 		bytes    int
+		flushed  bool // no more leases are expected
 	}
 	wake chan struct{}
 }
@@ -86,6 +84,16 @@ func (l *sender) put(shard uint32, m election.Message, entries [][]byte) {
 	clock.Wake(l.wake)
 }
 
+// flush sends the queued leases without waiting for more.
+func (l *sender) flush() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.mu.leases) > 0 {
+		l.mu.flushed = true
+		clock.Wake(l.wake)
+	}
+}
+
 func (l *sender) putLease(shard election.ShardID, m election.Message) {
 	for i := range l.mu.leases {
 		if l.mu.leases[i].Put(shard, m) {
@@ -114,7 +122,7 @@ func (l *sender) take() *peerv1.OwnRequest {
 		out.Leases = append(out.Leases, l.mu.leases[i].AppendTo(nil))
 		l.mu.spare = l.mu.leases[i].Shards[:0]
 	}
-	l.mu.leases = nil
+	l.mu.leases, l.mu.flushed = nil, false
 	size, n := 0, 0
 	for n < len(l.mu.messages) && size < requestBytes {
 		size += queuedSize(l.mu.messages[n])
@@ -134,19 +142,18 @@ func (l *sender) take() *peerv1.OwnRequest {
 func (l *sender) urgent() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.mu.messages) > 0
+	return len(l.mu.messages) > 0 || l.mu.flushed
 }
 
 // gather waits until what is queued should be sent. It returns false when ctx has ended.
-func (l *sender) gather(ctx context.Context, rests bool) bool {
+func (l *sender) gather(ctx context.Context) bool {
 	if clock.Await(ctx, l.wake) != nil {
 		return false
 	}
-	wait := linger
-	if rests {
-		wait = restingLinger
+	if l.urgent() {
+		return true
 	}
-	enough := time.NewTimer(wait)
+	enough := time.NewTimer(linger)
 	defer enough.Stop()
 	for !l.urgent() {
 		select {
@@ -235,14 +242,8 @@ func (l *sender) stream(ctx context.Context, address string) error {
 		}
 	})
 	clock.Wake(l.wake) // for what an earlier stream has left in the queue
-	for busy := time.Now(); ; {
-		if !l.gather(ctx, time.Since(busy) >= restsAfter) {
-			return context.Cause(ctx)
-		}
+	for l.gather(ctx) {
 		for x := l.take(); x != nil; x = l.take() {
-			if len(x.Messages) > 0 {
-				busy = time.Now()
-			}
 			if open.Add(1) == 1 {
 				wait.begin()
 				watchdog.Reset(wait.timeout())
@@ -252,6 +253,7 @@ func (l *sender) stream(ctx context.Context, address string) error {
 			}
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // patience adapts a stream's timeout to its round trip. Only the fastest response counts, so a node that was busy for a while gets no more time

@@ -78,3 +78,19 @@ func TestASenderWaitsAsLongAsItsRoundTripNeeds(t *testing.T) {
 		})
 	}
 }
+
+func TestLeasesWaitForMoreUnlessTheyAreFlushed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newSender(nil, new(atomic.Uint64))
+		for _, want := range []time.Duration{linger, 0, linger} {
+			began := time.Now()
+			l.put(0, election.Message{Kind: election.Ask}, nil)
+			if want == 0 {
+				l.flush()
+			}
+			if l.gather(t.Context()); time.Since(began) != want || l.take() == nil {
+				t.Errorf("a lease is due after %v, want %v", time.Since(began), want)
+			}
+		}
+	})
+}

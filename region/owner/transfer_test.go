@@ -110,7 +110,7 @@ func startThree(t *testing.T, set election.Settings, life time.Duration) *threeR
 	wall := func() time.Time { return time.Now().Add(time.Duration(w.step.Load())) }
 	for i, name := range w.names {
 		const tick = 5 * time.Millisecond
-		renewer := NewRenewer(w.clocks[name], tick)
+		renewer := NewRenewer(w.clocks[name], tick, func() {})
 		t.Cleanup(renewer.Close)
 		w.shards[name] = New(Options{Replica: w.replica[name], Incarnation: election.MemberID(i + 1), Settings: set, Tick: tick, Renewer: renewer,
 			Clock: w.clocks[name], Wall: NewWallClock(wall, w.clocks[name]), SessionLife: life,
