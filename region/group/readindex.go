@@ -21,6 +21,8 @@ type readRounds struct {
 	running bool
 	rounds  atomic.Uint64  // so far
 	barrier pendingBarrier // belongs to the round in progress
+
+	confirmers atomic.Pointer[[]raft.ServerID] // the voters that passed the last CheckLeadership; nil after a failure
 }
 
 // readRound is one check: commit and err are valid once done is closed.
@@ -107,15 +109,26 @@ func (g *Group) quorumAtTerm(ctx context.Context, term uint64) bool {
 	}
 	late := time.NewTimer(termQueryWithin)
 	defer late.Stop()
-	return g.askTerms(term).await(ctx, late.C, changed)
+	return g.askTerms(term, nil).await(ctx, late.C, changed)
 }
 
 // CheckLeadership begins a check that this node still leads at a term, for the reasons given at quorumAtTerm. It starts no goroutine,
 // so one caller can check many groups in one round trip. The returned function waits for the outcome. A false result proves nothing.
+//
+// It is for checks that are repeated for ever, so it asks only the voters that passed the last one, and all of them after a failure.
 func (g *Group) CheckLeadership(term uint64) (passed func(context.Context) bool) {
-	q := g.askTerms(term)
+	var enough []raft.ServerID
+	if last := g.reads.confirmers.Load(); last != nil {
+		enough = *last
+	}
+	q := g.askTerms(term, enough)
 	return func(ctx context.Context) bool {
-		return q.await(ctx, nil, nil) && g.IsLeader() && g.raft.CurrentTerm() == term
+		if !q.await(ctx, nil, nil) {
+			g.reads.confirmers.Store(nil)
+			return false
+		}
+		g.reads.confirmers.Store(&q.confirmed)
+		return g.IsLeader() && g.raft.CurrentTerm() == term
 	}
 }
 
@@ -125,11 +138,18 @@ type termQuery struct {
 	answers chan transport.TermAnswer
 	asked   int
 	missing int // as otherVoters returns it
+
+	confirmed []raft.ServerID // those whose answers have counted
 }
 
-func (g *Group) askTerms(term uint64) termQuery {
+// askTerms asks the preferred voters if they would make a majority, and otherwise all.
+func (g *Group) askTerms(term uint64, preferred []raft.ServerID) *termQuery {
 	others, missing := g.otherVoters()
-	q := termQuery{term: term, missing: missing}
+	isPreferred := func(id raft.ServerID) bool { return slices.Contains(preferred, id) }
+	if lists.Count(others, isPreferred) == missing {
+		others = lists.Filter(others, isPreferred)
+	}
+	q := &termQuery{term: term, missing: missing}
 	if missing > 0 {
 		q.answers, q.asked = make(chan transport.TermAnswer, len(others)), len(others)
 		for _, id := range others {
@@ -140,7 +160,7 @@ func (g *Group) askTerms(term uint64) termQuery {
 }
 
 // await reports whether enough voters are at no later term. It stops waiting for answers when ctx ends or a channel is ready.
-func (q termQuery) await(ctx context.Context, late <-chan time.Time, stalled <-chan struct{}) bool {
+func (q *termQuery) await(ctx context.Context, late <-chan time.Time, stalled <-chan struct{}) bool {
 	for ; q.missing > 0 && q.asked >= q.missing; q.asked-- {
 		var a transport.TermAnswer
 		if len(q.answers) > 0 {
@@ -158,6 +178,7 @@ func (q termQuery) await(ctx context.Context, late <-chan time.Time, stalled <-c
 		}
 		if a.Err == nil && a.Term > 0 && a.Term <= q.term {
 			q.missing--
+			q.confirmed = append(q.confirmed, a.From)
 		}
 	}
 	return q.missing == 0

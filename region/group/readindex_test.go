@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // Reads write nothing to the log, and those that come together share their checks of leadership.
@@ -157,8 +159,17 @@ func TestACheckOfLeadershipNeedsAMajorityAtTheTerm(t *testing.T) {
 	if passes(leader, leader.Term()+1) || passes(follower, follower.Term()) {
 		t.Error("a check passes for another term, or on a follower")
 	}
-	c.kill((at + 1) % 3)
-	c.kill((at + 2) % 3)
+	c.await("a check that passes", func() bool { return passes(leader, leader.Term()) })
+	asked, other := (at+1)%3, (at+2)%3
+	if confirmers := *leader.reads.confirmers.Load(); confirmers[0] != raft.ServerID(c.nodes[asked].group.host.cfg.NodeID) {
+		asked, other = other, asked
+	}
+	c.kill(asked)
+	if passes(leader, leader.Term()) {
+		t.Error("a check has asked more voters than a majority needs")
+	}
+	c.await("a check that the other voter passes", func() bool { return passes(leader, leader.Term()) })
+	c.kill(other)
 	if passes(leader, leader.Term()) {
 		t.Error("a check passes without a majority")
 	}

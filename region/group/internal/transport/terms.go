@@ -51,6 +51,7 @@ type TermQueries struct {
 
 // TermAnswer is a node's answer for one group.
 type TermAnswer struct {
+	From raft.ServerID
 	Term uint64
 	Err  error
 }
@@ -141,7 +142,7 @@ func (t *TermQueries) Ask(id raft.ServerID, shard uint32, to chan<- TermAnswer) 
 		t.mu.peers[id] = q
 	}
 	if t.mu.closed || len(q.next) == maxAsked {
-		to <- TermAnswer{Err: ErrNotAsked}
+		to <- TermAnswer{From: id, Err: ErrNotAsked}
 		return
 	}
 	q.next = append(q.next, termQuestion{shard, to})
@@ -176,9 +177,9 @@ func (q *termClient) run() {
 		answers, err := q.exchange(asked)
 		for i, a := range asked {
 			if err != nil {
-				a.to <- TermAnswer{Err: err}
+				a.to <- TermAnswer{From: q.id, Err: err}
 			} else {
-				a.to <- TermAnswer{Term: binary.BigEndian.Uint64(answers[8*i:])}
+				a.to <- TermAnswer{From: q.id, Term: binary.BigEndian.Uint64(answers[8*i:])}
 			}
 		}
 	}
