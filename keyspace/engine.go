@@ -15,7 +15,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
@@ -70,7 +69,6 @@ type engineOptions struct {
 	pebbleMemtable uint64
 	ingestBytes    int64
 	largeBytes     int
-	memory         budget.Memory // may be nil
 	logger         hclog.Logger
 	fatal          func(error)
 	filed          chan struct{} // is woken when a flush or an ingestion has added files; may be nil
@@ -80,7 +78,7 @@ type engineOptions struct {
 
 // openEngine opens the database in dir, held once, and checks that it is of a format this package reads.
 func openEngine(dir string, o engineOptions) (*engine, error) {
-	large := &largeSlots{bytes: cmp.Or(o.largeBytes, defaultLargeBytes), memory: o.memory}
+	large := &largeSlots{bytes: cmp.Or(o.largeBytes, defaultLargeBytes)}
 	opts := &pebble.Options{
 		FS:                        bufferedFS{o.fs},
 		Cache:                     blocksOf(o.cache),

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
 )
 
 // Iter iterates over the slots of one copy, ordered by time, user key and class. It starts before the first slot, is not
@@ -24,19 +23,18 @@ type Iter struct {
 	sought  []byte // tail of the slot that was looked for last
 	cell    []byte
 	err     error
-	moved   bool               // the cursors stand past slot
-	to      int64              // the last time
-	end     []byte             // the least tail of that time that is left out; nil for none
-	prefix  string             // see Copy.Under
-	filter  Filter             // see Copy.Without
-	held    budget.Reservation // for the largest cell so far, if that is large
+	moved   bool   // the cursors stand past slot
+	to      int64  // the last time
+	end     []byte // the least tail of that time that is left out; nil for none
+	prefix  string // see Copy.Under
+	filter  Filter // see Copy.Without
 }
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
 func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
 	under, filter := c.prefix, c.filter
 	c = c.Stored()
-	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to, prefix: under, filter: filter, held: budget.In(v.memory)}
+	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to, prefix: under, filter: filter}
 	low, hidden := from, from > to
 	for _, t := range v.tables {
 		if hidden {
@@ -146,15 +144,7 @@ func (it *Iter) sumLeast() bool {
 	}
 	it.slot = slotOfTail(time, it.tail[len(it.prefix):])
 	it.cell, _, it.err = it.sum.result()
-	it.charge(it.cell)
 	return it.err == nil
-}
-
-// charge counts a large cell until Close, since the iterator and its reader keep their buffers.
-func (it *Iter) charge(cell []byte) {
-	if len(cell) >= defaultLargeBytes {
-		it.held.Hold(max(largeCopies*len(cell), int(it.held.Bytes())))
-	}
 }
 
 // failed counts a step, and reports whether the view or any layer has an error.
@@ -188,7 +178,6 @@ func (it *Iter) Cell() []byte {
 	cell, parts := it.CellInParts()
 	if parts != nil {
 		cell, it.err = crdt.JoinParts(cell, parts)
-		it.charge(cell)
 	}
 	return cell
 }
@@ -209,7 +198,6 @@ func (it *Iter) Err() error { return it.err }
 
 // Close releases the iterator and returns Err.
 func (it *Iter) Close() error {
-	it.held.Release()
 	if it.db.iter == nil {
 		return it.err
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
 )
 
 const (
@@ -18,15 +17,12 @@ const (
 	defaultLargeBytes = 1 << 20
 	// maxLargeSlots bounds the large slots that a database remembers.
 	maxLargeSlots = 1 << 16
-	// largeCopies is about how many times its size a large cell takes in a merge, and again in a reader that decodes it.
-	largeCopies = 5
 )
 
 // largeSlots remembers the slots that the writer, a read or a compaction has found large. It is only a hint: a slot's sets are the union
 // of those in its own row and in its parts, wherever each member went. It is safe for concurrent use.
 type largeSlots struct {
-	bytes  int           // from which on a cell is large
-	memory budget.Memory // is charged for such cells while they are merged; may be nil
+	bytes int // from which on a cell is large
 
 	mu     sync.Mutex
 	hashes map[uint64]bool // of the keys

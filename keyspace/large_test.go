@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"testing"
 
@@ -10,7 +9,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget/budgettest"
 )
 
 const smallLarge = 4 << 10
@@ -113,28 +111,4 @@ func TestASeekInAnOldViewStepsOverNoNewerSlotAfterItsEnd(t *testing.T) {
 		t.Errorf("the seek has stepped over %d slots", stepped)
 	}
 	check(t, it.Close())
-}
-
-func TestALargeCellCountsAsMemoryWhileItIsReadOrMerged(t *testing.T) {
-	o, memory, cell := testOptions(t, vfs.NewMem()), new(budgettest.Memory), setOf(0, 100_000)
-	o.Memory = memory
-	s := must[*Store](t)(Open(o))
-	w := &Writes{Index: 1}
-	w.AddInParts(partedCopy, []crdt.Delta{{Slot: crdt.Slot{Key: []byte("a")}, Cell: cell}})
-	check(t, s.Apply(w))
-	v := must[*View](t)(s.View())
-	it := must[*Iter](t)(v.Iter(partedCopy, 0, 0))
-	if !it.Next() || len(it.Cell()) != len(cell) || memory.Used() < int64(len(cell)) {
-		t.Errorf("a cell of %d bytes is read in %d", len(cell), memory.Used())
-	}
-	check(t, errors.Join(it.Close(), v.Close(), s.Close()))
-	memory.WantReleased(t, 1)
-
-	memory = new(budgettest.Memory)
-	m, err := cellMerger(&largeSlots{bytes: defaultLargeBytes, memory: memory}).Merge(nil, storedOperand(1, 1, cell))
-	check(t, err)
-	_, closer, err := m.Finish(true)
-	check(t, err)
-	check(t, closer.Close())
-	memory.WantReleased(t, int64(len(cell)))
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
 )
 
 // ErrCorrupt marks stored bytes that this package did not write, or spans of applied indexes that overlap: the store
@@ -91,8 +90,7 @@ type valueMerger struct {
 	used   *crdt.Cell // that of an earlier merge, or nil
 
 	large *largeSlots
-	hash  uint64             // of the key
-	held  budget.Reservation // for a large result
+	hash  uint64 // of the key
 }
 
 func (m *valueMerger) begin(o operand, value []byte) {
@@ -167,8 +165,6 @@ func (m *valueMerger) Finish(bool) ([]byte, io.Closer, error) {
 	value := m.one
 	if m.parted || len(value) >= m.large.bytes {
 		m.large.add(m.hash)
-		m.held = budget.In(m.large.memory)
-		m.held.Hold(largeCopies * len(value))
 	}
 	return value, m, nil
 }
@@ -182,7 +178,6 @@ func (m *valueMerger) Close() error {
 	if cap(m.one) > maxIdleBytes {
 		m.one = nil
 	}
-	m.held.Release()
 	m.sum, m.large = nil, nil
 	idleMergers.Put(m)
 	return nil

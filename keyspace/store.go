@@ -15,7 +15,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
@@ -39,8 +38,6 @@ type Options struct {
 	Cache  *Cache       // of read blocks, shared by the stores of a process; default: a small one for this store
 	Logger hclog.Logger // default: none
 	Merges *MergeBudget // shared by the stores of a process; default: cold files are not merged
-	// Memory, if set, is charged for large cells while they are read or merged.
-	Memory budget.Memory
 	// TableBytes is about how large the active memtable grows before it is frozen; up to two more wait to be written. Default
 	// 16 MiB.
 	TableBytes int64
@@ -161,7 +158,7 @@ const minPebbleMemtable = 64 << 10
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
 		fs: s.opts.FS, cache: s.opts.Cache, pebbleMemtable: uint64(max(s.opts.TableBytes, minPebbleMemtable)), logger: s.opts.Logger, fatal: s.fail,
-		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed, memory: s.opts.Memory,
+		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed,
 	}
 }
 

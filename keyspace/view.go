@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
 )
 
 // View is the state at one applied index. It never changes. Any number of goroutines may read from it at once; it must
@@ -21,7 +20,6 @@ type View struct {
 	closed func()
 	check  func() error // see Interrupt
 	steps  int
-	memory budget.Memory // see Options.Memory
 }
 
 // checkEvery is the number of slots that are read between two checks.
@@ -52,7 +50,7 @@ func (s *Store) View() (*View, error) {
 	}
 	s.freezeLocked()
 	frozen, written, writing := s.mu.frozen, s.mu.written, s.mu.writing > 0
-	v := &View{snap: dbOf(s.mu.engine).NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done, memory: s.opts.Memory}
+	v := &View{snap: dbOf(s.mu.engine).NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done}
 	if len(frozen)-s.mu.writing > mergeAbove {
 		v.merge = s.mergeFrozen
 	}

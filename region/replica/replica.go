@@ -43,7 +43,7 @@ type Options struct {
 	TotalsMemory budget.Memory
 	// ViewMemory, if set, bounds what the views of their outlets keep alive.
 	ViewMemory budget.Memory
-	// BufferMemory, if set, is charged for the dirty rows of their outboxes, and for the large cells of their stores.
+	// BufferMemory, if set, is charged for the dirty rows of their outboxes.
 	BufferMemory budget.Memory
 	// Meter, if set, gets the time that commands take to apply.
 	Meter *meter.Meter
