@@ -281,12 +281,14 @@ func TestWhatIsReadAheadCountsAsMemoryUntilItIsPolledOrTheConsumerIsClosed(t *te
 	f, memory := withRides(t), new(budgettest.Memory)
 	c := dial(t, Config{URL: f.broker.URL() + "/" + f.namespace, AdminURL: f.broker.AdminURL()})
 	c.Memory = memory
-	f.send(t, 0, 2000, 10)
+	const sent = 6000 // the reader's queue is still full after the batches that hold the first records
+	f.send(t, 0, sent, 10)
 	r := follow(t, c, log.Position{Partition: rides})
+	first := logtest.Read(t, r, minSample)
 	eventually(t, "the reader's queue is counted", func() bool { return memory.Used() >= readAhead*100 })
-	wantValues(t, logtest.Read(t, r, 2000), 0, 2000)
+	wantValues(t, logtest.Read(t, r, sent-len(first)), len(first), sent)
 	eventually(t, "nothing is counted at the log's end", func() bool { return memory.Used() == 0 })
-	f.send(t, 2000, 2010, 10)
+	f.send(t, sent, sent+10, 10)
 	eventually(t, "the batch that waits is counted", func() bool { return memory.Used() > 0 })
 	r.Close()
 	eventually(t, "nothing is counted after Close", func() bool { return memory.Used() == 0 })

@@ -19,6 +19,8 @@ const (
 	staleAfter = 2 * time.Second
 	// maxLookBack bounds the indexes that are read again to find the first chunk of a message.
 	maxLookBack = 1 << 18
+	// overhead is about what a message or a record takes besides its key and value.
+	overhead = 128
 )
 
 // errAgain says that only a new reader can tell what comes next.
@@ -47,6 +49,7 @@ type stream struct {
 	records []log.Record
 	bytes   int
 	whole   bool // next is the beginning of an entry
+	recent  sample
 }
 
 // open starts a reader at the entry of next, or before. At the end of a terminated topic it starts none.
@@ -128,14 +131,9 @@ func (s *stream) read(ctx context.Context, maxBytes int) (records []log.Record, 
 	return s.records, err
 }
 
-// bytesAhead estimates what the reader has queued, which the library does not tell: the messages up to the log's last known end, each as
-// large as the records of the last read.
+// bytesAhead estimates what the reader has queued, which the library does not tell: the messages up to the log's last known end.
 func (s *stream) bytesAhead() int {
-	if len(s.records) == 0 {
-		return 0
-	}
-	behind := offsets.Entry(s.c.lastSeen(s.Partition).committed) - offsets.Entry(s.next)
-	return int(min(max(behind, 0), readAhead)) * (s.bytes / len(s.records))
+	return s.recent.bytesIn(offsets.Entry(s.c.lastSeen(s.Partition).committed) - offsets.Entry(s.next))
 }
 
 // gather takes the messages that come at once, or finds out why none comes.
@@ -189,6 +187,7 @@ func (s *stream) take(ctx context.Context, m *message) error {
 	if err := s.follows(ctx, m); err != nil {
 		return err
 	}
+	s.recent.add(m, offsets.Entry(after)-offsets.Entry(s.next))
 	switch bundled, ok := unbundle(m); {
 	case m.replicated:
 	case ok:
@@ -208,7 +207,6 @@ func (s *stream) take(ctx context.Context, m *message) error {
 }
 
 func (s *stream) add(r *log.Record) {
-	const overhead = 128
 	if r.Offset >= s.next {
 		s.records, s.bytes = append(s.records, *r), s.bytes+len(r.Key)+len(r.Value)+overhead
 	}
