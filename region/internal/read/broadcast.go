@@ -124,7 +124,7 @@ type broadcast struct {
 	wake       chan struct{}   // holds one value
 	stop       func()          // ends the goroutine, and waits for it
 	pace       *pacer          // shared by all broadcasts
-	memory     budget.Memory   // may be nil
+	queued     *budget.Account // for the rows that it tells; the Server's, since they may outlive the broadcast
 	held       *budget.Account // for mu.keyBytes
 
 	computed  bool                     // the stage is not stored
@@ -157,7 +157,7 @@ type ends struct{ from, to int64 }
 func newBroadcast(s *Server, w *watch) *broadcast {
 	f := &broadcast{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
 		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.broadcasts.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
-	f.memory, f.held = s.o.Memory, budget.Open(s.o.Memory)
+	f.queued, f.held = s.held, budget.Open(s.o.Memory)
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
@@ -409,7 +409,7 @@ func (f *broadcast) tell(ctx context.Context, t *changes) {
 	slices.SortFunc(all, func(a, b audience) int { return cmp.Compare(len(a.of), len(b.of)) })
 	var need, have time.Duration // in total, and from the turns so far
 	for _, a := range all {
-		a.t.charge(f.memory)
+		a.t.charge(f.queued)
 		defer a.t.release()
 		need += time.Duration(len(a.of)) * a.each()
 	}

@@ -25,32 +25,33 @@ type changes struct {
 	as          []*watershedv1.Row
 	full, brief sharedMessage // with the state's points, and without
 
-	held  budget.Reservation // for all of that, once for all watchers
-	users atomic.Int32       // the broadcast while it tells, and each watch that has yet to send the rows
+	account *budget.Account // may be nil
+	bytes   int             // in account: for all of that, once for all watchers
+	users   atomic.Int32    // the broadcast while it tells, and each watch that has yet to send the rows
 }
 
 // rowForms is the number of forms in which changes keep a row: as it was read, as it is sent, and encoded.
 const rowForms = 3
 
 // charge counts the rows until the caller, and all who retain them meanwhile, have called release.
-func (t *changes) charge(memory budget.Memory) {
+func (t *changes) charge(account *budget.Account) {
 	t.retain()
-	if memory == nil {
+	if account == nil {
 		return
 	}
 	size := 0
 	for _, r := range t.rows {
 		size += r.Size()
 	}
-	t.held = budget.In(memory)
-	t.held.Hold(rowForms * size)
+	t.account, t.bytes = account, rowForms*size
+	account.Add(t.bytes)
 }
 
 func (t *changes) retain() { t.users.Add(1) }
 
 func (t *changes) release() {
 	if t.users.Add(-1) == 0 {
-		t.held.Release()
+		t.account.Add(-t.bytes)
 	}
 }
 

@@ -2,6 +2,7 @@ package read
 
 import (
 	"errors"
+	"strconv"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,20 +16,28 @@ import (
 	"github.com/watershed-db/watershed/region/limit"
 )
 
-func TestQueuedRowsCountAsMemoryOnceUntilTheLastWatcherIsDoneWithThem(t *testing.T) {
-	const size = 100_000
-	queued, sent := new(budgettest.Memory), new(budgettest.Memory)
-	ws := []*watch{watcher(), watcher(), watcher(), watcher()}
+// chargedBroadcast returns a broadcast to watchers of one server, which charges memory.
+func chargedBroadcast(memory budget.Memory, ws ...*watch) *broadcast {
+	s := New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry(), Memory: memory})
 	for _, w := range ws {
-		w.server, w.held = New(Options{Bounds: limit.NewSet(), Registerer: prometheus.NewRegistry()}), budget.In(sent)
+		w.server = s
 		w.segment.spec = plan.NewStage(plan.Stage{Body: &plan.Windows{}})
 		w.segment.from, w.segment.to = crdt.MinTime, crdt.MaxTime
 		w.send = func(any) error { return nil }
 	}
 	f := testBroadcast(ws...)
-	f.memory = queued
+	f.queued = s.held
+	return f
+}
+
+func TestQueuedRowsCountAsMemoryOnceUntilTheLastWatcherIsDoneWithThem(t *testing.T) {
+	const size = 100_000
+	queued, sent := new(budgettest.Memory), new(budgettest.Memory)
+	ws := []*watch{watcher(), watcher(), watcher(), watcher()}
+	f := chargedBroadcast(sent, ws...)
+	f.queued = budget.Open(queued)
 	tell := func() {
-		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: []*job.Row{{Key: make([]byte, size)}}})
+		f.tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: []*job.Row{{Key: make([]byte, size), End: crdt.MaxTime}}})
 	}
 	tell()
 	reading, failed, behind, gone := ws[0], ws[1], ws[2], ws[3]
@@ -52,4 +61,48 @@ func TestQueuedRowsCountAsMemoryOnceUntilTheLastWatcherIsDoneWithThem(t *testing
 	tell() // the broadcast had listed its watchers before they left
 	queued.WantReleased(t, rowForms*size)
 	sent.WantReleased(t, size)
+}
+
+func TestManySmallWatchesCountAsLittleMemory(t *testing.T) {
+	const watches = 200
+	var ws []*watch
+	var rows []*job.Row
+	for i := range watches {
+		key := strconv.Itoa(i)
+		ws, rows = append(ws, watcher(key)), append(rows, &job.Row{Key: []byte(key), End: crdt.MaxTime})
+	}
+	memory := new(budgettest.Memory)
+	chargedBroadcast(memory, ws...).tell(t.Context(), &changes{g: emptyStage(), state: &watershedv1.ShardState{}, rows: rows})
+	if used := memory.Used(); used == 0 || used > watches*1024 {
+		t.Errorf("the queues of %d watches of one row hold %d bytes", watches, used)
+	}
+	for _, w := range ws {
+		if err := w.flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if used := memory.Used(); used < watches*entryBytes || used > 2*watches*entryBytes {
+		t.Errorf("%d sent rows hold %d bytes", watches, used)
+	}
+	for _, w := range ws {
+		w.close()
+	}
+	memory.WantReleased(t, 1)
+}
+
+func TestAWatchOfFewRowsForgetsThoseThatHaveExpired(t *testing.T) {
+	const retained, keyBytes = 10, 1000
+	w, memory := watcher(), new(budgettest.Memory)
+	f := chargedBroadcast(memory, w)
+	for end := int64(1); end <= 10*retained; end++ {
+		g := emptyStage()
+		g.Horizon = end - retained
+		f.tell(t.Context(), &changes{g: g, state: &watershedv1.ShardState{}, rows: []*job.Row{{Key: make([]byte, keyBytes), End: end}}})
+		if err := w.flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if n, used := int64(len(w.sent)), memory.Used(); n < min(end, retained) || n > 2*retained || used > 3*retained*keyBytes {
+			t.Fatalf("after %d windows, it tracks %d rows in %d bytes", end, n, used)
+		}
+	}
 }

@@ -36,7 +36,9 @@ type Server struct {
 	broadcasts broadcasts
 	wholes     chan struct{} // held by watchers that read all rows
 	remembered *limit.Limit  // the sent rows of all watchers
-	waited     *prometheus.CounterVec
+	// held counts the queued and the sent rows of all watchers. It is shared because each holder of memory is rounded up to a page.
+	held   *budget.Account
+	waited *prometheus.CounterVec
 }
 
 // New returns a Server. It needs no stop, since all its work ends with the calls.
@@ -45,6 +47,7 @@ func New(o Options) *Server {
 		o:          o,
 		wholes:     make(chan struct{}, maxWholes),
 		remembered: o.Bounds.Add(limit.New("watched_rows", "rows", maxRemembered, time.Second)),
+		held:       budget.Open(o.Memory),
 		waited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "watershed_read_flushes_total", Help: "Reads of a shard that waited for a worker's flush, by whether it came in time.",
 		}, []string{"came"}),

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -141,7 +141,8 @@ type watch struct {
 	sent     map[sentKey]struct{} // rows that were sent, so that they can be retracted; nil if there were too many
 	sessions sentSessions         // their bounds, for a session window
 	keyBytes float64              // about the mean length of their keys
-	held     budget.Reservation   // for sent and sessions, as of the last message
+	held     int                  // bytes of sent and sessions in the server's account
+	swept    sweep                // the last one
 
 	mu struct {
 		sync.Mutex
@@ -157,9 +158,15 @@ type sentKey struct {
 	key string
 }
 
+// sweep is a removal of expired rows from those that were sent.
+type sweep struct {
+	horizon int64
+	left    int // rows
+}
+
 func newWatch(s *Server, r *replica.Replica, v view, x *segment, send func(m any) error) *watch {
 	return &watch{server: s, replica: r, view: v, segment: x, send: send, wake: make(chan struct{}, 1), sent: map[sentKey]struct{}{},
-		sessions: sentSessions{}}
+		sessions: sentSessions{}, swept: sweep{horizon: crdt.MinTime}}
 }
 
 // run sends every change after it has sent to begun, which has room for that, until ctx ends.
@@ -170,7 +177,6 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 	}
 	w.since = at.Index
 	w.server.awaitFed(ctx, w.replica, w.segment)
-	w.held = budget.In(w.server.o.Memory)
 	defer w.close()
 	defer w.server.broadcasts.join(w.server, w)()
 	if w.view.outdated(w.replica.State()) { // the broadcast has seen that before this watch joined it
@@ -262,7 +268,6 @@ func (w *watch) flush(ctx context.Context) error {
 	for _, t := range queue {
 		b := &watchBatch{watch: w, ctx: ctx, name: t.name, state: t.reflects(w.segment.omitPoints), of: t}
 		span := w.segment.span(t.g)
-		w.expire(t.g)
 		shown := t.shown()
 		for i, r := range t.rows {
 			if r = w.segment.shape.of(r); r.End > span.To { // a session may have grown out of the span
@@ -278,6 +283,9 @@ func (w *watch) flush(ctx context.Context) error {
 		if err := b.flush(); err != nil {
 			return err
 		}
+	}
+	if len(queue) > 0 {
+		w.expire(queue[len(queue)-1].g) // last, since a queued row may have to retract one that has expired meanwhile
 	}
 	return nil
 }
@@ -304,7 +312,9 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 	if w.view.outdated(snap.State) {
 		return errOtherTimeline
 	}
-	w.expire(g)
+	if len(w.sent) > maxSent/2 { // make room
+		w.expire(g)
+	}
 	b := &watchBatch{watch: w, ctx: ctx, name: generationName(snap.State, g),
 		state: toAnswerState(w.replica, w.server.o.Region, snap.State, g, w.segment.omitPoints)}
 	span := w.segment.span(g)
@@ -321,9 +331,9 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 
 func keyOf(r *job.Row) sentKey { return sentKey{r.End, string(r.Key)} }
 
-// expire forgets sent rows that are gone, if there are many.
+// expire forgets sent rows that are gone. That visits all of them, so it waits until they have doubled or are near their bound.
 func (w *watch) expire(g *shard.StageView) {
-	if len(w.sent) <= maxSent/2 {
+	if g.Horizon == w.swept.horizon || len(w.sent) < min(2*w.swept.left, maxSent/2) {
 		return
 	}
 	before := len(w.sent)
@@ -332,13 +342,22 @@ func (w *watch) expire(g *shard.StageView) {
 		w.sessions.expire(g.Horizon)
 	}
 	w.server.remembered.Give(int64(before - len(w.sent)))
+	w.swept = sweep{g.Horizon, len(w.sent)}
+	w.recount()
+}
+
+// recount brings the server's account up to date with the sent rows.
+func (w *watch) recount() {
+	bytes := (len(w.sent) + len(w.sessions)) * (entryBytes + int(w.keyBytes))
+	w.server.held.Add(bytes - w.held)
+	w.held = bytes
 }
 
 // forget frees the memory of sent rows. From then on every hidden row that changes is retracted, whether it was sent or not.
 func (w *watch) forget() {
 	w.server.remembered.Give(int64(len(w.sent)))
 	w.sent, w.sessions = nil, nil
-	w.held.Release()
+	w.recount()
 }
 
 // remember records that a row was sent, if there is room.
@@ -410,7 +429,7 @@ func (b *watchBatch) flush() error {
 	if len(b.rows) == 0 {
 		return nil
 	}
-	b.held.Hold((len(b.sent) + len(b.sessions)) * (entryBytes + int(b.keyBytes)))
+	b.recount()
 	rows := b.rows
 	b.rows, b.size = nil, answer.Page{}
 	if b.of != nil && !b.own && len(rows) == len(b.of.rows) {
