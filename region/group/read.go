@@ -85,7 +85,8 @@ func (g *Group) barrier(ctx context.Context) error {
 	pending := &g.reads.barrier
 	err := g.await(ctx, func() raft.Future {
 		if pending.wait == nil || pending.term != term {
-			*pending = pendingBarrier{term, sync.OnceValue(g.raft.Barrier(g.host.cfg.ProposeTimeout).Error)}
+			// The wait for room in Raft's queue has no timeout either, since its error would be left to the next round.
+			*pending = pendingBarrier{term, sync.OnceValue(func() error { return g.raft.Barrier(0).Error() })}
 		}
 		return *pending
 	})

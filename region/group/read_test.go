@@ -5,8 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/long"
 )
@@ -165,7 +169,7 @@ func TestReadsSeeAllAcknowledgedCommandsAfterRestarts(t *testing.T) {
 
 func TestAQueryLeavesALeaderThatIsReplacedWhileItsMachineHangs(t *testing.T) {
 	long.Test(t, "it waits for elections and snapshots")
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, func(cfg *Config) { cfg.ProposeTimeout = patience })
 	m := c.restartSlow(0)
 	g := c.nodes[0].group
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -183,18 +187,63 @@ func TestAQueryLeavesALeaderThatIsReplacedWhileItsMachineHangs(t *testing.T) {
 	c.await("a command to be committed", func() bool {
 		soon, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		defer cancel()
-		_, _, _ = c.nodes[c.leader()].group.Propose(soon, []byte("held")) // its result is held up too
+		for _, n := range c.nodes {
+			if n.group.IsLeader() { // c.leader would wait for the machine
+				_, _, _ = n.group.Propose(soon, []byte("held")) // its result is held up too
+			}
+		}
 		commit, _ := g.Indexes()
 		return g.Applying(commit)
 	})
 	commit, _ := g.Indexes()
-	ended := make(chan error, 1)
+	ended := make(chan error, 2)
 	go func() { ended <- g.waitAppliedAsLeader(ctx, commit) }()
-	c.await("the query to end", func() bool {
+	forgetBarrier(g)
+	go func() {
+		_, err := g.LinearizableFor(ctx, Witness{})
+		ended <- err
+	}()
+	c.await("the barrier to be committed", func() bool { return g.raft.CommitIndex() > commit || len(ended) > 0 })
+	c.await("the queries to end", func() bool {
 		_ = g.HandTo(ctx, c.configs[1].NodeID) // it fails once another node leads
-		return len(ended) > 0
+		return len(ended) == cap(ended)
 	})
-	if err := <-ended; !errors.Is(err, ErrNotLeader) {
-		t.Errorf("the query ends with %v", err)
+	for range cap(ended) {
+		if err := <-ended; !errors.Is(err, ErrNotLeader) {
+			t.Errorf("a query ends with %v", err)
+		}
 	}
+}
+
+// forgetBarrier makes the next read issue a barrier, as the first one of a term does.
+func forgetBarrier(g *Group) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mu.barrier = 0
+}
+
+func TestABarrierThatFindsRaftsQueueFullDoesNotFailTheNextRound(t *testing.T) {
+	const timeout = 200 * time.Millisecond
+	c := newCluster(t, 1, func(cfg *Config) { cfg.ProposeTimeout = timeout })
+	m := c.restartSlow(0)
+	g := c.nodes[0].group
+	c.await("a leader", g.IsLeader)
+	m.holding.Lock()
+	release := sync.OnceFunc(m.holding.Unlock)
+	defer release()
+	c.await("a command to be committed", func() bool {
+		_, _, _ = g.Propose(t.Context(), []byte("held")) // it times out
+		return g.Applying(g.raft.CommitIndex())
+	})
+	for full := new(atomic.Bool); !full.Load(); {
+		queued := g.raft.Barrier(timeout)
+		go func() { full.CompareAndSwap(false, errors.Is(queued.Error(), raft.ErrEnqueueTimeout)) }()
+	}
+	for round := range 2 {
+		if _, err := g.readRound(); err == nil || round > 0 && errors.Is(err, raft.ErrEnqueueTimeout) {
+			t.Errorf("round %d ends with %v", round, err)
+		}
+	}
+	release()
+	c.leader()
 }

@@ -33,7 +33,7 @@ type readRound struct {
 }
 
 // readIndex returns an index at or above every command that was acknowledged before the call, at which this node still
-// led.
+// led. It fails once this node no longer leads, as waitAppliedAsLeader does: Raft never fails a barrier that it has committed.
 func (g *Group) readIndex(ctx context.Context) (uint64, error) {
 	rs := &g.reads
 	rs.mu.Lock()
@@ -51,11 +51,19 @@ func (g *Group) readIndex(ctx context.Context) (uint64, error) {
 		go g.runReadRounds()
 	}
 	rs.mu.Unlock()
-	select {
-	case <-r.done:
-		return r.commit, r.err
-	case <-ctx.Done():
-		return 0, g.readError(context.Cause(ctx))
+	check := time.NewTicker(leadsEvery)
+	defer check.Stop()
+	for {
+		select {
+		case <-r.done:
+			return r.commit, r.err
+		case <-ctx.Done():
+			return 0, g.readError(context.Cause(ctx))
+		case <-check.C:
+			if !g.IsLeader() {
+				return 0, &NotLeaderError{Leader: g.Leader()}
+			}
+		}
 	}
 }
 
