@@ -55,7 +55,8 @@ func extended(ctx context.Context, first, grace time.Duration, alive func() bool
 	}
 }
 
-// patient returns the context of a whole read. If the leader is lost during the wait, the shard has within again to elect another.
+// patient returns the context of a whole read. It ends after within if the shard has no live leader at that moment. If the leader is
+// lost after that, the shard has within again to elect another.
 func patient(ctx context.Context, within time.Duration, alive func() bool) (context.Context, context.CancelFunc) {
 	ctx, cancelBounded := context.WithTimeoutCause(ctx, BusyWithin, errBusy)
 	ctx, cancel := extended(ctx, within, within, alive)
@@ -99,22 +100,22 @@ func (r *Router) ReadAtLeader(ctx context.Context, id keyspace.ShardID, within t
 // Patiently calls wait, which waits for this node's replica of a shard to catch up. Its context ends after within if the replica is
 // not in touch with a leader, and otherwise after BusyWithin.
 func (r *Router) Patiently(ctx context.Context, id keyspace.ShardID, within time.Duration, wait func(context.Context) error) error {
-	ctx, cancel := patient(ctx, within, func() bool { return inTouch(r.Replica(id)) })
+	ctx, cancel := patient(ctx, within, func() bool { return r.inTouch(r.Replica(id)) })
 	defer cancel()
 	return wait(ctx)
 }
 
-// WatchLag notes what replicas have committed. The returned function reports whether one of them has yet to apply that, although it is
-// in touch with its leader.
-func WatchLag(replicas []*replica.Replica) (lags func() bool) {
-	commits := make([]uint64, len(replicas))
-	for i, here := range replicas {
+// WatchLag notes what the replicas that may delay waiting have committed. The returned function reports whether one of them has yet to
+// apply that, while both it and waiting are in touch with their leaders.
+func (r *Router) WatchLag(waiting *replica.Replica, delaying []*replica.Replica) (lags func() bool) {
+	commits := make([]uint64, len(delaying))
+	for i, here := range delaying {
 		commits[i], _ = here.Indexes()
 	}
 	return func() bool {
-		for i, here := range replicas {
-			if here.Applying(commits[i]) && inTouch(here) {
-				return true
+		for i, here := range delaying {
+			if here.Applying(commits[i]) && r.inTouch(here) {
+				return r.inTouch(waiting)
 			}
 		}
 		return false
@@ -124,28 +125,37 @@ func WatchLag(replicas []*replica.Replica) (lags func() bool) {
 // liveLeader returns the node that leads a shard and was heard from just now, or "".
 func (r *Router) liveLeader(id keyspace.ShardID) string {
 	if here := r.Replica(id); here != nil {
-		return heardLeader(here.Status())
+		return r.heardLeader(here, here.Status())
 	}
+	return r.probedLeader(id)
+}
+
+// heardLeader is liveLeader for a shard with a replica here. Heartbeats wait in Raft's main loop while the machine is far behind, so
+// the probes count then. They don't count otherwise, since they may pass where the connections to the leader are cut.
+func (r *Router) heardLeader(here *replica.Replica, s group.Status) string {
+	switch {
+	case s.Staleness < heardWithin:
+		return s.Leader.ID
+	case here.Applying(s.Commit):
+		return r.probedLeader(here.Shard())
+	}
+	return ""
+}
+
+func (r *Router) probedLeader(id keyspace.ShardID) string {
 	if r.o.ProbedLeader == nil {
 		return ""
 	}
 	return r.o.ProbedLeader(id)
 }
 
-func heardLeader(s group.Status) string {
-	if s.Staleness >= heardWithin {
-		return ""
-	}
-	return s.Leader.ID
-}
-
 // inTouch reports whether a replica, which may be nil, gets the entries of a live leader as they are committed.
-func inTouch(here *replica.Replica) bool {
+func (r *Router) inTouch(here *replica.Replica) bool {
 	if here == nil {
 		return false
 	}
 	s := here.Status()
-	return heardLeader(s) != "" && !s.CatchingUp
+	return r.heardLeader(here, s) != "" && !s.CatchingUp
 }
 
 func (r *Router) dead(node string) bool { return r.o.Dead != nil && r.o.Dead(node) }

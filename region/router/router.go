@@ -45,7 +45,7 @@ type Options struct {
 	Conns      *Conns // shared, not closed by the Router
 	// Dead reports whether a node has gone silent, in which case calls wait less long for it. By default no node is dead.
 	Dead func(node string) bool
-	// ProbedLeader returns the live node whose probes say that it leads a shard, or "". It is for shards without a replica here.
+	// ProbedLeader returns the live node whose probes say that it leads a shard, or "". It is used where heartbeats can't tell.
 	ProbedLeader func(id keyspace.ShardID) string
 	// Ahead lists the sources of which another region may have taken more than a shard that this node leads. Default: none.
 	Ahead func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source

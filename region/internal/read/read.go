@@ -95,19 +95,20 @@ func Await(ctx context.Context, r *replica.Replica, within time.Duration, wanted
 }
 
 // awaitBusy is Await for a state that a busy shard may delay. within counts from when one of the delaying replicas was last
-// busy, and the whole wait is at most router.BusyWithin.
-func awaitBusy(ctx context.Context, r *replica.Replica, within time.Duration, delaying []*replica.Replica, wanted func(*shard.State) bool) error {
+// busy, and the whole wait is at most router.BusyWithin. It counts rounds, not time: a round also lasts for as long as r stores a
+// command, after which r no longer seems busy.
+func (s *Server) awaitBusy(ctx context.Context, r *replica.Replica, within time.Duration, delaying []*replica.Replica, wanted func(*shard.State) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, router.BusyWithin)
 	defer cancel()
-	for lastBusy := time.Now(); ; {
-		lags := router.WatchLag(delaying)
+	for idle := busyAfter; ; idle += busyAfter {
+		lags := s.o.Router.WatchLag(r, delaying)
 		err := Await(ctx, r, busyAfter, wanted)
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return err
 		case lags():
-			lastBusy = time.Now()
-		case time.Since(lastBusy) >= within:
+			idle = 0
+		case idle >= within:
 			return err
 		}
 	}
@@ -119,7 +120,7 @@ func (s *Server) awaitJob(ctx context.Context, r *replica.Replica, wanted func(*
 	if wanted(r.State()) { // the usual case
 		return nil
 	}
-	return awaitBusy(ctx, r, knownWithin, s.o.Router.Local().All(), wanted)
+	return s.awaitBusy(ctx, r, knownWithin, s.o.Router.Local().All(), wanted)
 }
 
 // awaitPoints waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. Workers
@@ -135,11 +136,13 @@ func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, q *query, 
 	}
 	stop := clock.Beside(ctx, func(ctx context.Context) { s.demandRecords(ctx, r, x, w) })
 	defer stop()
-	var delaying []*replica.Replica
-	if !q.sel.local { // for a local read, another node's replica may be further
-		delaying = append(delaying, r)
+	var err error
+	if q.sel.local { // another node's replica may be further
+		err = Await(ctx, r, seenWithin, reached)
+	} else {
+		err = s.awaitBusy(ctx, r, seenWithin, []*replica.Replica{r}, reached)
 	}
-	if err := awaitBusy(ctx, r, seenWithin, delaying, reached); err != nil {
+	if err != nil {
 		return status.Errorf(codes.Unavailable, "shard %d has not yet caught up with the input offsets that the read requires, so its result would be stale: try again", r.Shard())
 	}
 	return nil
