@@ -183,3 +183,31 @@ END`, m.host(1), m.host(2), m.host(3), us.ListenAddrs()[0]), install)
 	x.eventually("watershed region ready", west)
 	x.run("watershed drill run rides/planned-flip.yaml --config rides/drill.yaml")
 }
+
+// A node that was set up by hand learns the operator's new token only when it restarts, so the installer must ask one that has.
+func TestADeploymentIsAdoptedNodeByNode(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, "operations/changes.md")
+	clear(x.left)
+	m := newMachines(x)
+	kafka, _ := broker(t, "")
+	x.run(fmt.Sprintf(`cat > rides.yaml <<END
+deployment: rides
+shards: 1
+replication: 3
+regions:
+  - {name: us-east, hosts: [%s, %s, %s], kafka: {brokers: [%q]}}
+END`, m.host(1), m.host(2), m.host(3), kafka.ListenAddrs()[0]))
+
+	// This stands in for a setup by hand: the nodes read their tokens from a file that the installer does not replace.
+	x.run("watershed init rides.yaml --out by-hand",
+		`sed -i "s#/etc/watershed/access/#$PWD/by-hand/#" by-hand/nodes/*/node.yaml`,
+		"by-hand/install.sh", "rm "+m.root("*")+"/etc/watershed/watershed.started")
+
+	x.run("mkdir rides; cp -r by-hand/authority by-hand/tokens.yaml rides/; watershed init rides.yaml")
+	x.refuses("source rides/env; watershed topology", "token")
+	said := x.run("rides/install.sh us-east-2", "rides/install.sh us-east-1", "rides/install.sh us-east-3")
+	if m.restarts() != 3 || !strings.Contains(said, "1 of 1 shards have 3 replicas") {
+		t.Errorf("%d restarts, want 3 and a confirmation of the replicas:\n%s", m.restarts(), said)
+	}
+}

@@ -33,14 +33,14 @@ each() {
   done
 }
 
-# await COMMAND... repeats it until it succeeds. What it prints says why not.
+# await COMMAND... repeats it until it succeeds. What it prints says why not. Sets $output to what it printed last.
 await() {
-  local began=$SECONDS said= why
-  until why=$("$@" 2>&1); do
-    ((SECONDS < began + patience)) || fail "gave up: $why. See journalctl -u watershed on the machine, and run this again"
-    if ((SECONDS > began + 5)) && [[ $why != "$said" ]]; then
-      echo "waiting: $why"
-      said=$why
+  local began=$SECONDS said=
+  until output=$("$@" 2>&1); do
+    ((SECONDS < began + patience)) || fail "gave up: $output. See journalctl -u watershed on the machine, and run this again"
+    if ((SECONDS > began + 5)) && [[ $output != "$said" ]]; then
+      echo "waiting: $output"
+      said=$output
     fi
     sleep 0.5
   done
@@ -106,10 +106,28 @@ lacks_replicas() {
   [[ ! -e founded/.$region.$replicas ]]
 }
 
+# Prints the endpoint of the region's first node that responds, whether it was chosen or not. The current node may be unable to until it
+# has restarted: it may be broken, or adopted and without this directory's token.
+responding_endpoint() {
+  local other its_region its_id its_address said errors=
+  for other in "${nodes[@]}"; do
+    read -r its_region _ its_id _ its_address _ <<<"$other"
+    [[ $its_region == "$region" ]] || continue
+    if said=$(watershed topology --timeout 5s --endpoint "${its_address}7401" 2>&1 >/dev/null); then
+      echo "${its_address}7401"
+      return
+    fi
+    errors+=$'\n'"$its_id: $said"
+  done
+  echo "no node of $region responds, so it is unknown whether the region has $replicas replicas (see docs/operations/grow.md):$errors"
+  false
+}
+
 # replicate [CONSEQUENCE] returns when each shard of the region has $replicas replicas.
 replicate() {
   echo "$region: waiting until each shard has $replicas replicas"
-  watershed region replicate "$replicas" --wait --timeout "${patience}s" --endpoint "${address}7401" --output table ||
+  await responding_endpoint
+  watershed region replicate "$replicas" --wait --timeout "${patience}s" --endpoint "$output" --output table ||
     fail "$region does not have $replicas replicas yet${1:-}. See docs/operations/grow.md, and run this again"
   touch "founded/.$region.$replicas"
 }
