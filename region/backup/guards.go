@@ -44,7 +44,7 @@ func CheckAlone(ctx context.Context, c config.Config, guard *access.Guard) error
 		for _, address := range r.GRPC {
 			var refused atomic.Bool // a node that refuses this one's certificate, or shows a bad one, is there anyway
 			securing := guard.Identity().DialOptions(r.Name, func(error) { refused.Store(true) })
-			_, err := peering.AskNodes(ctx, workflow.HelloOf(c, c.Region), address, securing)
+			_, err := peering.AskNodes(ctx, workflow.HelloOf(c, c.Region), address, securing, nil)
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

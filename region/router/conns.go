@@ -25,6 +25,9 @@ const (
 	ConnWindow   = 16 << 20
 )
 
+// roundTripsKept is how many measurements of a region's round trip count. Older ones are dropped, since a route can get longer.
+const roundTripsKept = 8
+
 // DialOptions are those of every connection between nodes of a deployment: bounded messages, fixed windows, a short back-off, the
 // protocol version, and keepalives that detect a silently lost node. They bypass HTTPS_PROXY, which is meant for the object store.
 func DialOptions() []grpc.DialOption {
@@ -59,7 +62,7 @@ type Conns struct {
 		sync.Mutex
 		open   map[Target]*grpc.ClientConn
 		wires  map[string]map[*trackedConn]struct{} // by address
-		trips  map[Target]time.Duration             // the round trip of the last connection to a node of another region
+		trips  map[string][]time.Duration           // the latest round trips, by region
 		closed bool
 	}
 }
@@ -71,7 +74,7 @@ func NewConns(options ...grpc.DialOption) *Conns {
 	}
 	c := &Conns{options: slices.Clone(options), logger: hclog.NewNullLogger()}
 	c.mu.open, c.mu.wires = make(map[Target]*grpc.ClientConn), make(map[string]map[*trackedConn]struct{})
-	c.mu.trips = make(map[Target]time.Duration)
+	c.mu.trips = make(map[string][]time.Duration)
 	return c
 }
 
@@ -117,26 +120,28 @@ func (c *Conns) newClient(target Target) (*grpc.ClientConn, error) {
 	if target.Region == c.region {
 		return (&channel{conns: c, address: target.Address, options: options}).open()
 	}
-	return grpc.NewClient("passthrough:///"+target.Address, slices.Concat(options, BetweenRegions(nil, func(roundTrip time.Duration) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.mu.open[target] != nil {
-			c.mu.trips[target] = roundTrip
-		}
-	}))...)
+	measured := func(roundTrip time.Duration) { c.RecordRoundTrip(target.Region, roundTrip) }
+	return grpc.NewClient("passthrough:///"+target.Address, slices.Concat(options, BetweenRegions(nil, measured))...)
 }
 
-// RoundTrip returns the round trip to another region, or 0 if it is unknown. It is measured whenever a connection opens. A busy node makes
-// it seem longer, so the fastest one counts.
-func (c *Conns) RoundTrip(region string) (shortest time.Duration) {
+// RecordRoundTrip records how long a new connection to another region has waited for its first bytes. The connections of c are recorded
+// too, but they last, so they alone would never correct the measurement of a node that was busy.
+func (c *Conns) RecordRoundTrip(region string, roundTrip time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for target, trip := range c.mu.trips {
-		if target.Region == region && (shortest == 0 || trip < shortest) {
-			shortest = trip
-		}
+	trips := append(c.mu.trips[region], roundTrip)
+	c.mu.trips[region] = trips[max(0, len(trips)-roundTripsKept):]
+}
+
+// RoundTrip returns the round trip to another region, or 0 if it is unknown. A busy node makes it seem longer, so the shortest of the
+// latest measurements counts.
+func (c *Conns) RoundTrip(region string) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if trips := c.mu.trips[region]; len(trips) > 0 {
+		return slices.Min(trips)
 	}
-	return shortest
+	return 0
 }
 
 // ShortestTry returns the least time that a call to a node of another region should be given. The node may need a round trip of its own,
@@ -163,7 +168,6 @@ func (c *Conns) Forget(address string) {
 		if target.Address == address {
 			forgotten = append(forgotten, conn)
 			delete(c.mu.open, target)
-			delete(c.mu.trips, target)
 		}
 	}
 	c.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 
 const (
 	// MaxRoundTrip is how long a node of another region has for each of the first two steps of a connection: to accept it, and to send its
-	// first bytes. So an attempt that gets no response is soon repeated, while one that makes progress has ConnectWithin.
+	// first bytes. So an attempt that gets no response is repeated after that long, while one that makes progress has ConnectWithin.
 	MaxRoundTrip = 1500 * time.Millisecond
 	// ConnectWithin bounds a whole attempt to connect to another region. That takes two round trips, and three with TLS.
 	ConnectWithin = 4 * MaxRoundTrip
@@ -22,7 +22,8 @@ const (
 // connection, and may wrap it. measured is called with its round trip. Both may be nil.
 func BetweenRegions(opened func(net.Conn) net.Conn, measured func(roundTrip time.Duration)) []grpc.DialOption {
 	return []grpc.DialOption{
-		// The pauses stay short, so that the end of a partition is noticed within about a second.
+		// The pauses stay short, so that the end of a partition is noticed soon. The worst case is a proxy that accepts an attempt and stays
+		// silent: the next one begins after MaxRoundTrip and a pause, which is about 1.9 s.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
 			MinConnectTimeout: ConnectWithin,

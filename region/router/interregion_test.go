@@ -35,3 +35,17 @@ func TestOnlyASilentAttemptToConnectIsGivenUpEarly(t *testing.T) {
 		})
 	}
 }
+
+func TestTheRoundTripIsTheShortestOfTheLatest(t *testing.T) {
+	c := NewConns()
+	c.RecordRoundTrip("b", time.Millisecond)
+	for range roundTripsKept {
+		if got := c.RoundTrip("b"); got != time.Millisecond {
+			t.Fatalf("slow responses have raised the round trip to %v", got)
+		}
+		c.RecordRoundTrip("b", time.Second)
+	}
+	if b, other := c.RoundTrip("b"), c.RoundTrip("c"); b != time.Second || other != 0 {
+		t.Errorf("the round trip is %v over a longer route, and %v to a region that was never measured", b, other)
+	}
+}

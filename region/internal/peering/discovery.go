@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -117,18 +118,25 @@ func (l *discoverer) ask(ctx context.Context, region crdt.RegionID, round int) {
 	_ = trying.Wait() // none fails
 }
 
-// Nodes asks one node of a region for the addresses of all its nodes.
+// Nodes asks one node of a region for the addresses of all its nodes. That takes a new connection, so it also measures the round trip.
 func (p *Peers) Nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
-	answer, err := AskNodes(ctx, p.id.Hello(0), address, p.o.Guard.DialOptions(string(region)))
-	if err == nil && answer.GetRegion() != string(region) {
+	var roundTrip atomic.Int64
+	measured := func(d time.Duration) { roundTrip.Store(int64(d)) }
+	answer, err := AskNodes(ctx, p.id.Hello(0), address, p.o.Guard.DialOptions(string(region)), measured)
+	if err != nil {
+		return nil, err
+	}
+	if answer.GetRegion() != string(region) {
 		return nil, fmt.Errorf("the node at %s is in region %.64q, expected region %s: check the region addresses in the configuration file", address, answer.GetRegion(), region)
 	}
-	return answer, err
+	p.o.Conns.RecordRoundTrip(string(region), time.Duration(roundTrip.Load())) // only now is it known whose round trip that is
+	return answer, nil
 }
 
-// AskNodes asks at an address over a one-off connection, because an unverified address may lead anywhere.
-func AskNodes(ctx context.Context, hello *peerv1.Hello, address string, securing []grpc.DialOption) (*peerv1.NodesResponse, error) {
-	conn, err := grpc.NewClient("passthrough:///"+address, slices.Concat(router.DialOptions(), securing, router.BetweenRegions(nil, nil))...)
+// AskNodes asks at an address over a one-off connection, because an unverified address may lead anywhere. measured, if not nil, is
+// called with the connection's round trip.
+func AskNodes(ctx context.Context, hello *peerv1.Hello, address string, securing []grpc.DialOption, measured func(time.Duration)) (*peerv1.NodesResponse, error) {
+	conn, err := grpc.NewClient("passthrough:///"+address, slices.Concat(router.DialOptions(), securing, router.BetweenRegions(nil, measured))...)
 	if err != nil {
 		return nil, err
 	}
