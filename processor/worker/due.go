@@ -82,9 +82,11 @@ func (t *task) payForDue(now time.Time) (due []*target, urgent bool, next time.T
 			}
 			continue
 		}
-		to.hadNews = b.News
-		w.rule.Pay(now, payer, b.Job, busy, t.feed.Ranges(to.shard))
+		to.hadNews, to.payer = b.News, payer
 		due, urgent = append(due, to), urgent || to.closes || to.read
+	}
+	for _, to := range due { // only now, or the debt of the first shards would put the others off to a moment of their own
+		w.rule.Pay(now, to.payer, income.Job(t.f.id), busy, t.feed.Ranges(to.shard))
 	}
 	return due, urgent, next
 }

@@ -15,9 +15,12 @@ import (
 )
 
 // stillTask returns a task over two sources and one shard that has begun and does not run, and a function that makes it take a record.
-func stillTask(t *testing.T) (k *task, take func(source int, ts int64)) {
-	b, f := newBench(t, 1), bareFeeder(t)
-	f.origin, f.w.region, f.w.config.Shards = "here", b.region, 1
+func stillTask(t *testing.T) (k *task, take func(source int, ts int64)) { return stillTaskOf(t, 1) }
+
+// stillTaskOf is stillTask with a number of shards.
+func stillTaskOf(t *testing.T, shards int) (k *task, take func(source int, ts int64)) {
+	b, f := newBench(t, shards), bareFeeder(t)
+	f.origin, f.w.region, f.w.config.Shards = "here", b.region, shards
 	f.w.config.Region.ID = "here"
 	k = newTask(f, -1)
 	k.side.start(f)
@@ -46,6 +49,29 @@ func TestOnlyTheLastSourceToPassAWindowHurriesTheFlush(t *testing.T) {
 			t.Errorf("record %d: the batch passes a window's end is %t", i, !c.want)
 		}
 	}
+}
+
+func TestTheDebtOfSomeShardsDoesNotPutOffOthersThatAreDueWithThem(t *testing.T) {
+	const shards = 64
+	k, take := stillTaskOf(t, shards)
+	k.f.w.rule.Interval, k.f.w.rule.EmptyInterval = 40*time.Millisecond, time.Second
+	take(0, 1000)
+	now := time.Now()
+	for _, to := range k.targets {
+		to.flushed, to.passes = now.Add(-50*time.Millisecond), true
+	}
+	k.ready = k.targets
+	k.reached.Store(&now)
+	for round := range 100 {
+		due, _, _ := k.payForDue(now)
+		if len(due) == 0 && round > 0 {
+			return
+		}
+		if len(due) != shards {
+			t.Fatalf("round %d flushes %d of %d shards", round, len(due), shards)
+		}
+	}
+	t.Error("the account never holds the shards back")
 }
 
 func TestASourceIsFlaggedIdleBesideABusyOneButNotBesideOneThatWoke(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/meter"
 )
 
@@ -117,7 +118,8 @@ type target struct {
 	flaggedTo  int64                     // the last idleThrough that it was told
 	flaggedAll bool                      // it was told of all task.idleMarks
 	flagging   bool
-	hadNews    bool // its last batch had; see flush.Batch
+	hadNews    bool          // its last batch had; see flush.Batch
+	payer      flush.Account // of its last batch
 }
 
 type stoppedSource struct {
@@ -235,7 +237,9 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed, ended <
 		case f := <-in:
 			t.remainder = &f
 		case r := <-t.replies:
-			err = t.replied(r)
+			for err = t.replied(r); err == nil && len(t.replies) > 0; { // proceed looks at every shard, so it runs once for all replies
+				err = t.replied(<-t.replies)
+			}
 		case ends := <-t.ends:
 			if t.ended(ends); t.only < 0 && t.f.awaitsIdleness() {
 				t.tellIdle(ctx, group)
