@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,8 +26,15 @@ const (
 	ConnWindow   = 16 << 20
 )
 
-// roundTripsKept is how many measurements of a region's round trip count. Older ones are dropped, since a route can get longer.
-const roundTripsKept = 8
+// A region's round trip is measured by the latest roundTripsKept connections that opened within roundTripsSpan of the last one. Older
+// measurements are dropped, since a route can get longer.
+const roundTripsKept, roundTripsSpan = 8, time.Minute
+
+// roundTrip is one measurement.
+type roundTrip struct {
+	at   time.Time
+	took time.Duration
+}
 
 // DialOptions are those of every connection between nodes of a deployment: bounded messages, fixed windows, a short back-off, the
 // protocol version, and keepalives that detect a silently lost node. They bypass HTTPS_PROXY, which is meant for the object store.
@@ -62,7 +70,7 @@ type Conns struct {
 		sync.Mutex
 		open   map[Target]*grpc.ClientConn
 		wires  map[string]map[*trackedConn]struct{} // by address
-		trips  map[string][]time.Duration           // the latest round trips, by region
+		trips  map[string][]roundTrip               // the latest round trips, by region
 		closed bool
 	}
 }
@@ -74,7 +82,7 @@ func NewConns(options ...grpc.DialOption) *Conns {
 	}
 	c := &Conns{options: slices.Clone(options), logger: hclog.NewNullLogger()}
 	c.mu.open, c.mu.wires = make(map[Target]*grpc.ClientConn), make(map[string]map[*trackedConn]struct{})
-	c.mu.trips = make(map[string][]time.Duration)
+	c.mu.trips = make(map[string][]roundTrip)
 	return c
 }
 
@@ -120,16 +128,17 @@ func (c *Conns) newClient(target Target) (*grpc.ClientConn, error) {
 	if target.Region == c.region {
 		return (&channel{conns: c, address: target.Address, options: options}).open()
 	}
-	measured := func(roundTrip time.Duration) { c.RecordRoundTrip(target.Region, roundTrip) }
+	measured := func(took time.Duration) { c.RecordRoundTrip(target.Region, took) }
 	return grpc.NewClient("passthrough:///"+target.Address, slices.Concat(options, BetweenRegions(nil, measured))...)
 }
 
 // RecordRoundTrip records how long a new connection to another region has waited for its first bytes. The connections of c are recorded
 // too, but they last, so they alone would never correct the measurement of a node that was busy.
-func (c *Conns) RecordRoundTrip(region string, roundTrip time.Duration) {
+func (c *Conns) RecordRoundTrip(region string, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	trips := append(c.mu.trips[region], roundTrip)
+	trips := slices.DeleteFunc(c.mu.trips[region], func(t roundTrip) bool { return time.Since(t.at) > roundTripsSpan })
+	trips = append(trips, roundTrip{time.Now(), took})
 	c.mu.trips[region] = trips[max(0, len(trips)-roundTripsKept):]
 }
 
@@ -139,7 +148,7 @@ func (c *Conns) RoundTrip(region string) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if trips := c.mu.trips[region]; len(trips) > 0 {
-		return slices.Min(trips)
+		return slices.MinFunc(trips, func(a, b roundTrip) int { return cmp.Compare(a.took, b.took) }).took
 	}
 	return 0
 }

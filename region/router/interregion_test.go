@@ -49,3 +49,18 @@ func TestTheRoundTripIsTheShortestOfTheLatest(t *testing.T) {
 		t.Errorf("the round trip is %v over a longer route, and %v to a region that was never measured", b, other)
 	}
 }
+
+// With fixed addresses, connections open so rarely that old measurements would count for ever.
+func TestANewConnectionReplacesOldRoundTrips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewConns()
+		c.RecordRoundTrip("b", time.Millisecond)
+		<-time.After(2 * roundTripsSpan)
+		if got := c.RoundTrip("b"); got != time.Millisecond {
+			t.Errorf("without a new measurement the round trip is %v", got)
+		}
+		if c.RecordRoundTrip("b", time.Second); c.RoundTrip("b") != time.Second {
+			t.Errorf("after a new measurement the round trip is %v", c.RoundTrip("b"))
+		}
+	})
+}
