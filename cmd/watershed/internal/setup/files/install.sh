@@ -106,19 +106,27 @@ lacks_replicas() {
   [[ ! -e founded/.$region.$replicas ]]
 }
 
-# Prints the endpoint of the region's first node that responds, whether it was chosen or not. The current node may be unable to until it
-# has restarted: it may be broken, or adopted and without this directory's token.
+# Prints the endpoint of a node of the region that responds, whether it was chosen or not. The current node may be unable to until it
+# has restarted: it may be broken, or adopted and without this directory's token. A ready node is preferred, since one that is cut off
+# responds with what it last knew.
 responding_endpoint() {
-  local other its_region its_id its_address said errors=
+  local other its_region its_id its_address said errors= unready=
   for other in "${nodes[@]}"; do
     read -r its_region _ its_id _ its_address _ <<<"$other"
     [[ $its_region == "$region" ]] || continue
     if said=$(watershed topology --timeout 5s --endpoint "${its_address}7401" 2>&1 >/dev/null); then
-      echo "${its_address}7401"
-      return
+      if ready "$its_id" "$its_address" >/dev/null; then
+        echo "${its_address}7401"
+        return
+      fi
+      unready=${unready:-${its_address}7401}
     fi
     errors+=$'\n'"$its_id: $said"
   done
+  if [[ -n $unready ]]; then
+    echo "$unready"
+    return
+  fi
   echo "no node of $region responds, so it is unknown whether the region has $replicas replicas (see docs/operations/grow.md):$errors"
   false
 }
