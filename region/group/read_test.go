@@ -203,7 +203,14 @@ func TestAQueryLeavesALeaderThatIsReplacedWhileItsMachineHangs(t *testing.T) {
 		_, err := g.LinearizableFor(ctx, Witness{})
 		ended <- err
 	}()
-	c.await("the barrier to be committed", func() bool { return g.raft.CommitIndex() > commit || len(ended) > 0 })
+	c.await("the barrier to be committed", func() bool {
+		for index := commit + 1; index <= g.raft.CommitIndex(); index++ { // a repeated proposal may come before it
+			if entry := new(raft.Log); g.log.GetLog(index, entry) == nil && entry.Type == raft.LogBarrier {
+				return true
+			}
+		}
+		return len(ended) > 0
+	})
 	c.await("the queries to end", func() bool {
 		_ = g.HandTo(ctx, c.configs[1].NodeID) // it fails once another node leads
 		return len(ended) == cap(ended)
