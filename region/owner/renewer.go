@@ -43,7 +43,7 @@ type restingGrant struct {
 }
 
 // NewRenewer returns a Renewer for shards with the given Options.Clock and Options.Tick. It calls flush after each round of messages,
-// which then share the wake-up of the tick on every node that they pass; see Exchange.Flush. Close ends it.
+// which then need no timer; see Exchange.Flush. Close ends it.
 func NewRenewer(c Clock, tick time.Duration, flush func()) *Renewer {
 	ctx, end := context.WithCancel(context.Background())
 	r := &Renewer{clock: c, tick: tick, flush: flush, end: end, added: make(chan struct{}, 1), granted: make(chan struct{}, 1)}
