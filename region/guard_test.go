@@ -462,9 +462,11 @@ func TestClientsHaveBoundsOfTheirOwn(t *testing.T) {
 	if err := validate(first, 3<<20); status.Code(err) != codes.ResourceExhausted {
 		t.Errorf("3 MiB of a client: %v", err)
 	}
-	if err := validate(s.dial(editor, address), 1); status.Code(err) != codes.Unavailable {
+	excess := s.dial(editor, address)
+	if err := validate(excess, 1); status.Code(err) != codes.Unavailable {
 		t.Errorf("a connection too many: %v", err)
 	}
+	excess.Close() // or it would reconnect, and might take the place that becomes free
 	if err := validate(s.dial(s.certificate(nodeName("a", "")), address), 3<<20); err != nil {
 		t.Errorf("3 MiB of a node: %v", err)
 	}
