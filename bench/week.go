@@ -162,8 +162,27 @@ func (a *aging) feed(ctx context.Context, views int64) error {
 	return fmt.Errorf("read %d views: %w", to, ctx.Err())
 }
 
+// awaitJoin waits until the stage after the join has caught up. A day passes in seconds here, so a node that is killed every day would
+// otherwise fall further and further behind, and keep the join's records for that stage.
+func (a *aging) awaitJoin(ctx context.Context) error {
+	const trails = 5 * time.Minute // more than the join's reach and the watermark's delay
+	want := a.start.Add(time.Duration(a.views-clickEvery)*a.every - trails)
+	ctx, cancel := context.WithTimeout(ctx, agingWithin)
+	defer cancel()
+	for range clock.Rounds(ctx, 200*time.Millisecond) {
+		watermark, err := a.counter(ctx, `watershed_job_watermark_timestamp_seconds{job_name="clicked"`)
+		if err != nil || int64(watermark) >= want.Unix() {
+			return err
+		}
+	}
+	return fmt.Errorf("wait for the join to reach %v: %w", want, ctx.Err())
+}
+
 // crash kills the node, starts it again, and notes the time from the signal until it is ready.
 func (a *aging) crash(ctx context.Context, week int) error {
+	if err := a.awaitJoin(ctx); err != nil {
+		return err
+	}
 	used, err := a.cpu()
 	if err != nil {
 		return err
