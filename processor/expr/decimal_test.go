@@ -44,6 +44,7 @@ func TestWhatOperatorsAndFunctionsMakeOfDecimals(t *testing.T) {
 		{`amount > raw12`, `true`}, {`amount < t`, `!no order`}, {`tenth in [0.1]`, `true`}, {`tenth in [9, 8, 7, 6, 5, 4, 3, 0.2, 0.1]`, `true`},
 		// choices
 		{`decimal(nothing, 2) ?? 0`, `0.00`}, {`no ? decimal(f, 1) : 0.25`, `0.25`}, {`yes ? decimal(f, 1) : 0.25`, `2.50`}, {`no ? decimal(f, 1) : "none"`, `"none"`},
+		{`10000000.0 ?? decimal(f, 8)`, `!?? has too many digits`}, {`1000000.0 ?? decimal(f, 8)`, `1000000.00000000`},
 		{`max(decimal(g, 2), 0)`, `0.00`}, {`min(amount, tenth, 1)`, `0.10`},
 		// functions
 		{`abs(debt)`, `2.50`}, {`abs(amount)`, `19.99`}, {`ceil(debt)`, `-2`}, {`floor(debt)`, `-3`}, {`ceil(tenth)`, `1`}, {`floor(amount)`, `19`}, {`round(debt)`, `-3`},
@@ -66,6 +67,7 @@ type term struct {
 	src   string
 	value *big.Rat
 	scale int
+	float bool // it is a literal with a decimal point
 }
 
 func rounded(x *big.Rat, scale int) *big.Rat {
@@ -81,19 +83,22 @@ func drawTerm(t *rapid.T, depth int, plain bool) term {
 		value, _ := new(big.Rat).SetString(digits)
 		if plain && rapid.Bool().Draw(t, "literal") {
 			_, places, _ := strings.Cut(digits, ".")
-			return term{"(" + digits + ")", value, len(strings.TrimRight(places, "0"))}
+			return term{"(" + digits + ")", value, len(strings.TrimRight(places, "0")), places != ""}
 		}
-		return term{fmt.Sprintf("decimal(%q, %d)", digits, scale), value, scale}
+		return term{fmt.Sprintf("decimal(%q, %d)", digits, scale), value, scale, false}
 	}
 	a, b := drawTerm(t, depth-1, false), drawTerm(t, rapid.IntRange(0, depth-1).Draw(t, "depth"), true)
 	if rapid.Bool().Draw(t, "swap") {
 		a, b = b, a
 	}
 	op := rapid.SampledFrom([]string{"+", "-", "*", "/", "??"}).Draw(t, "op")
-	out := term{"(" + a.src + " " + op + " " + b.src + ")", new(big.Rat), max(a.scale, b.scale)}
+	out := term{"(" + a.src + " " + op + " " + b.src + ")", new(big.Rat), max(a.scale, b.scale), false}
 	switch {
 	case op == "??":
 		out.value = a.value
+		if a.float && len(strings.Trim(a.value.FloatString(out.scale), "-")) > len(".")+15 {
+			t.Skip("a float can't be given that many digits, which is tested above")
+		}
 	case a.value == nil || b.value == nil || op == "/" && b.value.Sign() == 0:
 		out.value = nil
 	case op == "+":
