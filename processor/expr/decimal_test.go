@@ -97,7 +97,10 @@ func drawTerm(t *rapid.T, depth int, plain bool) term {
 	case op == "??":
 		out.value = a.value
 		if a.float && len(strings.Trim(a.value.FloatString(out.scale), "-")) > len(".")+15 {
-			t.Skip("a float can't be given that many digits, which is tested above")
+			if got := evaluate(out.src); !strings.HasPrefix(got, "!?? has too many digits") {
+				t.Fatalf("%s gives %s, although a float can't hold that many digits", out.src, got)
+			}
+			t.Skip("the term has no value to go on with")
 		}
 	case a.value == nil || b.value == nil || op == "/" && b.value.Sign() == 0:
 		out.value = nil
