@@ -6,8 +6,11 @@ import (
 )
 
 const (
-	// fileWorth is how many bytes a merge may rewrite to remove one file. So files of this size are left alone, once they are compressed.
+	// fileWorth is how many bytes a merge may rewrite to remove one file.
 	fileWorth = 8 << 20
+	// fullFileBytes is the size from which a compressed file is left alone, since a merge would only replace it with another.
+	// The database ends a file by an estimate of its size, which is a little too high.
+	fullFileBytes = baseFileBytes * 7 / 8
 	// minGain is what a merge must gain: it takes eight tiny files, or three uncompressed ones of 16 MiB.
 	minGain = 7*fileWorth + fileWorth/2
 	// maxMergeBytes bounds the files that a merge chooses. Other compactions of the store wait for it.
@@ -53,6 +56,8 @@ func (f tableFile) gain(prefix []byte) int64 {
 		return -f.size
 	case f.uncompressed:
 		return fileWorth + f.size
+	case f.size >= fullFileBytes:
+		return -f.size
 	}
 	return fileWorth - f.size
 }

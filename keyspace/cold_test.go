@@ -39,6 +39,8 @@ func TestAMergeIsPickedOnlyWhereItGainsMoreThanItCosts(t *testing.T) {
 		"those of two copies":         {nil, slices.Concat(coldFiles(a, 0, 7, kB), coldFiles(b, 0, 7, kB)), 0},
 		"merged files":                {nil, coldFiles(a, 0, 100, 9*mB), 0},
 		"tiny files after merged":     {nil, slices.Concat(coldFiles(a, 0, 9, 9*mB), coldFiles(a, 9, 12, kB)), 12 * kB},
+		"after nearly 8 MiB":          {nil, slices.Concat(coldFiles(a, 0, 3, 8*mB-30*kB), raw(coldFiles(a, 3, 12, mB))), 12 * mB},
+		"a tiny one before those":     {nil, slices.Concat(coldFiles(a, 0, 1, kB), coldFiles(a, 1, 3, 8*mB-30*kB), raw(coldFiles(a, 4, 12, mB))), 12 * mB},
 		"tiny files after a larger":   {nil, slices.Concat(coldFiles(a, 0, 1, mB), coldFiles(a, 1, 12, kB)), 12 * kB},
 		"as much again after it":      {nil, slices.Concat(coldFiles(a, 0, 1, mB), coldFiles(a, 1, 16, 64*kB)), 2 * mB},
 		"large uncompressed files":    {nil, raw(coldFiles(a, 0, 100, 16*mB)), maxMergeBytes},

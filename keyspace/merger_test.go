@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"math"
 	"math/rand/v2"
@@ -17,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/crashfs"
 )
 
@@ -88,6 +90,46 @@ func TestColdFilesAreMergedAndCompressedOnce(t *testing.T) {
 		t.Errorf("a view from before the merge has %d records", got)
 	}
 	check(t, before.Close())
+}
+
+// writeMegabyte writes a window of about a megabyte that can't be compressed, and returns its size.
+func writeMegabyte(t *testing.T, s *Store, time int64, random *rand.ChaCha8) uint64 {
+	t.Helper()
+	const slots, keyBytes = 4096, 256
+	deltas := make([]crdt.Delta, slots)
+	for i := range deltas {
+		key := make([]byte, keyBytes)
+		must[int](t)(random.Read(key))
+		binary.BigEndian.PutUint16(key, uint16(i))
+		deltas[i] = crdt.Delta{Slot: crdt.Slot{Time: time, Key: key}, Cell: cellOf(1)}
+	}
+	index, _ := s.AppliedIndex()
+	w := &Writes{Index: index + 1}
+	w.Add(testCopies[0], deltas)
+	check(t, s.Apply(w))
+	must[uint64](t)(s.awaitWritten())
+	return slots * keyBytes
+}
+
+// The database decides how large merged files are, so this takes real ones.
+func TestAMergeDoesNotRewriteTheFullFilesOfEarlierOnes(t *testing.T) {
+	const windows, perPass = 100, 10
+	s := must[*Store](t)(Open(ingesting(t, vfs.NewMem())))
+	defer func() { check(t, s.Close()) }()
+	s.opts.Merges = NewMergeBudget(math.Inf(1), plenty)
+	random, written := rand.NewChaCha8([32]byte{}), uint64(0)
+	for time := int64(1); time <= windows; time++ {
+		written += writeMegabyte(t, s, time, random)
+		if time%perPass == 0 {
+			check(t, s.mergePass(t.Context()))
+		}
+	}
+	check(t, s.mergePass(t.Context()))
+	times, files := float64(s.opts.Merges.Bytes())/float64(written), len(slotFiles(t, s))
+	t.Logf("merges have rewritten the data %.1f times, and left %d files", times, files)
+	if most := int(written/fileWorth) + 3; times > 2 || files > most {
+		t.Errorf("want at most 2 times, and %d files", most)
+	}
 }
 
 func TestFilesAndTheirLogDoNotGrowWithAge(t *testing.T) {
