@@ -31,7 +31,7 @@ func (n *Node) openReplicas() error {
 		Config: n.o.Config, Local: n.local, Host: n.host, Admission: n.admission, Logger: n.o.Logger,
 		Open: n.openReplica, Attach: n.attach, Detach: n.detach,
 	})
-	return n.replicas.Open()
+	return n.host.StartTogether(n.replicas.Open)
 }
 
 // openReplica starts one replica, and founds its group where first says so. Without it, one that holds nothing waits to be admitted.

@@ -66,14 +66,25 @@ func (g *Group) leadIfOnlyVoter() {
 	}
 }
 
-// leaseChecksEvery spaces the moments at which only voters begin to lead.
-const leaseChecksEvery = 100 * time.Millisecond
+// StartTogether calls start, which starts the node's groups. Those of which it is the only voter commit nothing until start returns.
+// Shard 0 is exempt, since a starting node checks its catalog.
+func (h *Host) StartTogether(start func() error) error {
+	started := make(chan struct{})
+	defer close(started)
+	h.allStarted.Store(&started)
+	return start()
+}
 
 // alignLeaseChecks delays an only voter that has stored the first entry of its term. Raft then starts the timer by which it checks its lease.
 // With followers that timer follows their heartbeats, which all groups share. Without any, each group would wake the node at a moment of its own.
 func (g *Group) alignLeaseChecks() {
-	if g.electsItself.Swap(false) {
-		g.pause(clock.Next(leaseChecksEvery))
+	started := g.host.allStarted.Load()
+	if !g.electsItself.Swap(false) || started == nil || g.shard == 0 {
+		return
+	}
+	select {
+	case <-*started:
+	case <-g.stopped:
 	}
 }
 

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -117,5 +118,36 @@ func TestCandidacyReportsRoleVotersAndTheEndOfTheLog(t *testing.T) {
 	c.start(leader)
 	if s := c.nodes[leader].group.Candidacy(); s.LastTerm == 0 {
 		t.Errorf("after a restart: %+v", s)
+	}
+}
+
+func TestOnlyVotersThatStartTogetherCommitWhenAllHaveStarted(t *testing.T) {
+	host := newCluster(t, 1, nil).nodes[0].host
+	start := func(shard uint32) *Group {
+		g := must(host.Start(shard, must(openToy(t.TempDir()))))
+		t.Cleanup(func() { _ = g.Stop() })
+		awaitCondition(t, "the election", g.IsLeader)
+		return g
+	}
+	var held *Group
+	err := host.StartTogether(func() error {
+		held = start(testShard + 1)
+		if _, err := start(0).Linearizable(t.Context()); err != nil {
+			t.Errorf("shard 0 waits for the others: %v", err)
+		}
+		briefly, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, err := held.Linearizable(briefly); err == nil {
+			t.Error("a group has committed before the others have started")
+		}
+		return start(testShard + 2).Stop() // a group that waits can be stopped
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, g := range []*Group{held, start(testShard + 3)} {
+		if _, err := g.Linearizable(t.Context()); err != nil {
+			t.Errorf("shard %d: %v", g.Shard(), err)
+		}
 	}
 }

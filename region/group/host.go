@@ -38,6 +38,8 @@ type Host struct {
 	snapshotSlot chan struct{} // of groups that make a snapshot because one is due: one at a time
 	founder      atomic.Bool   // see MarkFounder
 
+	allStarted atomic.Pointer[chan struct{}] // closed when StartTogether returns
+
 	mu struct {
 		sync.Mutex
 		groups  map[uint32]*Group
