@@ -22,8 +22,11 @@ const (
 	// replicationWait is the longest that the Replication account holds a batch back. A source that stands for two seconds can look absent.
 	replicationWait = time.Second
 
-	// Prices are processor time. They are constants, or one slow shard would slow every job.
+	// Prices are processor time. They are not measured, or one slow shard would slow every job.
 	advancePrice, rangePrice = 400 * time.Microsecond, 36 * time.Microsecond
+	// A shard is congested if its commits take longer than promptCommit, and than one part in commitShare of the time between two flushes.
+	// Its price then rises in proportion, up to maxCongestion times.
+	promptCommit, commitShare, maxCongestion = 20 * time.Millisecond, 16, 3
 	// recordIncome is what each record that is read adds to the account of watches: a large load can afford more flushes.
 	recordIncome = 40 * time.Nanosecond
 	// narrowWeight is the part of a job with one busy shard, by that of a job with many. Little serves the first in full.
@@ -145,15 +148,34 @@ func (r *Rule) heldFor(b Batch, a Account) time.Duration {
 
 func price(ranges int) time.Duration { return advancePrice + time.Duration(ranges)*rangePrice }
 
-// Pay charges an account for a job's Advance with so many ranges. busy is how many of the job's shards got news with their last one.
-func (r *Rule) Pay(now time.Time, a Account, job income.Job, busy, ranges int) {
+// Advance is what the rule knows of a batch that is being sent.
+type Advance struct {
+	Job      income.Job
+	Busy     int // how many of the job's shards got news with their last Advance
+	Ranges   int
+	Gathered time.Duration // since the shard's last Advance was sent
+	Commit   time.Duration // how long the shard has lately taken to accept one
+}
+
+// congestion returns the factor by which the price rises. Where Advances queue, sending more makes no record visible sooner.
+func (x Advance) congestion() float64 {
+	allowed := max(promptCommit, x.Gathered/commitShare)
+	return min(max(float64(x.Commit)/float64(allowed), 1), maxCongestion)
+}
+
+// Pay charges an account for an Advance.
+func (r *Rule) Pay(now time.Time, a Account, x Advance) {
 	if a == Free {
 		return
 	}
-	weight := max(narrowWeight/float64(max(busy, 1)), 1)
-	r.accounts[a].Pay(now, income.Payment{Job: job, Weight: weight, Price: price(ranges) * dilution[a], MaxDebt: 2 * MaxWait})
+	weight := max(narrowWeight/float64(max(x.Busy, 1)), 1)
+	cost := price(x.Ranges) * dilution[a]
+	if a != Reads { // a query that gets no flush misses records
+		cost = time.Duration(float64(cost) * x.congestion())
+	}
+	r.accounts[a].Pay(now, income.Payment{Job: x.Job, Weight: weight, Price: cost, MaxDebt: 2 * MaxWait})
 	if a == Replication {
-		r.Pay(now, Followers, job, busy, ranges)
+		r.Pay(now, Followers, x)
 	}
 }
 

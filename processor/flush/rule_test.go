@@ -20,6 +20,7 @@ func newRule() *Rule { return &Rule{Interval: 40 * ms, EmptyInterval: time.Secon
 type busy struct {
 	Batch
 	siblings int // other busy shards of its job
+	commit   time.Duration
 	flushes  int
 	moments  []time.Time
 	longest  time.Duration // between two of them
@@ -39,7 +40,7 @@ func play(r *Rule, shards []*busy, d time.Duration) (paid [accounts]time.Duratio
 		for _, s := range shards {
 			s.longest = max(s.longest, now.Sub(s.Flushed))
 			if at, payer := r.Due(s.Batch); !at.After(now) {
-				r.Pay(now, payer, s.Job, s.siblings+1, s.Ranges)
+				r.Pay(now, payer, Advance{Job: s.Job, Busy: s.siblings + 1, Ranges: s.Ranges, Gathered: now.Sub(s.Flushed), Commit: s.commit})
 				paid[payer] += price(s.Ranges)
 				if payer == Replication {
 					paid[Followers] += price(s.Ranges)
@@ -64,7 +65,7 @@ func drawBatch(t *rapid.T) Batch {
 func drawRule(t *rapid.T) *Rule {
 	r := newRule()
 	for a := Reads; a < accounts; a++ {
-		r.Pay(epoch, a, income.Job{}, 1, rapid.IntRange(0, 50_000).Draw(t, "debt"))
+		r.Pay(epoch, a, Advance{Ranges: rapid.IntRange(0, 50_000).Draw(t, "debt")})
 	}
 	return r
 }
@@ -254,10 +255,43 @@ func TestJobsShareAnAccountHoweverManyShardsTheyKeepBusy(t *testing.T) {
 
 func TestRecordsPayForFlushes(t *testing.T) {
 	r, b := newRule(), times(1, Batch{Followed: true})[0].Batch
-	r.Pay(epoch, Followers, b.Job, 1, 10_000)
+	r.Pay(epoch, Followers, Advance{Job: b.Job, Ranges: 10_000})
 	before, _ := r.Due(b)
 	r.Earn(b.Job, 10_000_000)
 	if after, _ := r.Due(b); before.Sub(epoch) <= r.Interval || after.Sub(epoch) != r.Interval {
 		t.Errorf("due after %v, and after %v with the records", before.Sub(epoch), after.Sub(epoch))
+	}
+}
+
+func TestOnlyCongestionSlowsTheFlushesOfAWideJob(t *testing.T) {
+	wide := Batch{Ranges: 21, Followed: true}
+	for name, c := range map[string]struct {
+		batch        Batch
+		shards, slow int
+		commit       time.Duration
+		least, most  float64 // of the flushes that it gets if commits take no time
+	}{
+		"prompt commits":           {wide, 16, 16, promptCommit, 1, 1},
+		"twice as long":            {wide, 16, 16, 2 * promptCommit, 0.45, 0.65},
+		"far longer":               {wide, 16, 16, time.Minute, 0.3, 0.4},
+		"one shard of many":        {wide, 16, 1, time.Minute, 0.85, 1},
+		"a job within its budget":  {Batch{Ranges: 4, Followed: true}, 2, 2, time.Minute, 1, 1},
+		"rare flushes":             {Batch{Ranges: 64, Followed: true}, 64, 64, 3 * promptCommit, 0.9, 1},
+		"flushes that reads await": {Batch{Ranges: 21, Read: true}, 16, 16, time.Minute, 0.8, 1},
+	} {
+		flushes := func(commit time.Duration) (n float64) {
+			shards := times(c.shards, c.batch)
+			for _, s := range shards[:c.slow] {
+				s.commit = commit
+			}
+			play(newRule(), shards, time.Minute)
+			for _, s := range shards {
+				n += float64(s.flushes)
+			}
+			return n
+		}
+		if share := flushes(c.commit) / flushes(0); share < c.least || share > c.most {
+			t.Errorf("%s: %.2f of the flushes, want %v to %v", name, share, c.least, c.most)
+		}
 	}
 }

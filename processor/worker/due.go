@@ -86,7 +86,9 @@ func (t *task) payForDue(now time.Time) (due []*target, urgent bool, next time.T
 		due, urgent = append(due, to), urgent || to.closes || to.read
 	}
 	for _, to := range due { // only now, or the debt of the first shards would put the others off to a moment of their own
-		w.rule.Pay(now, to.payer, income.Job(t.f.id), busy, t.feed.Ranges(to.shard))
+		w.rule.Pay(now, to.payer, flush.Advance{
+			Job: income.Job(t.f.id), Busy: busy, Ranges: t.feed.Ranges(to.shard), Gathered: now.Sub(to.flushed), Commit: to.recentFlushTime(),
+		})
 	}
 	return due, urgent, next
 }

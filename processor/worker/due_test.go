@@ -74,6 +74,31 @@ func TestTheDebtOfSomeShardsDoesNotPutOffOthersThatAreDueWithThem(t *testing.T) 
 	t.Error("the account never holds the shards back")
 }
 
+func TestSlowCommitsRaiseThePriceOfFlushesButASingleOneDoesNot(t *testing.T) {
+	affordable := func(commits ...time.Duration) (flushes int) {
+		k, take := stillTask(t)
+		k.f.w.rule.Interval, k.f.w.rule.EmptyInterval = 40*time.Millisecond, time.Second
+		take(0, 1000)
+		now, to := time.Unix(1000, 0), k.targets[0]
+		to.flushed, to.passes = now.Add(-50*time.Millisecond), true
+		for _, took := range commits {
+			to.note(took)
+		}
+		k.ready = k.targets
+		k.reached.Store(&now)
+		for ; flushes < 10_000; flushes++ {
+			if due, _, _ := k.payForDue(now); len(due) == 0 {
+				break
+			}
+		}
+		return flushes
+	}
+	prompt, once, slow := affordable(), affordable(0, time.Second), affordable(time.Second, time.Second)
+	if once != prompt || slow >= prompt/2 {
+		t.Errorf("the account pays for %d flushes, for %d after one slow commit, and for %d after two", prompt, once, slow)
+	}
+}
+
 func TestASourceIsFlaggedIdleBesideABusyOneButNotBesideOneThatWoke(t *testing.T) {
 	for _, woke := range []bool{false, true} {
 		k, take := stillTask(t)
