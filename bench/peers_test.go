@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +42,16 @@ func TestASystemThatWorksWithoutNewRowsDoesNotRest(t *testing.T) {
 	} {
 		if got := c.now.restsSince(earlier); got != c.rests {
 			t.Errorf("%s: rests is %v", c.name, got)
+		}
+	}
+}
+
+func TestABuildAndItsBaselineGoFirstInTurn(t *testing.T) {
+	this, baseline, flink := &system{}, &system{}, &system{}
+	r := race{comparison: &comparison{builds: make([]build, 2), hasBaseline: true}, systems: []*system{this, baseline, flink}}
+	for round, want := range [][]*system{{this, baseline, flink}, {baseline, this, flink}, {this, baseline, flink}} {
+		if !slices.Equal(r.turns(round), want) {
+			t.Errorf("round %d has the wrong order", round)
 		}
 	}
 }

@@ -94,7 +94,7 @@ func (c *comparison) race(ctx context.Context, q nexmark.Query) ([]*system, erro
 	r.stops = append(r.stops, stopReading)
 	events := eventsOf(q)
 	for n := 0; n < c.leastRounds || (n < c.mostRounds && slices.ContainsFunc(r.systems[len(c.builds):], (*system).warming)); n++ {
-		if err := r.round(ctx, producer, nextRound(events, c.records)); err != nil {
+		if err := r.round(ctx, r.turns(n), producer, nextRound(events, c.records)); err != nil {
 			return nil, fmt.Errorf("round %d: %w", n+1, err)
 		}
 		fmt.Fprintln(os.Stderr, q.Name, "round", n+1, lists.Map(r.systems, func(s *system) string { return fmt.Sprintf("%s: %.0f", s.name, c.rate(s.rounds[n])) }))
@@ -221,16 +221,27 @@ func (s *system) read(ctx context.Context, tally *peers.Tally, options ...kgo.Op
 	}
 }
 
+// turns returns the systems in the order of a round. Builds and their baselines swap places in every other round, because the turns
+// are not alike: the first follows the generation of the events, and the second follows a rest.
+func (r *race) turns(round int) []*system {
+	if !r.hasBaseline || round%2 == 0 {
+		return r.systems
+	}
+	builds, flinks := r.systems[:len(r.builds)], r.systems[len(r.builds):]
+	half := len(builds) / 2
+	return slices.Concat(builds[half:], builds[:half], flinks)
+}
+
 // round gives each system the same events in its turn, in one transaction. It measures from the commit to the system's last row.
-func (r *race) round(ctx context.Context, producer *kgo.Client, records []kgo.Record) error {
-	first := r.systems[0]
+func (r *race) round(ctx context.Context, systems []*system, producer *kgo.Client, records []kgo.Record) error {
+	first := systems[0]
 	old, _ := first.look()
 	agrees := func(d peers.Digest) bool {
 		want, _ := first.look() // await reports a failure
 		return d == want
 	}
-	before := make([]time.Duration, len(r.systems))
-	for i, s := range r.systems {
+	before := make([]time.Duration, len(systems))
+	for i, s := range systems {
 		err := errors.Join(producer.BeginTransaction(), produceRound(ctx, producer, records, s.prefix))
 		if err != nil {
 			return err
@@ -242,13 +253,13 @@ func (r *race) round(ctx context.Context, producer *kgo.Client, records []kgo.Re
 		if s == first {
 			err = r.awaitRest(ctx, s, old)
 		} else {
-			err = r.await(ctx, agrees, r.systems[:i+1]...)
+			err = r.await(ctx, agrees, systems[:i+1]...)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	for i, s := range r.systems {
+	for i, s := range systems {
 		s.mu.Lock()
 		s.rounds = append(s.rounds, s.used-before[i])
 		s.mu.Unlock()
