@@ -258,7 +258,11 @@ func (g *Group) run() error {
 	}
 	g.log.AfterRounds(g.transport.ExpectSends)
 	g.transport.fence.raft.Store(g.raft)
-	g.running.Go(func() { g.transport.receive(&g.backlog, g.raft.CommitIndex, g.refuses, g.catchUp.deliver) })
+	deliver := func(rpc raft.RPC) {
+		g.allowMissedPromotion(rpc)
+		g.catchUp.deliver(rpc)
+	}
+	g.running.Go(func() { g.transport.receive(&g.backlog, g.raft.CommitIndex, g.refuses, deliver) })
 	g.transport.Attach(raftView{g})
 	known := make(chan raft.Observation, 1)
 	g.raft.RegisterObserver(raft.NewObserver(known, false, func(o *raft.Observation) bool {
