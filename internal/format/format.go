@@ -6,7 +6,7 @@
 package format
 
 // Newest is the format that this code introduces.
-const Newest = 17
+const Newest = 18
 
 // Each constant is the first format that has a feature.
 const (
@@ -55,6 +55,12 @@ const (
 	StopCauses  = 17 // a stopped source has a code beside its message
 	Watches     = 17 // a shard's leader tells the workers which jobs other regions read
 	Succession  = 17 // a deposed owner adds no entry to the registry after one of its successor's
+	Cutovers    = 18 // a generation takes over from another at an offset of each partition
+	Inheritance = 18 // a changed job takes the state of each input from the generation before it
+	Editions    = 18 // a job records its edition and its translation
+	Evolution   = 18 // jobs pin the versions that follow changes of their sources
+	LargeRows   = 18 // a row may have more than 1 MiB
+	WholeJoins  = 18 // jobs pin the versions in which a join keeps all its rows
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.
@@ -76,4 +82,5 @@ var Commits = map[int]string{
 	14: "3dcb4c9",
 	15: "fd332c9",
 	16: "84d6e0e",
+	17: "cb6af059",
 }
