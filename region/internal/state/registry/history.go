@@ -36,6 +36,9 @@ type Seam struct {
 
 // Format returns the format that must be in force for the Lineage.
 func (l Lineage) Format() uint32 {
+	if l.hasChanges() {
+		return format.Cutovers
+	}
 	if len(l.Borrowed)+len(l.Dropped)+len(l.Seams) > 0 || (l.Hold != nil && (len(l.Hold.Drop) > 0 || l.Hold.Seams)) {
 		return format.History
 	}
@@ -125,8 +128,5 @@ func (r *Reader) history(l *Lineage) {
 	if l.Hold != nil {
 		l.Hold.Drop = r.Regions()
 		l.Hold.Seams = r.Bool()
-	}
-	if r.Err == nil && l.Format() != format.History {
-		r.Fail("a lineage of version %d that needs none", historyVersion)
 	}
 }

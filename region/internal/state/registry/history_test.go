@@ -34,6 +34,7 @@ func TestALineageWithHistoryIsStoredWholeAndWaitsForItsFormat(t *testing.T) {
 
 func FuzzLineageWithHistory(f *testing.F) {
 	f.Add(lineageWithHistory().AppendTo(nil))
+	f.Add(lineageWithCutover().AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := Reader{wire.Reader{B: b}}
 		if l := r.Lineage(); r.Done() == nil && !bytes.Equal(l.AppendTo(nil), b) {

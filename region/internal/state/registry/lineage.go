@@ -34,6 +34,7 @@ type Lineage struct {
 	Borrowed    []Borrowed
 	Dropped     []Dropped // by region
 	Seams       []Seam    // in order; each is at the beginning of a segment
+	Cutovers    []Cutover // of the switches by offset, in order
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -106,6 +107,7 @@ func (l Lineage) Clone() Lineage {
 	l.Borrowed = slices.Clone(l.Borrowed)
 	l.Dropped = slices.Clone(l.Dropped)
 	l.Seams = slices.Clone(l.Seams)
+	l.Cutovers = slices.Clone(l.Cutovers)
 	if l.Hold != nil {
 		hold := *l.Hold
 		l.Hold = &hold
@@ -145,10 +147,26 @@ func (l Lineage) check() error {
 
 // AppendTo appends the encoding.
 func (l Lineage) AppendTo(b []byte) []byte {
-	if l.Format() == format.History {
-		return l.appendHistory(l.appendFields(append(b, historyVersion)))
+	version := l.version()
+	b = l.appendFields(append(b, version))
+	if version >= historyVersion {
+		b = l.appendHistory(b)
 	}
-	return l.appendFields(append(b, RecordVersion))
+	if version >= changesVersion {
+		b = l.appendChanges(b)
+	}
+	return b
+}
+
+// version returns the first byte of the encoding.
+func (l Lineage) version() byte {
+	switch l.Format() {
+	case format.Cutovers:
+		return changesVersion
+	case format.History:
+		return historyVersion
+	}
+	return RecordVersion
 }
 
 func (l Lineage) appendFields(b []byte) []byte {
@@ -169,13 +187,19 @@ func (l Lineage) appendFields(b []byte) []byte {
 
 // Lineage decodes what AppendTo wrote. It shares no bytes with the buffer.
 func (r *Reader) Lineage() (l Lineage) {
-	if len(r.B) == 0 || r.B[0] != historyVersion {
+	if len(r.B) == 0 || r.B[0] < historyVersion || r.B[0] > changesVersion {
 		r.RecordVersion()
 		return r.lineageFields()
 	}
-	r.Byte()
+	version := r.Byte()
 	l = r.lineageFields()
 	r.history(&l)
+	if version >= changesVersion {
+		r.changes(&l)
+	}
+	if r.Err == nil && l.version() != version {
+		r.Fail("a lineage of version %d that needs only version %d", version, l.version())
+	}
 	return l
 }
 

@@ -1,0 +1,38 @@
+package registry
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+)
+
+func lineageWithCutover() Lineage {
+	l := lineageWithHistory()
+	l.Cutovers = []Cutover{{Generation: l.At, Offsets: Offsets{{crdt.Source{Region: "b", Topic: "t"}, 7}}}}
+	return l
+}
+
+func TestALineageWithACutoverIsStoredWholeAndWaitsForItsFormat(t *testing.T) {
+	l := lineageWithCutover()
+	e, err := DecodeEntry(Entry{Epoch: 1, Position: 2, Op: JobSet, Lineage: &l}.AppendTo(nil))
+	if err != nil || !reflect.DeepEqual(e.Lineage.Cutovers, l.Cutovers) {
+		t.Fatalf("%+v, %v", e.Lineage, err)
+	}
+	if e.CheckFormat(format.Cutovers-1) == nil {
+		t.Error("an older build would get it")
+	}
+}
+
+func TestOffsetsAreThoseOfTheFurthestInputOfAPartition(t *testing.T) {
+	first := crdt.Source{Region: "a", Topic: "t"}
+	second := crdt.Source{Region: "a", Topic: "t", Input: 1}
+	offsets := OffsetsOf(crdt.Frontier{first: {Offset: 9}, second: {Offset: 4}})
+	if offset, ok := offsets.Of(second); !ok || offset != 9 || len(offsets) != 1 {
+		t.Errorf("the offsets are %v", offsets)
+	}
+	if _, ok := offsets.Of(crdt.Source{Region: "b", Topic: "t"}); ok {
+		t.Error("another region's partition has an offset")
+	}
+}
