@@ -188,8 +188,8 @@ var may = map[string][]string{
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor", "processor/decode", "processor/job"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
-	"processor/sqljob":                {"crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
-	"processor/sql/dialect":           {"processor/sql/bind", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/meaning", "processor/sql/scalar"},
+	"processor/sqljob":                {"processor/sql/translation", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
+	"processor/sql/dialect":           {"processor/sql/translation", "processor/sql/bind", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/meaning", "processor/sql/scalar"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "processor/sql/scalar", "internal/strict", "processor/output"},
 	"processor/output":                {"crdt", "proto", "processor/apivalue"},
 	"cmd/watershed/internal/player":   {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
@@ -221,7 +221,7 @@ var may = map[string][]string{
 	"processor/sql/catalog": {"crdt", "internal/strict", "processor/sql", "processor/sql/scalar"},
 	"processor/sql/query":   {"processor/frame", "processor/pairing", "processor/plan", "processor/sql/catalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
 	"processor/sql/remote":  {"processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
-	"processor/sql/scalar":  {"processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
+	"processor/sql/scalar":  {"processor/sql/translation", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":       {"crdt", "processor/plan"},
 	"processor/pairing":     {"processor/plan"},
 	"processor/rows":        {"processor/frame", "processor/pairing", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
@@ -231,8 +231,10 @@ var may = map[string][]string{
 	"processor/record":      {"crdt", "crdt/wire", "keyspace"},
 	"processor/plan":        {"processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
 
-	"processor/sql/bind":    {"processor/job", "processor/sql", "processor/sql/meaning", "processor/sql/scalar", "internal/strict"},
-	"processor/sql/meaning": {"processor/sql", "internal/strict"},
+	"processor/sql/bind":    {"processor/sql/translation", "processor/job", "processor/sql", "processor/sql/meaning", "processor/sql/scalar", "internal/strict"},
+	"processor/sql/meaning": {"processor/sql/translation", "processor/sql", "internal/strict"},
+
+	"processor/sql/translation": {},
 
 	"processor/sourcemap": {"internal/strict"},
 	"processor/schema":    {"internal/schema"},

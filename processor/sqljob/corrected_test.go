@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // asPinned returns the job that replicas run for a file which was applied at a format, with some later versions.
@@ -41,11 +41,11 @@ func TestNewJobsAreCorrectedAndRunningOnesAreTold(t *testing.T) {
 			}
 			inputs = append(inputs, bounded.Input{Region: bounded.DefaultRegion, Topic: topic, File: file})
 		}
-		return results(t, scalar.Corrected, format.Repair, parts[0], inputs) + "format 12:\n" + results(t, scalar.First, format.Repair-1, parts[0], inputs)
+		return results(t, 3, format.Repair, parts[0], inputs) + "format 12:\n" + results(t, translation.ThirdRelease, format.Repair-1, parts[0], inputs)
 	})
 }
 
-func results(t *testing.T, v scalar.Version, inForce uint32, text string, inputs []bounded.Input) string {
+func results(t *testing.T, v translation.Version, inForce uint32, text string, inputs []bounded.Input) string {
 	f, err := open(v, "x.sql", []byte(text), beside)
 	if err != nil {
 		return err.Error() + "\n"
@@ -107,7 +107,7 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 		return []byte("CREATE SOURCE s (d DECIMAL(9,2), t TEXT) WITH (format = 'json'); CREATE MATERIALIZED VIEW v AS SELECT " + item + " AS x FROM s")
 	}
 	first := func(item string) []byte {
-		f, err := open(scalar.First, "x.sql", file(item), beside)
+		f, err := open(translation.ThirdRelease, "x.sql", file(item), beside)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -149,7 +149,7 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 
 func TestARunningJobKeepsItsJoinWithASubquery(t *testing.T) {
 	text := []byte(fileOf("SELECT id FROM a WHERE x = (SELECT max(x) FROM b) AND x / 3.0 > 0"))
-	for _, v := range []scalar.Version{scalar.First, scalar.Corrected} {
+	for _, v := range []translation.Version{translation.ThirdRelease, 3} {
 		running, err := open(v, "x.sql", text, beside)
 		if err != nil {
 			t.Fatal(err)

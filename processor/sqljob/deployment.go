@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Deployment is what OpenAt asks of the nodes that get a file.
@@ -90,6 +91,9 @@ type candidate struct {
 // candidates returns those that differ from the newest translation, the latest first. corrected is nil if that is refused.
 func (r result) candidates(corrected *File) (earlier []candidate) {
 	for _, v := range versionsOf(r.text)[1:] {
+		if r.ctx.Err() != nil {
+			return nil
+		}
 		f, err := r.open(v)
 		if err != nil || (corrected != nil && sourcemap.Same(f.Text, corrected.Text)) {
 			continue
@@ -136,13 +140,13 @@ func (d Deployment) kept(r result, earlier []candidate, corrected *File) (*File,
 		before.beside = schemasOf(file)
 	}
 	v, _ := before.runningAs(running)
-	if v == newest && corrected != nil {
+	if v.Has(translation.Delivery) && v.Types == "" && corrected != nil {
 		lacks, err := d.lacksDeliveryFor(corrected)
 		if err != nil {
 			return nil, err
 		}
 		if lacks {
-			v = earlier[0].version
+			v = version{Version: translation.FourthRelease}
 		}
 	}
 	i := slices.IndexFunc(earlier, func(c candidate) bool { return c.version == v && c.plan.Meaning() == running.Meaning() })
@@ -182,7 +186,7 @@ func (d Deployment) newestAccepted(r result, corrected *File, earlier []candidat
 	}
 	needs := formatOf(p)
 	for _, c := range earlier {
-		unreleased := dialect.IsScript(r.text) && c.version.edition < dialect.Faithful
+		unreleased := dialect.IsScript(r.text) && !c.version.Has(translation.EngineReaders)
 		if unreleased || formatOf(c.plan) >= needs {
 			continue
 		}

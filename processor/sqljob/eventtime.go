@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // setTime says where the event time is, and how far the watermark stays behind it.
@@ -40,7 +41,7 @@ func (s *source) watermark(w *sql.Watermark) error {
 	switch {
 	case c == nil:
 		return s.unknown(w.Column)
-	case c.Type.Kind != scalar.Time || c.given || (c.field == "" && s.version < scalar.Corrected):
+	case c.Type.Kind != scalar.Time || c.given || (c.field == "" && !s.version.Has(translation.ComputedTime)):
 		return sql.Errorf(w.Column, sql.WrongType, "a column of the type TIMESTAMP; if it holds numbers, say their unit: WITH (time.unit = 'ms')",
 			"the event time %s is of another type, or needs the source's function", w.Column.Written)
 	case c.field == "":

@@ -23,6 +23,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // File is a job file as nodes get it, in whichever language it was written.
@@ -91,7 +92,7 @@ func openEach(ctx context.Context, name string, written []byte, beside func(name
 		return []*File{{Name: name, Text: job.Bundle(written, beside)}}, nil
 	}
 	text := decode(written)
-	results, err := resultsInAnyEdition(ctx, text)
+	results, err := resultsInAnyVersion(ctx, text)
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), inFile(name, err))
 	}
@@ -118,10 +119,10 @@ func openEach(ctx context.Context, name string, written []byte, beside func(name
 	return files, nil
 }
 
-// resultsInAnyEdition returns the names of a text's jobs and pipes. Those of a script that is now refused may still be running.
-func resultsInAnyEdition(ctx context.Context, text string) (_ []string, refusal error) {
-	for edition := dialect.Newest; edition >= dialect.Corrected; edition-- {
-		t, err := dialect.TranslateContext(ctx, edition, text)
+// resultsInAnyVersion returns the names of a text's jobs and pipes. Those of a script that is now refused may still be running.
+func resultsInAnyVersion(ctx context.Context, text string) (_ []string, refusal error) {
+	for v := translation.Newest; v.Has(translation.MistypedNulls); v-- {
+		t, err := dialect.TranslateContext(ctx, v, text)
 		if err == nil {
 			return resultsOf(t.Statements)
 		}
@@ -166,10 +167,10 @@ func isValid(f *File) bool {
 func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error) {
 	var t *dialect.Translation
 	s, root, err := r.translate(func() (s *script, err error) {
-		if t, err = dialect.TranslateContext(r.ctx, v.edition, r.text); err != nil {
+		if t, err = dialect.TranslateContext(r.ctx, v.Version, r.text); err != nil {
 			return nil, err
 		}
-		if s, err = scriptOf(r.ctx, v.scalar, t.Statements, r.name); err != nil {
+		if s, err = scriptOf(r.ctx, v, t.Statements, r.name); err != nil {
 			return nil, err
 		}
 		s.timing = chosen
@@ -178,12 +179,12 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 	if err != nil {
 		return nil, s, inFile(r.file, err)
 	}
-	translation, marks := write(root)
+	text, marks := write(root)
 	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates}
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder, version: v}
 	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)))
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
-	f.Text = source.Attach(job.Bundle(translation, r.beside), job.MaxFileBytes)
+	f.Text = source.Attach(job.Bundle(text, r.beside), job.MaxFileBytes)
 	if declares(s.view) {
 		f.Columns = lists.Map(s.outputs, func(o output) Column { return o.Column })
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file tells flat sinks the view's columns and key, which the job's rows have in another order and without SQL's types.
@@ -25,7 +26,7 @@ func (s *script) shape(last *stage) (*stage, error) {
 	if !s.isShaped() {
 		return last, nil
 	}
-	if s.version < scalar.Corrected { // no job runs with it
+	if !s.version.Has(translation.FlatRows) { // no job runs with it
 		return nil, sql.Errorf(s.view, sql.Unsupported, "", "the first translation has no flat rows")
 	}
 	last, bounds, err := s.keyRows(last)

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const lookupExample = "FROM orders o JOIN rates FOR SYSTEM_TIME AS OF o.ts AS r ON o.currency = r.currency"
@@ -126,7 +127,7 @@ func (s *side) orNull(e sql.Expr, at sql.Pos, asValue bool) sql.Expr {
 	if before := s.in.before; before != nil && before.ranking != nil && c != nil {
 		computed = c.original() == before.ranking.place
 	}
-	if computed || (asValue && isWindow(e) && s.version >= scalar.Corrected) {
+	if computed || (asValue && isWindow(e) && s.version.Has(translation.WindowBounds)) {
 		return &sql.Case{Pos: at, When: []sql.Expr{isNotNull(s.in.always().at(at))}, Then: []sql.Expr{e}}
 	}
 	return e
@@ -138,7 +139,7 @@ func (s *source) always() *column {
 		c, _ := before.newColumn(&before.next.in.columns, truthAt(before), "present") // a constant has its type, and the job's parser counts columns
 		return s.copyOf(c, before)
 	}
-	if s.version >= scalar.Corrected && (s.table || s.time == recordTime || s.computedTime != nil) { // a file has no timestamps, and a table's row may lack its time
+	if s.version.Has(translation.OuterSides) && (s.table || s.time == recordTime || s.computedTime != nil) { // a file has no timestamps, and a table's row may lack its time
 		return s.find(sql.Name{Written: "$partition"})
 	}
 	return s.find(sql.Name{Written: s.time})

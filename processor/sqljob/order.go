@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file keeps rows in the order of their events where the engine's own order, by millisecond and offset, is not enough.
@@ -98,7 +99,7 @@ func (s *stage) ordered() []*sql.Call { return s.calls(slices.Collect(maps.Keys(
 
 // followEvents has the stages before s hand on the event time, if its aggregates go by the order of events.
 func (s *stage) followEvents() {
-	if s.version >= scalar.Corrected && s.grouped && s.union == nil && s.ordered() != nil {
+	if s.version.Has(translation.RecordOrder) && s.grouped && s.union == nil && s.ordered() != nil {
 		s.eventTime = s.in.fineTime(s)
 		use(s.eventTime)
 	}
@@ -179,7 +180,7 @@ func (s *stage) byMicros(call sql.Call) sql.Call {
 // filler returns the aggregate of a stage that asks for none, as with DISTINCT. If a later stage goes by the order of events, it is
 // one that gives each row the place of its first record.
 func (s *stage) filler() *sql.Call {
-	if s.version >= scalar.Corrected && len(s.groups) > 0 && s.inOrder {
+	if s.version.Has(translation.RecordOrder) && len(s.groups) > 0 && s.inOrder {
 		return &sql.Call{Pos: s.Pos, Name: "first", Args: []sql.Expr{number(s, 1)}}
 	}
 	if s.showsAppendOnly && len(s.groups) > 0 && s.windows == nil {

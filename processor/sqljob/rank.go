@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // ranking is ROW_NUMBER() or RANK(). Its stage groups by the partition, and keeps the first rows of each in one aggregate. If that is more
@@ -250,7 +251,7 @@ func (r *ranking) aggregate(s *stage, x, by scalar.Expr, greatest bool) scalar.A
 	case len(r.order) == 1 && s.in.isEventTime(r.order[0].Expr):
 		s.in.keepTimestampOrder(r.call)
 		return either("last", "first", x)
-	case len(r.order) == 1 && s.version >= scalar.Corrected && s.in.before != nil && wasEventTime(r.order[0].Expr):
+	case len(r.order) == 1 && s.version.Has(translation.RecordOrder) && s.in.before != nil && wasEventTime(r.order[0].Expr):
 		by = scalar.Row(by, untyped("$order")) // equal times go by the order of the records, as in the first stage
 	}
 	return either("argmax", "argmin", by, x)

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A query is planned in one pass, so some choices are made before it is known whether they do. The cheapest is tried first. An error
@@ -43,7 +44,7 @@ func (a avoidable) Unwrap() error { return a.error }
 func (p *planner) revise(err error) bool {
 	c := p.choices
 	c.revised++
-	if p.version < scalar.Corrected || c.revised > maxRetries {
+	if !p.version.Has(translation.SecondTries) || c.revised > maxRetries {
 		return false
 	}
 	if p.wasPlain {
@@ -129,7 +130,7 @@ func withDefault(options []sql.Option, at sql.Node, name, value string) []sql.Op
 func (s *script) viewOptions() []sql.Option {
 	options := lists.Filter(s.view.Options, func(o sql.Option) bool {
 		name := strings.Join(o.Path, ".")
-		return name != inclusiveOption && (name != eventTimeOption || s.version < scalar.Lossless)
+		return name != inclusiveOption && (name != eventTimeOption || !s.version.Has(translation.KeptEventTime))
 	})
 	if s.choices.unwatermarked == nil {
 		return options

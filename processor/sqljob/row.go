@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // row sorts the items of a SELECT with aggregates into the members of a stage's rows.
@@ -120,7 +121,7 @@ func (r *row) addAggregate(call *sql.Call, as sql.Name) error {
 	if !a.Where.IsZero() {
 		n = mapping(call, as.Text, formula(call, "of", a.Call()), formula(cmp.Or[sql.Expr](call.Filter, call), "where", a.Where))
 	}
-	if a.Name == "quantile" && r.version >= scalar.Corrected {
+	if a.Name == "quantile" && r.version.Has(translation.BoundedQuantiles) {
 		least, most := scalar.Extremes(call)
 		r.extremes = append(r.extremes, least, most)
 	}
@@ -228,7 +229,7 @@ func (r *row) write() error {
 // looksLikeRanking reports whether the stage is a total whose aggregates all choose a record in the same way. A job takes that for a
 // ranking, which has no row without records. With a count beside them it has one.
 func (r *row) looksLikeRanking() bool {
-	if r.version < scalar.Lossless || r.ops == nil || r.ranking != nil || r.windows != nil || r.keys != nil {
+	if !r.version.Has(translation.EmptyTotals) || r.ops == nil || r.ranking != nil || r.windows != nil || r.keys != nil {
 		return false
 	}
 	spec := r.ops[0].Spec()

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // query returns the rows of a query. l is as for nested.
@@ -86,7 +87,7 @@ func (p *planner) fromWhere(o *operand, where sql.Expr) error {
 		return p.build(o, []*conditions{open})
 	case o.from.AsOf != nil:
 		return sql.Errorf(o.from.AsOf, sql.Unsupported, lookupExample, "FOR SYSTEM_TIME outside a join is not supported")
-	case o.from.Window == nil && o.rows.cutsSessions() && p.version >= scalar.Corrected:
+	case o.from.Window == nil && o.rows.cutsSessions() && p.version.Has(translation.LaterStages):
 		b := &binder{planner: p, names: o.names}
 		o.rows.counts = sql.And(o.rows.counts, b.record(where))
 		return b.err
@@ -100,7 +101,7 @@ func refuseClauses(q *sql.Select) error {
 		return sql.Errorf(q, sql.Syntax, "FROM and the name of a source", "a query without FROM is not supported in a job")
 	case joinsGroups(q) && (rankingOf(q) != nil || slices.ContainsFunc(q.Items, hasWindowFunction)):
 		return sql.Errorf(q, sql.Unsupported, "the aggregates in a view, and OVER in a query of it", "OVER beside both aggregates and a subquery is not supported")
-	case q.Distinct && (groups(q) || q.SelectsOver()): // package bind has left it in an earlier edition, or beside HAVING alone
+	case q.Distinct && (groups(q) || q.SelectsOver()): // package bind has left it in an earlier version, or beside HAVING alone
 		return sql.Errorf(q, sql.Unsupported, "SELECT DISTINCT from a subquery that has them", "DISTINCT beside aggregates or OVER is not supported here")
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // settle sorts the conditions of a stage's join: into its key, its bounds of time, the sources' own conditions, and the rest. In s.where
@@ -34,7 +35,7 @@ func (s *stage) settle() error {
 		on, after = take(on, s.needsBounds)
 	}
 	boundless := on
-	if s.version < scalar.Corrected { // its missing sides have bounds
+	if !s.version.Has(translation.WindowBounds) { // its missing sides have bounds
 		boundless = slices.Concat(on, after)
 	}
 	if e, ok := lists.Find(boundless, s.needsBounds); ok {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // withKeys returns a file whose view v has an upsert sink for each key.
@@ -63,7 +63,7 @@ func TestOnlyAKeyThatMayHideRowsGetsAJobOfItsOwn(t *testing.T) {
 
 func TestARunningJobKeepsTheKeyOfItsSink(t *testing.T) {
 	text := withKeys("SELECT shop, n FROM s", "shop")
-	running, err := open(scalar.Keyed, "x.sql", text, nil)
+	running, err := open(translation.FourthRelease, "x.sql", text, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

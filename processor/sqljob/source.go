@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // source is what a stage reads: its entry in the job file, and the columns that expressions can name. It is a CREATE SOURCE, or the rows
@@ -261,7 +262,7 @@ func (s *source) debeziumUnit(def sql.ColumnDef) (unit string, sure bool) {
 	option := func(of *node, name string) string { return cmp.Or(of.part(name), new(node)).value }
 	declared := option(s.clock, "unit")
 	switch {
-	case s.version < scalar.Corrected, s.format != "json", !strings.HasPrefix(option(s.node, "envelope"), "debezium"):
+	case !s.version.Has(translation.DebeziumTables), s.format != "json", !strings.HasPrefix(option(s.node, "envelope"), "debezium"):
 		return "", false
 	case def.Name.Text == s.watermarked, declared == "s", option(s.clock, "layout") != "", option(s.clock, "zone") != "":
 		return "", false
@@ -414,7 +415,7 @@ func (s *source) setKey(names []sql.Name) error {
 			"the table has no envelope that tells its changes")
 	case names == nil && envelope != nil && envelope.value == "upsert":
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that the records' keys have", "a table of upserts needs a primary key")
-	case names == nil && envelope != nil && envelope.value == "debezium" && s.create.Table && s.version >= scalar.Corrected:
+	case names == nil && envelope != nil && envelope.value == "debezium" && s.create.Table && s.version.Has(translation.DebeziumTables):
 		return sql.Errorf(envelope, sql.WrongValue, "PRIMARY KEY after the columns that name a row; or CREATE SOURCE, to count each change as an event",
 			"a table of Debezium's changes needs a primary key")
 	case names != nil || readsRows(envelope):

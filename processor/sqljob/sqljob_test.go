@@ -20,8 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const root = "../../"
@@ -43,8 +42,8 @@ func parse(name, text string) (*File, *job.Job, error) {
 }
 
 // open returns one version of a file's only translation.
-func open(v scalar.Version, name string, written []byte, beside func(string) ([]byte, error)) (*File, error) {
-	return only(openEach(context.Background(), name, written, beside, func(r result) (*File, error) { return r.open(version{v, dialect.Corrected}) }))
+func open(v translation.Version, name string, written []byte, beside func(string) ([]byte, error)) (*File, error) {
+	return only(openEach(context.Background(), name, written, beside, func(r result) (*File, error) { return r.open(version{Version: v}) }))
 }
 
 func only(files []*File, err error) (*File, error) {
@@ -72,17 +71,25 @@ func read(t testing.TB, name string) string {
 	return string(text)
 }
 
-// translations returns the first translation of a file, and the corrected one if that differs.
-func translations(t *testing.T, text string) string {
-	corrected, _ := mustParse(t, "x.sql", text)
-	first, err := open(scalar.First, "x.sql", []byte(text), beside)
-	switch {
-	case err != nil:
-		return "# only corrected:\n" + string(corrected.Translation())
-	case string(first.Translation()) == string(corrected.Translation()):
-		return string(first.Translation())
+// translations returns the first translation of a file, and those of later versions that differ.
+func translations(t *testing.T, text string) (all string) {
+	mustParse(t, "x.sql", text)
+	var last string
+	names := map[translation.Version]string{translation.FifthRelease: "corrected", 7: "version 7"}
+	for _, v := range []translation.Version{translation.ThirdRelease, translation.FifthRelease, 7} {
+		f, err := open(v, "x.sql", []byte(text), beside)
+		switch {
+		case err != nil || string(f.Translation()) == last:
+			continue
+		case last != "":
+			all += "# " + names[v] + ":\n"
+		case v != translation.ThirdRelease:
+			all += "# only " + names[v] + ":\n"
+		}
+		last = string(f.Translation())
+		all += last
 	}
-	return string(first.Translation()) + "# corrected:\n" + string(corrected.Translation())
+	return all
 }
 
 // A running job is applied again with a later build. If that translated it otherwise, it would be refused for another meaning.

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // stage is a stage of the job while the queries add to it. Its expressions are over what it reads: a view's column is replaced by what the
@@ -64,7 +65,7 @@ func (s *stage) filter(where sql.Expr) (_ *stage, err error) {
 	} else {
 		s.where = sql.And(s.where, where)
 	}
-	if s.readsTopic() && !s.cuts() && s.in.needsFunction(where) != nil && s.version >= scalar.Corrected {
+	if s.readsTopic() && !s.cuts() && s.in.needsFunction(where) != nil && s.version.Has(translation.LaterStages) {
 		where = s.afterFunction()
 		if s, err = s.close(&where); err != nil {
 			return nil, err
@@ -212,7 +213,7 @@ func (s *stage) finish(showsAppendOnly bool) (stages []*stage, err error) {
 			bound := s.windows.nameOf(item.Expr)
 			return (bound == "" || (s.join.fed() && (bound != item.As.Text || bound == windowTime))) && s.needsBounds(item.Expr)
 		}
-		if err = s.settle(); err == nil && (s.where != nil || (s.version >= scalar.Corrected && slices.ContainsFunc(s.items, computes))) {
+		if err = s.settle(); err == nil && (s.where != nil || (s.version.Has(translation.LaterStages) && slices.ContainsFunc(s.items, computes))) {
 			s, err = s.close()
 		}
 	}
@@ -266,7 +267,7 @@ func (s *stage) isDate(item sql.Item) bool {
 		_, ok := e.(*sql.Column)
 		return ok
 	}
-	if s.version < scalar.Corrected || first(item.Expr, unbound) != nil {
+	if !s.version.Has(translation.TimeTypes) || first(item.Expr, unbound) != nil {
 		return false
 	}
 	t, err := s.typeOf(item.Expr)
@@ -343,7 +344,7 @@ func (s *stage) results() (items []sql.Item, _ error) {
 			return nil, sql.Errorf(item.As, sql.Unsupported, "no AS here; a query of the rows can rename it", "%s has this name in every row", bound)
 		case name == "" || name == sql.Anonymous:
 			return nil, sql.Errorf(item.Expr, sql.Syntax, "AS and a name after it", "this column has no name")
-		case isBound(name) && s.version < scalar.Corrected && !isName(item.Expr):
+		case isBound(name) && !s.version.Has(translation.WindowBounds) && !isName(item.Expr):
 			return nil, sql.Errorf(item.As, sql.Syntax, "AS and another name", "every row has a %s of its own", name)
 		case slices.ContainsFunc(items, func(other sql.Item) bool { return other.As.Text == name }):
 			return nil, sql.Errorf(item.As, sql.Syntax, "AS and a name of its own", "column %q specified more than once", name)

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // link is what ties a subquery to the query around it. The subquery is planned without the conditions that name both, and selects what those
@@ -127,7 +128,7 @@ func (o outer) where(e sql.Expr) error {
 	if err := o.filter(o.operand, e); err != nil {
 		return err
 	}
-	if o.version >= scalar.Keyed && o.rows.equatesValue() {
+	if o.version.Has(translation.SubqueryKeys) && o.rows.equatesValue() {
 		o.rows.join.typ = "inner"
 	}
 	return nil

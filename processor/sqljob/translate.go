@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // script has the statements of a file, as one of its results sees them.
@@ -130,12 +131,12 @@ func (s *script) jobFile() (*node, error) {
 	// The job file has this default only where there are stages or a select.
 	if w := root.part("window"); len(stages) == 1 && last.grouped && last.windows == nil && len(w.parts) == 1 && s.sinks != nil {
 		every := "1s"
-		if s.version >= scalar.Lossless {
+		if s.version.Has(translation.Delivery) {
 			every = "change"
 		}
 		w.add(text(s.view, "every", every))
 	}
-	if s.version >= scalar.Corrected {
+	if s.version.Has(translation.TimeTypes) {
 		followZone(stages)
 	}
 	for _, s := range stages {

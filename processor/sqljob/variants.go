@@ -8,11 +8,12 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 var (
-	oldNumbers = version{scalar.OldNumbers, dialect.Lossless}
-	oldLayout  = version{scalar.OldLayout, dialect.Lossless}
+	oldNumbers = version{Version: translation.Newest, Types: scalar.OldNumbers}
+	oldLayout  = version{Version: translation.Newest, Types: scalar.OldLayout}
 )
 
 // Variants are the translations of a job's SQL whose rows have the types of release 139ff7e5. Each is nil if its version rejects the SQL.
@@ -31,8 +32,8 @@ func VariantsOf(ctx context.Context, p *plan.Plan) (v Variants, ok bool) {
 	}
 	r := result{ctx: ctx, file: source.File, text: source.SQL, kept: source.SQL, name: p.Name, beside: schemasOf(p.File)}
 	isOwn := func(file []byte) bool { return sourcemap.Same(file, p.File) }
-	v = Variants{OldNumbers: r.textIn(oldNumbers), OldLayout: r.textIn(oldLayout), First: r.textIn(version{scalar.First, dialect.First})}
-	v.Current = slices.ContainsFunc(versionsOf(r.text), func(in version) bool { return in.scalar.HasNumerics() && isOwn(r.textIn(in)) })
+	v = Variants{OldNumbers: r.textIn(oldNumbers), OldLayout: r.textIn(oldLayout), First: r.textIn(version{Version: translation.ThirdRelease})}
+	v.Current = slices.ContainsFunc(versionsOf(r.text), func(in version) bool { return in.HasNumerics() && isOwn(r.textIn(in)) })
 	return v, v.Current || slices.ContainsFunc(v.All(), isOwn)
 }
 

@@ -15,23 +15,22 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
-// version is a version of the whole translation. A job file does not name its own, so that is found by translating its SQL again.
-type version struct {
-	scalar  scalar.Version
-	edition dialect.Edition
-}
+// version is a version of the whole translation.
+type version = scalar.Version
 
-var newest = version{scalar.Newest, dialect.Newest}
+var newest = scalar.Newest
 
 // versionsOf returns the versions in which a text may be running, the newest first.
 func versionsOf(text string) []version {
-	all := []version{newest, {scalar.Keyed, dialect.Faithful}, {scalar.Corrected, dialect.Faithful}}
+	all := []version{newest, {Version: translation.FifthRelease}, {Version: translation.FourthRelease}, {Version: 4}}
 	if dialect.IsScript(text) {
-		return append(all, version{scalar.Corrected, dialect.Corrected}, version{scalar.Corrected, dialect.First})
+		return append(all, version{Version: 3}, version{Version: 2})
 	}
-	return append(all, version{scalar.First, dialect.First}, oldNumbers, oldLayout)
+	return append(all, version{Version: translation.ThirdRelease}, oldNumbers, oldLayout,
+		version{Version: translation.FifthRelease, Types: scalar.OldNumbers}, version{Version: translation.FifthRelease, Types: scalar.OldLayout})
 }
 
 // runningAs returns the version whose translation is a running job. If the text was edited since, that is the one which keeps the job's

@@ -9,11 +9,10 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
-	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
-var ofFormat16 = version{scalar.Keyed, dialect.Faithful}
+var ofFormat16 = version{Version: translation.FourthRelease}
 
 const (
 	minuteCounts = `CREATE TABLE taps (ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'kafka', 'topic' = 'taps', 'format' = 'json');

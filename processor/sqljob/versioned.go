@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file lets FOR SYSTEM_TIME read a versioned view: one that keeps the last record of each key of a topic. A stage has no earlier
@@ -16,7 +16,7 @@ const versionedExample = "a table from a topic; or a view of one topic with ROW_
 
 // lookedUpView is view for one that FOR SYSTEM_TIME reads. It shares no stage with other readers of the view.
 func (p *planner) lookedUpView(d *definition, f *sql.From) (*stage, error) {
-	if p.version < scalar.Lossless {
+	if !p.version.Has(translation.VersionedViews) {
 		return p.view(d, f)
 	}
 	shared, once := p.shared, p.once

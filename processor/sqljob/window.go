@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // windows has the field of the job file for each interval of a window's call. Only the offset may be left out.
@@ -161,7 +162,7 @@ func (w *windowing) within(outer *windowing) bool {
 // within them. Otherwise a row's last millisecond gives the same.
 func (s *stage) placeByStart() {
 	w := s.windows
-	if s.version < scalar.Corrected || w == nil || w.ofStarts == nil {
+	if !s.version.Has(translation.WindowBounds) || w == nil || w.ofStarts == nil {
 		return
 	}
 	inner := w.ofStarts.call.Args[0].(*sql.Interval).Millis

@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Survey tells which jobs of a file in Watershed's own SQL have a form that the planner lacks. Binding gives any job other trees, and
@@ -26,8 +26,8 @@ func (s *Survey) Rewriting(q *sql.Select) bool {
 	if q == nil {
 		return false
 	}
-	// The planner accepts such calls in a column that nothing reads, so those jobs are not rewritten and keep their editions.
-	if hasOwnClause(q) || (s.Edition >= meaning.Lossless && hasOwnCall(q)) {
+	// The planner accepts such calls in a column that nothing reads, so those jobs are not rewritten and keep their versions.
+	if hasOwnClause(q) || (s.Version.Has(translation.SharedRewrites) && hasOwnCall(q)) {
 		return true
 	}
 	if c := q.Compound; c != nil && (s.Rewriting(c.Left) || s.Rewriting(c.Right)) {

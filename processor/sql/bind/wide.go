@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A SELECT DISTINCT groups by its items. If those are too many for a key, it groups by their digests.
@@ -40,10 +40,10 @@ func DistinctKey(at sql.Node, items []sql.Item, ofWindow func(sql.Expr) bool) []
 	return key
 }
 
-// digestsEarly reports whether the pass calls DistinctKey for some rows itself, as scripts of earlier editions need. Otherwise
+// digestsEarly reports whether the pass calls DistinctKey for some rows itself, as scripts of earlier versions need. Otherwise
 // the planner calls it, since that knows which items are the same or depend on the window.
 func (p *Pass) digestsEarly(q Rows) bool {
-	return len(q.Columns) > job.MaxKeyParts && !p.isNative() && p.Edition < meaning.Lossless
+	return len(q.Columns) > job.MaxKeyParts && !p.isNative() && !p.Version.Has(translation.SharedRewrites)
 }
 
 // distinctAfter returns the rows of a SELECT DISTINCT, with that in a query of its own.

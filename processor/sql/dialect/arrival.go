@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has Kafka's timestamp stand for the time at which another engine would compute a row.
@@ -28,7 +29,7 @@ func (s *source) addArrival() *bind.Column {
 
 // goesByProcessingTime reports whether the source's time is that of arrival. A table's changes are in the order of their log anyway.
 func (s *source) goesByProcessingTime() bool {
-	return s.Edition >= Lossless && s.byArrival && !s.byTimestamp && s.changes == ""
+	return s.Version.Has(translation.ProcessingTime) && s.byArrival && !s.byTimestamp && s.changes == ""
 }
 
 // stamp translates a call of a clock.

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file follows keep-first deduplication, whose rows are append-only and keep their event time.
@@ -15,7 +16,7 @@ import (
 func (r *result) noteOrder(sc *bind.Scope, c *sql.Call, by *bind.Column) {
 	byTime := isArrival(by) || slices.ContainsFunc(fieldsOf(by), (*field).hasWatermark)
 	inWindows := slices.ContainsFunc(c.Over.PartitionBy, func(e sql.Expr) bool { return bind.IsBound(sc.ColumnOf(e).Name) })
-	if r.Edition < Lossless || c.Name != "row_number" || !byTime || c.Over.OrderBy[0].Descending || inWindows || r.batch {
+	if !r.Version.Has(translation.KeptEventTime) || c.Name != "row_number" || !byTime || c.Over.OrderBy[0].Descending || inWindows || r.batch {
 		r.stateful = true
 		r.UseAsTime(by)
 		return
@@ -57,7 +58,7 @@ func (r *result) settleNumberings() {
 // keepEventTime has what follows a deduplication or OVER go by the watermark. With a ttl that is left to the planner, since a job
 // whose rows have windows can have none.
 func (r *result) keepEventTime(v *sql.CreateView) {
-	if r.Edition >= Lossless && r.keepsTime && r.optionOfJob("ttl") == nil {
+	if r.Version.Has(translation.KeptEventTime) && r.keepsTime && r.optionOfJob("ttl") == nil {
 		r.set(v, "keep_event_time", "true")
 	}
 }

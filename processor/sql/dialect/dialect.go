@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
-	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // The dialects, as users name them.
@@ -109,28 +109,16 @@ type Note struct {
 	Text string
 }
 
-// Edition is a version of how scripts are translated.
-type Edition = meaning.Edition
-
-// The editions.
-const (
-	First     = meaning.First
-	Corrected = meaning.Corrected
-	Faithful  = meaning.Faithful
-	Lossless  = meaning.Lossless
-	Newest    = meaning.Newest
-)
-
 // Translate reads a text in any dialect. An error is an *sql.Error.
-func Translate(text string) (*Translation, error) { return TranslateAs(Newest, text) }
+func Translate(text string) (*Translation, error) { return TranslateAs(translation.Newest, text) }
 
-// TranslateAs is Translate by the rules of an edition.
-func TranslateAs(edition Edition, text string) (*Translation, error) {
-	return TranslateContext(context.Background(), edition, text)
+// TranslateAs is Translate by the rules of a version.
+func TranslateAs(version translation.Version, text string) (*Translation, error) {
+	return TranslateContext(context.Background(), version, text)
 }
 
 // TranslateContext is TranslateAs that stops when its context ends, with the context's error.
-func TranslateContext(ctx context.Context, edition Edition, text string) (t *Translation, err error) {
+func TranslateContext(ctx context.Context, version translation.Version, text string) (t *Translation, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -139,20 +127,20 @@ func TranslateContext(ctx context.Context, edition Edition, text string) (t *Tra
 		return nil, err
 	}
 	if name == watershed {
-		return translateNative(ctx, edition, text)
+		return translateNative(ctx, version, text)
 	}
 	parsed, err := sql.ParseScript(text)
 	if err != nil {
 		return nil, withoutSecrets(text, err)
 	}
 	err = bind.Catch(ctx, func() {
-		s := newScript(ctx, name, edition, parsed)
+		s := newScript(ctx, name, version, parsed)
 		s.redirect = redirectOf(text)
 		t = s.translate()
-		if (len(s.shown) == 0 && len(s.needsArrival) == 0) || edition < Faithful {
+		if (len(s.shown) == 0 && len(s.needsArrival) == 0) || !version.Has(translation.EngineValues) {
 			return
 		}
-		again := newScript(ctx, name, edition, must(sql.ParseScript(text))) // now it is known which jobs must check for -0
+		again := newScript(ctx, name, version, must(sql.ParseScript(text))) // now it is known which jobs must check for -0
 		again.redirect = s.redirect
 		again.checked = s.shown
 		again.reinserts = s.needsArrival

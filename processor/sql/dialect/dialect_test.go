@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -133,15 +134,15 @@ func TestScriptsKeepTheirTranslationsAndReports(t *testing.T) {
 		}
 		checkTwins(t, d.Input, files)
 		var printed, last string
-		headings := []string{dialect.First: "", dialect.Corrected: "-- corrected:\n", dialect.Faithful: "-- faithful:\n", dialect.Lossless: "-- lossless:\n"}
-		for edition, heading := range headings {
-			translation, err := dialect.TranslateAs(dialect.Edition(edition), d.Input)
+		headings := map[translation.Version]string{3: "-- corrected:\n", 4: "-- faithful:\n", 6: "-- lossless:\n", 7: "-- version 7:\n"}
+		for v := translation.Version(translation.Scripts); v <= translation.Newest; v++ {
+			script, err := dialect.TranslateAs(v, d.Input)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if translation.String() != last {
-				last = translation.String()
-				printed += heading + last
+			if script.String() != last {
+				last = script.String()
+				printed += headings[v] + last
 			}
 		}
 		return strings.ReplaceAll(printed, "\n\n", "\n") + strings.Join(files[0].Warnings, "\n")

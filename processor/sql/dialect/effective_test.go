@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 const (
@@ -81,7 +82,7 @@ func TestWhatChangesRowsIsRefusedOnlyInNewJobs(t *testing.T) {
 			if _, _, err := open(preludes[engine] + script); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s: the error is %v, want %q", script, err, want)
 			}
-			if _, err := dialect.TranslateAs(dialect.Faithful, preludes[engine]+script); err != nil {
+			if _, err := dialect.TranslateAs(translation.FourthRelease, preludes[engine]+script); err != nil {
 				t.Errorf("%s, as a running job: %v", script, err)
 			}
 		}

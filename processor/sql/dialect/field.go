@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the fields of which an engine makes other values than Watershed's decoders. Their columns are computed.
@@ -88,10 +89,10 @@ func (s *source) decodingOf(f *field, typ meaning.Type) (none decoding) {
 		return decoding{"text", "nullif(coalesce($1, ''), $2)"}
 	case s.nullText != "":
 		return decoding{"text", "nullif($1, $2)"}
-	case s.Edition >= Faithful:
+	case s.Version.Has(translation.EngineReaders):
 		return s.besideReader(f, typ)
 	case typ.IsTimestamp() && (saysTimes || f.hasWatermark()): // a record without its event time is invalid
-	case typ.IsFloat() && s.givesNulls() && s.Edition >= Corrected:
+	case typ.IsFloat() && s.givesNulls() && s.Version.Has(translation.MistypedNulls):
 		return decoding{"scalar", s.floatOrNull()}
 	case s.skipsErrors:
 		return s.flinkOrNull(typ)
@@ -114,7 +115,7 @@ func (s *source) besideReader(f *field, typ meaning.Type) (none decoding) {
 	return none
 }
 
-// The rest of this file is for the editions before Faithful, which have no read_as.
+// The rest of this file is for the versions without translation.EngineReaders, which have no read_as.
 
 const (
 	datePattern   = `\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])`
@@ -162,7 +163,7 @@ func (s *source) risingWaveOrNull(typ meaning.Type) (none decoding) {
 		return decoding{"text", fmt.Sprintf(guessedTime, storedTime(typ))}
 	case typ.String() == "boolean":
 		return decoding{"jsonb", "CASE $1::text WHEN 'true' THEN true WHEN 'false' THEN false END"}
-	case s.Edition < Corrected:
+	case !s.Version.Has(translation.MistypedNulls):
 		return none
 	}
 	return map[string]decoding{

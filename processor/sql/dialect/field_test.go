@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
@@ -112,14 +113,14 @@ func TestMinusZeroInCSVIsInvalidWhereItWouldShow(t *testing.T) {
 	}
 }
 
-func TestARunningScriptKeepsItsEdition(t *testing.T) {
+func TestARunningScriptKeepsItsVersion(t *testing.T) {
 	for expr, warning := range map[string]string{"sum(v)": "job replay", "sum(ln(v * 1.5))": "a new one would be refused"} {
 		script := fmt.Sprintf(risingWaveJSON, "INT", expr)
 		apply := func(running []byte) ([]*sqljob.File, error) {
 			return sqljob.OpenAt(t.Context(), sqljob.OfNode(format.Newest, func(string) []byte { return running }), "x.sql", []byte(script), nil)
 		}
-		for edition := range dialect.Faithful {
-			earlier, err := dialect.TranslateAs(edition, script)
+		for _, version := range []translation.Version{2, 3} {
+			earlier, err := dialect.TranslateAs(version, script)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -128,10 +129,10 @@ func TestARunningScriptKeepsItsEdition(t *testing.T) {
 				t.Fatal(err)
 			}
 			if files, err := apply(old[0].Text); err != nil || !sourcemap.Same(files[0].Text, old[0].Text) || !strings.Contains(files[0].Warnings[0], warning) {
-				t.Errorf("%s does not keep edition %d with a warning: %v", expr, edition, err)
+				t.Errorf("%s does not keep version %d with a warning: %v", expr, version, err)
 			}
 			if files, err := apply(nil); err == nil && sourcemap.Same(files[0].Text, old[0].Text) {
-				t.Errorf("a new job of %s gets edition %d", expr, edition)
+				t.Errorf("a new job of %s gets version %d", expr, version)
 			}
 		}
 	}
@@ -216,9 +217,9 @@ func TestMistypedNullIsIgnoredWhereTheEngineGivesNulls(t *testing.T) {
 
 func TestOnlyTheEqualityOfAJoinChecksForMinusZero(t *testing.T) {
 	for condition, want := range map[string]bool{"-t.v = u.v": true, "t.id = u.id AND -t.v = t.v": false} {
-		translation, err := dialect.Translate(fmt.Sprintf(lenientFlink, "DOUBLE, id INT", "-t.v") + " JOIN t AS u ON " + condition)
-		if err != nil || strings.Contains(translation.String(), "checked_product") != want {
-			t.Error(translation, err)
+		script, err := dialect.Translate(fmt.Sprintf(lenientFlink, "DOUBLE, id INT", "-t.v") + " JOIN t AS u ON " + condition)
+		if err != nil || strings.Contains(script.String(), "checked_product") != want {
+			t.Error(script, err)
 		}
 	}
 }

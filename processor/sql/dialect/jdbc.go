@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has a sink find the table of PostgreSQL that its engine finds. Flink writes names into its statements as they stand, so
@@ -18,7 +19,7 @@ import (
 
 // setTable adds the options that name a sink's table. address is its JDBC URL, or nil for RisingWave's own connector.
 func (o *options) setTable(table, address *sql.Literal, database string) {
-	if o.Edition < Lossless {
+	if !o.Version.Has(translation.EngineSinks) {
 		o.setFrom("postgres.table", table)
 		return
 	}
@@ -153,7 +154,7 @@ type postgresTable struct{ target, searchPath, name string }
 
 // checkServer refuses a sink whose table would become that of an earlier sink on another server: a target is named after the database alone.
 func (o *options) checkServer(address *sql.Literal) {
-	if o.Edition < Lossless || o.has(ownPrefix+"postgres.target", ownPrefix+"postgres.table", ownPrefix+"postgres.search_path") {
+	if !o.Version.Has(translation.EngineSinks) || o.has(ownPrefix+"postgres.target", ownPrefix+"postgres.table", ownPrefix+"postgres.search_path") {
 		return
 	}
 	given := options{script: o.script, table: o.table, left: slices.Concat(o.left, o.native)} // a copy, since take removes

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has what FOR SYSTEM_TIME reads besides a table of changes: a view, and a topic of events with a primary key.
@@ -25,7 +26,7 @@ func (r *result) sourcesOf(table *bind.Relation) (sources []*source) {
 	if s := r.sourceOf[table.Input]; s != nil {
 		return []*source{s}
 	}
-	if r.Edition < Lossless {
+	if !r.Version.Has(translation.VersionedViews) {
 		return nil
 	}
 	for _, c := range table.Columns {
@@ -42,7 +43,7 @@ func (r *result) sourcesOf(table *bind.Relation) (sources []*source) {
 // RisingWave's tables are read so anyway.
 func (r *result) versionsOf(in *bind.Input) *bind.Input {
 	s := r.sourceOf[in]
-	if r.Edition < Lossless || s == nil || s.changes != "" || s.table.Key == nil {
+	if !r.Version.Has(translation.VersionedViews) || s == nil || s.changes != "" || s.table.Key == nil {
 		return in
 	}
 	s.keyed = true

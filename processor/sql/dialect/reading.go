@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // reading is how a source's connector reads its topics.
@@ -70,7 +71,7 @@ func (o *options) reading() (r reading) {
 		o.set("envelope", r.changes)
 	}
 	// Digits that could be base64 would else be mistyped, and so null.
-	nullsUpserts := r.changes == "upsert" && (r.skipsErrors || !o.isFlink()) && o.Edition >= Corrected
+	nullsUpserts := r.changes == "upsert" && (r.skipsErrors || !o.isFlink()) && o.Version.Has(translation.MistypedNulls)
 	if r.format == "json" && (r.changes == "debezium" || nullsUpserts) {
 		o.set("decimals", "text")
 	}
@@ -81,7 +82,7 @@ func (o *options) reading() (r reading) {
 		o.set("copy", r.topics[0].Text+".copy")
 	}
 	o.startup(&r)
-	if o.Edition >= Lossless && o.has(tableIdleTimeout) {
+	if o.Version.Has(translation.EffectiveOptions) && o.has(tableIdleTimeout) {
 		r.idleTimeout = o.take(tableIdleTimeout)
 	}
 	o.refuseEffective(ofSources)
@@ -145,7 +146,7 @@ func flinkReader(isoTimes bool) recordformat.Reader {
 
 // readAs has JSON read by an engine that gives null for what it can't read.
 func (o *options) readAs(r *reading, reader recordformat.Reader) {
-	if o.Edition < Faithful {
+	if !o.Version.Has(translation.EngineReaders) {
 		o.set("mistyped", "null")
 		return
 	}
@@ -177,7 +178,7 @@ func (o *options) requireSchema(format string) {
 }
 
 func (o *options) setKeyFormat(r *reading) {
-	if r.keyFormat == "json" && o.Edition >= Faithful && o.isSet("key.json.ignore-parse-errors") {
+	if r.keyFormat == "json" && o.Version.Has(translation.EngineReaders) && o.isSet("key.json.ignore-parse-errors") {
 		o.set("read_as.key", string(flinkReader(o.oneOf([]string{"sql", "iso-8601"}, "key.json.timestamp-format.standard") != "sql")))
 	}
 	if r.keyFormat == "json" || r.keyFormat == "avro" {
@@ -209,7 +210,7 @@ func (o *options) flinkCSV(r *reading) {
 	r.nullText = o.take(ofValue("csv.null-literal")...).Text
 	r.keepsEmpty = !hasNull || r.nullText != ""
 	switch lenient := o.isSet(ofValue("csv.ignore-parse-errors")...); {
-	case lenient && o.Edition >= Lossless:
+	case lenient && o.Version.Has(translation.EffectiveOptions):
 		r.lenientCSV = true
 		o.note(o.table.Name, "replaced: csv.ignore-parse-errors for a line with too few or too many fields. It is counted as invalid, and left out")
 	case lenient:
@@ -222,7 +223,7 @@ func (o *options) risingWaveFormat(r *reading) {
 	r.changes = strings.TrimPrefix(o.oneOf([]string{"plain", "upsert", "debezium"}, "FORMAT"), "plain")
 	r.format = strings.Replace(o.oneOf([]string{"", "json", "avro", "protobuf", "csv", "bytes"}, "ENCODE"), "bytes", "raw", 1)
 	r.keeps = o.oneOf([]string{"overwrite", "ignore", "nothing"}, "ON CONFLICT")
-	if o.table.AppendOnly && o.Edition >= Lossless {
+	if o.table.AppendOnly && o.Version.Has(translation.EffectiveOptions) {
 		r.keeps = "nothing"
 	}
 	o.setFormat(r.format)
@@ -282,11 +283,11 @@ func (o *options) startup(r *reading) {
 		}
 		r.since = &sql.Literal{Pos: since.Pos, Kind: sql.Number, Text: since.Text}
 	case name == "earliest" || (name == "" && (!o.isFlink() || r.changes == "upsert")):
-	case (name == "latest" || name == "group-offsets") && r.changes != "" && o.Edition >= Lossless:
+	case (name == "latest" || name == "group-offsets") && r.changes != "" && o.Version.Has(translation.StartupOffsets):
 		refuse(mode, "the earliest offset", "the startup mode %q is not supported for a table of changes, which is read from its first record", mode.Text)
-	case name == "group-offsets" && o.Edition >= Lossless && o.has(groupID...):
+	case name == "group-offsets" && o.Version.Has(translation.StartupOffsets) && o.has(groupID...):
 		o.startAtGroup(mode)
-	case name == "" && r.changes == "" && o.Edition >= Lossless && o.has(groupID...):
+	case name == "" && r.changes == "" && o.Version.Has(translation.StartupOffsets) && o.has(groupID...):
 		r.impliedGroup = mode
 		o.startAtGroup(mode)
 	case name == "" || name == "group-offsets":
@@ -298,7 +299,7 @@ func (o *options) startup(r *reading) {
 	default:
 		refuse(mode, "the earliest or latest offset, or a timestamp: offsets differ between regions", "the startup mode %q is not supported", strict.Shorten(mode.Text))
 	}
-	if o.Edition >= Lossless {
+	if o.Version.Has(translation.StartupOffsets) {
 		o.startAtOffsets(r)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the sinks that Watershed can't write. They are refused, or on request become flat topics.
@@ -42,7 +43,7 @@ func (r *result) hasSink() bool { return r.of.table != nil && !r.sinkOptions(r.o
 func (o *options) needsNoSink() bool {
 	connector := o.connector().Text
 	if connector == "" {
-		return (!o.isFlink() && o.table.Table) || (o.Edition < Lossless && o.redirect == "")
+		return (!o.isFlink() && o.table.Table) || (!o.Version.Has(translation.EffectiveOptions) && o.redirect == "")
 	}
 	return discards(connector)
 }

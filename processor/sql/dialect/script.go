@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // script is what the statements of a script declare, and its translation so far. Only what a result reads is translated.
@@ -57,14 +58,14 @@ type object struct {
 	forced      *sql.Literal // the force_append_only of a sink into it; nil without
 }
 
-func newScript(ctx context.Context, dialect string, edition meaning.Edition, parsed *sql.Script) *script {
+func newScript(ctx context.Context, dialect string, version translation.Version, parsed *sql.Script) *script {
 	s := &script{
 		hints: map[sql.Pos][]sql.Option{}, objects: map[string][]*object{}, functions: map[string]*sql.CreateFunction{},
 		written: map[string]string{}, notes: map[Note]bool{},
 		spent: map[string]bool{}, shown: map[string]meaning.Zeros{},
 		needsArrival: map[string]bool{}, sourceOf: map[*bind.Input]*source{}, servers: map[postgresTable]string{},
 	}
-	s.Pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.RisingWave, Edition: edition})
+	s.Pass = bind.NewPass(ctx, meaning.Rewriter{Engine: meaning.RisingWave, Version: version})
 	if dialect == flink {
 		s.Engine = meaning.Flink
 	}

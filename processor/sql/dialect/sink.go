@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // addSink adds the CREATE SINK that sends a result's rows where a table's connector would.
@@ -55,7 +56,7 @@ const otherSinks = "kafka, upsert-kafka, or jdbc for PostgreSQL; or --redirect-s
 func (o *options) setMetadata(connector string) {
 	for _, def := range o.table.Columns {
 		switch typ := o.Engine.TypeOf(def.Type); {
-		case def.Metadata == nil || def.Virtual || o.Edition < Lossless:
+		case def.Metadata == nil || def.Virtual || !o.Version.Has(translation.EngineSinks):
 		case def.Metadata.Text != "timestamp" || !strings.HasSuffix(connector, "kafka"):
 			refuse(def.Name, "a plain column, which is a field of the value; or VIRTUAL", "writing the metadata %q is not supported", strict.Shorten(def.Metadata.Text))
 		case !typ.IsTimestamp() || (!typ.IsInstant() && o.Zone != ""):
@@ -68,7 +69,7 @@ func (o *options) setMetadata(connector string) {
 
 // intoTable checks the options of RisingWave's CREATE SINK INTO a table.
 func (o *options) intoTable() {
-	if o.Edition < Lossless {
+	if !o.Version.Has(translation.EffectiveOptions) {
 		o.finish(anyOption)
 		return
 	}

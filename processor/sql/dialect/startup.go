@@ -7,7 +7,7 @@ import (
 
 var groupID = []string{"properties.group.id", "connector.properties.group.id"}
 
-// startAtOffsets makes a source's startup of what earlier editions take as conditions on time.
+// startAtOffsets makes a source's startup of what earlier versions take as conditions on time.
 func (o *options) startAtOffsets(r *reading) {
 	if r.latest != nil {
 		o.native = append(o.native, option(r.latest, "startup.offset", "latest"))

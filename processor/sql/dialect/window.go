@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Window translates windows that go by a column. Only Flink's have window_time.
@@ -96,7 +97,7 @@ func (r *result) checkClocks(w *sql.Window) {
 	if len(w.Args) == 0 || (w.Kind != "session" && w.Args[0].(*sql.Interval).Millis%day == 0) {
 		return
 	}
-	if winter, summer := offsets(r.Zone); winter != summer && r.Edition >= Faithful {
+	if winter, summer := offsets(r.Zone); winter != summer && r.Version.Has(translation.SummerTime) {
 		refuse(w, "steps of whole days, or a time zone without summer time, such as UTC",
 			"these windows in the time zone %s are not supported, since Flink merges the hour that repeats", r.Zone)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 func (w *rewriting) cast(e *sql.Cast) Typed {
@@ -40,12 +41,12 @@ func (w *rewriting) cast(e *sql.Cast) Typed {
 		fitted = around(x, to, "rpad($1, %d)", l.most)
 	case to.kind == text && e.To.Args != nil && l.most < unbounded:
 		fitted = around(x, to, "left($1, %d)", l.most)
-	case to.kind == text && w.Edition >= Faithful:
+	case to.kind == text && w.Version.Has(translation.EngineValues):
 		return Typed{x.Expr, to}
 	default:
 		return x
 	}
-	if w.Engine == Flink && w.Edition >= Faithful {
+	if w.Engine == Flink && w.Version.Has(translation.EngineValues) {
 		return flinkLength(x, fitted)
 	}
 	return fitted

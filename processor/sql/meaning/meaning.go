@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Engine is a system whose SQL is read.
@@ -27,18 +28,6 @@ const (
 // String returns the engine's name.
 func (e Engine) String() string { return [...]string{"Watershed", "Flink", "RisingWave"}[e] }
 
-// Edition is a version of the rules. A running job keeps its edition, so what that writes never changes.
-type Edition uint8
-
-// The editions. New jobs get the last.
-const (
-	First Edition = iota
-	Corrected
-	Faithful
-	Lossless
-	Newest = Lossless
-)
-
 // Typed is an expression of Watershed's SQL, with the type that the other engine gives it.
 type Typed struct {
 	Expr sql.Expr
@@ -51,7 +40,7 @@ type Scope func(e sql.Expr) (x Typed, ok bool, err error)
 // Rewriter rewrites the expressions of one script.
 type Rewriter struct {
 	Engine  Engine
-	Edition Edition
+	Version translation.Version
 	Zone    string // of the session; "" is UTC
 	// Note is told where a result depends on what the engine leaves open. It may be nil.
 	Note func(at sql.Node, text string)
@@ -382,10 +371,12 @@ func (w *rewriting) instantOf(at sql.Node, x, zone Typed) Typed {
 }
 
 func (w *rewriting) correctsRisingWave() bool {
-	return w.Engine == RisingWave && w.Edition >= Corrected
+	return w.Engine == RisingWave && w.Version.Has(translation.RisingWaveFunctions)
 }
 
-func (w *rewriting) followsRisingWave() bool { return w.Engine == RisingWave && w.Edition >= Faithful }
+func (w *rewriting) followsRisingWave() bool {
+	return w.Engine == RisingWave && w.Version.Has(translation.EngineValues)
+}
 
 func (w *rewriting) note(at sql.Node, text string) {
 	if w.Note != nil {

@@ -5,13 +5,16 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // In RisingWave's views the innermost expression that fails is null, and its record still counts. So each operation that can fail gets
 // an if_defined of its own. That lets the failures of guards through, where try would hide them.
 
-// keepsRecords reports whether the rules are RisingWave's from the edition Lossless on.
-func (w *rewriting) keepsRecords() bool { return w.Engine == RisingWave && w.Edition >= Lossless }
+// keepsRecords reports whether the rules are RisingWave's, in which a failed expression is null.
+func (w *rewriting) keepsRecords() bool {
+	return w.Engine == RisingWave && w.Version.Has(translation.FailuresAreNull)
+}
 
 // ifDefined returns a result that is null where it fails. One of constants stays, since the planner may need its value.
 func (w *rewriting) ifDefined(x Typed, operands ...Typed) Typed {

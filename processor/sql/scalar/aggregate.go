@@ -3,6 +3,7 @@ package scalar
 import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Aggregate is a translated call of an aggregate.
@@ -140,7 +141,7 @@ func (t *translator) aggregate(c *sql.Call) Aggregate {
 	case a.Name == "avg" && of.Kind == Decimal:
 		a.Type = of.places(aggregate.QuotientPlaces)
 	case a.Name == "avg" && (of.Kind == Int || of.exact):
-		a.Type.exact = t.corrected()
+		a.Type.exact = t.version.Has(translation.Numerics)
 		a.wide = t.version.HasNumerics() && of.Kind == Int && !of.narrow && !of.tally && !of.fraction
 	case a.Name == "avg" && of.Kind == Any: // that of decimals would be a decimal
 		a.Args[0] = convert(a.Args[0], a.Type)

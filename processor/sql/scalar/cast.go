@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -109,7 +110,7 @@ func (t *translator) number(s string) (Expr, bool) {
 
 // mostDigits bounds the digits of a decimal that is cast to.
 func (t *translator) mostDigits() int {
-	if t.corrected() {
+	if t.version.Has(translation.Numerics) {
 		return expr.MaxPlaces
 	}
 	return maxDigits

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Pack returns x in the form that is cheapest to keep and to compare: a time or an interval is its milliseconds or microseconds, and all else stays as it is.
@@ -62,7 +63,7 @@ func Typed(x Expr) Expr {
 
 // OfKey returns a member of a key in its type. A decimal without fixed places comes back from a key as the float that prints the same.
 func (v Version) OfKey(x Expr) Expr {
-	if v >= Corrected && (x.Type.total || (x.Type.Kind == Decimal && x.Type.Scale < 0)) {
+	if v.Has(translation.Numerics) && (x.Type.total || (x.Type.Kind == Decimal && x.Type.Scale < 0)) {
 		return Call("numeric", x.Type, x)
 	}
 	return x

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has what only reads need.
@@ -64,13 +65,13 @@ func (x Expr) Equated() []Expr {
 type Reader struct {
 	Zone       string // "" for UTC
 	Midnights  bool   // the text of a date has its time
-	OldNumbers bool   // that variant replaces the Newest version
+	OldNumbers bool   // computed numbers have those Types
 }
 
 // Version returns the reader's version.
 func (r Reader) Version() Version {
 	if r.OldNumbers {
-		return OldNumbers
+		return Version{translation.Newest, OldNumbers}
 	}
 	return Newest
 }

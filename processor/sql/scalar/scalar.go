@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Scope is asked first about every node, and answers for columns, parameters, aggregates and what is grouped by. want is what the
@@ -19,21 +20,9 @@ type Scope func(e sql.Expr, want Type) (x Expr, ok bool, err error)
 // maxParts bounds the nodes that are translated for one expression, beside the constants in its lists.
 const maxParts = 2000
 
-// Version is a version of the translation.
-type Version uint8
-
-// The versions. Reads and new jobs get the Newest. The next one must follow OldLayout.
-const (
-	First     Version = iota + 1
-	Corrected         // its files may need format 13
-	Keyed             // an equality with a subquery's value is in the key of its join
-	Lossless          // no default drops or replaces a record; its files may need format 17
-	Newest    = Lossless
-)
-
 // maxBytes bounds an expression in a job file, beside the constants in its lists.
 func (v Version) maxBytes() int {
-	if v < Lossless {
+	if !v.Has(translation.LongExpressions) {
 		return expr.MaxBytes
 	}
 	return expr.MaxLongBytes
@@ -75,8 +64,6 @@ type translator struct {
 	parts   int // translated so far; BETWEEN and CASE x WHEN have their operand several times
 	listed  int // bytes of the constants in lists
 }
-
-func (t *translator) corrected() bool { return t.version >= Corrected }
 
 func (t *translator) fail(at sql.Node, code sql.Code, expected, format string, args ...any) Expr {
 	if t.err == nil {

@@ -86,9 +86,9 @@ func TestTranslationsStayAsTheyAre(t *testing.T) {
 	datadriven.RunTest(t, "testdata/translations", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
 		for line := range strings.SplitSeq(d.Input, "\n") {
-			first := translation(t, First, line, d.Cmd == "aggregates")
+			first := inVersion(t, Version{Version: 1}, line, d.Cmd == "aggregates")
 			fmt.Fprintf(&out, "%s\n  %s\n", line, first)
-			if corrected := translation(t, Corrected, line, d.Cmd == "aggregates"); corrected != first {
+			if corrected := inVersion(t, Version{Version: 2}, line, d.Cmd == "aggregates"); corrected != first {
 				fmt.Fprintf(&out, "  corrected: %s\n", corrected)
 			}
 		}
@@ -97,7 +97,7 @@ func TestTranslationsStayAsTheyAre(t *testing.T) {
 }
 
 // translation returns what a version writes for an expression or an aggregate, with its type; or why it refuses it.
-func translation(t *testing.T, v Version, text string, aggregate bool) string {
+func inVersion(t *testing.T, v Version, text string, aggregate bool) string {
 	e, err := sql.ParseExpr(text)
 	if err != nil {
 		return err.Error()

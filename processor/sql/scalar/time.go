@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
@@ -136,7 +137,7 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	}
 	field := strings.TrimSuffix(strings.ToLower(t.constant(c.Args[0], "a field")), "s")
 	count, seconds := Type{Kind: Int, fraction: true}, Type{Kind: Float}
-	seconds.exact = c.Name == "extract" && t.corrected()
+	seconds.exact = c.Name == "extract" && t.version.Has(translation.Numerics)
 	if between, ok := c.Args[1].(*sql.Binary); ok && between.Op == "-" && field == "epoch" {
 		if _, shifted := sql.AsInterval(between.Y); !shifted {
 			end := t.expr(between.X, Type{Kind: Time})
@@ -165,7 +166,7 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 	case "second":
 		return Infix(ofMinute, "/", inTicks(1000, x.Type), seconds)
 	case "millisecond":
-		if x.Type.Micros && t.version == OldNumbers {
+		if x.Type.Micros && t.version.Types == OldNumbers {
 			return Call("div", count, ofMinute, Whole(1000))
 		}
 		if x.Type.Micros {
@@ -271,7 +272,7 @@ const patternExample = "'YYYY-MM-DD HH24:MI:SS', with HH24 for hours and MI for 
 // One that reads must not have a part twice, since the second would overwrite the first.
 func (t *translator) layout(e sql.Expr, reads bool) Expr {
 	pattern := t.constant(e, "a pattern")
-	if reads && t.corrected() && javaClock.MatchString(pattern) {
+	if reads && t.version.Has(translation.TimePatterns) && javaClock.MatchString(pattern) {
 		pattern = fromJava.Replace(pattern)
 	}
 	probe := time.Date(1987, 11, 28, 9, 47, 58, 987e6, time.FixedZone("", 3*3600))
@@ -283,7 +284,7 @@ func (t *translator) layout(e sql.Expr, reads bool) Expr {
 			return t.fail(e, sql.Unsupported, `YYYY, MM, DD, HH24, HH12, MI, SS, .MS, AM, Mon, FMMonth, Dy, FMDay, DDD, TZH:TZM, and "text"`,
 				"the pattern at '%s' is not supported", strict.Shorten(rest))
 		}
-		if name := partNames[part]; name != "" && reads && t.corrected() {
+		if name := partNames[part]; name != "" && reads && t.version.Has(translation.TimePatterns) {
 			if seen[name] {
 				return t.fail(e, sql.WrongValue, patternExample, "the pattern '%s' has the %s twice", strict.Shorten(pattern), name)
 			}

@@ -69,7 +69,7 @@ func (t Type) IsJSON() bool { return t.json }
 
 var boolean = Type{Kind: Bool}
 
-// maxDigits bounds the places of round, and the digits of a decimal in the First version.
+// maxDigits bounds the places of round, and the digits of a decimal in the first version.
 const maxDigits = 18
 
 // String returns the type's name in SQL.

@@ -1,0 +1,60 @@
+package translation
+
+// The features of version 2. Its files may need format 13.
+const (
+	Scripts          Feature = 2 // scripts of Flink SQL and RisingWave are read
+	Numerics         Feature = 2 // quotients and casts to numeric have PostgreSQL's digits, and equal numbers are one key
+	TimeTypes        Feature = 2 // times have microseconds, dates are a type, and windows follow their time zone
+	TimePatterns     Feature = 2 // a pattern that would misread a time is rejected
+	WindowBounds     Feature = 2 // a window's bounds are columns like any other
+	ComputedTime     Feature = 2 // a watermark may be for a computed column
+	FlatRows         Feature = 2 // a sink may get only the selected columns
+	OuterSides       Feature = 2 // the missing side of an outer join is recognized without its event time
+	RecordOrder      Feature = 2 // rows with equal times go by the order of their records
+	SecondTries      Feature = 2 // a query that one plan rejects is planned in another way
+	BoundedQuantiles Feature = 2 // a quantile lies between the least and the greatest value
+	LaterStages      Feature = 2 // what a stage can't filter or compute is left to a later step
+	DebeziumTables   Feature = 2 // Debezium's times have their units, and its tables need a key
+)
+
+// The features of version 3.
+const (
+	UnionArrival        Feature = 3 // a union keeps the order in which its records arrive
+	MistypedNulls       Feature = 3 // a value of the wrong type is null if it is in the script's engine
+	RisingWaveFunctions Feature = 3 // functions treat bytes and invalid arguments as RisingWave's do
+)
+
+// The features of version 4.
+const (
+	EngineReaders Feature = 4 // fields are read as the script's engine reads them
+	EngineValues  Feature = 4 // casts, bytes, headers and signed zeros have that engine's values
+	SummerTime    Feature = 4 // a window that summer time would distort is rejected
+)
+
+// The features of version 5.
+const (
+	SubqueryKeys Feature = 5 // an equality with a subquery's value is in the key of its join
+)
+
+// The features of version 6. Its files may need format 17.
+const (
+	SharedRewrites   Feature = 6 // Watershed's own SQL is rewritten in the same way as scripts
+	LongExpressions  Feature = 6 // an expression may have expr.MaxLongBytes
+	ProcessingTime   Feature = 6 // processing time follows offsets
+	KeptEventTime    Feature = 6 // event time passes through deduplication and OVER
+	Delivery         Feature = 6 // sinks get each change, or each final row once
+	EffectiveOptions Feature = 6 // a script's options, hints and settings that affect its rows are followed or rejected
+	InsertedTables   Feature = 6 // a script's table gives its readers what the script inserts into it
+	EngineSinks      Feature = 6 // a script's sinks have its engine's tables, partitions and metadata
+	VersionedViews   Feature = 6 // a temporal join can read a view's earlier rows
+	EmptyTotals      Feature = 6 // a total of no events has a row, unless Flink gives none
+	StartupOffsets   Feature = 6 // a startup mode is an offset, not a time
+	SinkKeys         Feature = 6 // a sink's key hides no rows of its view
+	EngineRetention  Feature = 6 // a script's results are kept as long as its engine keeps them
+	FailuresAreNull  Feature = 6 // an expression of RisingWave that fails is null, and its record counts
+)
+
+// The features of version 7. Its files may need format 18.
+const (
+	Recorded Feature = 7 // a job records the version of its translation
+)
