@@ -315,6 +315,9 @@ func (n *Node) wire() (err error) {
 	n.courier = feeding.NewCourier(n.env.Router, n.o.Config.Shards, n.takesFeeds)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Now)
 	n.server = service.New(o)
+	if !c.Witness() {
+		first.Lead(leads.Run) // it asks other regions through the server
+	}
 	n.sinkWatch = stepdown.New(stepdown.Options{Try: n.server.TryOutlet, Ask: n.server.TryOutletsElsewhere, Logger: n.o.Logger.Named("stepdown")})
 	for _, r := range n.local.All() {
 		n.attach(r)
@@ -332,19 +335,19 @@ func (n *Node) wire() (err error) {
 // newCoordinator returns the coordinator, which runs while this node leads shard 0 of a region that holds data.
 func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 	c := n.o.Config
-	leads := coordinator.New(coordinator.Options{
+	return coordinator.New(coordinator.Options{
 		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
 		TakeoverAfter: c.Peers.TakeoverAfter.D(), Unreadable: n.unreadable, Resident: c.Residency.Keeps,
 		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead, Isolated: n.carrier.Isolated,
 		Witnesses: c.Witnesses(),
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers.KafkaClusters,
+		Archived:  c.Archive.URL != "",
+		Elsewhere: func(ctx context.Context, topics []string) []coordinator.RegionTopics {
+			return n.server.TopicsElsewhere(ctx, topics)
+		},
 		NotLeader: func() error { return n.env.Router.Status(&group.NotLeaderError{Leader: first.Leader()}) },
 	})
-	if !c.Witness() {
-		first.Lead(leads.Run)
-	}
-	return leads
 }
 
 // GRPC returns the address that gRPC is served at.

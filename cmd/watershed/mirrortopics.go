@@ -39,8 +39,8 @@ func (t *topicList) close() {
 	}
 }
 
-// list returns the configured topics, and those of the jobs that count. After an error some of the latter may be missing.
-func (t *topicList) list(ctx context.Context, counts func(*watershedv1.Job, job.Scope) bool) ([]string, error) {
+// list returns the configured topics, and the jobs' topics that count. After an error some of the latter may be missing.
+func (t *topicList) list(ctx context.Context, counts func(j *watershedv1.Job, scope job.Scope, topic string) bool) ([]string, error) {
 	out := slices.Clone(t.named)
 	if t.jobs == nil {
 		return out, nil
@@ -50,8 +50,12 @@ func (t *topicList) list(ctx context.Context, counts func(*watershedv1.Job, job.
 		p, parseErr := job.LoadJob(j.GetName(), j.GetFile())
 		if parseErr != nil {
 			err = errors.Join(err, parseErr)
-		} else if counts(j, p.Scope) {
-			out = append(out, lists.Map(p.Sources(), func(in job.Input) string { return in.Topic })...)
+			continue
+		}
+		for _, in := range p.Sources() {
+			if counts(j, p.Scope, in.Topic) {
+				out = append(out, in.Topic)
+			}
 		}
 	}
 	slices.Sort(out)
@@ -61,7 +65,7 @@ func (t *topicList) list(ctx context.Context, counts func(*watershedv1.Job, job.
 // toArchive returns what lists the topics for a region's own archive.
 func (t *topicList) toArchive(region string) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) ([]string, error) {
-		return t.list(ctx, func(_ *watershedv1.Job, scope job.Scope) bool { return scope.RunsIn(crdt.RegionID(region)) })
+		return t.list(ctx, func(_ *watershedv1.Job, scope job.Scope, _ string) bool { return scope.RunsIn(crdt.RegionID(region)) })
 	}
 }
 
@@ -79,7 +83,11 @@ type originTopics struct {
 func (o *originTopics) toCopy(ctx context.Context) ([]string, error) {
 	o.askResidency(ctx)
 	ofOrigin := func(s *watershedv1.JobSource) bool { return s.GetPoint().GetRegion() == o.origin }
-	topics, err := o.list(ctx, func(j *watershedv1.Job, scope job.Scope) bool {
+	topics, err := o.list(ctx, func(j *watershedv1.Job, scope job.Scope, topic string) bool {
+		sources := lists.Filter(j.GetSources(), func(s *watershedv1.JobSource) bool { return s.GetPoint().GetTopic() == topic })
+		if len(sources) > 0 && !slices.ContainsFunc(sources, ofOrigin) { // only other regions have the topic
+			return false
+		}
 		return !scope.Regional && (o.residency != nil || slices.ContainsFunc(j.GetSources(), ofOrigin))
 	})
 	return slices.DeleteFunc(topics, func(topic string) bool {

@@ -146,11 +146,16 @@ func newTraffic(t testing.TB, d *deployment, all []*partition, extra ...string) 
 
 func createTopic(t testing.TB, cl *kgo.Client, topic string, partitions int32) {
 	t.Helper()
+	createTopicWith(t, cl, topic, partitions, nil)
+}
+
+func createTopicWith(t testing.TB, cl *kgo.Client, topic string, partitions int32, settings map[string]*string) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	_, err := kadm.NewClient(cl).CreateTopic(ctx, partitions, 1, nil, topic)
+	_, err := kadm.NewClient(cl).CreateTopic(ctx, partitions, 1, settings, topic)
 	for errors.Is(err, kerr.InvalidReplicationFactor) && ctx.Err() == nil { // the only broker is busy, and does not count for a moment
-		_, err = kadm.NewClient(cl).CreateTopic(ctx, partitions, 1, nil, topic)
+		_, err = kadm.NewClient(cl).CreateTopic(ctx, partitions, 1, settings, topic)
 	}
 	if err != nil {
 		t.Fatalf("create topic %s: %v", topic, err)

@@ -165,6 +165,7 @@ var Methods = map[string]Row{
 	peer + "Survey":   {Least: secure.Node, From: Holder},
 	peer + "Digest":   {Least: secure.Node, From: Holder | Removed},
 	peer + "Logs":     {Least: secure.Node, From: Holder},
+	peer + "Topics":   {Least: secure.Node, From: Holder},
 	peer + "TrySinks": {Least: secure.Node, From: Holder},
 	peer + "Summary":  {Least: secure.Node, From: members | Removed},
 	peer + "Nodes":    {Least: secure.Node, From: members | Removed},

@@ -43,6 +43,10 @@ type Options struct {
 	NotLeader func() error
 	// Clusters returns the ids of the Kafka clusters that other regions read, without regions that don't tell. Default: none.
 	Clusters func(ctx context.Context) map[crdt.RegionID]string
+	// Elsewhere asks the other regions about topics, and leaves out regions that don't tell. Default: none does.
+	Elsewhere func(ctx context.Context, topics []string) []RegionTopics
+	// Archived says that the region has an archive of its topics.
+	Archived bool
 	// Dead reports whether a node can't be heard any more. The sources of its worker then move as soon as its session ends,
 	// without Grace. If the session lasts but stays silent, they move after Grace. Default: no node is dead.
 	Dead func(node string) bool
@@ -69,6 +73,7 @@ type Coordinator struct {
 	o        Options
 	topics   topics
 	warnings warningLog
+	remote   remoteSet  // used by Run only
 	told     []told     // by shard, for those without a copy here; used by Run only
 	level    []upToDate // by shard; used by Run only
 	wrote    time.Time  // when EmptyRangesNote was written; used by Run only
@@ -106,6 +111,9 @@ func New(o Options) *Coordinator {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Clusters == nil {
 		o.Clusters = func(context.Context) map[crdt.RegionID]string { return nil }
+	}
+	if o.Elsewhere == nil {
+		o.Elsewhere = func(context.Context, []string) []RegionTopics { return nil }
 	}
 	if o.Unreadable == nil {
 		o.Unreadable = func(crdt.Source) bool { return false }
@@ -153,6 +161,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	}()
 	c.warnings.clear()
 	c.topics.clear()
+	c.remote = remoteSet{}
 	c.told = make([]told, c.o.Shards.Shards())
 	c.level = make([]upToDate, c.o.Shards.Shards())
 
@@ -274,7 +283,7 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 			todo = append(todo, updateGeneration(e))
 		}
 		todo = append(todo, addBorrowed(reg, e, g, self)...)
-		if lacksSources(g, decided, self) {
+		if reg.HasDecided(e.Generation) && lacksSources(g, decided, self) {
 			todo = append(todo, addSources(e.Generation, self, decided))
 		}
 	}
@@ -309,17 +318,14 @@ func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
 	for _, e := range reg.Jobs() {
 		todo = append(todo, addGeneration(e), updateGeneration(e))
 		todo = append(todo, addBorrowed(reg, e, nil, self)...)
-		if decided := reg.Decided(e.Generation); len(decided) > 0 {
-			todo = append(todo, addSources(e.Generation, self, decided))
+		if reg.HasDecided(e.Generation) {
+			todo = append(todo, addSources(e.Generation, self, reg.Decided(e.Generation)))
 		}
 	}
 	return append(todo, slices.DeleteFunc(tells, tellsLineages)...)
 }
 
 func lacksSources(g *shard.Generation, decided []registry.Decided, self crdt.RegionID) bool {
-	if len(decided) == 0 {
-		return false
-	}
 	if g == nil || !g.Declared(self) {
 		return true
 	}

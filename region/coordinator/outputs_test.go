@@ -31,7 +31,7 @@ func TestOutputTopicsThatCannotBeWrittenAreWarnedOf(t *testing.T) {
 		for topic, x := range c.known {
 			known[topic] = x
 		}
-		got := problems(j, known, nil, "a")
+		got := problems(j, known, nil, nil, "a")
 		if len(got) != len(c.want) {
 			t.Errorf("%s: %q", name, got)
 			continue

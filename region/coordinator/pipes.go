@@ -29,13 +29,16 @@ type livePipe struct {
 	job     *plan.Plan
 	to      string // the topic that it writes
 	sources []registry.Decided
+	remote  bool // its topic exists only in other regions
 }
 
 // pipesOf lists the live pipes by name.
 func pipesOf(state *shard.State) (list []livePipe) {
 	for _, e := range state.Registry().Jobs() {
 		if g := state.Generation(e.Generation); g != nil && !g.Plan.Needs().Shards && !g.Dormant() {
-			list = append(list, livePipe{g.ID, g.Plan, g.Plan.Forwards(), liveSources(state.Registry(), g.ID)})
+			reg := state.Registry()
+			remote := reg.HasDecided(g.ID) && len(reg.Decided(g.ID)) == 0
+			list = append(list, livePipe{g.ID, g.Plan, g.Plan.Forwards(), liveSources(reg, g.ID), remote})
 		}
 	}
 	return list
@@ -71,7 +74,7 @@ func (p livePipe) feeds(partition int32, reported map[Task]SourceStatus) (u upst
 	u = upstream{p.job.Name, log.Partition{Topic: p.job.Sources()[0].Topic, Index: partition}, -1}
 	i := slices.IndexFunc(p.sources, func(d registry.Decided) bool { return d.Source.Partition == partition })
 	if i < 0 {
-		return u, len(p.sources) == 0
+		return u, len(p.sources) == 0 && !p.remote
 	}
 	if s := reported[Task{p.id, p.sources[i].Source}]; s.Idle && s.Stopped == "" {
 		u.through = s.Read

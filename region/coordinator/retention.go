@@ -1,15 +1,19 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -71,4 +75,46 @@ func readOffsets(state *shard.State, g *shard.Generation, self crdt.RegionID) ma
 		}
 	}
 	return out
+}
+
+// retentionNote returns at most one note, about the topics that will delete records while a job's results still depend on them. It is a
+// pure function.
+func retentionNote(j *plan.Plan, all []RegionTopics) []string {
+	least := map[string]int64{}
+	for _, in := range j.Sources() {
+		for _, r := range all {
+			kept := r.Topics[in.Topic].Retention
+			if kept > 0 && kept < historyNeeded(j, &in) && !r.Archived {
+				least[in.Topic] = min(kept, cmp.Or(least[in.Topic], kept))
+			}
+		}
+	}
+	if len(least) == 0 {
+		return nil
+	}
+	topics := lists.Map(lists.SortedKeys(least), func(topic string) string {
+		return fmt.Sprintf("%s (%s)", topic, strict.FormatDuration(least[topic]))
+	})
+	return []string{fmt.Sprintf("the retention of %s will limit later changes of this job. Once records are deleted, a new field, a new aggregate or a wider filter "+
+		"may apply only from then on (--keep-state), and new keys or windows can't recover them. An archive or retention.ms=-1 avoids that", strings.Join(topics, ", "))}
+}
+
+// historyNeeded returns how far back a replay has to read an input, to compute the results that are still open.
+func historyNeeded(j *plan.Plan, in *plan.Input) (needed int64) {
+	switch {
+	case !j.Needs().Shards, j.Last().Stateless, in.CopyOf != "":
+		return 0
+	case in.Table, j.Needs().Owner:
+		return plan.Forever
+	case j.Last().Window.Kind == keyspace.Global:
+		return cmp.Or(j.TTL, plan.Forever)
+	}
+	for _, s := range j.Stages {
+		span := s.Window.Original().Size + s.Join().Reach() + s.Lateness
+		if s.Window.Kind == keyspace.Session {
+			span = max(span, j.MaxSession)
+		}
+		needed = max(needed, span)
+	}
+	return needed
 }

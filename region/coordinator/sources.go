@@ -64,7 +64,7 @@ func (t *topics) describe(ctx context.Context, logs Logs, wanted []string, every
 	for _, name := range wanted {
 		t.known[name] = found[name]
 		missing[name] = t.missing[name]
-		if found[name].Partitions == 0 && found[name].Refused == nil {
+		if notFound(found[name]) {
 			missing[name] = t.looked.UnixMilli()
 		}
 	}
@@ -75,6 +75,7 @@ func (t *topics) describe(ctx context.Context, logs Logs, wanted []string, every
 // decide records the first points of own sources that have none yet, after a new job or new partitions.
 func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 	jobs, wanted := map[crdt.GenerationID]*shard.Generation{}, map[string]bool{}
+	var plans []*plan.Plan
 	for _, e := range reg.Jobs() {
 		g := c.o.Shards.State(0).Generation(e.Generation)
 		if g == nil {
@@ -84,6 +85,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 			continue
 		}
 		jobs[e.Generation] = g
+		plans = append(plans, g.Plan)
 		_ = c.recordWhole(ctx, g, unreadUntil(c.o.Shards.State(0), g)) // the next look tries again
 		for _, topic := range topicsOf(g.Plan) {
 			wanted[topic] = true
@@ -92,13 +94,16 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 	if len(wanted) == 0 {
 		return
 	}
-	known, fresh, err := c.topics.describe(ctx, c.o.Logs, lists.SortedKeys(wanted), c.o.Look)
+	known, fresh, err := c.topics.describe(ctx, c.o.Logs, lists.SortedKeys(wanted), c.lookEvery())
 	if ctx.Err() != nil {
 		return
 	}
 	if c.warnings.setDescribeError(err); err != nil {
 		c.warnings.warn(crdt.GenerationID{}, "the log did not describe its topics; retrying", "error", err)
 		return
+	}
+	if fresh {
+		c.remote.update(c.remoteTopics(plans, known, func(topics []string) []RegionTopics { return c.o.Elsewhere(ctx, topics) }))
 	}
 	var read []registry.Decided // by any job: one source of each topic and id
 	seen, begun := map[[2]string]bool{}, map[crdt.GenerationID]bool{}
@@ -117,19 +122,23 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		if why, waits := c.needsKafka(j); why != "" { // it was applied in another region
 			c.warnings.set(id, []string{why + ", so " + waits})
 		} else {
-			c.warnings.set(id, slices.Concat(problems(j, known, read, c.o.Region), tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region),
+			c.warnings.set(id, slices.Concat(problems(j, known, c.remote.latest, read, c.o.Region), tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region),
 				c.tendCopies(ctx, g, known), c.chainWarnings(g)))
 		}
 		if err := c.decideJob(ctx, reg, g, known, read); err != nil && ctx.Err() == nil {
-			c.warnings.warn(id, "the first points of a job's sources are not decided; trying again", "job", j.Name, "error", err)
+			c.warnings.add(id, fmt.Sprintf("the first offsets of job %s in %s are not decided; trying again: %v", j.Name, c.o.Region, err))
 			c.topics.clear()
 		}
 	}
 }
 
 // problems returns warnings about what keeps a job's topics from being read, and about what its author should know.
-func problems(j *plan.Plan, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) []string {
+func problems(j *plan.Plan, known map[string]log.Topic, remote map[string]bool, decided []registry.Decided, region crdt.RegionID) []string {
+	inputs := localInputs(j, remote)
 	if !j.Needs().Shards {
+		if len(inputs) == 0 {
+			return nil
+		}
 		return pipeProblems(j, known, decided, region)
 	}
 	var out []string
@@ -138,7 +147,7 @@ func problems(j *plan.Plan, known map[string]log.Topic, decided []registry.Decid
 			out = append(out, s)
 		}
 	}
-	for _, in := range j.Sources() {
+	for _, in := range inputs {
 		t, ok := known[in.Topic]
 		switch {
 		case unusable(t, region) != "":
@@ -179,16 +188,21 @@ func replaced(name string, t log.Topic, decided []registry.Decided) bool {
 }
 
 // decideJob decides the first points of a job's sources that have none: see firstOffsets. While any of the job's
-// topics can't be read it decides nothing, since the region's sources would be declared without that topic. A sealed log is an
+// local topics can't be read it decides nothing, since the region's sources would be declared without that topic. A sealed log is an
 // exception: its source is declared already, and continues. read has a decided source of each topic and id that is still read.
 func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *shard.Generation,
 	known map[string]log.Topic, read []registry.Decided,
 ) error {
 	id, j := g.ID, g.Plan
+	inputs := localInputs(j, c.remote.confirmed)
+	if len(inputs) == 0 {
+		c.decideNoSources(ctx, reg, g)
+		return nil
+	}
 	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
 	names := map[string]bool{}
-	for _, in := range j.Sources() {
+	for _, in := range inputs {
 		t := known[in.Topic]
 		t.Compacted = t.Compacted && !copies(j)
 		whole = whole && t.Partitions > 0 && !t.Compacted && !replaced(in.Topic, t, read)
@@ -322,7 +336,19 @@ func (c *Coordinator) Check(ctx context.Context, j *plan.Plan, before ...*plan.P
 	writers := c.writersFor(j, before...)
 	warnings = slices.Concat(warnings, writers.formWarnings(j), writers.duplicateWarnings(j))
 	warnings = slices.Concat(warnings, tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region), c.tableWarnings(ctx, j, known))
-	return slices.Concat(problems(j, withCopies(j, known), nil, c.o.Region), copied(j, all, maker, c.o.Region, c.o.Members), warnings), nil
+	return slices.Concat(c.topicWarnings(ctx, j, known), copied(j, all, maker, c.o.Region, c.o.Members), warnings), nil
+}
+
+// topicWarnings tells a job's author about its topics in all regions. known has those of this one.
+func (c *Coordinator) topicWarnings(ctx context.Context, j *plan.Plan, known map[string]log.Topic) []string {
+	others := lists.Filter(c.o.Elsewhere(ctx, topicsOf(j)), func(r RegionTopics) bool { return j.Scope.RunsIn(r.Region) })
+	remote := c.remoteTopics([]*plan.Plan{j}, known, func([]string) []RegionTopics { return others })
+	all := append([]RegionTopics{{Region: c.o.Region, Topics: known, Archived: c.o.Archived}}, others...)
+	warnings := slices.Concat(problems(j, withCopies(j, known), remote, nil, c.o.Region), regionNotes(j, all, remote))
+	if _, runs := c.registry().Serving(j.Name); !runs {
+		warnings = append(warnings, retentionNote(j, all)...)
+	}
+	return warnings
 }
 
 // isDecided reports whether a list, in the order of its sources, has the first point of s.

@@ -42,6 +42,14 @@ func (n *warningLog) set(id crdt.GenerationID, problems []string) {
 	}
 }
 
+// add adds a warning to those that were last set.
+func (n *warningLog) add(id crdt.GenerationID, problem string) {
+	n.mu.Lock()
+	n.of[id] = append(n.of[id], problem)
+	n.mu.Unlock()
+	n.warn(id, problem)
+}
+
 // setDescribeError records why the log gives no answer about topics, or nil if it does.
 func (n *warningLog) setDescribeError(err error) {
 	n.mu.Lock()

@@ -398,6 +398,9 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			out.Job = s.describe(ref, s.states(), stands)
 			out.Job.Progress = progress
 			out.Job.Sql = sourcemap.Of(e.File).Text()
+			if warning, _ := s.o.Coordinator.ReadsNothing(e.Generation); warning != "" && len(s.Workflows.Holders()) > 1 {
+				warn(out.Job, warning)
+			}
 			s.addPauses(ctx, out.Job)
 			s.addStalls(ctx, e.Generation, out.Job, true)
 			warn(out.Job, s.conflictWarnings(e.Generation)...)

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/standby"
 	"github.com/watershed-db/watershed/region/internal/summary"
@@ -162,7 +163,13 @@ func (s *Server) sourceChecks(reading []*shard.Generation) []standby.Check {
 		}
 	}
 	return lists.Map(lists.SortedKeys(topics), func(topic string) standby.Check {
-		try := func(ctx context.Context) error { return s.o.Logs.TrySource(ctx, topic) }
+		try := func(ctx context.Context) error {
+			found, err := s.o.Logs.TrySource(ctx, topic)
+			if err == nil && !found && !coordinator.ReadOnlyElsewhere(s.o.Router.State(0), topic, s.o.RegionID()) {
+				return fmt.Errorf("the topic does not exist in this region: create %s, or correct the job's source", topic)
+			}
+			return err
+		}
 		return standby.Check{Kind: standby.Source, Subject: topic, Action: "read topic " + topic, Try: try}
 	})
 }

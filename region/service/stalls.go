@@ -30,7 +30,7 @@ const stallsWithin = 1500 * time.Millisecond
 // Show implements the service. Each region knows only its own stalls, so the node that the client has called asks the others.
 func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*watershedv1.ShowJobResponse, error) {
 	if in.GetOwnStalls() {
-		return s.ownStalls(ctx, in.GetName())
+		return s.showToRegion(ctx, in)
 	}
 	if len(metadata.ValueFromIncomingContext(ctx, forwarded)) > 0 || in.GetFromShard() > 0 {
 		return s.show(ctx, in)
@@ -44,8 +44,25 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*
 	return out, err
 }
 
-// ownStalls answers another region. A job that is not known here has no stalls.
-func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
+// showToRegion answers another region. If this one has no sources of the job, only its coordinator knows why.
+func (s jobService) showToRegion(ctx context.Context, in *watershedv1.ShowJobRequest) (out *watershedv1.ShowJobResponse, err error) {
+	reg := s.o.Router.State(0).Registry()
+	if ref, known := refTo(reg, in.GetName()); !known || len(reg.Decided(ref.generation.ID)) > 0 {
+		return s.ownStalls(ctx, in.GetName()), nil
+	}
+	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
+		if there == nil {
+			out = s.ownStalls(ctx, in.GetName())
+			return nil
+		}
+		out, err = there.Show(ctx, in)
+		return err
+	})
+	return out, err
+}
+
+// ownStalls returns what only this region knows of a job. A job that is not known here has no stalls.
+func (s jobService) ownStalls(ctx context.Context, name string) *watershedv1.ShowJobResponse {
 	j := &watershedv1.Job{Name: name}
 	if ref, known := refTo(s.o.Router.State(0).Registry(), name); known {
 		ctx, cancel := answer.WithHalfTimeout(ctx, read.LeaderWithin)
@@ -53,8 +70,11 @@ func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.Sh
 		j.Regional = regionalOf(s.o.Router.State(0), ref.entry)
 		s.addStalls(ctx, ref.generation.ID, j, false)
 		warn(j, s.Reporter.takeoverWarnings(ref.name())...)
+		if warning, causes := s.o.Coordinator.ReadsNothing(ref.generation.ID); warning != "" {
+			warn(j, strings.Join(append([]string{warning}, causes...), "; "))
+		}
 	}
-	return &watershedv1.ShowJobResponse{Job: j}, nil
+	return &watershedv1.ShowJobResponse{Job: j}
 }
 
 // addStalls asks the leaders of all shards for a generation's stalls and repairs. It warns of leaders that do not answer, of rows with an

@@ -24,11 +24,18 @@ func (c *AdoptTime) ReadBody(r *registry.Reader) {
 	c.Watermark = r.Varint()
 }
 
+// AdoptsTime reports whether a generation takes an AdoptTime. So does one that follows the clock in a region without sources, where no worker
+// tells the time.
+func (s *State) AdoptsTime(g *Generation, self crdt.RegionID) bool {
+	lacksClock := s.Format >= NoSourcesFormat && g.Declared(self) && g.SourceCount(self) == 0 && g.AwaitsClock()
+	return (s.Paused(g) || lacksClock) && !s.Held(g)
+}
+
 func (a *applier) adoptTime(c *AdoptTime) {
 	switch g := a.st.generations[c.Generation]; {
 	case g == nil:
 		a.unknown()
-	case !a.st.Paused(g) || a.st.Held(g):
+	case !a.st.AdoptsTime(g, a.cfg.Self):
 		a.end(Refused, "the generation runs, or is held")
 	case c.Watermark <= g.Watermark:
 		a.end(Duplicate, "")

@@ -182,6 +182,11 @@ func (l *loader) entry(name, value *registry.Reader) {
 
 func (l *loader) decided(name, value *registry.Reader) {
 	id := crdt.GenerationID(name.Take16())
+	if len(name.B) == 0 { // it sorts before the sources that were decided later
+		value.RecordVersion()
+		l.st.registry.Decide(id, nil)
+		return
+	}
 	d := registry.Decided{SourcePoint: crdt.SourcePoint{Source: name.Source()}}
 	d.Read(value)
 	l.st.registry.Decide(id, append(l.st.registry.Decided(id), d))

@@ -28,6 +28,7 @@ import (
 //	'F' generation stage shard                what a later stage was fed by a shard
 //	'd' ..., 'D' ..., 'M' ...                 of region/internal/state/outbox
 //	'r' position (8)                          registry entry
+//	'c' generation                            the region has begun without sources
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped; see hasCause
 //	'W' generation                            from when it is whole

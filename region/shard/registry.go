@@ -53,6 +53,9 @@ func (a *applier) addEntry(c registry.Command) {
 	}
 }
 
+// NoSourcesFormat is the first format in which a region can decide that it has no sources of a generation.
+const NoSourcesFormat = format.Evolution
+
 func (a *applier) sourcesDecided(c *SourcesDecided) {
 	if !a.holdsRegistry() {
 		return
@@ -79,6 +82,10 @@ func (a *applier) sourcesDecided(c *SourcesDecided) {
 	case len(mismatched) > 0:
 		a.end(Mismatch, "begun at another point")
 		a.res.Sources = mismatched
+	case len(list) == 0 && !r.HasDecided(c.Generation) && a.st.Format >= NoSourcesFormat:
+		r.Decide(c.Generation, nil)
+		a.Set(decidedKey(c.Generation, nil), []byte{registry.RecordVersion})
+		a.end(Applied, "")
 	case len(list) == known:
 		a.end(Duplicate, "")
 	default:

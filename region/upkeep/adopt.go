@@ -6,10 +6,10 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// adoptTime gives paused generations the watermarks of the regions whose records the shard has: see shard.AdoptTime.
+// adoptTime gives generations that nobody reads here the watermarks of the regions whose records the shard has: see shard.AdoptTime.
 func adoptTime(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
-		if s.State.Format < format.History || !s.State.Paused(g) || s.State.Held(g) || !g.Plan.Needs().Queries {
+		if s.State.Format < format.History || !s.State.AdoptsTime(g, s.Self) || !g.Plan.Needs().Queries {
 			continue
 		}
 		for i := range s.Peers {

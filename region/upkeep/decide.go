@@ -53,6 +53,7 @@ type copyOf struct {
 type Observation struct {
 	Now         time.Time
 	Wall        time.Time // by which sessions end
+	Self        crdt.RegionID
 	State       *shard.State
 	Peers       []peer.View                 // all other members
 	Floors      map[crdt.GenerationID]int64 // own, of the generations that have one

@@ -168,6 +168,7 @@ func pin(ctx context.Context, o Options, p *pinner) error {
 func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error {
 	s := &Observation{Peers: o.Peers.Reports(), State: o.Replica.State(), Joining: o.Peers.Joining(),
 		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter), Registry: o.Registry(), Alone: o.Alone()}
+	s.Self = o.Replica.Config().Self
 	s.Members = s.State.Members(o.Replica.Config())
 	var err error
 	s.Merge, err = nextMerge(o.Replica)

@@ -61,8 +61,8 @@ func (a Absent) Error() string { return string(a) }
 
 // Logs is what a region's log offers if it can be tried.
 type Logs interface {
-	// TrySource returns why this node can't read a topic.
-	TrySource(ctx context.Context, topic string) error
+	// TrySource returns why this node can't read a topic. found is false if the topic does not exist.
+	TrySource(ctx context.Context, topic string) (found bool, err error)
 	// TryCopy returns why this node could not continue the partitions of another region's topic from a mirror's copy. found is
 	// false if there is no copy at all.
 	TryCopy(ctx context.Context, of crdt.RegionID, topic string, partitions int32) (found bool, err error)

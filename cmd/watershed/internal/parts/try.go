@@ -1,7 +1,6 @@
 package parts
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -30,15 +29,18 @@ func (k *cluster) Try(ctx context.Context, spec emit.Spec) error {
 }
 
 // TrySource implements standby.Logs.
-func (k *cluster) TrySource(ctx context.Context, topic string) error {
+func (k *cluster) TrySource(ctx context.Context, topic string) (found bool, err error) {
 	if err := k.tryRead(ctx, topic); err != nil {
-		return err
+		return false, err
 	}
-	found, err := k.Describe(ctx, topic)
-	if err == nil && found[topic].Partitions == 0 {
-		return cmp.Or(found[topic].Refused, fmt.Errorf("the topic does not exist in this region: create %s, or correct the job's source", topic))
+	known, err := k.Describe(ctx, topic)
+	if err != nil {
+		return false, err
 	}
-	return err
+	if known[topic].Partitions == 0 {
+		return false, known[topic].Refused
+	}
+	return true, nil
 }
 
 // TryCopy implements standby.Logs.

@@ -2008,6 +2008,195 @@ func (x *LogState) GetEnd() int64 {
 	return 0
 }
 
+type TopicsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicsRequest) Reset() {
+	*x = TopicsRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicsRequest) ProtoMessage() {}
+
+func (x *TopicsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicsRequest.ProtoReflect.Descriptor instead.
+func (*TopicsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *TopicsRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *TopicsRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+type TopicsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topics        []*TopicState          `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`      // without those that do not exist
+	Archived      bool                   `protobuf:"varint,2,opt,name=archived,proto3" json:"archived,omitempty"` // the region has an archive
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`        // why the log has not answered
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicsResponse) Reset() {
+	*x = TopicsResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicsResponse) ProtoMessage() {}
+
+func (x *TopicsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicsResponse.ProtoReflect.Descriptor instead.
+func (*TopicsResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *TopicsResponse) GetTopics() []*TopicState {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *TopicsResponse) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
+func (x *TopicsResponse) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+// TopicState has fields of a log.Topic.
+type TopicState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Partitions    int32                  `protobuf:"varint,2,opt,name=partitions,proto3" json:"partitions,omitempty"`
+	Compacted     bool                   `protobuf:"varint,3,opt,name=compacted,proto3" json:"compacted,omitempty"`
+	RetentionMs   int64                  `protobuf:"varint,4,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
+	Refused       string                 `protobuf:"bytes,5,opt,name=refused,proto3" json:"refused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicState) Reset() {
+	*x = TopicState{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicState) ProtoMessage() {}
+
+func (x *TopicState) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicState.ProtoReflect.Descriptor instead.
+func (*TopicState) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *TopicState) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TopicState) GetPartitions() int32 {
+	if x != nil {
+		return x.Partitions
+	}
+	return 0
+}
+
+func (x *TopicState) GetCompacted() bool {
+	if x != nil {
+		return x.Compacted
+	}
+	return false
+}
+
+func (x *TopicState) GetRetentionMs() int64 {
+	if x != nil {
+		return x.RetentionMs
+	}
+	return 0
+}
+
+func (x *TopicState) GetRefused() string {
+	if x != nil {
+		return x.Refused
+	}
+	return ""
+}
+
 type TrySinksRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -2018,7 +2207,7 @@ type TrySinksRequest struct {
 
 func (x *TrySinksRequest) Reset() {
 	*x = TrySinksRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2030,7 +2219,7 @@ func (x *TrySinksRequest) String() string {
 func (*TrySinksRequest) ProtoMessage() {}
 
 func (x *TrySinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2043,7 +2232,7 @@ func (x *TrySinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySinksRequest.ProtoReflect.Descriptor instead.
 func (*TrySinksRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TrySinksRequest) GetHello() *Hello {
@@ -2070,7 +2259,7 @@ type TrySinksResponse struct {
 
 func (x *TrySinksResponse) Reset() {
 	*x = TrySinksResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2082,7 +2271,7 @@ func (x *TrySinksResponse) String() string {
 func (*TrySinksResponse) ProtoMessage() {}
 
 func (x *TrySinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2095,7 +2284,7 @@ func (x *TrySinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySinksResponse.ProtoReflect.Descriptor instead.
 func (*TrySinksResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *TrySinksResponse) GetPassed() []*SinkTrial {
@@ -2123,7 +2312,7 @@ type SinkTrial struct {
 
 func (x *SinkTrial) Reset() {
 	*x = SinkTrial{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2135,7 +2324,7 @@ func (x *SinkTrial) String() string {
 func (*SinkTrial) ProtoMessage() {}
 
 func (x *SinkTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2148,7 +2337,7 @@ func (x *SinkTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkTrial.ProtoReflect.Descriptor instead.
 func (*SinkTrial) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SinkTrial) GetGeneration() []byte {
@@ -2181,7 +2370,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2382,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2395,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *NodesRequest) GetHello() *Hello {
@@ -2229,7 +2418,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2430,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2443,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *NodesResponse) GetRegion() string {
@@ -2304,7 +2493,7 @@ type OwnRequest struct {
 
 func (x *OwnRequest) Reset() {
 	*x = OwnRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2316,7 +2505,7 @@ func (x *OwnRequest) String() string {
 func (*OwnRequest) ProtoMessage() {}
 
 func (x *OwnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2329,7 +2518,7 @@ func (x *OwnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnRequest.ProtoReflect.Descriptor instead.
 func (*OwnRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *OwnRequest) GetHello() *Hello {
@@ -2371,7 +2560,7 @@ type OwnMessage struct {
 
 func (x *OwnMessage) Reset() {
 	*x = OwnMessage{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2572,7 @@ func (x *OwnMessage) String() string {
 func (*OwnMessage) ProtoMessage() {}
 
 func (x *OwnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2585,7 @@ func (x *OwnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMessage.ProtoReflect.Descriptor instead.
 func (*OwnMessage) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OwnMessage) GetShard() uint32 {
@@ -2429,7 +2618,7 @@ type OwnResponse struct {
 
 func (x *OwnResponse) Reset() {
 	*x = OwnResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2441,7 +2630,7 @@ func (x *OwnResponse) String() string {
 func (*OwnResponse) ProtoMessage() {}
 
 func (x *OwnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2454,7 +2643,7 @@ func (x *OwnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnResponse.ProtoReflect.Descriptor instead.
 func (*OwnResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OwnResponse) GetTimeMs() int64 {
@@ -2475,7 +2664,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2676,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2689,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *JoinRequest) GetHello() *Hello {
@@ -2535,7 +2724,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2547,7 +2736,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2560,7 +2749,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *JoinResponse) GetMember() uint32 {
@@ -2594,7 +2783,7 @@ type OwnMark struct {
 
 func (x *OwnMark) Reset() {
 	*x = OwnMark{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2606,7 +2795,7 @@ func (x *OwnMark) String() string {
 func (*OwnMark) ProtoMessage() {}
 
 func (x *OwnMark) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2619,7 +2808,7 @@ func (x *OwnMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMark.ProtoReflect.Descriptor instead.
 func (*OwnMark) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OwnMark) GetEpoch() uint64 {
@@ -2647,7 +2836,7 @@ type OwnStateRequest struct {
 
 func (x *OwnStateRequest) Reset() {
 	*x = OwnStateRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2659,7 +2848,7 @@ func (x *OwnStateRequest) String() string {
 func (*OwnStateRequest) ProtoMessage() {}
 
 func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2672,7 +2861,7 @@ func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateRequest.ProtoReflect.Descriptor instead.
 func (*OwnStateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *OwnStateRequest) GetHello() *Hello {
@@ -2706,7 +2895,7 @@ type OwnStateResponse struct {
 
 func (x *OwnStateResponse) Reset() {
 	*x = OwnStateResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +2907,7 @@ func (x *OwnStateResponse) String() string {
 func (*OwnStateResponse) ProtoMessage() {}
 
 func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +2920,7 @@ func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateResponse.ProtoReflect.Descriptor instead.
 func (*OwnStateResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *OwnStateResponse) GetDigest() []byte {
@@ -2764,7 +2953,7 @@ type HoldLogRequest struct {
 
 func (x *HoldLogRequest) Reset() {
 	*x = HoldLogRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2776,7 +2965,7 @@ func (x *HoldLogRequest) String() string {
 func (*HoldLogRequest) ProtoMessage() {}
 
 func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2789,7 +2978,7 @@ func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogRequest.ProtoReflect.Descriptor instead.
 func (*HoldLogRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HoldLogRequest) GetHello() *Hello {
@@ -2849,7 +3038,7 @@ type HoldLogResponse struct {
 
 func (x *HoldLogResponse) Reset() {
 	*x = HoldLogResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2861,7 +3050,7 @@ func (x *HoldLogResponse) String() string {
 func (*HoldLogResponse) ProtoMessage() {}
 
 func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2874,7 +3063,7 @@ func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogResponse.ProtoReflect.Descriptor instead.
 func (*HoldLogResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HoldLogResponse) GetEnds() []*SealedAt {
@@ -2931,7 +3120,7 @@ type SealedAt struct {
 
 func (x *SealedAt) Reset() {
 	*x = SealedAt{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2943,7 +3132,7 @@ func (x *SealedAt) String() string {
 func (*SealedAt) ProtoMessage() {}
 
 func (x *SealedAt) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2956,7 +3145,7 @@ func (x *SealedAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedAt.ProtoReflect.Descriptor instead.
 func (*SealedAt) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SealedAt) GetGeneration() []byte {
@@ -3000,7 +3189,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3012,7 +3201,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3025,7 +3214,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AccountRequest) GetHello() *Hello {
@@ -3074,7 +3263,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3275,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3288,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AccountResponse) GetHead() *AccountHead {
@@ -3144,7 +3333,7 @@ type AccountHead struct {
 
 func (x *AccountHead) Reset() {
 	*x = AccountHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3156,7 +3345,7 @@ func (x *AccountHead) String() string {
 func (*AccountHead) ProtoMessage() {}
 
 func (x *AccountHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3169,7 +3358,7 @@ func (x *AccountHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountHead.ProtoReflect.Descriptor instead.
 func (*AccountHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AccountHead) GetFull() int64 {
@@ -3259,7 +3448,7 @@ type ChangedRow struct {
 
 func (x *ChangedRow) Reset() {
 	*x = ChangedRow{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3271,7 +3460,7 @@ func (x *ChangedRow) String() string {
 func (*ChangedRow) ProtoMessage() {}
 
 func (x *ChangedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3284,7 +3473,7 @@ func (x *ChangedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedRow.ProtoReflect.Descriptor instead.
 func (*ChangedRow) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ChangedRow) GetWindowEnd() int64 {
@@ -3315,7 +3504,7 @@ type SinkRequest struct {
 
 func (x *SinkRequest) Reset() {
 	*x = SinkRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3327,7 +3516,7 @@ func (x *SinkRequest) String() string {
 func (*SinkRequest) ProtoMessage() {}
 
 func (x *SinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3340,7 +3529,7 @@ func (x *SinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRequest.ProtoReflect.Descriptor instead.
 func (*SinkRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SinkRequest) GetHello() *Hello {
@@ -3394,7 +3583,7 @@ type SinkResponse struct {
 
 func (x *SinkResponse) Reset() {
 	*x = SinkResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3406,7 +3595,7 @@ func (x *SinkResponse) String() string {
 func (*SinkResponse) ProtoMessage() {}
 
 func (x *SinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3419,7 +3608,7 @@ func (x *SinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkResponse.ProtoReflect.Descriptor instead.
 func (*SinkResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SinkResponse) GetEntries() []byte {
@@ -3443,7 +3632,7 @@ type RepairOrder struct {
 
 func (x *RepairOrder) Reset() {
 	*x = RepairOrder{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3455,7 +3644,7 @@ func (x *RepairOrder) String() string {
 func (*RepairOrder) ProtoMessage() {}
 
 func (x *RepairOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3468,7 +3657,7 @@ func (x *RepairOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairOrder.ProtoReflect.Descriptor instead.
 func (*RepairOrder) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RepairOrder) GetId() string {
@@ -3516,7 +3705,7 @@ type RepairRequest struct {
 
 func (x *RepairRequest) Reset() {
 	*x = RepairRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3528,7 +3717,7 @@ func (x *RepairRequest) String() string {
 func (*RepairRequest) ProtoMessage() {}
 
 func (x *RepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3541,7 +3730,7 @@ func (x *RepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
 func (*RepairRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RepairRequest) GetHello() *Hello {
@@ -3567,7 +3756,7 @@ type RepairResponse struct {
 
 func (x *RepairResponse) Reset() {
 	*x = RepairResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3579,7 +3768,7 @@ func (x *RepairResponse) String() string {
 func (*RepairResponse) ProtoMessage() {}
 
 func (x *RepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3592,7 +3781,7 @@ func (x *RepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
 func (*RepairResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RepairResponse) GetSinks() []*v1.SinkRepair {
@@ -3613,7 +3802,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3625,7 +3814,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3638,7 +3827,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -3671,7 +3860,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3683,7 +3872,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3696,7 +3885,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -3726,7 +3915,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3738,7 +3927,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3751,7 +3940,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -3847,7 +4036,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3859,7 +4048,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3872,7 +4061,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -4111,7 +4300,23 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x1b\n" +
 	"\tsilent_ms\x18\x03 \x01(\x03R\bsilentMs\x12\x10\n" +
-	"\x03end\x18\x04 \x01(\x03R\x03end\"y\n" +
+	"\x03end\x18\x04 \x01(\x03R\x03end\"U\n" +
+	"\rTopicsRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05names\"y\n" +
+	"\x0eTopicsResponse\x125\n" +
+	"\x06topics\x18\x01 \x03(\v2\x1d.watershed.peer.v1.TopicStateR\x06topics\x12\x1a\n" +
+	"\barchived\x18\x02 \x01(\bR\barchived\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\x9b\x01\n" +
+	"\n" +
+	"TopicState\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
+	"\n" +
+	"partitions\x18\x02 \x01(\x05R\n" +
+	"partitions\x12\x1c\n" +
+	"\tcompacted\x18\x03 \x01(\bR\tcompacted\x12!\n" +
+	"\fretention_ms\x18\x04 \x01(\x03R\vretentionMs\x12\x18\n" +
+	"\arefused\x18\x05 \x01(\tR\arefused\"y\n" +
 	"\x0fTrySinksRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x126\n" +
 	"\aoutlets\x18\x02 \x03(\v2\x1c.watershed.peer.v1.SinkTrialR\aoutlets\"`\n" +
@@ -4270,7 +4475,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\x12R\x05until\x12\x16\n" +
-	"\x06coming\x18\a \x01(\bR\x06coming2\x9b\v\n" +
+	"\x06coming\x18\a \x01(\bR\x06coming2\xea\v\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
@@ -4280,7 +4485,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\aSummary\x12!.watershed.peer.v1.SummaryRequest\x1a\".watershed.peer.v1.SummaryResponse\x12M\n" +
 	"\x06Submit\x12 .watershed.peer.v1.SubmitRequest\x1a!.watershed.peer.v1.SubmitResponse\x12J\n" +
 	"\x05Nodes\x12\x1f.watershed.peer.v1.NodesRequest\x1a .watershed.peer.v1.NodesResponse\x12G\n" +
-	"\x04Logs\x12\x1e.watershed.peer.v1.LogsRequest\x1a\x1f.watershed.peer.v1.LogsResponse\x12S\n" +
+	"\x04Logs\x12\x1e.watershed.peer.v1.LogsRequest\x1a\x1f.watershed.peer.v1.LogsResponse\x12M\n" +
+	"\x06Topics\x12 .watershed.peer.v1.TopicsRequest\x1a!.watershed.peer.v1.TopicsResponse\x12S\n" +
 	"\bTrySinks\x12\".watershed.peer.v1.TrySinksRequest\x1a#.watershed.peer.v1.TrySinksResponse\x12H\n" +
 	"\x03Own\x12\x1d.watershed.peer.v1.OwnRequest\x1a\x1e.watershed.peer.v1.OwnResponse(\x010\x01\x12G\n" +
 	"\x04Join\x12\x1e.watershed.peer.v1.JoinRequest\x1a\x1f.watershed.peer.v1.JoinResponse\x12U\n" +
@@ -4303,7 +4509,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -4331,36 +4537,39 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*LogsRequest)(nil),      // 23: watershed.peer.v1.LogsRequest
 	(*LogsResponse)(nil),     // 24: watershed.peer.v1.LogsResponse
 	(*LogState)(nil),         // 25: watershed.peer.v1.LogState
-	(*TrySinksRequest)(nil),  // 26: watershed.peer.v1.TrySinksRequest
-	(*TrySinksResponse)(nil), // 27: watershed.peer.v1.TrySinksResponse
-	(*SinkTrial)(nil),        // 28: watershed.peer.v1.SinkTrial
-	(*NodesRequest)(nil),     // 29: watershed.peer.v1.NodesRequest
-	(*NodesResponse)(nil),    // 30: watershed.peer.v1.NodesResponse
-	(*OwnRequest)(nil),       // 31: watershed.peer.v1.OwnRequest
-	(*OwnMessage)(nil),       // 32: watershed.peer.v1.OwnMessage
-	(*OwnResponse)(nil),      // 33: watershed.peer.v1.OwnResponse
-	(*JoinRequest)(nil),      // 34: watershed.peer.v1.JoinRequest
-	(*JoinResponse)(nil),     // 35: watershed.peer.v1.JoinResponse
-	(*OwnMark)(nil),          // 36: watershed.peer.v1.OwnMark
-	(*OwnStateRequest)(nil),  // 37: watershed.peer.v1.OwnStateRequest
-	(*OwnStateResponse)(nil), // 38: watershed.peer.v1.OwnStateResponse
-	(*HoldLogRequest)(nil),   // 39: watershed.peer.v1.HoldLogRequest
-	(*HoldLogResponse)(nil),  // 40: watershed.peer.v1.HoldLogResponse
-	(*SealedAt)(nil),         // 41: watershed.peer.v1.SealedAt
-	(*AccountRequest)(nil),   // 42: watershed.peer.v1.AccountRequest
-	(*AccountResponse)(nil),  // 43: watershed.peer.v1.AccountResponse
-	(*AccountHead)(nil),      // 44: watershed.peer.v1.AccountHead
-	(*ChangedRow)(nil),       // 45: watershed.peer.v1.ChangedRow
-	(*SinkRequest)(nil),      // 46: watershed.peer.v1.SinkRequest
-	(*SinkResponse)(nil),     // 47: watershed.peer.v1.SinkResponse
-	(*RepairOrder)(nil),      // 48: watershed.peer.v1.RepairOrder
-	(*RepairRequest)(nil),    // 49: watershed.peer.v1.RepairRequest
-	(*RepairResponse)(nil),   // 50: watershed.peer.v1.RepairResponse
-	(*SurveyRequest)(nil),    // 51: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),   // 52: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),           // 53: watershed.peer.v1.Extent
-	(*Lack)(nil),             // 54: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),    // 55: watershed.v1.SinkRepair
+	(*TopicsRequest)(nil),    // 26: watershed.peer.v1.TopicsRequest
+	(*TopicsResponse)(nil),   // 27: watershed.peer.v1.TopicsResponse
+	(*TopicState)(nil),       // 28: watershed.peer.v1.TopicState
+	(*TrySinksRequest)(nil),  // 29: watershed.peer.v1.TrySinksRequest
+	(*TrySinksResponse)(nil), // 30: watershed.peer.v1.TrySinksResponse
+	(*SinkTrial)(nil),        // 31: watershed.peer.v1.SinkTrial
+	(*NodesRequest)(nil),     // 32: watershed.peer.v1.NodesRequest
+	(*NodesResponse)(nil),    // 33: watershed.peer.v1.NodesResponse
+	(*OwnRequest)(nil),       // 34: watershed.peer.v1.OwnRequest
+	(*OwnMessage)(nil),       // 35: watershed.peer.v1.OwnMessage
+	(*OwnResponse)(nil),      // 36: watershed.peer.v1.OwnResponse
+	(*JoinRequest)(nil),      // 37: watershed.peer.v1.JoinRequest
+	(*JoinResponse)(nil),     // 38: watershed.peer.v1.JoinResponse
+	(*OwnMark)(nil),          // 39: watershed.peer.v1.OwnMark
+	(*OwnStateRequest)(nil),  // 40: watershed.peer.v1.OwnStateRequest
+	(*OwnStateResponse)(nil), // 41: watershed.peer.v1.OwnStateResponse
+	(*HoldLogRequest)(nil),   // 42: watershed.peer.v1.HoldLogRequest
+	(*HoldLogResponse)(nil),  // 43: watershed.peer.v1.HoldLogResponse
+	(*SealedAt)(nil),         // 44: watershed.peer.v1.SealedAt
+	(*AccountRequest)(nil),   // 45: watershed.peer.v1.AccountRequest
+	(*AccountResponse)(nil),  // 46: watershed.peer.v1.AccountResponse
+	(*AccountHead)(nil),      // 47: watershed.peer.v1.AccountHead
+	(*ChangedRow)(nil),       // 48: watershed.peer.v1.ChangedRow
+	(*SinkRequest)(nil),      // 49: watershed.peer.v1.SinkRequest
+	(*SinkResponse)(nil),     // 50: watershed.peer.v1.SinkResponse
+	(*RepairOrder)(nil),      // 51: watershed.peer.v1.RepairOrder
+	(*RepairRequest)(nil),    // 52: watershed.peer.v1.RepairRequest
+	(*RepairResponse)(nil),   // 53: watershed.peer.v1.RepairResponse
+	(*SurveyRequest)(nil),    // 54: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),   // 55: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),           // 56: watershed.peer.v1.Extent
+	(*Lack)(nil),             // 57: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),    // 58: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -4381,68 +4590,72 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 15: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
 	0,  // 16: watershed.peer.v1.LogsRequest.hello:type_name -> watershed.peer.v1.Hello
 	25, // 17: watershed.peer.v1.LogsResponse.logs:type_name -> watershed.peer.v1.LogState
-	0,  // 18: watershed.peer.v1.TrySinksRequest.hello:type_name -> watershed.peer.v1.Hello
-	28, // 19: watershed.peer.v1.TrySinksRequest.outlets:type_name -> watershed.peer.v1.SinkTrial
-	28, // 20: watershed.peer.v1.TrySinksResponse.passed:type_name -> watershed.peer.v1.SinkTrial
-	0,  // 21: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 22: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
-	32, // 23: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
-	0,  // 24: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
-	36, // 25: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
-	0,  // 26: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 27: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
-	41, // 28: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
-	0,  // 29: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
-	44, // 30: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
-	45, // 31: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
-	0,  // 32: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 33: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
-	48, // 34: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	55, // 35: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	0,  // 36: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	53, // 37: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	54, // 38: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	2,  // 39: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	7,  // 40: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	10, // 41: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	13, // 42: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	15, // 43: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	19, // 44: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	21, // 45: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	29, // 46: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	23, // 47: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	26, // 48: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
-	31, // 49: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	34, // 50: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	37, // 51: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	39, // 52: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	42, // 53: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	46, // 54: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	49, // 55: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	51, // 56: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 57: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	8,  // 58: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	11, // 59: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	14, // 60: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	18, // 61: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	20, // 62: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	22, // 63: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	30, // 64: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	24, // 65: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	27, // 66: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
-	33, // 67: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	35, // 68: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	38, // 69: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	40, // 70: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	43, // 71: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	47, // 72: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	50, // 73: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	52, // 74: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	57, // [57:75] is the sub-list for method output_type
-	39, // [39:57] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	0,  // 18: watershed.peer.v1.TopicsRequest.hello:type_name -> watershed.peer.v1.Hello
+	28, // 19: watershed.peer.v1.TopicsResponse.topics:type_name -> watershed.peer.v1.TopicState
+	0,  // 20: watershed.peer.v1.TrySinksRequest.hello:type_name -> watershed.peer.v1.Hello
+	31, // 21: watershed.peer.v1.TrySinksRequest.outlets:type_name -> watershed.peer.v1.SinkTrial
+	31, // 22: watershed.peer.v1.TrySinksResponse.passed:type_name -> watershed.peer.v1.SinkTrial
+	0,  // 23: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 24: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
+	35, // 25: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
+	0,  // 26: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
+	39, // 27: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
+	0,  // 28: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 29: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
+	44, // 30: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
+	0,  // 31: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
+	47, // 32: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
+	48, // 33: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
+	0,  // 34: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 35: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
+	51, // 36: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	58, // 37: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	0,  // 38: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	56, // 39: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	57, // 40: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	2,  // 41: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	7,  // 42: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	10, // 43: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	13, // 44: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	15, // 45: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	19, // 46: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	21, // 47: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	32, // 48: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	23, // 49: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	26, // 50: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
+	29, // 51: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	34, // 52: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	37, // 53: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	40, // 54: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	42, // 55: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	45, // 56: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	49, // 57: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	52, // 58: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	54, // 59: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 60: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	8,  // 61: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	11, // 62: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	14, // 63: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	18, // 64: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	20, // 65: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	22, // 66: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	33, // 67: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 68: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 69: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
+	30, // 70: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	36, // 71: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	38, // 72: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	41, // 73: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	43, // 74: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	46, // 75: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	50, // 76: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	53, // 77: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	55, // 78: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	60, // [60:79] is the sub-list for method output_type
+	41, // [41:60] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -4451,15 +4664,15 @@ func file_watershed_peer_v1_peer_proto_init() {
 		return
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[3].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[39].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[44].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[42].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[47].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   55,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

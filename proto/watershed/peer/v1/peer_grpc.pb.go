@@ -30,6 +30,7 @@ const (
 	PeerService_Submit_FullMethodName   = "/watershed.peer.v1.PeerService/Submit"
 	PeerService_Nodes_FullMethodName    = "/watershed.peer.v1.PeerService/Nodes"
 	PeerService_Logs_FullMethodName     = "/watershed.peer.v1.PeerService/Logs"
+	PeerService_Topics_FullMethodName   = "/watershed.peer.v1.PeerService/Topics"
 	PeerService_TrySinks_FullMethodName = "/watershed.peer.v1.PeerService/TrySinks"
 	PeerService_Own_FullMethodName      = "/watershed.peer.v1.PeerService/Own"
 	PeerService_Join_FullMethodName     = "/watershed.peer.v1.PeerService/Join"
@@ -69,6 +70,8 @@ type PeerServiceClient interface {
 	Nodes(ctx context.Context, in *NodesRequest, opts ...grpc.CallOption) (*NodesResponse, error)
 	// Logs says which logs of this region answer. Any node replies, from memory.
 	Logs(ctx context.Context, in *LogsRequest, opts ...grpc.CallOption) (*LogsResponse, error)
+	// Topics asks this region's log about some topics. Any node replies.
+	Topics(ctx context.Context, in *TopicsRequest, opts ...grpc.CallOption) (*TopicsResponse, error)
 	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
 	TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
@@ -224,6 +227,16 @@ func (c *peerServiceClient) Logs(ctx context.Context, in *LogsRequest, opts ...g
 	return out, nil
 }
 
+func (c *peerServiceClient) Topics(ctx context.Context, in *TopicsRequest, opts ...grpc.CallOption) (*TopicsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TopicsResponse)
+	err := c.cc.Invoke(ctx, PeerService_Topics_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TrySinksResponse)
@@ -372,6 +385,8 @@ type PeerServiceServer interface {
 	Nodes(context.Context, *NodesRequest) (*NodesResponse, error)
 	// Logs says which logs of this region answer. Any node replies, from memory.
 	Logs(context.Context, *LogsRequest) (*LogsResponse, error)
+	// Topics asks this region's log about some topics. Any node replies.
+	Topics(context.Context, *TopicsRequest) (*TopicsResponse, error)
 	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
 	TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
@@ -430,6 +445,9 @@ func (UnimplementedPeerServiceServer) Nodes(context.Context, *NodesRequest) (*No
 }
 func (UnimplementedPeerServiceServer) Logs(context.Context, *LogsRequest) (*LogsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Logs not implemented")
+}
+func (UnimplementedPeerServiceServer) Topics(context.Context, *TopicsRequest) (*TopicsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Topics not implemented")
 }
 func (UnimplementedPeerServiceServer) TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TrySinks not implemented")
@@ -598,6 +616,24 @@ func _PeerService_Logs_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_Topics_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TopicsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).Topics(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_Topics_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).Topics(ctx, req.(*TopicsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_TrySinks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(TrySinksRequest)
 	if err := dec(in); err != nil {
@@ -750,6 +786,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Logs",
 			Handler:    _PeerService_Logs_Handler,
+		},
+		{
+			MethodName: "Topics",
+			Handler:    _PeerService_Topics_Handler,
 		},
 		{
 			MethodName: "TrySinks",

@@ -123,6 +123,12 @@ func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
 // Decided lists this region's sources of a generation with their first points, in source order.
 func (r *Registry) Decided(id crdt.GenerationID) []Decided { return r.decided[id] }
 
+// HasDecided reports whether the region has decided a generation's sources. It may have none, if the topics exist only in other regions.
+func (r *Registry) HasDecided(id crdt.GenerationID) bool {
+	_, ok := r.decided[id]
+	return ok
+}
+
 // Stopped lists the stopped sources of a generation, in source order.
 func (r *Registry) Stopped(id crdt.GenerationID) []Stopped { return r.stopped[id] }
 

@@ -17,7 +17,7 @@ func (r *Registry) WholeFrom(id crdt.GenerationID) (from int64, decided bool) {
 	if !ok {
 		from = crdt.MinTime
 	}
-	return from, len(r.decided[id]) > 0
+	return from, r.HasDecided(id)
 }
 
 // SetWholeFrom records from when a generation is whole; the registry must be a clone.

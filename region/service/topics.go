@@ -1,0 +1,90 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/log"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/internal/summary"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+// topicsWithin bounds the wait for the topics of other regions.
+const topicsWithin = 3 * time.Second
+
+// Topics implements the service.
+func (s peerService) Topics(ctx context.Context, in *peerv1.TopicsRequest) (*peerv1.TopicsResponse, error) {
+	if err := s.o.Peers.Check(in.GetHello()); err != nil {
+		return nil, err
+	}
+	if err := s.refuseWitness(); err != nil {
+		return nil, err
+	}
+	if s.o.LogWatch.Of(s.o.RegionID()).Downtime(time.Now()) >= logwatch.Noticed {
+		return &peerv1.TopicsResponse{Error: "its brokers are unreachable"}, nil
+	}
+	ctx, cancel := answer.WithHalfTimeout(ctx, topicsWithin)
+	defer cancel()
+	own := s.o.Coordinator.Topics(ctx, in.GetNames())
+	if own.Err != nil {
+		return &peerv1.TopicsResponse{Error: summary.Clip(own.Err.Error())}, nil
+	}
+	out := &peerv1.TopicsResponse{Archived: own.Archived}
+	for name, t := range own.Topics {
+		m := &peerv1.TopicState{Name: name, Partitions: t.Partitions, Compacted: t.Compacted, RetentionMs: t.Retention}
+		if t.Refused != nil {
+			m.Refused = summary.Clip(t.Refused.Error())
+		}
+		out.Topics = append(out.Topics, m)
+	}
+	return out, nil
+}
+
+// TopicsElsewhere implements coordinator.Options.Elsewhere.
+func (s *Server) TopicsElsewhere(ctx context.Context, names []string) (all []coordinator.RegionTopics) {
+	others := lists.Filter(s.Workflows.Holders(), func(r config.Region) bool {
+		id := crdt.RegionID(r.Name)
+		return r.Name != s.o.Region && !slices.Contains(s.o.Router.State(0).Unreachable, id) && !s.o.LogWatch.Of(id).Unanswered
+	})
+	ctx, cancel := answer.WithHalfTimeout(ctx, topicsWithin)
+	defer cancel()
+	in := &peerv1.TopicsRequest{Hello: workflow.HelloOf(s.o.Config, s.o.Region), Names: names}
+	for i, a := range workflow.Each(others, workflow.All, func(region config.Region) (out *peerv1.TopicsResponse, err error) {
+		err = s.AtRegion(ctx, region.Name, func(ctx context.Context, there grpc.ClientConnInterface) error {
+			out, err = peerv1.NewPeerServiceClient(there).Topics(ctx, in)
+			return err
+		})
+		return out, err
+	}) {
+		if a.Err == nil {
+			all = append(all, regionTopics(crdt.RegionID(others[i].Name), a.Value))
+		}
+	}
+	return all
+}
+
+func regionTopics(region crdt.RegionID, m *peerv1.TopicsResponse) coordinator.RegionTopics {
+	out := coordinator.RegionTopics{Region: region, Topics: map[string]log.Topic{}, Archived: m.GetArchived()}
+	if m.GetError() != "" {
+		out.Err = errors.New(m.GetError())
+	}
+	for _, x := range m.GetTopics() {
+		t := log.Topic{Name: x.GetName(), Partitions: x.GetPartitions(), Compacted: x.GetCompacted(), Retention: x.GetRetentionMs()}
+		if x.GetRefused() != "" {
+			t.Refused = errors.New(x.GetRefused())
+		}
+		out.Topics[t.Name] = t
+	}
+	return out
+}
