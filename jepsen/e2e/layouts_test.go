@@ -18,7 +18,7 @@ var (
 	recordRelease = flag.String("layouts.record", "", "the release whose layouts to record, from the binary in "+binaryEnv)
 
 	// layoutReleases are in order. Each has a recording in layoutData, and a directory with the job files that it is the first to run.
-	layoutReleases = []string{"8bd1cb2", "a4078d4", "139ff7e5", "23dfad1a"}
+	layoutReleases = []string{"8bd1cb2", "a4078d4", "139ff7e5", "23dfad1a", "cb6af059"}
 )
 
 const layoutData = "testdata/layouts/"
