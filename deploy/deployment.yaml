@@ -10,6 +10,9 @@
 
 deployment: rides
 
+# Chooses the defaults of new jobs: 2027 or none (docs/reference/jobs.md#editions). Default: --edition, $WATERSHED_EDITION, or none
+edition: 2027
+
 # Only a restore can change it: docs/operations/sizing.md. Default: 32, or the number that an earlier run has written
 shards: 32
 

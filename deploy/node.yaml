@@ -151,9 +151,12 @@ kafka:
 # part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
 #memory: 2GiB
 
-# The release whose columns, types and keys new jobs write to new targets, and whose types the SQL port sends: 139ff7e5 or 23dfad1a
-# (docs/upgrade.md#output-layouts). All nodes need the same. Default: $WATERSHED_COMPATIBILITY, or 23dfad1a
-#compatibility: 139ff7e5
+# Chooses the defaults of new jobs: 2027 or none (docs/reference/jobs.md#editions). All nodes need the same. Default: $WATERSHED_EDITION, or none
+edition: 2027
+
+# Instead of an edition, the release whose output layouts, SQL types and scripts to support: 139ff7e5, 23dfad1a or cb6af059
+# (docs/upgrade.md#output-layouts). Default: $WATERSHED_COMPATIBILITY
+#   compatibility: 139ff7e5
 
 # Topics that must stay in this region: only jobs with scope: region read them (docs/reference/residency.md). A name may end with *.
 # All nodes of a region need the same lists.

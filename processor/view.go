@@ -307,6 +307,9 @@ func (v *view) unwrap(value []byte) error {
 	if op.Kind() != crdt.KindText {
 		return errors.New("the record has no op field, so it is not a Debezium change event")
 	}
+	if v.input.OldRows {
+		return v.readOldRow(v.sides[wrapped][1], value)
+	}
 	switch v.op {
 	case "c", "r", "u":
 	case "d":
@@ -316,7 +319,7 @@ func (v *view) unwrap(value []byte) error {
 	case "t", "m": // a truncate, a message
 		return errNoRow
 	default:
-		return fmt.Errorf("the Debezium envelope's op is %.20q: want c, r, u, d, t or m", op.Text())
+		return unknownOp(v.op)
 	}
 	if s := v.sides[wrapped][before]; s != first {
 		return v.read(s, value)

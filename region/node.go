@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/keyspace"
@@ -245,7 +246,7 @@ func (n *Node) openHost() (err error) {
 // checkPins refuses to run with a live job that uses what this build does not have.
 func (n *Node) checkPins() error {
 	have := map[string]uint16{}
-	for _, p := range append(job.Announced(), job.UniqueRows()) {
+	for _, p := range job.WithEdition(append(job.Announced(), job.UniqueRows()), edition.Newest) {
 		have[p.Name] = p.Version
 	}
 	for _, e := range n.local.Get(0).State().Registry().Jobs() {

@@ -36,7 +36,7 @@ func (n *Node) newSQL() *pgwire.Server {
 		Connections:   n.bounds.Add(limit.New("sql_connections", "connections", int64(n.o.Config.Limits.SQL), connectionWait)),
 		InitialFormat: func() uint32 { return n.server.Workflows.InitialFormat() },
 		Running:       &n.server.Reporter.Running,
-		OldTypes:      n.o.Config.Compatibility.OldLayouts(),
+		OldTypes:      n.o.Config.EditionChoice().Value().OldLayouts(),
 	})
 }
 

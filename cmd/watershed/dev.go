@@ -68,7 +68,7 @@ func newDev() *cobra.Command {
 				return err
 			}
 			o.Partitions = int32(min(partitions, dev.MaxPartitions+1))
-			o.Compatibility = cmp.Or(o.Compatibility, defaultCompatibility())
+			o.EditionChoice = cmp.Or(o.EditionChoice, defaultEdition())
 			o.Events = cmd.ErrOrStderr()
 			return runDev(cmd.Context(), o, cmd.OutOrStdout())
 		},
@@ -95,8 +95,7 @@ func newDev() *cobra.Command {
 		"where checkpoints are kept: s3://BUCKET/PREFIX?endpoint=http://HOST:PORT (default nowhere)")
 	f.DurationVar(&o.FlushInterval, "flush-interval", 0, "how long records are batched before they are sent to the shards (default 40ms, or 200ms while nothing reads them)")
 	f.DurationVar(&o.Delay, "delay", 0, "simulated round-trip time between regions (default none)")
-	f.StringVar((*string)(&o.Compatibility), "compatibility", "",
-		"the release whose output layouts and SQL types to use: 139ff7e5 or 23dfad1a (default $"+config.CompatibilityVariable+", or 23dfad1a)")
+	editionFlags(cmd, &o.EditionChoice)
 	registry.flags(cmd, true)
 	f.StringVar(&o.Traces.Endpoint, "traces", "", "an OTLP/HTTP collector for traces of records, such as http://127.0.0.1:4318 (default none)")
 	f.IntVar(&o.Traces.OneIn, "traces-one-in", 0, "with --traces: trace one record in this many (default 10000)")
@@ -279,4 +278,10 @@ func addToDev(o *dev.Options, processors, targets []string) error {
 		}
 	}
 	return nil
+}
+
+func editionFlags(cmd *cobra.Command, c *config.EditionChoice) {
+	cmd.Flags().StringVar((*string)(&c.Edition), "edition", "", "the edition, which chooses the defaults of new jobs: 2027 or none (default $"+config.EditionVariable+", or none)")
+	cmd.Flags().StringVar((*string)(&c.Compatibility), "compatibility", "",
+		"instead of an edition, the release whose output layouts, SQL types and scripts to support: 139ff7e5, 23dfad1a or cb6af059 (default $"+config.CompatibilityVariable+")")
 }

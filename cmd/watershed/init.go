@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -35,7 +36,7 @@ func newInit() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.File = args[0]
 			o.Now = time.Now()
-			o.Compatibility = defaultCompatibility()
+			o.EditionChoice = cmp.Or(o.EditionChoice, defaultEdition())
 			plan, err := setup.Prepare(o)
 			if err == nil && o.Checked {
 				err = checkRollout(cmd.Context(), plan, endpoints)
@@ -63,6 +64,7 @@ func newInit() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Out, "out", "", "the `directory` to write to (default the deployment's name, next to the file)")
+	f.StringVar((*string)(&o.Edition), "edition", "", "the edition of new jobs, if the file names none: 2027 or none (default $WATERSHED_EDITION)")
 	f.BoolVar(&dry, "dry-run", false, "only print what would change")
 	f.BoolVar(&o.Checked, "check", false, "fail if residency would stop a job of the running deployment")
 	f.StringSliceVar(&endpoints, "endpoint", nil, "for --check: nodes' gRPC addresses as `HOST:PORT` (default those in the directory's env)")

@@ -44,11 +44,14 @@ var ofJobs = registered{"job", job.Parse, (*client.Client).ValidateJob, (*client
 
 // openText returns the jobs of a file as nodes get them: translated if it is SQL, and with the schemas that they name.
 func openText(name string, text []byte) ([]*sqljob.File, error) {
-	return sqljob.OpenAll(name, text, dump.SchemaFilesBeside(name))
+	return sqljob.OpenAllIn(defaultEdition().Value(), name, text, dump.SchemaFilesBeside(name))
 }
 
 // openAt is openText for a file that goes to a deployment.
 func openAt(ctx context.Context, d sqljob.Deployment, name string, text []byte) ([]*sqljob.File, error) {
+	if own := defaultEdition().Compatibility; own.IgnoresOptions() {
+		d = d.WithEdition(own)
+	}
 	return sqljob.OpenAt(ctx, d, name, text, dump.SchemaFilesBeside(name))
 }
 

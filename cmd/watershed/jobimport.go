@@ -31,7 +31,7 @@ func newJobImport() *cobra.Command {
 			if err := errInvalid(ofJobs.validateHere(args, [][]byte{written})); err != nil {
 				return err
 			}
-			text, report, err := sqljob.Import(args[0], written)
+			text, report, err := sqljob.Import(defaultEdition().Value(), args[0], written)
 			if err != nil {
 				return err
 			}

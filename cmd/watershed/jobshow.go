@@ -159,6 +159,9 @@ func printSQL(cmd *cobra.Command, text string) error {
 func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states []*watershedv1.ShardState) {
 	p.Text(fmt.Sprintf("job %s is %s, generation %s, watermark %s", output.Printable(j.Name), output.Printable(j.State),
 		j.Generation, *cmp.Or(j.Watermark, new("none"))))
+	if j.Edition != "" {
+		p.Text("edition " + output.Printable(j.Edition))
+	}
 	p.Text(jobview.StallLines(j.Stalls)...)
 	p.Text(jobview.RepairLines(j.Repairs)...)
 	addLineage(p, j.Lineage)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region"
 	"github.com/watershed-db/watershed/region/backup"
@@ -51,6 +52,7 @@ func newNode() *cobra.Command {
 	}
 	file.flags(cmd)
 	cmd.Flags().StringVar(&file.Zone, "zone", "", "this node's zone, instead of the one in the configuration file; the node reports it to its region")
+	cmd.Flags().StringVar((*string)(&file.Edition), "edition", "", "the edition of new jobs, instead of the one in the configuration file: 2027 or none")
 	cmd.Flags().BoolVar(&rejoin, "rejoin", false, "with join: auto and an empty data directory, rejoin even if the region has removed this node")
 	cmd.Flags().BoolVar(&check, "check", false, "only check the configuration file and everything that it refers to")
 	cmd.AddCommand(newNodeAdd(), newNodeDrain(), newNodeRemove())
@@ -162,12 +164,15 @@ func (f *nodeFile) read() (config.Config, error) {
 
 func (f *nodeFile) parse(src []byte) (config.Config, error) {
 	f.SQL = os.Getenv(config.SQLVariable)
-	f.Compatibility = defaultCompatibility()
+	f.Environment = defaultEdition()
 	return config.ParseWith(f.name, src, f.Flags)
 }
 
-func defaultCompatibility() config.Compatibility {
-	return config.Compatibility(os.Getenv(config.CompatibilityVariable))
+func defaultEdition() config.EditionChoice {
+	return config.EditionChoice{
+		Compatibility: edition.Edition(os.Getenv(config.CompatibilityVariable)),
+		Edition:       edition.Edition(os.Getenv(config.EditionVariable)),
+	}
 }
 
 // watch is read, and also returns the file to follow. That is nil for a pipe, which can be read only once.

@@ -49,6 +49,7 @@ var additions = []addition{
 	{}, // a command whose slots are those of format 13
 	{trials: []func(*upgradeRun) upgradeJob{foreignTrial}}, // and largeSetTrial has entries that go to segments
 	{trials: []func(*upgradeRun) upgradeJob{startupTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{editionTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -283,6 +284,13 @@ func startupTrial(u *upgradeRun) upgradeJob {
 	return comparedJob{name: "startup", source: "format: json, startup: {timestamp: 1}, time: {field: n, unit: ms}, " +
 		`key: [who], aggregates: {shares: "sum(coalesce(if_defined(div(n, who)), 0))"}`,
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
+}
+
+// editionTrial has an edition, and reads the rows that changes remove.
+func editionTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "removed", source: "format: json, envelope: debezium-before, time: $timestamp, key: [who], aggregates: {total: sum(n)}",
+		more: "edition: 2027\n",
+		line: func(n int) string { return fmt.Sprintf(`{"op":"u","before":{"n":%d,"who":%d},"after":{}}`, n, n%7) }}.trial(u)
 }
 
 // syntaxTrial has an alias, and a list beyond the limits of an expression.

@@ -31,6 +31,7 @@ var may = map[string][]string{
 	"internal/durable":  {},
 	"processor/flush":   {"crdt"},
 	"internal/format":   {},
+	"internal/edition":  {},
 	"internal/lists":    {},
 	"internal/locked":   {},
 	"internal/budget":   {},
@@ -180,7 +181,7 @@ var may = map[string][]string{
 
 	"cmd/watershed": {"processor/sql/dialect", "processor/fold", "processor/encode", "processor/rowquery", "log/archive", "processor/jobview", "processor/output", "processor/sqljob", "processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
 		"cmd/watershed/...", "processor/sql/query", "processor/sql/remote", "region/backup", "region/access", "internal/secure"},
-	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
+	"cmd/watershed/internal/demo": {"region/config", "failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"processor/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
 	"cmd/watershed/internal/replays":  {"processor/plan", "processor/jobview", "processor/sqljob", "proto", "proto/client"},
 	"cmd/watershed/internal/dev":      {"cmd/watershed/internal/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
@@ -290,7 +291,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/locked", "internal/borrowed", "internal/budget", "internal/income", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
+var everywhere = []string{"internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/income", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -22,6 +22,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"connect", 1, 7},
 	{"connect", 2, 8},
 	{"copy", 1, 10},
+	{plan.EditionPin, 1, format.Editions},
 	{"envelope", 1, 5},
 	{"envelope", 2, 7},
 	{"explode", 1, 5},
@@ -50,6 +51,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"no_key", 1, 8},
 	{"nulls", 1, 8},
 	{plan.OldNumbersPin, 1, format.Layouts},
+	{plan.OldRowsPin, 1, format.Evolution},
 	{"over", 1, format.RevisedSQL},
 	{"pipe", 1, 5},
 	{plan.PlainTablePin, 1, format.Delivery},
@@ -70,6 +72,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"start", 1, 9},
 	{plan.StartupPin, 1, format.Lossless},
 	{"syntax.aliases", 1, 7},
+	{namedEditionPin, 1, format.Editions},
 	{"syntax.forever", 1, 10},
 	{globalPin, 1, format.Scopes},
 	{"syntax.lists", 1, 7},
@@ -129,11 +132,11 @@ func (p Pinned) Format() uint32 {
 	return UnknownFormat
 }
 
-// versionsAt returns the newest version of everything that a shard format has, except UniqueRows.
+// versionsAt returns the newest version of everything that a shard format has, except UniqueRows and the edition.
 func versionsAt(format uint32) versions {
 	v := versions{}
 	for _, b := range builtins {
-		if b.format <= format && b.name != plan.UniqueRowsPin {
+		if b.format <= format && b.name != plan.UniqueRowsPin && b.name != plan.EditionPin {
 			v[b.name] = b.version
 		}
 	}

@@ -49,6 +49,7 @@ var corrections = []correction{
 	{builtinRow{plan.EventWatermarkPin, 1, format.Lossless}, "a table's time closes windows early while the events pause", tablesCloseWindows},
 	{builtinRow{plan.ProcessingTimePin, 1, format.Lossless}, "records of one partition are ordered by their producers' clocks, and not by offset",
 		(*Job).ordersByArrival},
+	{builtinRow{idlePin, 1, format.Editions}, "", (*Job).hasLongDelay},
 	{builtinRow{plan.SourceOrderPin, 1, format.Delivery}, "a topic gets the rows of one partition in another order", (*Job).appendsStatelessRows},
 	{builtinRow{plan.DeliveryPin, 1, format.Delivery}, "", (*Job).hasRows},
 	{builtinRow{plan.DeliveryPin, 1, format.Delivery}, "rows wait for the end of their slice of time", (*Job).waitsForSlices},

@@ -15,6 +15,16 @@ import (
 // arrivalIdleAfter is the default idle_after of a source that is timed by arrival, in ms. No record is on its way for longer.
 const arrivalIdleAfter = 1000
 
+// idlePin is pinned by a job whose default idle_after is at least its out_of_orderness: a record may be on its way for that long.
+const idlePin = "idle_after_delay"
+
+// hasLongDelay reports whether idlePin can affect the stage, also once an idle_after is removed from its file.
+func (j *Job) hasLongDelay() bool {
+	return slices.ContainsFunc(j.Inputs, func(in Input) bool {
+		return in.Bound > defaultIdleAfter || ((in.Table || in.ProcessingTime) && in.Bound > min(tableIdleAfter, arrivalIdleAfter))
+	})
+}
+
 // delivers reports whether the job has plan.DeliveryPin.
 func (j *Job) delivers() bool { return j.versions.has(plan.DeliveryPin) }
 
@@ -151,6 +161,9 @@ func (j *Job) settleDelivery() {
 			in.IdleAfter = arrivalIdleAfter
 		case in.Table && in.Bound > 0 && j.join() != nil && j.join().Kind == plan.Lookup: // its changes are known to come late
 			in.IdleAfter = defaultIdleAfter
+		}
+		if j.versions.has(idlePin) && !slices.Contains(j.saysIdleAfter, i) {
+			in.IdleAfter = max(in.IdleAfter, in.Bound)
 		}
 	}
 }

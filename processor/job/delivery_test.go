@@ -36,3 +36,26 @@ func TestOptionsOfDeliveryThatCantHoldAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPartitionIsIdleWithinItsWatermarkDelayByDefault(t *testing.T) {
+	for source, want := range map[string][2]int64{ // in formats 17 and 18
+		"out_of_orderness: 5s":                                            {30_000, 30_000},
+		"out_of_orderness: 90s":                                           {30_000, 90_000},
+		"out_of_orderness: 90s, idle_after: 2s":                           {2000, 2000},
+		"out_of_orderness: 5s, table: true, envelope: debezium, key: [k]": {1000, 5000},
+	} {
+		file := []byte("{name: a, sources: [{topic: t, format: json, time: at, " + source + "}], select: {n: n}}")
+		for i, inForce := range []uint32{17, 18} {
+			p, err := Load("a.yaml", file, BuiltinsAt(inForce))
+			if err == nil {
+				p, err = Load("a.yaml", file, BuiltinsOf(p))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := p.Sources()[0].IdleAfter; got != want[i] {
+				t.Errorf("%s in format %d: idle after %d ms, want %d", source, inForce, got, want[i])
+			}
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -76,6 +77,7 @@ type Job struct {
 	show           []int            // as in plan.Windows
 	clamps         []plan.Clamp     // the same
 	sourcesAt      map[int]position // in the file, by input
+	namedEdition   edition.Edition  // "" unless the file has one
 	saysIdleAfter  []int            // the inputs for which the file does
 	foldAt         position
 	unfit          strict.ErrorList // for RequireNames

@@ -44,7 +44,9 @@ const jobMembers = "name, sources and window"
 func parseAs(filename string, src []byte, v versions, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
 	p := newParser(filename, src, v)
 	if root := p.Root(src, MaxFileBytes, what, members); root != nil {
+		named := p.readEdition(root)
 		read(p, root)
+		p.job.namedEdition = named
 	}
 	if len(p.Errs) > 0 {
 		p.withoutCuts()
@@ -94,7 +96,7 @@ type taken struct {
 }
 
 func (p *parser) root(root *yaml.Node) {
-	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas", "scope", "regions"}
+	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas", "scope", "regions", "edition"}
 	if p.job.versions.has("fold") {
 		known = append(known, "fold")
 	}

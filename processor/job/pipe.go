@@ -66,7 +66,7 @@ func (p *parser) pipe(root *yaml.Node) {
 		p.Fail(root, "a pipe, with from and to; watershed job apply takes jobs", "this file defines a job")
 		return
 	}
-	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor", "scope", "regions"}
+	known := []string{"name", "from", "process", "keep", "to", "side_outputs", "lost_cursor", "scope", "regions", "edition"}
 	m := p.Fields(root, "the pipe", append(known, p.job.versions.those("select", "nulls", "copy")...)...)
 	if root.Kind != yaml.MappingNode {
 		return

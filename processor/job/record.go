@@ -133,7 +133,14 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 		if p.job.versions.has(plan.PlainTablePin) {
 			names = append(slices.Clip(names), plainEnvelopes...)
 		}
+		if p.job.versions.has(plan.OldRowsPin) {
+			names = append(slices.Clip(names), plan.OldRowsEnvelope)
+		}
 		name, _ := p.Choice(e.Value, what+".envelope", names...)
+		if name == plan.OldRowsEnvelope {
+			name = plan.EnvelopeNames[DebeziumWithDeletes]
+			in.OldRows = true
+		}
 		if name == regionalRows {
 			name = plan.EnvelopeNames[plan.JobRows]
 			in.RegionalRows = true

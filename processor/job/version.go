@@ -63,7 +63,7 @@ func (j *Job) Builtins() []Pinned { return sortedPins(j.uses()) }
 
 func (j *Job) uses() map[string]uint16 {
 	used := j.bare().Pins()
-	for _, p := range j.SyntaxPins() {
+	for _, p := range WithEdition(j.SyntaxPins(), j.edition()) {
 		used[p.Name] = p.Version
 	}
 	if j.bySource { // its sinks may have changed since
@@ -85,12 +85,17 @@ const (
 	foreverPin = syntaxPin + "forever"
 	globalPin  = syntaxPin + "global"
 	maxLagPin  = syntaxPin + "max_lag"
+
+	namedEditionPin = syntaxPin + "edition"
 )
 
 // SyntaxPins returns those of the job's Builtins that a build needs to read its file.
 func (j *Job) SyntaxPins() (pins []Pinned) {
 	if j.aliases {
 		pins = append(pins, Pinned{aliasesPin, 1})
+	}
+	if j.namedEdition != "" {
+		pins = append(pins, Pinned{namedEditionPin, 1})
 	}
 	if j.Retention == plan.Forever {
 		pins = append(pins, Pinned{foreverPin, 1})
@@ -118,7 +123,7 @@ func (p Pinned) KeepsResults() bool {
 // KeepsCells reports whether the pin is known to change only what is made of the cells that topics give. A replay that gains it may
 // begin with a copy of those.
 func (p Pinned) KeepsCells() bool {
-	return slices.Contains([]string{totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin, plan.DeliveryPin, plan.FixedEpochPin}, p.Name)
+	return slices.Contains([]string{plan.EditionPin, idlePin, totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin, plan.DeliveryPin, plan.FixedEpochPin}, p.Name)
 }
 
 func sortedPins(versions map[string]uint16) []Pinned {

@@ -15,15 +15,17 @@ import (
 
 // Job is a job in the output.
 type Job struct {
-	Name       string    `json:"job"`
-	Generation string    `json:"generation"`
-	State      string    `json:"state"`
-	Sources    []Source  `json:"sources"`
-	Warnings   []string  `json:"warnings"`
-	LeftOut    []LeftOut `json:"left_out,omitempty"`
-	Stalls     []Stall   `json:"stalls,omitempty"`
-	Repairs    []Repair  `json:"repairs,omitempty"`
-	Regional   *Regional `json:"regional,omitempty"`
+	Name        string    `json:"job"`
+	Generation  string    `json:"generation"`
+	State       string    `json:"state"`
+	Edition     string    `json:"edition,omitempty"`
+	Translation string    `json:"translation,omitempty"`
+	Sources     []Source  `json:"sources"`
+	Warnings    []string  `json:"warnings"`
+	LeftOut     []LeftOut `json:"left_out,omitempty"`
+	Stalls      []Stall   `json:"stalls,omitempty"`
+	Repairs     []Repair  `json:"repairs,omitempty"`
+	Regional    *Regional `json:"regional,omitempty"`
 	Lineage
 }
 
@@ -48,6 +50,7 @@ func NewJob(j *watershedv1.Job) Job {
 		Name: j.GetName(), Generation: ID(j.GetGeneration()), State: j.GetState(), Sources: []Source{},
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
 		Repairs: NewRepairs(j.GetRepairs()), Regional: newRegional(j.GetRegional()),
+		Edition: j.GetEdition(), Translation: j.GetTranslation(),
 		Lineage: newLineage(j.GetLineage()),
 	}
 	for _, s := range j.GetSources() {

@@ -69,6 +69,8 @@ type Input struct {
 	Encoding *Encoding // of Avro and Protobuf; else nil
 	Reading  Reading
 	Envelope Envelope
+	// OldRows says of DebeziumWithDeletes that an update has the fields of the row before it too, and that inserts are filtered.
+	OldRows bool
 	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.
 	SpelledTombstones bool
 	Explode           string // the array, Fields[0], whose elements count one by one; "" without
@@ -309,6 +311,7 @@ func (in *Input) pin(p *pins) {
 	p.useIf(len(in.ownFields()) > 0, "record")
 	p.useIf(in.Explode != "", "explode")
 	p.useIf(in.Envelope != NoEnvelope || in.IsPlainTable(), "envelope")
+	p.useIf(in.OldRows, OldRowsPin)
 	p.useIf(in.RegionalRows, RegionalRowsPin)
 	p.useIf(in.Connect, "connect")
 	p.useIf(in.Typed || in.Decimals != "", "columns")

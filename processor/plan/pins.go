@@ -16,6 +16,9 @@ const (
 // OldNumbersPin marks a job that pins version 1 of nulls on purpose, so that its columns keep their types. A replay would keep them too.
 const OldNumbersPin = "old_numbers"
 
+// EditionPin records a job's edition. Its version is an index of edition.Years.
+const EditionPin = "edition"
+
 // Pins returns the version of each built-in, decoder and sink that the plan uses, by name.
 func (p *Plan) Pins() map[string]uint16 {
 	all := &pins{versions: p.Versions, used: make(map[string]uint16)}

@@ -46,6 +46,12 @@ const (
 // EnvelopeNames has the name of each Envelope in a job file.
 var EnvelopeNames = []string{"", "debezium", "debezium-with-deletes", "upsert", "rows"}
 
+// OldRowsEnvelope is the envelope of a job file that gives an Input with OldRows. Such a job pins OldRowsPin.
+const (
+	OldRowsEnvelope = "debezium-before"
+	OldRowsPin      = "old_rows"
+)
+
 // HasImages reports whether an envelope is Debezium's, in which a record's fields lie in an Image.
 func HasImages(e Envelope) bool { return e == Debezium || e == DebeziumWithDeletes }
 
@@ -103,6 +109,9 @@ func (in *Input) describeRecord(d *description, prefix string) {
 	}
 	if in.Envelope != NoEnvelope {
 		d.meaning(prefix+"envelope", "%s", EnvelopeNames[in.Envelope])
+	}
+	if in.OldRows {
+		d.meaning(prefix+"envelope's row", "before")
 	}
 	if in.RegionalRows {
 		d.meaning(prefix+"envelope's scope", "region")

@@ -19,6 +19,8 @@ type Map struct {
 	Pipe  bool      `json:"pipe,omitempty"`
 	Marks []Mapping `json:"marks"`           // in the order of the job file; at least one
 	Dates []string  `json:"dates,omitempty"` // the members of rows that are dates; a job file knows only times
+
+	Version string `json:"version,omitempty"` // of the translation; "" from builds before format 18
 }
 
 // Place is a line and a column, both from 1.

@@ -129,7 +129,7 @@ func TestADeploymentGetsTheTranslationThatItNeeds(t *testing.T) {
 		{twice, nil, 12, []string{"refused: ", "month twice"}},
 	} {
 		f, err := only(OpenAt(t.Context(), Deployment{
-			Running: func(*plan.Plan) ([]byte, string, error) { return c.running, "", nil },
+			Running: func(*plan.Plan) (Running, error) { return Running{File: c.running}, nil },
 			Accepts: func(j *plan.Plan) (bool, error) {
 				_, err := asPinned(j.File, c.inForce)
 				return err == nil, nil

@@ -1,10 +1,12 @@
 package sqljob
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
@@ -14,22 +16,39 @@ import (
 
 // Deployment is what OpenAt asks of the nodes that get a file.
 type Deployment struct {
-	// Running returns the file of the job or pipe that runs under j's name, or nil, and the SQL that is kept with it.
+	// Running returns the job or pipe that runs under j's name. Its File is nil if there is none.
 	// It is nil itself for a replay, which keeps nothing.
-	Running func(j *plan.Plan) (file []byte, sql string, _ error)
+	Running func(j *plan.Plan) (Running, error)
 	// LacksDelivery reports whether that job runs without plan.DeliveryPin. It is asked only if j's file needs that, and may be nil.
 	LacksDelivery func(j *plan.Plan) (bool, error)
 	// Accepts reports whether the nodes' build and format allow j's file for a new generation.
 	Accepts func(j *plan.Plan) (bool, error)
+	// Edition returns that of the nodes. It is asked only if an earlier release alone accepts the SQL of j, and may be nil.
+	Edition func(j *plan.Plan) (edition.Edition, error)
+}
+
+// WithEdition returns the deployment with an edition that need not be asked for.
+func (d Deployment) WithEdition(e edition.Edition) Deployment {
+	d.Edition = func(*plan.Plan) (edition.Edition, error) { return e, nil }
+	return d
+}
+
+// Running is a job or pipe that a deployment has.
+type Running struct {
+	File         []byte
+	SQL, Version string // as in its source map
+}
+
+// RunningOf returns the job that has a file, as nodes store it.
+func RunningOf(file []byte) Running {
+	source := cmp.Or(sourcemap.Of(file), new(sourcemap.Map))
+	return Running{file, source.SQL, source.Version}
 }
 
 // OfNode returns the Deployment that a node is in: with a format in force, and the file of what runs under each name.
 func OfNode(inForce uint32, running func(name string) []byte) Deployment {
 	return Deployment{
-		Running: func(j *plan.Plan) ([]byte, string, error) {
-			file := running(j.Name)
-			return file, sourcemap.Of(file).Text(), nil
-		},
+		Running: func(j *plan.Plan) (Running, error) { return RunningOf(running(j.Name)), nil },
 		Accepts: func(j *plan.Plan) (bool, error) { return fitsFormat(j, inForce), nil },
 	}
 }
@@ -88,58 +107,65 @@ type candidate struct {
 	plan *plan.Plan
 }
 
-// candidates returns those that differ from the newest translation, the latest first. corrected is nil if that is refused.
-func (r result) candidates(corrected *File) (earlier []candidate) {
+// candidate returns the translation in a version, if it is valid and differs from the newest. corrected is nil if that is refused.
+func (r result) candidate(v version, corrected *File) (_ candidate, ok bool) {
+	f, err := r.open(v)
+	if err != nil || (corrected != nil && sourcemap.Same(f.Text, corrected.Text)) {
+		return candidate{}, false
+	}
+	p, err := f.Plan()
+	return candidate{f, p}, err == nil
+}
+
+// latestCandidate returns the candidate of the latest version that has one.
+func (r result) latestCandidate(corrected *File) (c candidate, ok bool) {
 	for _, v := range versionsOf(r.text)[1:] {
-		if r.ctx.Err() != nil {
-			return nil
-		}
-		f, err := r.open(v)
-		if err != nil || (corrected != nil && sourcemap.Same(f.Text, corrected.Text)) {
-			continue
-		}
-		if p, err := f.Plan(); err == nil {
-			earlier = append(earlier, candidate{f, p})
+		if c, ok = r.candidate(v, corrected); ok || r.ctx.Err() != nil {
+			break
 		}
 	}
-	return earlier
+	return c, ok
 }
 
 func (d Deployment) open(r result) (*File, error) {
 	corrected, refusal := r.openNewest()
-	earlier := r.candidates(corrected)
-	if earlier == nil {
+	earlier, differ := r.latestCandidate(corrected)
+	if !differ {
 		return corrected, refusal
 	}
-	if f, err := d.kept(r, earlier, corrected); f != nil || err != nil {
+	if f, err := d.kept(r, earlier.plan, corrected); f != nil || err != nil {
 		return f, err
 	}
-	if refusal != nil {
-		return nil, refusal
-	}
-	return d.newestAccepted(r, corrected, earlier)
-}
-
-// kept returns the candidate with the version and the meaning of the running job, or nil. corrected is as for candidates.
-func (d Deployment) kept(r result, earlier []candidate, corrected *File) (*File, error) {
-	if d.Running == nil {
-		return nil, nil
-	}
-	file, text, err := d.Running(earlier[0].plan)
+	f, err := d.orReleased(r, corrected, refusal)
 	if err != nil {
 		return nil, err
 	}
-	running, invalid := job.LoadEither(r.name, file)
+	return d.newestAccepted(r, f)
+}
+
+// kept returns the candidate with the version and the meaning of the job that runs under j's name, or nil.
+func (d Deployment) kept(r result, j *plan.Plan, corrected *File) (*File, error) {
+	if d.Running == nil {
+		return nil, nil
+	}
+	stored, err := d.Running(j)
+	if err != nil {
+		return nil, err
+	}
+	running, invalid := job.LoadEither(r.name, stored.File)
 	if invalid != nil {
 		return nil, nil
 	}
 	// The new text can't tell the version: with an option that an earlier version ignores, it would look like an unchanged file of that.
-	before := r
-	if text != "" && dialect.IsScript(text) == dialect.IsScript(r.text) {
-		before.text = text
-		before.beside = schemasOf(file)
+	before, recorded := r, ""
+	if stored.SQL != "" && dialect.IsScript(stored.SQL) == dialect.IsScript(r.text) {
+		before.text, recorded = stored.SQL, stored.Version
+		before.beside = schemasOf(stored.File)
 	}
-	v, _ := before.runningAs(running)
+	v, known := before.runningAs(running, recorded)
+	if !known {
+		return nil, nil
+	}
 	if v.Has(translation.Delivery) && v.Types == "" && corrected != nil {
 		lacks, err := d.lacksDeliveryFor(corrected)
 		if err != nil {
@@ -149,8 +175,8 @@ func (d Deployment) kept(r result, earlier []candidate, corrected *File) (*File,
 			v = version{Version: translation.FourthRelease}
 		}
 	}
-	i := slices.IndexFunc(earlier, func(c candidate) bool { return c.version == v && c.plan.Meaning() == running.Meaning() })
-	if i < 0 {
+	c, ok := r.candidate(v, corrected)
+	if !ok || c.plan.Meaning() != running.Meaning() {
 		return nil, nil
 	}
 	if corrected == nil {
@@ -158,8 +184,8 @@ func (d Deployment) kept(r result, earlier []candidate, corrected *File) (*File,
 			return nil, nil
 		}
 	}
-	earlier[i].Warnings = r.keptWarnings(earlier[i].plan)
-	return earlier[i].File, nil
+	c.Warnings = r.keptWarnings(c.plan)
+	return c.File, nil
 }
 
 // lacksDeliveryFor reports whether a file needs plan.DeliveryPin, and the running job began without it. The job's own file can't tell:
@@ -176,7 +202,7 @@ func (d Deployment) lacksDeliveryFor(f *File) (bool, error) {
 }
 
 // newestAccepted returns the newest translation that the nodes accept. If there is none it returns the corrected one, and they say why.
-func (d Deployment) newestAccepted(r result, corrected *File, earlier []candidate) (*File, error) {
+func (d Deployment) newestAccepted(r result, corrected *File) (*File, error) {
 	p, invalid := corrected.Plan()
 	if invalid != nil {
 		return corrected, nil
@@ -185,9 +211,10 @@ func (d Deployment) newestAccepted(r result, corrected *File, earlier []candidat
 		return corrected, err
 	}
 	needs := formatOf(p)
-	for _, c := range earlier {
-		unreleased := dialect.IsScript(r.text) && !c.version.Has(translation.EngineReaders)
-		if unreleased || formatOf(c.plan) >= needs {
+	for _, v := range versionsOf(r.text)[1:] {
+		c, ok := r.candidate(v, corrected)
+		unreleased := dialect.IsScript(r.text) && !v.Has(translation.EngineReaders)
+		if !ok || unreleased || formatOf(c.plan) >= needs {
 			continue
 		}
 		if accepted, err := d.Accepts(c.plan); err != nil || accepted {

@@ -1,7 +1,7 @@
 // Package sqljob translates a job in SQL into a job file, which is what nodes run. It checks only what SQL adds: the job's
 // parser checks the rest, and points into the SQL by the file's source map. The package is pure.
 //
-// A running job is applied again by a later build. So a version of the translation never changes, and OpenAt finds the one that runs.
+// A running job is applied again by a later build. So a version of the translation never changes, and a job records its own.
 package sqljob
 
 import (
@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
@@ -59,7 +60,16 @@ func Open(name string, written []byte, beside func(name string) ([]byte, error))
 // OpenAll returns the job files of what a user wrote, with the schemas that they name. beside reads those, as for job.Bundle. The error
 // is a job.ErrorList; only SQL can have one here, or several files.
 func OpenAll(name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
-	return openEach(context.Background(), name, written, beside, result.openNewest)
+	return OpenAllIn(edition.None, name, written, beside)
+}
+
+// OpenAllIn is OpenAll for a caller that has been told an edition.
+func OpenAllIn(e edition.Edition, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
+	d := Deployment{}.WithEdition(e)
+	return openEach(context.Background(), name, written, beside, func(r result) (*File, error) {
+		f, refusal := r.openNewest()
+		return d.orReleased(r, f, refusal)
+	})
 }
 
 // OpenInAnyVersion is OpenAll for a caller that can't ask its deployment yet. It also takes SQL that only a running job may have, so
@@ -67,13 +77,13 @@ func OpenAll(name string, written []byte, beside func(name string) ([]byte, erro
 func OpenInAnyVersion(name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
 	return openEach(context.Background(), name, written, beside, func(r result) (*File, error) {
 		f, refusal := r.openNewest()
-		if refusal == nil {
+		if refusal == nil && isValid(f) {
 			return f, nil
 		}
-		if earlier := r.candidates(nil); earlier != nil {
-			return earlier[0].File, nil
+		if earlier, ok := r.latestCandidate(f); ok {
+			return earlier.File, nil
 		}
-		return nil, refusal
+		return f, refusal
 	})
 }
 
@@ -180,7 +190,7 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 		return nil, s, inFile(r.file, err)
 	}
 	text, marks := write(root)
-	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates}
+	source := sourcemap.Map{File: filepath.Base(r.file), SQL: r.kept, Pipe: s.pipe != nil, Marks: marks, Dates: s.dates, Version: nameOf(v)}
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder, version: v}
 	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)))
 	f.Several = s.several || s.keyJobs != nil || r.key != nil

@@ -6,8 +6,10 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Directives say how a script is read, where its text does not.
@@ -32,17 +34,21 @@ func (d Directives) AddTo(name string, written []byte) []byte {
 }
 
 // Import returns a script in Watershed's SQL, and the report of what that ignores or replaces. The error is a job.ErrorList.
-func Import(name string, written []byte) (text string, report []string, _ error) {
+func Import(e edition.Edition, name string, written []byte) (text string, report []string, _ error) {
+	// Only the jobs' plans tell what rows wait for. A job that is refused, or lacks its schema, adds nothing to the report.
+	files, _ := OpenAllIn(e, name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist })
+	v := translation.Newest
+	for _, f := range files {
+		v = min(v, f.version.Version)
+	}
 	text = decode(written)
-	t, err := dialect.Translate(text)
+	t, err := dialect.TranslateAs(v, text)
 	if err != nil {
 		return "", nil, inFile(name, err)
 	}
 	if !dialect.IsScript(text) {
 		return text, nil, nil
 	}
-	// Only the jobs' plans tell what rows wait for. A job that is refused, or lacks its schema, adds nothing to the report.
-	files, _ := OpenAll(name, written, func(string) ([]byte, error) { return nil, fs.ErrNotExist })
 	return t.String(), mergedReport(append([]*File{{Name: name, report: t.Report}}, files...)), nil
 }
 

@@ -128,6 +128,7 @@ func (s *script) jobFile() (*node, error) {
 	if err := s.sendOnClose(root); err != nil {
 		return nil, err
 	}
+	s.sendInBatches(root)
 	// The job file has this default only where there are stages or a select.
 	if w := root.part("window"); len(stages) == 1 && last.grouped && last.windows == nil && len(w.parts) == 1 && s.sinks != nil {
 		every := "1s"

@@ -31,10 +31,17 @@ func VariantsOf(ctx context.Context, p *plan.Plan) (v Variants, ok bool) {
 		return v, false
 	}
 	r := result{ctx: ctx, file: source.File, text: source.SQL, kept: source.SQL, name: p.Name, beside: schemasOf(p.File)}
-	isOwn := func(file []byte) bool { return sourcemap.Same(file, p.File) }
-	v = Variants{OldNumbers: r.textIn(oldNumbers), OldLayout: r.textIn(oldLayout), First: r.textIn(version{Version: translation.ThirdRelease})}
-	v.Current = slices.ContainsFunc(versionsOf(r.text), func(in version) bool { return in.HasNumerics() && isOwn(r.textIn(in)) })
-	return v, v.Current || slices.ContainsFunc(v.All(), isOwn)
+	own, ok := r.runningAs(p, source.Version)
+	if !ok || !sourcemap.Same(r.textIn(own), p.File) {
+		return v, false
+	}
+	number := max(own.Version, translation.FifthRelease) // the first that has variants
+	return Variants{
+		OldNumbers: r.textIn(version{Version: number, Types: scalar.OldNumbers}),
+		OldLayout:  r.textIn(version{Version: number, Types: scalar.OldLayout}),
+		First:      r.textIn(version{Version: translation.ThirdRelease}),
+		Current:    own.HasNumerics(),
+	}, true
 }
 
 // textIn returns the job file in a version, or nil if that rejects the SQL.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"math"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
@@ -33,28 +33,20 @@ func versionsOf(text string) []version {
 		version{Version: translation.FifthRelease, Types: scalar.OldNumbers}, version{Version: translation.FifthRelease, Types: scalar.OldLayout})
 }
 
-// runningAs returns the version whose translation is a running job. If the text was edited since, that is the one which keeps the job's
-// meaning and changes the fewest of its other settings. Among equals the newest wins.
-func (r result) runningAs(running *plan.Plan) (closest version, ok bool) {
-	fewest := math.MaxInt
-	for _, v := range versionsOf(r.text) {
-		f, err := r.open(v)
-		if err != nil {
-			continue
-		}
-		if sourcemap.Same(f.Text, running.File) {
-			return v, true
-		}
-		p, err := f.Plan()
-		if err != nil || p.Meaning() != running.Meaning() {
-			continue
-		}
-		if _, changes := p.Diff(running); len(changes) < fewest {
-			closest = v
-			fewest = len(changes)
-		}
+// nameOf returns a version as jobs record it.
+func nameOf(v version) string { return strings.TrimSpace(fmt.Sprintf("%d %s", v.Version, v.Types)) }
+
+// runningAs returns the version of a job that was translated from the result's text, and has recorded a version's name or "".
+// A job that the newest version would give the same file has that version, so that it gains what an edit of its text adds.
+func (r result) runningAs(running *plan.Plan, recorded string) (_ version, ok bool) {
+	v, known := lists.Find(versionsOf(r.text), func(v version) bool { return nameOf(v) == recorded })
+	switch {
+	case !known:
+		return r.searchVersion(running)
+	case v != newest && sourcemap.Same(r.textIn(newest), running.File):
+		return newest, true
 	}
-	return closest, fewest < math.MaxInt
+	return v, true
 }
 
 // schemasOf returns what reads the schemas that are bundled in a job file.
@@ -82,7 +74,7 @@ func Outdated(ctx context.Context, file []byte) []string {
 		return nil
 	}
 	r := result{ctx: ctx, file: source.File, text: source.SQL, name: running.Name, beside: schemasOf(file)}
-	if v, ok := r.runningAs(running); !ok || v == newest || r.isVariant(file) {
+	if v, ok := r.runningAs(running, source.Version); !ok || v == newest || r.isVariant(file) {
 		return nil
 	}
 	return r.keptWarnings(running)
@@ -109,6 +101,7 @@ func Retranslate(ctx context.Context, running *plan.Plan) *plan.Plan {
 func (r result) keptWarnings(kept *plan.Plan) []string {
 	var corrected *plan.Plan
 	f, err := r.openNewest()
+	f, err = Deployment{}.orReleased(r, f, err)
 	if err == nil {
 		corrected, err = f.Plan()
 	}

@@ -110,15 +110,15 @@ func TestASinkHasTheNewestTranslationThatItsFormatAndItsJobAllow(t *testing.T) {
 	}
 }
 
-func TestOnlyARunningJobMayIgnoreTheStartupModeOfATable(t *testing.T) {
+func TestTheStartupModeOfATableIsReplacedWithANote(t *testing.T) {
 	for _, mode := range []string{"latest-offset", "group-offsets"} {
 		text := `CREATE TABLE c (n INT PRIMARY KEY NOT ENFORCED)
 		WITH ('connector' = 'kafka', 'topic' = 'c', 'format' = 'debezium-json', 'properties.group.id' = 'g', 'scan.startup.mode' = '` + mode + `');
 		CREATE TABLE v (n INT) WITH ('connector' = 'print'); INSERT INTO v SELECT n FROM c`
 		var running []byte
 		d := OfNode(format.Newest, func(string) []byte { return running })
-		if _, err := OpenAt(t.Context(), d, "x.sql", []byte(text), beside); !strings.Contains(fmt.Sprint(err), mode+`" is not supported`) {
-			t.Errorf("a new job with %s has the error %v", mode, err)
+		if f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(text), beside)); err != nil || !strings.Contains(fmt.Sprint(f.Warnings), "read whole") {
+			t.Errorf("a new job with %s has no note, or the error %v", mode, err)
 		}
 		running = translated(t, ofFormat16, text)
 		if f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(text), beside)); err != nil || !sourcemap.Same(f.Text, running) {
@@ -167,6 +167,24 @@ func TestFormat16GetsATranslationWithoutTheOptionsOfDelivery(t *testing.T) {
 		}
 		if _, err := job.Load(f.Name, f.Text, job.BuiltinsAt(16)); err != nil || !strings.Contains(fmt.Sprint(f.Warnings), "needs format 17") {
 			t.Errorf("%s has the warnings %q: %v", f.Translation(), f.Warnings, err)
+		}
+	}
+}
+
+// Versions 4 and 5 give this script one file, so no search could tell them apart.
+func TestAJobRecordsItsVersion(t *testing.T) {
+	const text = setIdle + minuteCounts
+	stored := RunningOf(translated(t, version{Version: 4}, text))
+	for recorded, want := range map[string]string{stored.Version: "4", "": "5", "99": "5"} {
+		d := Deployment{Running: func(*plan.Plan) (Running, error) {
+			return Running{sourcemap.Strip(stored.File), stored.SQL, recorded}, nil
+		}}
+		f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(setRetention+text), beside))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := RunningOf(f.Text).Version; got != want {
+			t.Errorf("a job that has recorded %q is applied again in version %q, want %s", recorded, got, want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log/kafkaconfig"
@@ -44,8 +45,9 @@ type Config struct {
 	// Processors are the programs whose functions jobs may call.
 	Processors []Processor `yaml:"processors,omitempty"`
 	Targets    Targets     `yaml:"targets,omitempty"`
-	// Compatibility should be the same on all nodes of the deployment.
-	Compatibility Compatibility `yaml:"compatibility,omitempty"`
+	// At most one of Edition and Compatibility is set. They should be the same on all nodes of the deployment.
+	Edition       edition.Edition `yaml:"edition,omitempty"`
+	Compatibility edition.Edition `yaml:"compatibility,omitempty"`
 
 	// TLS secures the ports and the connections to other nodes, and Access says who may call.
 	TLS    *Security `yaml:"tls,omitempty"`

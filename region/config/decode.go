@@ -42,7 +42,8 @@ func FromTree(filename string, root *yaml.Node, flags Flags) (Config, error) {
 	err := fill(filename, root, &c, func() []problem {
 		c.Node, c.Zone = cmp.Or(flags.Node, c.Node), cmp.Or(flags.Zone, c.Zone)
 		c.Listen.SQL = cmp.Or(c.Listen.SQL, flags.SQL)
-		c.Compatibility = cmp.Or(c.Compatibility, flags.Compatibility)
+		chosen := cmp.Or(EditionChoice{Edition: flags.Edition}, c.EditionChoice(), flags.Environment)
+		c.Compatibility, c.Edition = chosen.Compatibility, chosen.Edition
 		c = c.Defaults()
 		return c.problems()
 	})
@@ -174,7 +175,8 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 }
 
 func (d *decoder) text(n *yaml.Node, path string) string {
-	if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!str" {
+	isYear := path == "edition" && n.ShortTag() == "!!int"
+	if n.Kind != yaml.ScalarNode || (n.ShortTag() != "!!str" && !isYear) {
 		d.Fail(n, "a string (in quotes if it looks like another type)", "%s is %s", path, kindOf(n))
 		return ""
 	}

@@ -7,6 +7,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/internal/edition"
 )
 
 // Join says how a node without data enters its region.
@@ -61,8 +63,9 @@ func (a *Advertise) of(id string) Node {
 type Flags struct {
 	Node, Zone string
 	SQL        string // from SQLVariable; it counts only if the file has no listen.sql
-	// Compatibility is from CompatibilityVariable, and also yields to the file.
-	Compatibility Compatibility
+	Edition    edition.Edition
+	// Environment is from CompatibilityVariable and EditionVariable, and also yields to the file.
+	Environment EditionChoice
 }
 
 // SQLVariable is the variable of the environment that has the default of listen.sql.

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
@@ -96,7 +97,7 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`", name, needs)}
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
+		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `edition`, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
@@ -111,8 +112,10 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 	if s.pipes && !job.PinsAPipe(pins) {
 		return nil, tooNew{fmt.Errorf("%s: pipes (topic-to-topic jobs) need the newest format, which is not in force in every region: run watershed upgrade to raise the storage format", name)}
 	}
+	pins, warnings := s.withEdition(pins, j.Name, format)
 	pinned, err := s.loadWithLayout(ctx, name, j, pins)
 	if err == nil {
+		pinned.Review.Warnings = append(warnings, pinned.Review.Warnings...)
 		return pinned, s.checkFile(ctx, pinned)
 	}
 	err = fmt.Errorf("%s: %s with those versions the job file is invalid:\n%w", name, why, err)
@@ -145,7 +148,7 @@ func (s jobService) validate(ctx context.Context, name string, file []byte) (*wa
 	}
 	out := &watershedv1.ValidateJobResponse{Problems: found.problems, Warnings: found.warnings}
 	out.Findings = &watershedv1.Findings{Uncallable: found.uncallable, Starting: found.reason == reasonStarting,
-		TooNew: &found.tooNew, LacksDelivery: found.lacksDelivery}
+		TooNew: &found.tooNew, LacksDelivery: found.lacksDelivery, Edition: string(s.o.EditionChoice().Value())}
 	if j != nil {
 		out.Name = j.Name
 		out.Crossing = found.crossing
@@ -397,10 +400,11 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			stands, _ = s.remoteStates(ctx, e.Generation)
 			out.Job = s.describe(ref, s.states(), stands)
 			out.Job.Progress = progress
-			out.Job.Sql = sourcemap.Of(e.File).Text()
 			if warning, _ := s.o.Coordinator.ReadsNothing(e.Generation); warning != "" && len(s.Workflows.Holders()) > 1 {
 				warn(out.Job, warning)
 			}
+			running := sqljob.RunningOf(e.File)
+			out.Job.Sql, out.Job.Translation = running.SQL, running.Version
 			s.addPauses(ctx, out.Job)
 			s.addStalls(ctx, e.Generation, out.Job, true)
 			warn(out.Job, s.conflictWarnings(e.Generation)...)
@@ -441,6 +445,9 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 		Name: ref.name(), Generation: e.Generation[:], State: stateOf(ref.lineage, ref.generation), File: sourcemap.Strip(e.File), Pipe: job.PinsAPipe(e.Pinned),
 		Columns: answer.ColumnsOf(states[0].Generation(e.Generation)),
 		Lineage: toLineage(ref.lineage), FromSql: sourcemap.Has(e.File), Sources: s.sourcesOf(e, states, stands), Regional: regionalOf(states[0], e),
+	}
+	if own := job.EditionOf(e.Pinned); own != edition.None {
+		out.Edition = string(own)
 	}
 	warn(out, s.o.Coordinator.Warnings(e.Generation)...)
 	if summary, reason := s.o.Coordinator.PassedOver(e.Generation); summary != "" {

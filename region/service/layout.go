@@ -11,7 +11,7 @@ import (
 
 // loadWithLayout loads a checked file with some versions, or with the older ones that keep the layout of its sinks.
 func (s jobService) loadWithLayout(ctx context.Context, name string, j *plan.Plan, pins []job.Pinned) (_ *plan.Plan, err error) {
-	r := layout.Request{File: name, Replay: s.replay, PreferOld: s.o.Compatibility.OldLayouts()}
+	r := layout.Request{File: name, Replay: s.replay}
 	if j.Scope.RunsIn(s.o.RegionID()) {
 		r.Targets = s.o.Layouts
 	}
@@ -29,6 +29,7 @@ func (s jobService) loadWithLayout(ctx context.Context, name string, j *plan.Pla
 	if err != nil {
 		return nil, err
 	}
+	r.PreferOld = s.o.EditionChoice().Value().OldLayouts() && r.Plan.Review.Uses[plan.EditionPin] == 0
 	chosen, warnings := r.Choose(ctx)
 	chosen.Review.Warnings = slices.Concat(warnings, chosen.Review.Warnings)
 	return chosen, ctx.Err() // an interrupted choice may be the wrong one

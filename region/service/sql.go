@@ -28,6 +28,7 @@ func (s jobService) translate(ctx context.Context, name string, text []byte) ([]
 		live, _ := s.o.Router.State(0).Registry().Serving(j.Name)
 		return sqljob.LacksDelivery(live.Pinned), nil
 	}
+	d = d.WithEdition(s.o.EditionChoice().Value())
 	if s.replay {
 		d.Running = nil
 	}

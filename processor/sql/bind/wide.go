@@ -30,14 +30,26 @@ func DistinctKey(at sql.Node, items []sql.Item, ofWindow func(sql.Expr) bool) []
 			items[i].Expr = sql.Fill(item.Expr, "any_value($1)", item.Expr)
 		}
 	}
-	for some := range slices.Chunk(values, job.MaxKeyParts/2) {
-		whole := &sql.Call{Pos: at.Place(), Name: "concat"}
-		for _, value := range some {
-			whole.Args = append(whole.Args, sql.Fill(at, "coalesce(length($1::text)::text || ':' || $1::text, '-')", value))
-		}
-		key = append(key, sql.Fill(at, "sha256($1)", whole))
+	for some := range slices.Chunk(values, valuesInDigest) {
+		key = append(key, Digest(at, some))
 	}
 	return key
+}
+
+const valuesInDigest = job.MaxKeyParts / 2
+
+// Digest returns a short text that differs if any of some values does.
+func Digest(at sql.Node, values []sql.Expr) sql.Expr {
+	whole := &sql.Call{Pos: at.Place(), Name: "concat"}
+	if len(values) > valuesInDigest {
+		half := len(values) / 2
+		whole.Args = []sql.Expr{Digest(at, values[:half]), Digest(at, values[half:])}
+		return sql.Fill(at, "sha256($1)", whole)
+	}
+	for _, value := range values {
+		whole.Args = append(whole.Args, sql.Fill(at, "coalesce(length($1::text)::text || ':' || $1::text, '-')", value))
+	}
+	return sql.Fill(at, "sha256($1)", whole)
 }
 
 // digestsEarly reports whether the pass calls DistinctKey for some rows itself, as scripts of earlier versions need. Otherwise

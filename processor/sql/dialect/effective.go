@@ -87,6 +87,8 @@ func (s *script) addHint(h sql.Hint) {
 	s.hints[h.After] = append(s.hints[h.After], h.Options...)
 	switch {
 	case h.Options != nil:
+	case s.Version.Has(translation.ReplacedReads) && strings.Contains(h.Text, "early_fire"):
+		s.note(h, "ignored: the hint EARLY_FIRE. A row without a partner waits for the watermark")
 	case s.Version.Has(translation.EffectiveOptions) && strings.Contains(h.Text, "early_fire"):
 		refuse(h, "no such hint, if a row without a partner may wait for the watermark", "the hint EARLY_FIRE is not supported")
 	case s.Version.Has(translation.EffectiveOptions) && strings.Contains(h.Text, "state_ttl"):

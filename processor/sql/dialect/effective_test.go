@@ -5,8 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
-	"github.com/watershed-db/watershed/processor/sql/translation"
+	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
 const (
@@ -53,7 +54,7 @@ func TestWhatChangesRowsIsFollowed(t *testing.T) {
 	}
 }
 
-func TestWhatChangesRowsIsRefusedOnlyInNewJobs(t *testing.T) {
+func TestWhatChangesRowsIsRefusedWithoutCompatibility(t *testing.T) {
 	for engine, scripts := range map[string]map[string]string{
 		"flink": {
 			intoCatalog + allOrders:                                                          "written nowhere",
@@ -62,7 +63,6 @@ func TestWhatChangesRowsIsRefusedOnlyInNewJobs(t *testing.T) {
 			setEarly + intoTopic + byMinute:                                                  "takes each row once",
 			setTTL + intoTable + firstOrders:                                                 "never pass again",
 			"SET 'execution.state-recovery.path' = '/a';" + allOrders:                        "Flink's state",
-			allOrders + hint("properties.isolation.level", "read_uncommitted"):               "aborted",
 			allOrders + hint("properties.interceptor.classes", "com.a.Masking"):              "Java class",
 			allOrders + "AS x " + hint("topic", "other"):                                     "after an alias",
 			intoTopic + hint("sink.ignore-delete", "true") + allOrders:                       "sink.ignore-delete",
@@ -82,8 +82,9 @@ func TestWhatChangesRowsIsRefusedOnlyInNewJobs(t *testing.T) {
 			if _, _, err := open(preludes[engine] + script); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s: the error is %v, want %q", script, err, want)
 			}
-			if _, err := dialect.TranslateAs(translation.FourthRelease, preludes[engine]+script); err != nil {
-				t.Errorf("%s, as a running job: %v", script, err)
+			files, err := sqljob.OpenAllIn(edition.FourthRelease, "x.sql", []byte(preludes[engine]+script), nil)
+			if err != nil || !strings.Contains(files[0].Warnings[0], want) {
+				t.Errorf("%s is not accepted with a warning for compatibility: %v", script, err)
 			}
 		}
 	}
@@ -104,6 +105,7 @@ func TestWhatHasNoEffectIsAccepted(t *testing.T) {
 		intoTable + allOrders + "GROUP BY id «ORDER BY id»",
 		intoTopic + "«" + hint("sink.delivery-guarantee", "exactly-once") + "»" + allOrders,
 		allOrders + "«" + hint("properties.isolation.level", "read_committed") + "»",
+		allOrders + "«" + hint("properties.isolation.level", "read_uncommitted") + "»",
 	} {
 		before, rest, _ := strings.Cut(preludes["flink"]+script, "«")
 		harmless, after, _ := strings.Cut(rest, "»")

@@ -41,6 +41,8 @@ type reading struct {
 	since  *sql.Literal // the least timestamp of a record, in milliseconds; nil without
 }
 
+const isolationLevel = "properties.isolation.level"
+
 // sourceAdvice has what to do instead of a connector.
 func sourceAdvice(connector string) string {
 	switch {
@@ -84,6 +86,11 @@ func (o *options) reading() (r reading) {
 	o.startup(&r)
 	if o.Version.Has(translation.EffectiveOptions) && o.has(tableIdleTimeout) {
 		r.idleTimeout = o.take(tableIdleTimeout)
+	}
+	if o.Version.Has(translation.ReplacedReads) && o.has(isolationLevel) {
+		if level := o.take(isolationLevel); !strings.EqualFold(level.Text, "read_committed") {
+			o.note(level, "replaced: this isolation level by read_committed. Records of aborted transactions are never read")
+		}
 	}
 	o.refuseEffective(ofSources)
 	r.options = o.finish(operational)
@@ -283,6 +290,8 @@ func (o *options) startup(r *reading) {
 		}
 		r.since = &sql.Literal{Pos: since.Pos, Kind: sql.Number, Text: since.Text}
 	case name == "earliest" || (name == "" && (!o.isFlink() || r.changes == "upsert")):
+	case (name == "latest" || name == "group-offsets") && r.changes != "" && o.Version.Has(translation.ReplacedReads):
+		o.noteWholeTable(mode)
 	case (name == "latest" || name == "group-offsets") && r.changes != "" && o.Version.Has(translation.StartupOffsets):
 		refuse(mode, "the earliest offset", "the startup mode %q is not supported for a table of changes, which is read from its first record", mode.Text)
 	case name == "group-offsets" && o.Version.Has(translation.StartupOffsets) && o.has(groupID...):

@@ -79,6 +79,7 @@ func (s *script) resultOf(o *object) *result {
 	r.setStart()
 	v.Options = r.options
 	r.setStateTTL(v)
+	r.setBatching(v)
 	for _, own := range s.ownOf(o) {
 		v.Options = override(v.Options, own)
 	}

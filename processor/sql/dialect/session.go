@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/bind"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // This file has the engines' settings that change only some results. Each is followed or refused where it has an effect.
@@ -38,6 +39,8 @@ func (s *script) setInSession(st *sql.Set) (done bool) {
 	switch st.Name {
 	case idleTimeout, earlyFire, lateFire, allowLateness:
 		return true
+	case miniBatch, miniBatchLatency, miniBatchSize:
+		return s.Version.Has(translation.Batching)
 	case stateTTL:
 		s.note(st, "replaced: %s in aggregates and joins %s", stateTTL, keptState)
 		return true

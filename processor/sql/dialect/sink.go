@@ -21,6 +21,9 @@ func (r *result) addSink(to *object) {
 		r.note(connector, "replaced: the connector %s by no sink. `watershed watch %s` prints the rows", cmp.Or(connector.Text, "of this table"), strict.JobName(r.name.Text))
 		return
 	}
+	if r.Version.Has(translation.Batching) && r.isFlink() {
+		o.take(flushInterval, flushRows) // setBatching has followed them
+	}
 	forced := isTrue(r.sinkOptions(to).take("force_append_only"))
 	if r.redirect != "" && !r.sinkOptions(to).isSupportedSink() {
 		o.redirectTo(to, connector)

@@ -81,6 +81,9 @@ func (r *result) tableInput(o *object, hints []sql.Option) *bind.Input {
 	for _, def := range s.table.Columns {
 		s.declare(def)
 	}
+	if s.isMultiset() {
+		return s.multiset(o.name)
+	}
 	var all bind.Rows
 	for i, topic := range s.topics {
 		in := &bind.Input{Name: o.name, Columns: s.columns, Arrival: s.arrival}
@@ -256,7 +259,7 @@ func (s *source) create(name, topic sql.Name) *sql.CreateSource {
 		}
 	}
 	c.Columns = append(c.Columns, s.defs...)
-	if s.changes == "debezium" && c.Key == nil && s.isFlink() {
+	if s.changes == "debezium" && c.Key == nil && s.isFlink() && !s.isMultiset() {
 		s.keyByRecord(c)
 	}
 	if c.Columns == nil { // records are only counted

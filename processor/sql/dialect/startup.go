@@ -43,3 +43,7 @@ func (s *source) optionsWithStartup() []sql.Option {
 	s.noteFirstRecord(s.impliedGroup)
 	return lists.Filter(s.reading.options, func(o sql.Option) bool { return o.Path[0] != "startup" })
 }
+
+func (s *script) noteWholeTable(mode sql.Node) {
+	s.note(mode, "replaced: this startup mode by the topic's first record. A table of changes is read whole, so results also include its earlier rows")
+}

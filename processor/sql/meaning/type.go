@@ -202,6 +202,9 @@ func (t Type) IsInstant() bool { return t.kind == instant }
 // IsNumber reports whether the type is one of numbers.
 func (t Type) IsNumber() bool { return t.kind == integer || t.kind == float || t.kind == decimal }
 
+// IsInteger reports whether the type is one of whole numbers.
+func (t Type) IsInteger() bool { return t.kind == integer }
+
 // IsFloat reports whether the type is one of floats.
 func (t Type) IsFloat() bool { return t.kind == float }
 

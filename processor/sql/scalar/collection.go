@@ -12,7 +12,8 @@ const (
 	Numbered = "$numbered" // pairs of an array's elements and their positions
 	Padded   = "$padded"   // the array, or one null if it has no element
 	Steps    = "$steps"    // the milliseconds from one time up to another, so many apart
-	OfMillis = "$time"     // the time of such an element
+	Series   = "$series"   // the same for integers
+	OfMillis = "$time"     // the time of an element of Steps
 )
 
 var collectionFunctions = map[string]function{
@@ -34,6 +35,7 @@ var collectionFunctions = map[string]function{
 		whole := Type{Kind: Int}
 		return Call("steps", ArrayOf(whole), Call("millis", whole, x[0]), Call("millis", whole, x[1]), x[2])
 	}},
+	Series:   {"", []Kind{Int, Int, Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Call("steps", ArrayOf(Type{Kind: Int}), x...) }},
 	OfMillis: {"", []Kind{Int}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr { return Unpack(x[0], Type{Kind: Time}) }},
 }
 

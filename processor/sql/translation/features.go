@@ -56,5 +56,8 @@ const (
 
 // The features of version 7. Its files may need format 18.
 const (
-	Recorded Feature = 7 // a job records the version of its translation
+	Recorded      Feature = 7 // a job records the version of its translation
+	Batching      Feature = 7 // Flink's intervals for buffers and mini-batches are followed
+	KeylessTables Feature = 7 // Flink's table of changes without a primary key is a multiset
+	ReplacedReads Feature = 7 // a table's startup mode, read_uncommitted and EARLY_FIRE are reported, and not rejected
 )

@@ -181,8 +181,9 @@ type Findings struct {
 	Starting   bool                   `protobuf:"varint,2,opt,name=starting,proto3" json:"starting,omitempty"`    // a processor that may have such a function is still starting
 	Refusal    string                 `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`       // why Apply would refuse the file although it is valid, as when its job runs with another meaning
 	// The node's build, the format in force or the running job's versions can't read the file. It is unset from older builds.
-	TooNew        *bool `protobuf:"varint,4,opt,name=too_new,json=tooNew,proto3,oneof" json:"too_new,omitempty"`
-	LacksDelivery bool  `protobuf:"varint,5,opt,name=lacks_delivery,json=lacksDelivery,proto3" json:"lacks_delivery,omitempty"` // the file is refused, and its job runs without the options of format 17 for when rows are sent
+	TooNew        *bool  `protobuf:"varint,4,opt,name=too_new,json=tooNew,proto3,oneof" json:"too_new,omitempty"`
+	LacksDelivery bool   `protobuf:"varint,5,opt,name=lacks_delivery,json=lacksDelivery,proto3" json:"lacks_delivery,omitempty"` // the file is refused, and its job runs without the options of format 17 for when rows are sent
+	Edition       string `protobuf:"bytes,20,opt,name=edition,proto3" json:"edition,omitempty"`                                  // the node's setting edition or compatibility; "" if it has neither, and from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -250,6 +251,13 @@ func (x *Findings) GetLacksDelivery() bool {
 		return x.LacksDelivery
 	}
 	return false
+}
+
+func (x *Findings) GetEdition() string {
+	if x != nil {
+		return x.Edition
+	}
+	return ""
 }
 
 // JobFile is one of several job files that belong together.
@@ -477,6 +485,8 @@ type Job struct {
 	Sql           string                 `protobuf:"bytes,40,opt,name=sql,proto3" json:"sql,omitempty"`                                       // that file was translated from, as its author wrote it; only Show fills it
 	Doubts        []string               `protobuf:"bytes,41,rep,name=doubts,proto3" json:"doubts,omitempty"`                                 // those of warnings that say why records may not count as the job means them to
 	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                 // unset unless some of its sources are left out
+	Edition       string                 `protobuf:"bytes,80,opt,name=edition,proto3" json:"edition,omitempty"`                               // such as 2027; "" if it has none
+	Translation   string                 `protobuf:"bytes,81,opt,name=translation,proto3" json:"translation,omitempty"`                       // the version in which sql was translated; "" unless the job has recorded it. Only Show fills it
 	FromSql       bool                   `protobuf:"varint,45,opt,name=from_sql,json=fromSql,proto3" json:"from_sql,omitempty"`               // file was translated from SQL
 	Dates         []string               `protobuf:"bytes,46,rep,name=dates,proto3" json:"dates,omitempty"`                                   // the columns of KIND_TIME that are dates in that SQL, and so midnights of UTC; only List fills it
 	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`                             // unset for a global job
@@ -626,6 +636,20 @@ func (x *Job) GetOutage() *Outage {
 		return x.Outage
 	}
 	return nil
+}
+
+func (x *Job) GetEdition() string {
+	if x != nil {
+		return x.Edition
+	}
+	return ""
+}
+
+func (x *Job) GetTranslation() string {
+	if x != nil {
+		return x.Translation
+	}
+	return ""
 }
 
 func (x *Job) GetFromSql() bool {
@@ -2065,7 +2089,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x122\n" +
 	"\bfindings\x18\x04 \x01(\v2\x16.watershed.v1.FindingsR\bfindings\x12;\n" +
 	"\aresults\x18\x05 \x03(\v2!.watershed.v1.ValidateJobResponseR\aresults\x12\x1a\n" +
-	"\bcrossing\x18F \x03(\tR\bcrossing\"\xb1\x01\n" +
+	"\bcrossing\x18F \x03(\tR\bcrossing\"\xcb\x01\n" +
 	"\bFindings\x12\x1e\n" +
 	"\n" +
 	"uncallable\x18\x01 \x03(\tR\n" +
@@ -2073,7 +2097,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\bstarting\x18\x02 \x01(\bR\bstarting\x12\x18\n" +
 	"\arefusal\x18\x03 \x01(\tR\arefusal\x12\x1c\n" +
 	"\atoo_new\x18\x04 \x01(\bH\x00R\x06tooNew\x88\x01\x01\x12%\n" +
-	"\x0elacks_delivery\x18\x05 \x01(\bR\rlacksDeliveryB\n" +
+	"\x0elacks_delivery\x18\x05 \x01(\bR\rlacksDelivery\x12\x18\n" +
+	"\aedition\x18\x14 \x01(\tR\aeditionB\n" +
 	"\n" +
 	"\b_too_new\"I\n" +
 	"\aJobFile\x12\x12\n" +
@@ -2090,7 +2115,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
-	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\x83\x06\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xbf\x06\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -2110,7 +2135,9 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12\x10\n" +
 	"\x03sql\x18( \x01(\tR\x03sql\x12\x16\n" +
 	"\x06doubts\x18) \x03(\tR\x06doubts\x12,\n" +
-	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x12\x19\n" +
+	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x12\x18\n" +
+	"\aedition\x18P \x01(\tR\aedition\x12 \n" +
+	"\vtranslation\x18Q \x01(\tR\vtranslation\x12\x19\n" +
 	"\bfrom_sql\x18- \x01(\bR\afromSql\x12\x14\n" +
 	"\x05dates\x18. \x03(\tR\x05dates\x122\n" +
 	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\x12\x14\n" +

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -142,18 +143,24 @@ func (v *visit) serviceOf(j *plan.Plan) (_ watershedv1.JobServiceClient, apply s
 // deployment lets sqljob.OpenAt ask the API as the visitor.
 func (v *visit) deployment() sqljob.Deployment {
 	return sqljob.Deployment{
-		Running: func(j *plan.Plan) ([]byte, string, error) {
+		Running: func(j *plan.Plan) (sqljob.Running, error) {
 			service, _ := v.serviceOf(j)
 			answer, err := service.Show(v.ctx, &watershedv1.ShowJobRequest{Name: j.Name, OmitPoints: true})
 			if status.Code(err) == codes.NotFound {
-				return nil, "", nil
+				return sqljob.Running{}, nil
 			}
-			return answer.GetJob().GetFile(), answer.GetJob().GetSql(), err
+			running := answer.GetJob()
+			return sqljob.Running{File: running.GetFile(), SQL: running.GetSql(), Version: running.GetTranslation()}, err
 		},
 		LacksDelivery: func(j *plan.Plan) (bool, error) {
 			service, _ := v.serviceOf(j)
 			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File})
 			return answer.GetFindings().GetLacksDelivery(), err
+		},
+		Edition: func(j *plan.Plan) (edition.Edition, error) {
+			service, _ := v.serviceOf(j)
+			answer, err := service.Validate(v.ctx, &watershedv1.ValidateJobRequest{File: j.File})
+			return edition.Edition(answer.GetFindings().GetEdition()), err
 		},
 		Accepts: func(j *plan.Plan) (bool, error) {
 			service, _ := v.serviceOf(j)

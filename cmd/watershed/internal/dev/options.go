@@ -62,8 +62,8 @@ type Options struct {
 	SchemaRegistries []config.SchemaRegistry
 	// Targets are where jobs may send rows, beside Kafka. Folders that are missing are created.
 	Targets config.Targets
-	// Compatibility is that of all nodes.
-	Compatibility config.Compatibility
+	// EditionChoice is that of all nodes.
+	config.EditionChoice
 	// Traces says where all nodes export traces. Default: nowhere.
 	Traces config.Traces
 	// LogBytes is how much of a shard's Raft log is kept for nodes that lag behind. Default: DefaultLogBytes

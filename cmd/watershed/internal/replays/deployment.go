@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -14,9 +15,9 @@ import (
 // Deployment lets sqljob.OpenAt ask a client's nodes, so that unchanged SQL needs no replay.
 func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 	return sqljob.Deployment{
-		Running: func(j *plan.Plan) ([]byte, string, error) {
+		Running: func(j *plan.Plan) (sqljob.Running, error) {
 			running, err := runningAs(ctx, c, j)
-			return running.GetFile(), running.GetSql(), err
+			return sqljob.Running{File: running.GetFile(), SQL: running.GetSql(), Version: running.GetTranslation()}, err
 		},
 		LacksDelivery: func(j *plan.Plan) (bool, error) {
 			validate := c.ValidatePipe
@@ -25,6 +26,10 @@ func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 			}
 			answer, err := validate(ctx, j.Name, j.File)
 			return answer.GetFindings().GetLacksDelivery(), err
+		},
+		Edition: func(j *plan.Plan) (edition.Edition, error) {
+			answer, err := c.ValidateJob(ctx, j.Name, j.File)
+			return edition.Edition(answer.GetFindings().GetEdition()), err
 		},
 		Accepts: func(j *plan.Plan) (bool, error) {
 			validate := c.ValidatePipe

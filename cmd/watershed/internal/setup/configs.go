@@ -75,9 +75,6 @@ func (b *builder) nodeFile(r *region, n *node) *yaml.Node {
 		mapping("advertise", advertise(n.Host), "listen", listen, "http", config.HTTP{API: !r.Witness}),
 		security("tls"),
 	)
-	if b.compatibility != "" && !r.Witness {
-		file = merge(file, mapping("compatibility", b.compatibility))
-	}
 	if len(b.onMachines()) < len(b.regions) { // the names of pods mean nothing outside their cluster
 		file = merge(file, mapping("peers", config.Peers{Fixed: true}))
 	}
@@ -86,8 +83,25 @@ func (b *builder) nodeFile(r *region, n *node) *yaml.Node {
 		file = merge(without(file, "node"), pod)
 	}
 	file = merge(file, only(r.tree, settings...), only(n.tree, settings...))
+	if !r.Witness {
+		file = b.withEdition(file)
+	}
 	if api := member(member(file, "http"), "api"); r.Witness && (api == nil || !strings.EqualFold(api.Value, "true")) {
 		return withoutSignIn(file)
+	}
+	return file
+}
+
+// withEdition adds what the command line or the environment says of the edition, unless a node's file has its own.
+func (b *builder) withEdition(file *yaml.Node) *yaml.Node {
+	if member(file, "compatibility") != nil || member(file, "edition") != nil {
+		return file
+	}
+	if b.edition.Compatibility != "" {
+		file = merge(file, mapping("compatibility", b.edition.Compatibility))
+	}
+	if b.edition.Edition != "" {
+		file = merge(file, mapping("edition", b.edition.Edition))
 	}
 	return file
 }

@@ -208,6 +208,18 @@ func TestNamesAndNumbersAreGivenOnce(t *testing.T) {
 	}
 }
 
+func TestAFileWithoutAnEditionIsToldSo(t *testing.T) {
+	d := newDesk(t)
+	isTold := func(p *Plan) bool { return strings.Contains(strings.Join(p.Notes, "\n"), "add edition: 2027") }
+	if isTold(d.run()) || !isTold(d.run("edition: 2027\n", "")) {
+		t.Error("the note does not follow the file")
+	}
+	d.Edition = "2027"
+	if isTold(d.run()) {
+		t.Error("the flag does not reach the nodes' files")
+	}
+}
+
 func TestOnlyANewDeploymentGetsTheDefaultNumberOfShards(t *testing.T) {
 	t.Parallel()
 	fresh, existing := newDesk(t), newDesk(t)

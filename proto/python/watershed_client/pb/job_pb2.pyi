@@ -115,6 +115,7 @@ class Findings(_message.Message):
     REFUSAL_FIELD_NUMBER: _builtins.int
     TOO_NEW_FIELD_NUMBER: _builtins.int
     LACKS_DELIVERY_FIELD_NUMBER: _builtins.int
+    EDITION_FIELD_NUMBER: _builtins.int
     starting: _builtins.bool
     """a processor that may have such a function is still starting"""
     refusal: _builtins.str
@@ -123,6 +124,8 @@ class Findings(_message.Message):
     """The node's build, the format in force or the running job's versions can't read the file. It is unset from older builds."""
     lacks_delivery: _builtins.bool
     """the file is refused, and its job runs without the options of format 17 for when rows are sent"""
+    edition: _builtins.str
+    """the node's setting edition or compatibility; "" if it has neither, and from older builds"""
     @_builtins.property
     def uncallable(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """those that say which function a node can't call"""
@@ -135,10 +138,11 @@ class Findings(_message.Message):
         refusal: _builtins.str = ...,
         too_new: _builtins.bool | None = ...,
         lacks_delivery: _builtins.bool = ...,
+        edition: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_too_new", b"_too_new", "too_new", b"too_new"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_too_new", b"_too_new", "lacks_delivery", b"lacks_delivery", "refusal", b"refusal", "starting", b"starting", "too_new", b"too_new", "uncallable", b"uncallable"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_too_new", b"_too_new", "edition", b"edition", "lacks_delivery", b"lacks_delivery", "refusal", b"refusal", "starting", b"starting", "too_new", b"too_new", "uncallable", b"uncallable"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__too_new: _TypeAlias = _typing.Literal["too_new"]  # noqa: Y015
     _WhichOneofArgType__too_new: _TypeAlias = _typing.Literal["_too_new", b"_too_new"]  # noqa: Y015
@@ -271,6 +275,8 @@ class Job(_message.Message):
     SQL_FIELD_NUMBER: _builtins.int
     DOUBTS_FIELD_NUMBER: _builtins.int
     OUTAGE_FIELD_NUMBER: _builtins.int
+    EDITION_FIELD_NUMBER: _builtins.int
+    TRANSLATION_FIELD_NUMBER: _builtins.int
     FROM_SQL_FIELD_NUMBER: _builtins.int
     DATES_FIELD_NUMBER: _builtins.int
     REGIONAL_FIELD_NUMBER: _builtins.int
@@ -285,6 +291,10 @@ class Job(_message.Message):
     pipe: _builtins.bool
     sql: _builtins.str
     """that file was translated from, as its author wrote it; only Show fills it"""
+    edition: _builtins.str
+    """such as 2027; "" if it has none"""
+    translation: _builtins.str
+    """the version in which sql was translated; "" unless the job has recorded it. Only Show fills it"""
     from_sql: _builtins.bool
     """file was translated from SQL"""
     @_builtins.property
@@ -360,6 +370,8 @@ class Job(_message.Message):
         sql: _builtins.str = ...,
         doubts: _abc.Iterable[_builtins.str] | None = ...,
         outage: Global___Outage | None = ...,
+        edition: _builtins.str = ...,
+        translation: _builtins.str = ...,
         from_sql: _builtins.bool = ...,
         dates: _abc.Iterable[_builtins.str] | None = ...,
         regional: Global___Regional | None = ...,
@@ -368,7 +380,7 @@ class Job(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "dates", b"dates", "doubts", b"doubts", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "dates", b"dates", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -145,6 +145,7 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	if !HasFixedEpoch(c.Pinned) {
 		e.Pinned = SetFixedEpoch(e.Pinned, false)
 	}
+	e.Pinned = job.WithEdition(e.Pinned, job.EditionOf(c.Pinned))
 	e.Tag = live.Tag
 	return e, nil
 }
