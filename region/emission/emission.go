@@ -1,4 +1,4 @@
-// Package emission sends the rows of closed windows to a job's sinks: a task of a shard's leader in a region that emits.
+// Package emission sends a job's rows to its sinks when they are due: a task of a shard's leader in a region that emits.
 //
 // Each outlet of a job has its own runner and outbox, so no sink waits for another. The outbox holds only references to
 // what must be sent: a cursor over window ends, and the dirty rows, which changed after the cursor passed them.
