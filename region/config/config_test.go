@@ -87,7 +87,7 @@ func TestExamplesHaveEveryField(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range instead {
-		if !strings.Contains(string(src), "#   "+name+": ") {
+		if !regexp.MustCompile("# +" + name + ": ").Match(src) {
 			t.Errorf("%s is not in the example", name)
 		}
 	}
