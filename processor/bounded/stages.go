@@ -47,6 +47,7 @@ func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from j
 		}
 		r.leaveOut(l, stage, stage, key, end)
 	}
+	span.Slow = func(int64) error { return ctx.Err() }
 	store, err := r.storeOf(ctx, from)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -139,7 +140,7 @@ func TestAJoinOfTwoTablesFollowsUpdatesAndDeletes(t *testing.T) {
 }
 
 func TestRowsThatAStageLeavesOutAreCountedAndNamed(t *testing.T) {
-	j := parse(t, `
+	j, err := job.ParsePinned("j.yaml", []byte(`
 name: j
 stages:
   pairs:
@@ -147,7 +148,10 @@ stages:
     window: {tumbling: 1s}
     join: {}
     select: {v: "div(6, l.v)"}
-sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`)
+sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`), job.BuiltinsAt(format.WholeJoins-1))
+	if err != nil {
+		t.Fatal(err)
+	}
 	records := strings.Repeat(`{"k":"hot","ts":0,"v":1}`+"\n", 1001) + `{"k":"a","ts":0,"v":0}
 {"k":"b","ts":0,"v":0}
 {"k":"c","ts":0,"v":2}

@@ -27,6 +27,9 @@ func (j *Job) settleChain() {
 	if j.mayBeLopsided() {
 		j.join().Lopsided = j.versions.has("busy_key")
 	}
+	if j.join() != nil {
+		j.join().Unlimited = !j.limitedPairs() || j.versions.of("busy_key") > 1
+	}
 	if j.versions.has(computedPin) {
 		j.computed = j.computable()
 	}
@@ -36,6 +39,12 @@ func (j *Job) settleChain() {
 // mayBeLopsided reports whether the stage is a join whose pairs no window bounds, or in which all rows of a window may meet one total.
 func (j *Job) mayBeLopsided() bool {
 	return j.join() != nil && j.join().Kind == plan.InWindow && (j.Window.Kind == keyspace.Global || j.wiring.IsFed())
+}
+
+// limitedPairs reports whether the stage is a join that has a limit on a key's pairs before format.WholeJoins.
+func (j *Job) limitedPairs() bool {
+	isTable := func(in Input) bool { return in.TableRules > 1 }
+	return j.join() != nil && j.join().Kind != plan.Lookup && !j.hasOver() && !slices.ContainsFunc(j.Inputs, isTable)
 }
 
 // picksRecords reports whether the stage's aggregates only choose among records, and all in one way, as those of a ranking do.

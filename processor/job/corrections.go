@@ -37,6 +37,7 @@ var corrections = []correction{
 	{builtinRow{"table", 2, format.RevisedSQL}, "a table may date a change wrongly, miss a delete or an update, take null for a primary key, " +
 		"leave Kafka Connect's payload unread, and lose a key with over a million pairs", readsTable},
 	{builtinRow{"busy_key", 1, format.RevisedSQL}, "", (*Job).mayBeLopsided},
+	{builtinRow{"busy_key", 2, format.WholeJoins}, "", (*Job).limitedPairs},
 	{builtinRow{computedPin, 1, format.Marks}, "", func(j *Job) bool { return j.computable() != nil }},
 	{builtinRow{"format.csv", 3, format.RevisedSQL}, "a whole number that CSV writes as 5.0 is invalid", readsCSVIntegers},
 	{builtinRow{"function.decimal", 2, format.RevisedSQL}, "a decimal beyond 64 bits fails in a cast, a CASE or a ranking", castsLargeDecimals},

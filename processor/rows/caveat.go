@@ -1,6 +1,6 @@
 package rows
 
-// Caveat is a way in which a stage's rows lack something, although every record has counted.
+// Caveat is a way in which a stage's rows lack something although every record has counted, or come late.
 type Caveat uint8
 
 // The caveats. Their numbers are stored.
@@ -10,9 +10,12 @@ const (
 	PairsCut
 	RowCut
 	BeforeTable
+	SlowJoin
 
 	// CaveatKinds is how many there are.
 	CaveatKinds = iota
+	// StoredCaveats is how many of them shards pass on and store. Only the replica that finds a later one knows it.
+	StoredCaveats = SlowJoin
 )
 
 var caveatTexts = [CaveatKinds]string{
@@ -22,13 +25,15 @@ var caveatTexts = [CaveatKinds]string{
 	RowCut:   "rows are cut between two stages, because they pass max_session or a limit on their size",
 	BeforeTable: "events are older than the first version of their table's row, and find none: that table's rows hold from their $timestamp, " +
 		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",
+	SlowJoin: "a join compares more than a million pairs of records for one key, so its rows are right but may be slow to come: " +
+		"join on more equal columns, or within a window or an interval of event time",
 }
 
 // String says what is missing, and what to do.
 func (c Caveat) String() string { return caveatTexts[c] }
 
 // Cuts reports whether a limit is the cause.
-func (c Caveat) Cuts() bool { return c != BeforeTable }
+func (c Caveat) Cuts() bool { return c < BeforeTable }
 
 // note tells the span's Caveat, if it has one.
 func (s *Span) note(c Caveat, end int64) {

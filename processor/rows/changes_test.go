@@ -199,15 +199,6 @@ func TestChangedRecordsOfAKeyWithoutPartnersAreNotRead(t *testing.T) {
 	}
 }
 
-func TestAKeyThatBecomesCrowdedLosesAllItsRows(t *testing.T) {
-	stage := joinOf(t, `window: {global: true}, join: {on: "l.v > r.v"}`, 0, 1)
-	earlier := slices.Concat(steady(0, 1, 1001, 0, 2000), steady(1, 1, 1000, 0, 2000))
-	earlier[0].v = 1
-	if withdrawn, added, _ := costOf(t, stage, earlier, arrival{input: 1, key: crdt.Int(1)}); withdrawn != 1000 || added != 0 {
-		t.Errorf("it withdraws %d rows, and adds %d", withdrawn, added)
-	}
-}
-
 func TestALongReachInShortSlicesCostsAsMuchAsAShortOne(t *testing.T) {
 	var arrivals []arrival
 	for i := range int64(1000) {

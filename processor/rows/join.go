@@ -1,7 +1,6 @@
 package rows
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -12,18 +11,8 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// MaxPairs bounds the pairs of one key in one window of a join, before `on`. A key with more has no rows there. A join with a table
-// has no such bound: a primary key gives each record one partner.
-const MaxPairs = 1_000_000
-
-// root is that of MaxPairs. A key with more records in both inputs is known from its first pages.
-const root = 1000
-
-// ErrCrowded is why such a key's rows are left out.
-var ErrCrowded = errors.New("the join key has more than a million matches in the window, which is the limit, so that key's rows are left out of the join's result")
-
-// CrowdedAdvice says what would give them.
-const CrowdedAdvice = "a key with more members, or a shorter window or join.every"
+// slowPairs is how many pairs of one key `on` is evaluated for between two calls of Span.Slow.
+const slowPairs = 1_000_000
 
 // far is later than any event time, and can still be added to one a few times.
 const far = 1 << 60
@@ -57,6 +46,7 @@ type JoinReader struct {
 	key        []byte // the present one
 	visit      uint64 // changes with the window or the key
 	null       bool   // the key has a null, and so matches nothing
+	compared   int    // pairs of the key, by `on`
 
 	seekers       [allSeekers]*seeker
 	sieve         sieve
@@ -108,7 +98,7 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 		r.over = newOverWalk(r, over)
 	} else {
 		r.pair = make([]crdt.Value, len(body.Kept[0])+len(body.Kept[1]))
-		r.bounded = stage.Inputs[0].TableRules < 2 && stage.Inputs[1].TableRules < 2
+		r.bounded = !body.Join.Unlimited
 		r.tables = [2]bool{stage.LikeTable(0), stage.LikeTable(1)}
 		r.logTimed = plan.TimedByLog(&stage.Inputs[1])
 	}
@@ -247,7 +237,7 @@ func (r *JoinReader) join() {
 // readKey decodes the present key into the row.
 func (r *JoinReader) readKey() {
 	members, rest := r.row.KeyValues[:len(r.row.KeyValues)-1], r.key
-	r.null = false
+	r.null, r.compared = false, 0
 	for i := range members {
 		var err error
 		members[i], rest, err = crdt.CutKey(rest)
@@ -355,63 +345,10 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 	return rejected
 }
 
-// lopsided reports whether the present key is exempt from MaxPairs. It looks first at an input that has to be read anyway.
-func (r *JoinReader) lopsided() bool {
-	few := func(input int) bool { return r.scan(input, -far, far).count(root) <= root }
-	first := 0
-	if r.marked[0].some() && !r.marked[1].some() {
-		first = 1
-	}
-	return r.body.Join.Lopsided && (few(first) || few(1-first))
-}
-
-// crowded reports whether the present key has more than MaxPairs in the present window. An interval join also counts the pairs that `on`
-// rejects while a record looks back over its reach for any partner: no single window bounds those. A semi or anti join counts no others.
-func (r *JoinReader) crowded() bool {
-	switch {
-	case r.null:
-		return false
-	case r.body.Join.Kind == plan.InWindow && !r.body.Join.Type.Filters():
-		firsts, seconds := r.scan(0, -far, far), r.scan(1, -far, far)
-		n := firsts.count(root)
-		if n == 0 {
-			return false
-		}
-		m := seconds.count(MaxPairs / n)
-		if n > root && m > 0 && m <= MaxPairs/n {
-			n = firsts.count(MaxPairs / m)
-		}
-		return m > MaxPairs/n
-	}
-	pairs := 0
-	for i := range r.passes {
-		if p := &r.passes[i]; p.Pairs || r.body.Join.On != nil {
-			pairs += r.tries(p, MaxPairs-pairs)
-		}
-	}
-	return pairs > MaxPairs
-}
-
 // partnerless reports whether the present key can have no row of an inner or semi join in a window, however many records its first input has.
 func (r *JoinReader) partnerless() bool {
 	j := r.body.Join
 	return j.Kind == plan.InWindow && (j.Type == plan.Inner || j.Type == plan.Semi) && (r.null || r.scan(1, -far, far).count(0) == 0)
-}
-
-// tries returns how many pairs a pass makes or rejects, or some number above limit.
-func (r *JoinReader) tries(p *pass, limit int) (n int) {
-	own := r.own(p)
-	for run := own.next(); len(run) > 0 && n <= limit; run = own.next() {
-		if p.Pairs {
-			r.meet(p, run, func(_ int, partners []kept) bool {
-				n += len(partners)
-				return n <= limit
-			})
-		} else {
-			n += r.search(p, run, limit-n)
-		}
-	}
-	return n
 }
 
 // side returns the part of the pair that one input gives.
@@ -426,6 +363,10 @@ func (r *JoinReader) side(input int) []crdt.Value {
 func (r *JoinReader) fits() (bool, error) {
 	if r.body.Join.On == nil {
 		return true, nil
+	}
+	r.compared++
+	if r.compared%slowPairs == 0 && r.span.Slow != nil {
+		r.fail(r.span.Slow(r.end))
 	}
 	v, err := r.body.Join.On.Eval(r.pair)
 	return err == nil && v.Kind() == crdt.KindBool && v.Bool(), err

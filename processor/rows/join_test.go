@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -19,6 +20,12 @@ import (
 // joinOf returns the stage that joins the field v of two topics by k. rest has its join and window. Inputs have `unique`, unless
 // they are named as bundled.
 func joinOf(t testing.TB, rest string, bundled ...int) *plan.Stage {
+	t.Helper()
+	return joinAt(t, format.Newest, rest, bundled...)
+}
+
+// joinAt is joinOf with the versions of a format.
+func joinAt(t testing.TB, inForce uint32, rest string, bundled ...int) *plan.Stage {
 	t.Helper()
 	more := []any{rest, "unique: id", "unique: id", "r.v"}
 	if strings.Contains(rest, "semi") || strings.Contains(rest, "anti") {
@@ -30,9 +37,9 @@ func joinOf(t testing.TB, rest string, bundled ...int) *plan.Stage {
 	if strings.Contains(rest, "lookup") {
 		more[2] = "table: true, envelope: debezium"
 	}
-	j, err := job.Parse("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, sources: [
+	j, err := job.ParsePinned("join.yaml", fmt.Appendf(nil, `{name: j, retention: forever, %s, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, key: [k], %s},
-		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], %s}], select: {l: l.v, r: %s}}`, more...))
+		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], %s}], select: {l: l.v, r: %s}}`, more...), job.BuiltinsAt(inForce))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -317,33 +324,6 @@ func tallyOf(t *testing.T, stage *plan.Stage, span rows.Span, arrivals ...[]arri
 	return byKey, leftOut, *moved
 }
 
-func TestAKeyWithOverAMillionPairsHasNoRowsInThatWindowAndIsNamed(t *testing.T) {
-	for _, members := range []string{"window: {tumbling: 10s}, join: {type: full}", "join: {between: [-9s, 9s], every: 10s}"} {
-		for _, c := range []struct{ lefts, rights int }{{1000, 1000}, {1001, 1000}, {9000, 112}, {112, 9000}} {
-			got, leftOut, _ := tally(t, members, rows.Everything(), steady(0, 1, c.lefts, 0, 1), steady(1, 1, c.rights, 0, 1),
-				steady(0, 2, 2, 0, 1), steady(1, 2, 3, 0, 1), steady(0, 1, 1, 60_000, 1), steady(1, 1, 1, 60_000, 1))
-			rowsWanted, told := c.lefts*c.rights+1, []string(nil)
-			if c.lefts*c.rights > rows.MaxPairs {
-				rowsWanted, told = 1, []string{"1 at 10000: " + rows.ErrCrowded.Error()}
-			}
-			if got[1] != rowsWanted || got[2] != 6 || !slices.Equal(leftOut, told) {
-				t.Errorf("%s, %v: rows by key %v, and left out %q", members, c, got, leftOut)
-			}
-		}
-	}
-}
-
-func TestASearchForAnyPartnerIsBoundedAsPairsAre(t *testing.T) {
-	span := rows.Span{From: 100_000, To: crdt.MaxTime, Horizon: crdt.MinTime} // after all pairs
-	lefts, rights := steady(0, 1, 1001, 0, 0), steady(1, 1, 1000, 0, 50)
-	if got, leftOut, _ := tally(t, "join: {type: left, between: [0s, 2m], "+joinOn+"}", span, lefts, rights); len(got) > 0 || len(leftOut) != 1 {
-		t.Errorf("where `on` rejects them all: rows by key %v, and left out %q", got, leftOut)
-	}
-	if got, leftOut, _ := tally(t, "join: {type: left, between: [0s, 2m]}", span, lefts, rights); len(got) > 0 || len(leftOut) > 0 {
-		t.Errorf("where the first one fits: rows by key %v, and left out %q", got, leftOut)
-	}
-}
-
 func TestAHotKeyWithFewPairsIsReadAFewTimes(t *testing.T) {
 	const n = 20_000
 	for members, want := range map[string]int{
@@ -431,16 +411,6 @@ func TestAPairWhoseExpressionFailsIsLeftOutAndNamed(t *testing.T) {
 	got, leftOut, _ := tally(t, `window: {tumbling: 1s}, join: {on: "1 / r.v > l.v"}`, rows.Everything(), steady(0, 7, 1, 0, 1), rights)
 	if got[7] != 1 || len(leftOut) != 1 || !strings.HasPrefix(leftOut[0], "7 at 1000: join.on: ") {
 		t.Errorf("rows by key %v, and left out %q", got, leftOut)
-	}
-}
-
-func TestSemiAndAntiJoinsAreNotCrowdedByPairsThatTheyNeverMake(t *testing.T) {
-	for kind, want := range map[string][2]int{"semi": {2000, 0}, "anti": {0, 3}} {
-		got, leftOut, _ := tally(t, "window: {global: true}, join: {type: "+kind+"}", rows.Everything(),
-			steady(0, 1, 2000, 0, 1), steady(1, 1, 2000, 0, 1), steady(0, 2, 3, 0, 1))
-		if [2]int{got[1], got[2]} != want || leftOut != nil {
-			t.Errorf("%s: rows by key %v, and left out %q", kind, got, leftOut)
-		}
 	}
 }
 

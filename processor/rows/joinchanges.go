@@ -218,28 +218,6 @@ func (r *JoinReader) reads(input int) bool {
 	return !x.whole || len(between(x.page.records, r.laneStart(0), r.end-1)) > 0
 }
 
-func (r *JoinReader) crowdedAt(m moment) bool {
-	r.moment = m
-	crowded := !r.lopsided() && r.crowded()
-	r.moment = always
-	return crowded
-}
-
-// joinAt tells all rows that the present key has at a moment, and none of which it has at the other.
-func (r *JoinReader) joinAt(m moment) {
-	r.tell(m)
-	emit := r.emit
-	r.emit = func(row *Row) error {
-		if err := emit(row); err != nil {
-			return err
-		}
-		return r.to.Settle()
-	}
-	r.moment = m
-	r.join()
-	r.moment = always
-}
-
 // changePairs tells the pairs of a pass that have changed: those of its changed records with all partners, and those of its other
 // records with changed partners. Its own records have the times in [from, to].
 func (r *JoinReader) changePairs(p *pass, from, to int64) {

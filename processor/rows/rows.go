@@ -47,6 +47,9 @@ type Span struct {
 	EmptyKey bool
 	// Overflowed, if set, is told of each row in which a topk has overflowed, also if having hides it. It must not keep the key.
 	Overflowed func(key []byte, start, end int64)
+	// Slow, if set, is told of each million pairs that a join compares for one key, with the end of the window. They may give no row for
+	// a long time. Its error ends the walk.
+	Slow func(end int64) error
 	// LeftOut, if set, is told of the rows of a join that can't be made: of all those of a key and window with ErrCrowded, and of each
 	// one for which an expression fails. It must not keep the key.
 	LeftOut func(key []byte, end int64, why error)

@@ -32,6 +32,7 @@ func (w *writer) sendComputed(snap *shard.Snapshot) (err error) {
 func asOf(g *shard.OutletView, past *shard.StageView) *shard.OutletView {
 	stage, o := *past, &g.Outbox
 	stage.Horizon, stage.Delivery = g.Horizon, g.Delivery
+	stage.Working = g.Working
 	stage.Watermark = o.Full
 	if g.Delivery.ByRow {
 		stage.Watermark, _ = o.PlannedRelease().Times()

@@ -90,7 +90,7 @@ func warnOfLeftOutRows(j *watershedv1.Job, g *shard.Generation, region string, a
 			what = "rows of the stage " + answer.StageLabel(stage.Spec) + " that lack a value or are left out because an expression fails"
 		}
 		if first.GetCrowded() {
-			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there", rows.MaxPairs)
+			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there (they need %s)", rows.MaxPairs, rows.CrowdedAdvice)
 		}
 		warnQuoting(j, fmt.Sprintf("%s: %d, as found in %s; ", what, sum, region), "one is "+first.GetLatest())
 	}

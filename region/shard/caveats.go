@@ -37,14 +37,14 @@ func (c Caveats) After(end int64) (list []rows.Caveat) {
 }
 
 func (c Caveats) appendTo(b []byte) []byte {
-	for _, end := range c {
+	for _, end := range c[:rows.StoredCaveats] {
 		b = appendUvarint(b, uint64(end))
 	}
 	return b
 }
 
 func readCaveats(r *registry.Reader) (c Caveats) {
-	for i := range c {
+	for i := range rows.StoredCaveats {
 		c[i] = int64(r.UvarintTo(uint64(crdt.MaxTime)))
 	}
 	if c == (Caveats{}) {
@@ -101,7 +101,9 @@ func (f *foundCaveats) add(g *StageView, c Caveats) {
 func (s *Snapshot) NoteCaveat(g *StageView, kind rows.Caveat, end int64) {
 	var c Caveats
 	c[kind] = max(end, 1)
-	s.found.add(g, c)
+	if kind < rows.StoredCaveats {
+		s.found.add(g, c)
+	}
 	s.everFound.add(g, c)
 }
 

@@ -21,7 +21,7 @@ func (g *StageView) Source() *StageView {
 		return g
 	}
 	source := g.First()
-	source.upTo = g.upTo
+	source.upTo, source.Working = g.upTo, g.Working
 	return source
 }
 

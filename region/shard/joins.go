@@ -19,6 +19,13 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 	if span.LeftOut == nil {
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }
 	}
+	span.Slow = func(end int64) error {
+		s.NoteCaveat(g, rows.SlowJoin, end)
+		if g.Working == nil {
+			return nil
+		}
+		return g.Working()
+	}
 	var open []*keyspace.Iter
 	err := rows.ReadJoin(g.Spec, s.seams(g), s.joinStore(g, keys, &open), span, func(r *rows.JoinReader, span rows.Span) error {
 		r.UpTo(g.upTo)

@@ -16,6 +16,8 @@ type StageView struct {
 
 	// Delivery is zero, unless the view is that of a sink.
 	Delivery plan.Delivery
+	// Working, if set, is called now and then while a join compares many pairs. Its error ends the read.
+	Working func() error
 
 	withheld bool         // see For
 	upTo     *rows.Prefix // nil, or all that a join shows; see at

@@ -71,6 +71,7 @@ func (f *feeder) newRound(ctx context.Context, snap *shard.Snapshot, g *shard.Ou
 func (r *round) run() error {
 	defer r.work.Set(r.work.Set(meter.Feed))
 	r.steps.Begin(r.g.Outbox.Last)
+	r.g.Working = r.working
 	defer func() { r.series.rows.Add(float64(r.rows)) }()
 	held, err := r.findHeld()
 	if err != nil {
@@ -203,6 +204,11 @@ func (r *round) progress() error {
 	if r.read%rowsPerStep != 0 {
 		return nil
 	}
+	return r.working()
+}
+
+// working counts a step of progress, and fails if the round is to end.
+func (r *round) working() error {
 	r.steps.Step()
 	r.turn.step()
 	if r.relay.Size() <= smallRound { // it may read for long before it sends
