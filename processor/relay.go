@@ -99,7 +99,7 @@ const (
 
 // NewRelay returns the Relay of an edge, on one of that many shards.
 func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int) *Relay {
-	from, to, source := p.Stages[e.From], p.Stages[e.To], relayed
+	from, to, source := p.StageAt(e.From), p.StageAt(e.To), relayed
 	source.Input = uint16(e.Input)
 	k, err := newLooker(to, source, decode.Layout{})
 	if err != nil {

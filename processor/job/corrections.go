@@ -54,6 +54,7 @@ var corrections = []correction{
 	{builtinRow{plan.SourceOrderPin, 1, format.Delivery}, "a topic gets the rows of one partition in another order", (*Job).appendsStatelessRows},
 	{builtinRow{plan.DeliveryPin, 1, format.Delivery}, "", (*Job).hasRows},
 	{builtinRow{plan.DeliveryPin, 1, format.Delivery}, "rows wait for the end of their slice of time", (*Job).waitsForSlices},
+	{builtinRow{plan.OpenWindowsPin, 1, format.WholeJoins}, "queries lack open windows unless a sink gets early rows", (*Job).hidesOpenWindows},
 	{sqlCorrected, "a computed number loses its type, and a sum beyond 64 bits its digits", computesNumbers},
 	{sqlCorrected, "a quotient loses places", cutsQuotient},
 	{sqlCorrected, "a text that is cast to numeric becomes a float", inSQL(readsTextAsFloat)},

@@ -44,6 +44,11 @@ func (j *Job) waitsForSlices() bool {
 	return j.join() != nil && j.join().Kind != plan.InWindow
 }
 
+// hidesOpenWindows reports whether the stage is the last one of a job that plan.OpenWindowsPin concerns.
+func (j *Job) hidesOpenWindows() bool {
+	return j.wiring.IsFed() && j == j.Last() && plan.HidesOpenWindows(lists.Map(j.Stages(), (*Job).stage))
+}
+
 // cutEarly takes the member early out of a sink, since all kinds have it. It returns the sink without it.
 func cutEarly(sink strict.Pair) (rest, early strict.Pair) {
 	if sink.Value.Kind != yaml.MappingNode {

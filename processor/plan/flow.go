@@ -11,6 +11,10 @@ import (
 type Flow struct {
 	// Ahead says that it also passes on the rows of open windows, and corrects them.
 	Ahead bool
+	// ForQueries says that no sink gets those rows, so they may wait.
+	ForQueries bool
+	// OnDemand says that it passes on open sessions, or overlapping windows beyond the first, once the job has been queried.
+	OnDemand bool
 	// Exact says that the watermark is not rounded down to the end of a window. The rows are single events, which no slice delays.
 	Exact bool
 	// Tick is 0, or says that each multiple of so many ms that the watermark passes may close something behind the fed stage.
@@ -34,6 +38,7 @@ func (p *Plan) planFlows() {
 	for i, e := range slices.Backward(edges) {
 		from, to := p.Stages[e.From], p.Stages[e.To]
 		intoGlobal := reachesGlobal[e.To] || to.Window.Kind == keyspace.Global
+		reachesGlobal[e.To] = intoGlobal
 		reachesGlobal[e.From] = reachesGlobal[e.From] || intoGlobal
 		feedsWindows[e.From] = feedsWindows[e.From] || feedsWindows[e.To] || to.WaitsForWindow
 		p.flows[i].Every = from.Trigger.Every
@@ -42,6 +47,7 @@ func (p *Plan) planFlows() {
 			p.flows[i].Tick = p.tickOf(feedsWindows[e.To] && !to.WaitsForWindow)
 		}
 	}
+	p.planPreviews(reachesGlobal)
 	p.tick = 0
 	for _, s := range p.TopicStages() {
 		p.tick = max(p.tick, p.tickOf(p.delivers && feedsWindows[s.Number] && !s.WaitsForWindow))
@@ -62,10 +68,14 @@ func (p *Plan) flowFrom(from *Stage, intoGlobal bool) (f Flow) {
 		f.Exact = true
 	case p.SendsEarly():
 		f.Ahead = true
-	case !intoGlobal && from.Window.Kind != keyspace.Session:
-		// Only queries see these rows. A global stage could not tell them from final ones, and sessions are dear to follow.
-		f.Ahead = true
-		f.Every = DefaultEvery
+	case intoGlobal: // it could not tell open windows from closed ones
+	default:
+		f.OnDemand = p.Versions[OpenWindowsPin] > 0 && from.costlyAhead() && p.Last().WaitsForWindow
+		f.ForQueries = from.Window.Kind != keyspace.Session // any round may close a session
+		f.Ahead = f.ForQueries || f.OnDemand
+		if f.ForQueries {
+			f.Every = DefaultEvery
+		}
 	}
 	return f
 }
@@ -78,6 +88,17 @@ func (p *Plan) tickOf(feedsWindows bool) int64 {
 		return second
 	}
 	return 0
+}
+
+// NewestEnd is Stage.NewestEnd for an edge from a stage, given whether the job has been queried.
+func (f Flow) NewestEnd(from *Stage, newest int64, queried bool) int64 {
+	switch {
+	case f.OnDemand && !queried && from.Window.Kind == keyspace.Session:
+		return crdt.MinTime
+	case f.OnDemand && queried && from.Window.Sliced() && newest != crdt.MinTime:
+		return from.Window.EndOfLast(newest)
+	}
+	return from.NewestEnd(newest)
 }
 
 // Milestone returns the last time up to a watermark at which a window of the fed stage ends, or which is a multiple of the Tick.

@@ -84,7 +84,7 @@ func (s *Stage) Needs() Needs { return s.Body.Needs() }
 func (s *Stage) IsLast() bool { return s.Number == len(s.Plan.Stages)-1 }
 
 // Label names the stage for people.
-func (s *Stage) Label() string { return StageLabel(s.Name, s.IsLast()) }
+func (s *Stage) Label() string { return StageLabel(s.Name, s.Original().IsLast()) }
 
 // Schema returns what the stage's cells hold. Callers must not change it.
 func (s *Stage) Schema() *crdt.Schema { return s.schema }

@@ -42,6 +42,8 @@ type Plan struct {
 	topics  []Input
 	needs   Needs
 
+	previews []*Stage
+
 	neverExpires, capsWatermark bool
 
 	delivers, byArrival, holdsRows, sendsEarly bool
@@ -60,7 +62,7 @@ func (p *Plan) Last() *Stage { return p.Stages[len(p.Stages)-1] }
 type Stage struct {
 	Plan   *Plan    // that it is a part of
 	Name   string   // "" for the file's own stage, and for the hidden one that follows a last join
-	Number int      // its index in Plan.Stages
+	Number int      // see Plan.StageAt
 	Inputs []Input  // topics and earlier stages
 	Key    []string // the names of the key's members, in declared order
 	Body   Body
@@ -95,6 +97,7 @@ type Stage struct {
 	Properties
 	// TellsDue says that the stage's rows have a Due, and TellsTime that they have a Time although the stage is global.
 	TellsDue, TellsTime bool
+	original            *Stage // nil unless it is a preview
 	prepared
 }
 

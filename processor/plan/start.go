@@ -100,6 +100,9 @@ func (p *Plan) From(start int64) *Plan {
 			s.Start = s.startFor(start)
 		}
 	}
+	if p.previews != nil { // they begin where their stages do
+		from.planFlows()
+	}
 	return from
 }
 

@@ -92,6 +92,9 @@ func stagesFollow(id, serving crdt.GenerationID, now, earlier []*shard.State) bo
 		if g == nil || served == nil || g.Stages() == 1 {
 			continue
 		}
+		if g.Queried() && !g.Result().ForQueries().Fed() {
+			return false
+		}
 		if last := g.Result(); last.Watermark < min(served.Watermark, g.WatermarkOf(last.Number(), g.Watermark)) {
 			return false
 		}

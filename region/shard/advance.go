@@ -143,9 +143,7 @@ func (a *applier) add(g *Generation, c *Advance) {
 		return
 	}
 	visible := g.visible(keep)
-	for _, stage := range g.Plan.TopicStages() {
-		a.touch(g, stage.Number, stage.Own(visible))
-	}
+	a.touchTopics(g, visible)
 	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep, a.inParts(g)})
 	a.change.Added = visible
 }
@@ -153,6 +151,13 @@ func (a *applier) add(g *Generation, c *Advance) {
 // inParts reports whether the store may keep the large sets of a generation's origins in parts.
 func (a *applier) inParts(g *Generation) bool {
 	return a.st.Format >= format.CellParts && rows.CountsInParts(g.Plan)
+}
+
+// touchTopics is touch for stored slots that topics give, in all stages that read them.
+func (a *applier) touchTopics(g *Generation, stored []crdt.Delta) {
+	for _, stage := range g.withPreviews(g.Plan.TopicStages()) {
+		a.touch(g, stage.Number, stage.Own(stored))
+	}
 }
 
 // touch marks the rows of a stage that deltas change.

@@ -69,7 +69,7 @@ func (l link) fed(c Caveats) Caveats {
 
 // Inherited returns the caveats that the stage has from all stages that its rows are made of.
 func (g *StageView) Inherited() Caveats {
-	of := make([]Caveats, g.Stages())
+	of := make([]Caveats, g.Stages()+len(g.Plan.Previews()))
 	for _, e := range g.edges {
 		of[e.To] = of[e.To].With(e.link.fed(of[e.From].With(e.caveats)))
 	}
@@ -111,7 +111,7 @@ func (s *Snapshot) NoteCaveat(g *StageView, kind rows.Caveat, end int64) {
 func (s *Snapshot) shardSpan(g *StageView, span job.Span) job.Span {
 	span.Horizon = g.Horizon
 	if g.Spec.Prefix != "" || g.Plan.TTL > 0 { // the horizon is shared with stages that may start earlier, or knows no start
-		span.Horizon = max(span.Horizon, s.Started(g.Generation).Stages[g.Number()].FirstHorizon())
+		span.Horizon = max(span.Horizon, s.Started(g.Generation).StageAt(g.Number()).FirstHorizon())
 	}
 	span.Overflowed = s.noteOverflow(g)
 	span.Derived = s.noteFailures(g)

@@ -83,7 +83,7 @@ func (g *StageView) at(points []crdt.SourcePoint) *StageView {
 	earlier := *g
 	earlier.upTo = new(rows.Prefix)
 	for _, p := range points {
-		if stage, input := g.Plan.ReaderOf(int(p.Source.Input)); stage == g.Spec.Source() {
+		if stage, input := g.Plan.ReaderOf(int(p.Source.Input)); stage == g.Spec.Source().Original() {
 			earlier.upTo.Add(input, p.Source, p.Point.Offset)
 		}
 	}

@@ -43,7 +43,7 @@ func chargedFor(st *State, c Command) (key meter.Key, ok bool) {
 		return meter.Key{Generation: c.Generation}, true
 	case *Feed:
 		if g := st.Generation(c.Generation); g != nil && c.Edge >= 1 && c.Edge <= len(g.edges) {
-			return meter.Key{Generation: c.Generation, Stage: g.Edge(c.Edge).To}, true
+			return meter.Key{Generation: c.Generation, Stage: g.Plan.StageAt(g.Edge(c.Edge).To).Original().Number}, true
 		}
 	case *Feeds:
 		if len(c.List) > 0 {
@@ -61,7 +61,7 @@ func (m *Machine) StageBytes(g *Generation) ([]uint64, error) {
 		if err != nil {
 			return nil, err
 		}
-		sizes[e.To] += bytes
+		sizes[g.Plan.StageAt(e.To).Original().Number] += bytes
 	}
 	var copies []keyspace.Copy
 	for _, region := range g.Origins() {

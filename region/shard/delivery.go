@@ -47,9 +47,16 @@ func (g *Generation) Records() (records uint64) {
 	return records
 }
 
-// NewestEnd returns the end of the last window of the stage that may have a row to pass on ahead. Other shards may know of newer
-// events than this one, and their cursors tell.
-func (g *StageView) NewestEnd() int64 {
+// NewestEnd returns the end of the last window of the stage that may have a row to pass on ahead.
+func (g *StageView) NewestEnd() int64 { return g.Spec.NewestEnd(g.newestFed()) }
+
+// FeedsUpTo is NewestEnd for a feeder whose edge goes ahead.
+func (g *OutletView) FeedsUpTo() int64 {
+	return g.Plan.FlowOf(g.Outbox.Feeds).NewestEnd(g.Spec, g.newestFed(), g.queried)
+}
+
+// newestFed is Newest for a stage. Other shards may know of newer events than this one, and their cursors tell.
+func (g *StageView) newestFed() int64 {
 	newest := g.Newest()
 	for _, e := range g.edgesInto(g.Number()) {
 		for i := range e.parts {
@@ -58,7 +65,7 @@ func (g *StageView) NewestEnd() int64 {
 			}
 		}
 	}
-	return g.Spec.NewestEnd(newest)
+	return newest
 }
 
 // lastComputed returns the end of the last window that a select which is not stored has. That is as far as a stored one would be fed.

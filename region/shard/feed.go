@@ -64,6 +64,8 @@ type Feed struct {
 	Partial bool
 	// Caveats are those of the rows that were read for the Feed. The stage adds them to its own. There are none before format.Caveats.
 	Caveats Caveats
+	// Queried, in a Feed that only asks, says that the job has been queried in this region; see Generation.Queried. It is not set before format.WholeJoins.
+	Queried bool
 }
 
 // The lowest bits of a cursor's Chunk.
@@ -149,6 +151,12 @@ func (a *applier) feed(c *Feed) {
 	}
 	p, next := g.edges[c.Edge-1].parts[c.From], c.next(a.raw)
 	switch {
+	case c.Queried && !g.queried && g.Plan.WorksForQueries():
+		g = a.edit(g.ID)
+		a.setQueried(g)
+		a.end(Applied, "")
+	case !g.inUse(g.Edge(c.Edge)):
+		a.end(Refused, "the stage has no preview here")
 	case c.Cursor == FeedCursor{} || p.cursor == c.Cursor || p.cursor == next:
 		a.end(Duplicate, "")
 	case p.cursor != c.After:
@@ -192,7 +200,7 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 	}
 	p.caveats = p.caveats.With(c.Caveats)
 	if err == nil && a.st.Format >= format.Graphs {
-		p.rows += rowsIn(c.Deltas, g.Plan.Stages[before.To].Sorts)
+		p.rows += rowsIn(c.Deltas, g.Plan.StageAt(before.To).Sorts)
 	}
 	if err == nil {
 		a.countUnfed(g, c, p)
@@ -216,9 +224,9 @@ func (a *applier) takeFeed(g *Generation, c *Feed, next FeedCursor) {
 // horizonAfter returns the horizon that an edge brings once the feeding stage has one. Each stage has a start of its own, which hides nothing
 // that the next one needs.
 func (s *State) horizonAfter(g *Generation, number int, before int64) int64 {
-	started, e := s.Started(g).Stages, &g.edges[number-1]
-	first := started[e.To].FirstHorizon()
-	if before <= started[e.From].FirstHorizon() {
+	started, e := s.Started(g), &g.edges[number-1]
+	first := started.StageAt(e.To).FirstHorizon()
+	if before <= started.StageAt(e.From).FirstHorizon() {
 		return first
 	}
 	return max(first, e.link.down(before))
@@ -237,7 +245,7 @@ func (a *applier) setPart(g *Generation, number int, from keyspace.ShardID, p pa
 	a.change.Stage = s.To
 	a.change.Whole = now.fed != before.fed || now.horizon > before.horizon
 	if now.horizon > before.horizon {
-		for _, e := range g.Plan.Stages[s.To].Edges {
+		for _, e := range g.Plan.StageAt(s.To).Edges {
 			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(e.Number), UpTo: now.horizon})
 		}
 		for box := range a.outboxesOf(g, s.To) {

@@ -90,6 +90,7 @@ const (
 	feedTorn
 	feedAhead
 	feedArrived
+	feedQueried
 )
 
 func (c *Feed) AppendBody(b []byte) []byte {
@@ -97,7 +98,7 @@ func (c *Feed) AppendBody(b []byte) []byte {
 	b = wire.AppendBool(wire.AppendBool(c.Cursor.AppendTo(c.After.AppendTo(b)), c.More), c.Back)
 	b = appendVarint(appendVarint(appendVarint(b, c.Watermark), c.Settled), c.Horizon)
 	b = append(b, wire.Flag(c.Narrow, feedNarrow)|wire.Flag(c.Partial, feedPartial)|wire.Flag(c.Caveats != Caveats{}, feedCaveats)|
-		wire.Flag(c.Torn, feedTorn)|wire.Flag(c.Ahead, feedAhead)|wire.Flag(c.Arrived != 0, feedArrived))
+		wire.Flag(c.Torn, feedTorn)|wire.Flag(c.Ahead, feedAhead)|wire.Flag(c.Arrived != 0, feedArrived)|wire.Flag(c.Queried, feedQueried))
 	if c.Ahead {
 		b = appendVarint(b, c.PartialWatermark)
 	}
@@ -120,10 +121,14 @@ func (c *Feed) ReadBody(r *registry.Reader) {
 	c.Generation, c.Edge, c.From = r.Take16(), readEdge(r), keyspace.ShardID(r.Uint32())
 	c.After, c.Cursor, c.More, c.Back = outbox.ReadCursor(r), outbox.ReadCursor(r), r.Bool(), r.Bool()
 	c.Watermark, c.Settled, c.Horizon = r.Varint(), r.Varint(), r.Varint()
-	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn | feedAhead | feedArrived)
+	flags := r.UvarintTo(feedNarrow | feedPartial | feedCaveats | feedTorn | feedAhead | feedArrived | feedQueried)
 	c.Narrow = flags&feedNarrow != 0
 	c.Torn = flags&feedTorn != 0
 	c.Partial = flags&feedPartial != 0
+	c.Queried = flags&feedQueried != 0
+	if c.Queried && c.Cursor != (FeedCursor{}) {
+		r.Fail("a Feed that tells of a query, and has a cursor")
+	}
 	c.Ahead = flags&feedAhead != 0
 	if c.Ahead {
 		c.PartialWatermark = r.Varint()

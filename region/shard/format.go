@@ -27,6 +27,9 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(interface{ Parted() bool }); ok && x.Parted() {
 		return format.TableParts
 	}
+	if tellsOfQuery(c) {
+		return format.WholeJoins
+	}
 	if delivers(c) {
 		return format.Delivery
 	}

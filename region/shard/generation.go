@@ -40,6 +40,9 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		g.Horizon = a.st.Started(g).FirstHorizon()
 	}
 	a.fitOutlets(g)
+	if a.st.expectsQueries(g) {
+		a.setQueried(g)
+	}
 	a.enterGeneration(g)
 	a.followTimelines()
 	a.Set(fileKey(g.ID), j.File)
@@ -83,6 +86,9 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	g = a.edit(c.ID)
 	g.Pinned = pins
 	g.setPlan(j, a.cfg)
+	if g.queried && before.WorksForQueries() && !j.WorksForQueries() {
+		a.dropPreviews(g)
+	}
 	if ahead {
 		a.tick(g)
 	}
@@ -120,6 +126,9 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	}
 	if g.hidden != nil {
 		a.Set(hiddenKey(c.ID), nil)
+	}
+	if g.queried {
+		a.Set(queriedKey(c.ID), nil)
 	}
 	if len(g.edges) > 0 {
 		a.Clear(keyspace.PrefixRange(name(namePart, c.ID[:])))

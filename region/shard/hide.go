@@ -100,9 +100,7 @@ func (a *applier) hide(c *Hide) {
 		return
 	}
 	g = a.edit(g.ID)
-	for _, stage := range g.Plan.TopicStages() { // outboxes look up the rows as they were, so this comes first
-		a.touch(g, stage.Number, stage.Own(events))
-	}
+	a.touchTopics(g, events) // outboxes look up the rows as they were, so this comes first
 	a.change.Added = events
 	g.hidden = &walk
 	a.Set(hiddenKey(g.ID), walk.encode())

@@ -38,7 +38,7 @@ func (a *applier) raiseHorizon(g *Generation, h int64) {
 			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: region, Copy: origin.staged.copy, UpTo: h})
 		}
 	}
-	for _, stage := range g.Plan.TopicStages() {
+	for _, stage := range g.withPreviews(g.Plan.TopicStages()) {
 		for box := range a.outboxesOf(g, stage.Number) {
 			box.Forget()
 		}

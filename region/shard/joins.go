@@ -76,7 +76,7 @@ func (s *State) seams(g *StageView) []plan.Seam {
 		return nil
 	}
 	seams := s.Lineage(g.Generation).SeamsOf(g.ID)
-	if len(seams) == 0 || !slices.Contains(g.Plan.SlicedJoins(), g.Spec) {
+	if len(seams) == 0 || !slices.Contains(g.Plan.SlicedJoins(), g.Spec.Original()) {
 		return nil
 	}
 	return seams
@@ -85,7 +85,7 @@ func (s *State) seams(g *StageView) []plan.Seam {
 // followSeams has a join's rows fed again if a seam has come or gone among those that were fed.
 func (a *applier) followSeams(before *State) {
 	for _, g := range a.st.Generations() {
-		for _, join := range g.Plan.SlicedJoins() {
+		for _, join := range g.withPreviews(g.Plan.SlicedJoins()) {
 			view, fed := g.Stage(join.Number), int64(crdt.MinTime)
 			for i := range g.outboxes {
 				if box := &g.outboxes[i]; g.follows(box, join.Number) {

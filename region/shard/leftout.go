@@ -49,7 +49,7 @@ type leftOutRow struct {
 // NoteLeftOut remembers that a row of the stage that g shows is left out, for `job show`. It does not keep the key.
 func (s *Snapshot) NoteLeftOut(g *StageView, key []byte, end int64, why error) {
 	_, derived := errors.AsType[rows.Failure](why)
-	kind := leftOutKind{g.ID, g.Spec.Number, errors.Is(why, rows.ErrCrowded), derived}
+	kind := leftOutKind{g.ID, g.Spec.Original().Number, errors.Is(why, rows.ErrCrowded), derived}
 	row, l := leftOutRow{kind, xxh3.Hash(key), end}, s.leftOut
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,7 +68,7 @@ func (s *Snapshot) noteFailures(g *StageView) func(key []byte, end int64, failur
 	if g.Spec.Aggregation().Derived == nil && g.Spec.Aggregation().Having == nil {
 		return nil
 	}
-	kind := leftOutKind{generation: g.ID, stage: g.Spec.Number, derived: true}
+	kind := leftOutKind{generation: g.ID, stage: g.Spec.Original().Number, derived: true}
 	l := s.leftOut
 	l.mu.Lock()
 	_, failedBefore := l.kinds[kind]

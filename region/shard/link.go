@@ -16,7 +16,7 @@ type link struct {
 
 // linkOf returns the link of an edge.
 func linkOf(p *plan.Plan, e plan.Edge) link {
-	from, to := p.Stages[e.From], p.Stages[e.To]
+	from, to := p.StageAt(e.From), p.StageAt(e.To)
 	l := link{from: from.Window, to: to.Window, exact: p.FlowOf(e.Number).Exact}
 	if !to.Inherits {
 		l.lag = e.Lag

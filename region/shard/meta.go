@@ -21,6 +21,7 @@ import (
 //	'A' generation                            the sources that it leaves out
 //	'T' generation                            what it remembers of the deletes that it has dropped
 //	'E' generation                            which expired events it hides
+//	'Q' generation                            that it has been queried
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
 //	'h' generation source count (8)          a mark the source stood at, before format.Eras
@@ -49,6 +50,7 @@ const (
 	nameAbsence    = 'A'
 	nameDropped    = 'T'
 	nameHidden     = 'E'
+	nameQueried    = 'Q'
 	nameOrigin     = 'k'
 	nameSource     = 'p'
 	nameMark       = 'h'

@@ -108,7 +108,7 @@ func (a *applier) rewind(g *Generation, stage int) {
 
 // rewindTopics is rewind for all stages that read topics.
 func (a *applier) rewindTopics(g *Generation) {
-	for _, stage := range g.Plan.TopicStages() {
+	for _, stage := range g.withPreviews(g.Plan.TopicStages()) {
 		a.rewind(g, stage.Number)
 	}
 }

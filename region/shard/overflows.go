@@ -30,7 +30,7 @@ type overflowedRow struct {
 // noteOverflow returns what remembers the overflowed rows of a generation.
 func (s *Snapshot) noteOverflow(g *StageView) func(key []byte, start, end int64) {
 	return func(key []byte, start, end int64) {
-		row := overflowedRow{g.ID, g.Spec.Number, xxh3.Hash(key), end}
+		row := overflowedRow{g.ID, g.Spec.Original().Number, xxh3.Hash(key), end}
 		if g.Spec.Window.Kind == keyspace.Session { // its end moves with each record
 			row.window = start
 		}

@@ -209,7 +209,5 @@ func (a *applier) recall(c *Recall) {
 		}
 	}
 	slices.SortFunc(a.change.Added, func(x, y crdt.Delta) int { return crdt.CompareSlots(x.Slot, y.Slot) })
-	for _, stage := range g.Plan.TopicStages() {
-		a.touch(g, stage.Number, stage.Own(a.change.Added))
-	}
+	a.touchTopics(g, a.change.Added)
 }

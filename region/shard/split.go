@@ -184,7 +184,7 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 
 // Kinds of small values that a split does not change. 'e' is of the package members, 's' and 'x' of seals.
 var (
-	sameInAllParts = []byte{nameNote, nameFormat, nameReach, nameAbsence, nameHidden, nameFile, nameOrigin, nameMark, nameEra, 'e', 's', 'x'}
+	sameInAllParts = []byte{nameNote, nameFormat, nameReach, nameAbsence, nameHidden, nameQueried, nameFile, nameOrigin, nameMark, nameEra, 'e', 's', 'x'}
 	ofTheRegistry  = []byte{nameEntry, nameDecided, nameStopped, nameWhole}
 )
 

@@ -70,7 +70,7 @@ func (g *Generation) setPlan(j *plan.Plan, c *Config) {
 		g.self[0] = c.Self
 	}
 	g.edges = slices.Clone(g.edges)
-	for i, e := range j.Edges() {
+	for i, e := range j.AllEdges() {
 		if i == len(g.edges) {
 			g.edges = append(g.edges, edge{Edge: e, parts: slices.Repeat([]part{{progress: unfed, offered: crdt.MinTime}}, c.Shards), sum: unfed})
 		}
@@ -78,7 +78,7 @@ func (g *Generation) setPlan(j *plan.Plan, c *Config) {
 	}
 }
 
-// Stages returns how many stages the job has.
+// Stages returns how many stages the job has, without previews.
 func (g *Generation) Stages() int { return len(g.Plan.Stages) }
 
 // Number returns the number of the stage that g shows.
@@ -111,8 +111,8 @@ func rowsIn(deltas []crdt.Delta, sorts bool) (rows uint64) {
 
 // edgesInto returns those by which a stage is fed.
 func (g *Generation) edgesInto(stage int) []edge {
-	into := g.Plan.Stages[stage].Edges
-	if len(into) == 0 || g.Plan.Stages[stage].Computed != nil {
+	into := g.Plan.StageAt(stage).Edges
+	if len(into) == 0 || g.Plan.StageAt(stage).Computed != nil {
 		return nil
 	}
 	return g.edges[into[0].Number-1:][:len(into)]
@@ -121,7 +121,7 @@ func (g *Generation) edgesInto(stage int) []edge {
 // fedTo returns how far all edges have fed a stage. Nothing holds back one without any.
 func (g *Generation) fedTo(stage int) progress {
 	sum := progress{fed: true, watermark: crdt.MaxTime, partial: crdt.MaxTime, settled: crdt.MaxTime, horizon: crdt.MinTime}
-	if g.Plan.Stages[stage].Computed != nil { // it is as far as its source
+	if g.Plan.StageAt(stage).Computed != nil { // it is as far as its source
 		l := &g.edges[0].link
 		sum.watermark = l.watermark(g.Watermark)
 		sum.partial = l.watermark(g.Partial)
@@ -176,7 +176,7 @@ func (g *Generation) WatermarkOf(number int, sources int64) int64 {
 
 // atTopics returns a time for each stage: t if it reads topics.
 func (g *Generation) atTopics(t, otherwise int64) []int64 {
-	return lists.Map(g.Plan.Stages, func(s *plan.Stage) int64 {
+	return lists.Map(slices.Concat(g.Plan.Stages, g.Plan.Previews()), func(s *plan.Stage) int64 {
 		if s.ReadsTopics() {
 			return t
 		}
@@ -216,7 +216,9 @@ func (g *Generation) outlets() []string {
 		return names
 	}
 	for i := range g.edges {
-		names = append(names, FeederOutlet(i+1))
+		if g.inUse(g.edges[i].Edge) {
+			names = append(names, FeederOutlet(i+1))
+		}
 	}
 	return names
 }
@@ -231,7 +233,7 @@ func (g *Generation) readBy(box *outbox.State) int {
 
 // follows reports whether the rows of an outbox are a stage's, or are computed from it.
 func (g *Generation) follows(box *outbox.State, stage int) bool {
-	read := g.Plan.Stages[g.readBy(box)]
+	read := g.Plan.StageAt(g.readBy(box))
 	return read.Number == stage || read.Source().Number == stage
 }
 

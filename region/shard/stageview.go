@@ -29,12 +29,12 @@ type OutletView struct {
 	Outbox outbox.State
 }
 
-// Stage returns the view of a stage. It is nil if g is, or the job has no such stage.
+// Stage returns the view of a stage or a preview. It is nil if g is, or the job has no such stage.
 func (g *Generation) Stage(number int) *StageView {
-	if g == nil || number < 0 || number >= g.Stages() {
+	if g == nil || number < 0 || number >= g.Stages()+len(g.Plan.Previews()) {
 		return nil
 	}
-	spec, sum := g.Plan.Stages[number], g.fedTo(number)
+	spec, sum := g.Plan.StageAt(number), g.fedTo(number)
 	if spec.ReadsTopics() {
 		sum = sum.least(progress{watermark: g.Watermark, partial: g.Partial, horizon: g.horizonOf(spec)})
 	}
@@ -52,7 +52,7 @@ func (g *Generation) horizonOf(stage *plan.Stage) int64 {
 // First returns the view of the first stage. It is nil if g is.
 func (g *Generation) First() *StageView { return g.Stage(0) }
 
-// Result returns the stage whose rows are the job's: those that queries read and sinks get. It is nil if g is.
+// Result returns the stage whose rows are the job's, as sinks get them. It is nil if g is.
 func (g *Generation) Result() *StageView {
 	if g == nil {
 		return nil

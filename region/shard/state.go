@@ -66,7 +66,8 @@ type Generation struct {
 
 	origins map[crdt.RegionID]*originState
 
-	edges []edge // by number; replaced, never changed
+	edges   []edge // by number; replaced, never changed
+	queried bool   // see Queried
 }
 
 // originState is what a generation holds of one origin: of all sources whose logs are in one region.

@@ -65,9 +65,7 @@ func (a *applier) expire(c *Expire) {
 	a.noteDropped(g, deleteTimes)
 	// No row changes with a table's delete, or with an event that is hidden.
 	events := g.visible(slices.DeleteFunc(gone, func(d crdt.Delta) bool { return !g.passed(d) }))
-	for _, stage := range g.Plan.TopicStages() {
-		a.touch(g, stage.Number, stage.Own(events))
-	}
+	a.touchTopics(g, events)
 	a.change.Added = events
 }
 

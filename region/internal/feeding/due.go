@@ -18,7 +18,7 @@ func (e *Feeding) Due() (list []stall.Sight) {
 			edge := whole.Edge(box.Feeds)
 			g, fed := whole.For(outlet), whole.Stage(edge.To)
 			work := stall.Work{Generation: g.ID, Kind: stall.Stage, Subject: stageName(fed)}
-			part := stall.Part{Work: work, Number: uint64(edge.Input) << 32} // a stage may have several feeders
+			part := stall.Part{Work: work, Number: uint64(edge.Number) << 32} // a stage may have several feeders
 			if from, has := fed.SlowestFeeder(); !has && g.Fed() {
 				list = append(list, stall.Sight{Part: stall.Part{Work: work, Number: part.Number + 1 + uint64(from)}, Due: 1, Pace: firstFeed,
 					What: "the stage can't be read until every shard has fed it", Cause: fmt.Sprintf("it waits for shard %d", from)})

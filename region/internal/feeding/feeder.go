@@ -52,6 +52,7 @@ type feeder struct {
 	schedule schedule
 	targets  []target // by shard
 	known    bool     // the targets' cursors are
+	queried  bool     // its last poll has told all shards that the job is
 	skipped  bool     // the last round has told some shards nothing
 	totals   keptTotals
 	turn     turn
@@ -77,7 +78,7 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 	return &feeder{Feeding: e, feederID: id, edge: edge, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
 		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, beat.Pace{Budget: e.c.Budget, Job: income.Job(id.generation)}),
 		targets: make([]target, shards), turn: turn{of: e.c.Memory, job: id.generation},
-		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Edge(edge).From})}
+		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Spec.Original().Number})}
 }
 
 // run feeds until ctx ends or the generation is gone.
@@ -137,6 +138,9 @@ func (f *feeder) step(ctx context.Context, g *shard.OutletView, now func() time.
 	if !ready(g) {
 		return maxIdle, nil
 	}
+	if g.Queried() && !f.queried && flowOf(g).OnDemand { // the feeder of a preview begins with a poll anyway
+		return 0, f.poll(ctx, g, now)
+	}
 	due := progressOf(g, f.schedule.look(g, now()))
 	untold := f.skipped || due != f.schedule.told
 	if untold && !f.c.Replica.State().Serves(g.Generation) { // a switch waits until every shard has heard
@@ -189,7 +193,7 @@ func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.
 			stack.Grow()
 			t := &f.targets[i]
 			before := t.at
-			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Edge: f.edge, From: f.c.Replica.Config().Shard})
+			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Edge: f.edge, From: f.c.Replica.Config().Shard, Queried: g.Queried()})
 			lost[i] = t.at != before
 		})
 	}
@@ -204,6 +208,7 @@ func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.
 	if err != nil {
 		return err
 	}
+	f.queried = g.Queried()
 	news := f.floor() != g.Outbox.Floor
 	if f.schedule.heard(now(), news); !news {
 		return nil
@@ -268,7 +273,7 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	if g.Plan.Delivers() && rows {
 		f.schedule.beat.Worked(taken, now(), commands+int(f.sent.Load()))
 	}
-	if onlyForQueries(g) {
+	if flowOf(g).ForQueries {
 		f.schedule.rested = now().Add((openShare - 1) * min(now().Sub(taken), maxOpenCost))
 	}
 	if rows {

@@ -212,6 +212,7 @@ func (w *graphWorld) play() {
 		}
 	}
 	w.compare()
+	w.compareQuery()
 }
 
 func (w *graphWorld) lose(to keyspace.ShardID, f *shard.Feed, apply func()) error {

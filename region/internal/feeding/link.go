@@ -18,7 +18,7 @@ type link struct {
 }
 
 func newLink(p *plan.Plan, e plan.Edge) link {
-	from, to := p.Stages[e.From], p.Stages[e.To]
+	from, to := p.StageAt(e.From), p.StageAt(e.To)
 	l, reads, next := link{from: from.Window, to: to.Window}, from, to
 	if reads.Keys().Named && !next.Inherits { // a row may have the time of its record
 		l.lag = from.Window.Period() + e.Lag

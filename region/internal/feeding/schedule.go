@@ -45,7 +45,7 @@ func progressOf(g *shard.OutletView, to int64) progress {
 	p := progress{to: to, complete: lastEnd(g, g.Watermark), settled: lastEnd(g, g.SettledUpTo(to)), horizon: lastEnd(g, g.Horizon),
 		partial: g.FeedsPartial(to), closed: min(to, lastEnd(g, g.Partial))}
 	if g.Plan.Delivers() {
-		fed := g.Plan.Stages[g.Edge(g.Outbox.Feeds).To]
+		fed := g.Plan.StageAt(g.Edge(g.Outbox.Feeds).To)
 		watermark, partial := g.Tells(to)
 		p.milestones = milestones{flowOf(g).Milestone(fed, watermark), flowOf(g).Milestone(fed, partial)}
 	}
@@ -128,7 +128,7 @@ func (s *schedule) look(g *shard.OutletView, now time.Time) int64 {
 	if s.behind > 0 {
 		return goal(g)
 	}
-	return max(goal(g), g.NewestEnd())
+	return max(goal(g), g.FeedsUpTo())
 }
 
 // eager reports whether the next round may begin with the command that gives it rows.
@@ -181,17 +181,11 @@ func (s *schedule) nextBeat(g *shard.OutletView, closes bool) time.Time {
 	if throttled := s.begun.Add(time.Duration(flowOf(g).Every) * time.Millisecond); throttled.After(at) {
 		at = throttled
 	}
-	rests := (s.corrects && g.Outbox.Pending > 0) || kind == keyspace.Session || onlyForQueries(g)
+	rests := (s.corrects && g.Outbox.Pending > 0) || kind == keyspace.Session || flowOf(g).ForQueries
 	if rests && s.rested.After(at) {
 		at = s.rested
 	}
 	return at
-}
-
-// onlyForQueries reports whether the edge passes on open windows that no sink gets.
-func onlyForQueries(g *shard.OutletView) bool {
-	flow := flowOf(g)
-	return flow.Ahead && !flow.Exact && !g.Plan.SendsEarly()
 }
 
 // held returns how long a round that is due waits for the end of a backlog.

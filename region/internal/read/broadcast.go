@@ -269,6 +269,9 @@ func (f *broadcast) moved() bool {
 	if !f.computed && g != nil && !maps.Equal(f.copies, copiesOf(g)) { // a seal concerns many generations, and its Change names one
 		return true
 	}
+	if g != nil && f.replaced(g) {
+		return true
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return g == nil || st.Lineage(g.Generation) != f.lineage || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
@@ -309,6 +312,9 @@ func (f *broadcast) changedRows() (t *changes, err error) {
 	g := snap.Generation(f.generation).Stage(f.stage)
 	if f.endOutdated(snap.State, g); g == nil {
 		return nil, status.Error(codes.NotFound, "the job was deleted")
+	}
+	if f.replaced(g) {
+		return nil, errOtherSinks
 	}
 	f.index = snap.State.Index
 	copies := copiesOf(g)

@@ -5,12 +5,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // flushedWithin is how long a read waits for the records that workers flush for it. Then it answers without them.
@@ -80,4 +82,16 @@ func (s *Server) demandRecords(ctx context.Context, r *replica.Replica, x *segme
 			return
 		}
 	}
+}
+
+// demandOpenWindows tells a shard of a generation's first query. The read does not wait for that, since a local one needs no majority.
+func (s *Server) demandOpenWindows(ctx context.Context, r *replica.Replica, id crdt.GenerationID) {
+	if g := r.State().Generation(id); g == nil || g.Queried() || !g.Plan.WorksForQueries() {
+		return
+	}
+	s.firstQueries.DoChan(string(id[:]), func() (any, error) { // after a failure, the next read tries again
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), LeaderWithin)
+		defer cancel()
+		return s.o.Router.Propose(ctx, r.Shard(), shard.FirstQuery(id))
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -39,6 +40,8 @@ type Server struct {
 	// held counts the queued and the sent rows of all watchers. It is shared because each holder of memory is rounded up to a page.
 	held   *budget.Account
 	waited *prometheus.CounterVec
+
+	firstQueries singleflight.Group // by generation
 }
 
 // New returns a Server. It needs no stop, since all its work ends with the calls.

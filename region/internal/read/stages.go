@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -19,6 +20,9 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
+
+// previewWithin bounds the wait for a preview, which the read may have begun itself.
+const previewWithin = 10 * time.Second
 
 // reasonNoPoints is the ErrorDetail.reason of a read of a later stage that names points.
 const reasonNoPoints = "no points"
@@ -46,8 +50,11 @@ func (v view) intermediate() bool {
 
 // in returns the stage of a generation that the view reads in a shard, or nil.
 func (v view) in(st *shard.State, id crdt.GenerationID) *shard.StageView {
-	if v.stage != nil {
-		return st.Generation(id).Stage(*v.stage)
+	switch {
+	case v.stage != nil:
+		return st.Generation(id).Stage(*v.stage).ForQueries()
+	case id == v.timeline.Last().Generation: // the open windows are that one's
+		return st.Generation(id).Result().ForQueries()
 	}
 	return st.Generation(id).Result()
 }
@@ -72,8 +79,17 @@ func (q *query) checkStages() error {
 
 // awaitFed waits until all shards have fed the stage that a segment reads, but only a moment unless one is busy.
 func (s *Server) awaitFed(ctx context.Context, r *replica.Replica, x *segment) {
-	if x.stage > 0 {
-		_ = s.awaitJob(ctx, r, func(st *shard.State) bool { return checkFed(x.in(st)) == nil }) // the read checks again
+	if x.stage == 0 {
+		return
+	}
+	if x.upTo == crdt.MaxTime {
+		s.demandOpenWindows(ctx, r, x.generation)
+	}
+	fed := func(st *shard.State) bool { return checkFed(x.in(st)) == nil } // the read checks again
+	if x.spec.IsPreview() && !fed(r.State()) {
+		_ = s.awaitBusy(ctx, r, previewWithin, s.o.Router.Local().All(), fed)
+	} else {
+		_ = s.awaitJob(ctx, r, fed)
 	}
 }
 
@@ -83,6 +99,10 @@ func checkFed(g *shard.StageView) error {
 		return nil
 	}
 	from, _ := g.SlowestFeeder()
+	if g.Spec.IsPreview() && g.Stage(g.Spec.Original().Number).Fed() {
+		return status.Errorf(codes.Unavailable, "job %s is computing its rows with the open windows, as it does after its first query in a region, and waits for shard %d: try again",
+			g.Plan.Name, from)
+	}
 	return status.Errorf(codes.Unavailable, "job %s has no rows yet: its stage %[3]s is still waiting for the first batch from shard %[2]d of the upstream stage. Try again, or see `watershed explain %[1]s`",
 		g.Plan.Name, from, answer.StageLabel(g.Spec))
 }

@@ -18,6 +18,14 @@ import (
 // errMissedRetractions ends a watch that has lost track of rows which vanished: reading all rows would not show them. Clients retry after its code.
 var errMissedRetractions = status.Error(codes.Unavailable, "rows were deleted faster than the watch could report them: start the watch again")
 
+// errOtherSinks ends a watch whose stage is replaced. Clients retry after its code.
+var errOtherSinks = status.Error(codes.Unavailable, "the option `early` of the job's sinks has changed: start the watch again")
+
+// replaced reports whether queries have gone over from the broadcast's stage to its preview, or back.
+func (f *broadcast) replaced(g *shard.StageView) bool {
+	return g.Plan.SendsEarly() != f.spec.Plan.SendsEarly() && g.ForQueries().Number() != f.stage
+}
+
 // watchable fails for the rows of a join, which no slot has.
 func watchable(stage *plan.Stage) error {
 	if !stage.Needs().Pairs {
