@@ -84,9 +84,12 @@ type Transactor interface {
 type Cursor struct {
 	// Topic is one that the writer writes to. The cluster may store the cursor beside it, or beside a topic of its own.
 	Topic string
-	// Text is the writer's, and opaque to the cluster. It has at most 4,096 bytes.
+	// Text is the writer's, and opaque to the cluster. It has at most 4,096 bytes, or fewer; see ErrCursorTooLarge.
 	Text string
 }
+
+// ErrCursorTooLarge says that the cluster's limit on a Cursor's Text is lower than usual.
+var ErrCursorTooLarge = errors.New("the writer's position is longer than the broker's offset.metadata.max.bytes")
 
 // ErrFenced says that a later Transactor of the same id has taken over.
 var ErrFenced = errors.New("this writer was fenced: another writer has taken over its transactional id, as happens after a failover, so this writer can no longer commit")

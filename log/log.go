@@ -146,3 +146,9 @@ type Topic struct {
 	// Partitions is 0 if it withheld everything.
 	Refused error
 }
+
+// SettingsUnknown reports whether the topic exists, and the cluster has withheld its settings. Their zero values then say nothing.
+func (t Topic) SettingsUnknown() bool { return t.Partitions > 0 && t.Refused != nil }
+
+// MayBeCompacted reports whether the topic is not known to keep all records of a key.
+func (t Topic) MayBeCompacted() bool { return t.Compacted || t.SettingsUnknown() }

@@ -154,6 +154,8 @@ func asTransactorError(ctx context.Context, err error) error {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
 		return fmt.Errorf("%w: %w", log.ErrFenced, err)
+	case errors.Is(err, kerr.OffsetMetadataTooLarge):
+		return fmt.Errorf("%w: %w", log.ErrCursorTooLarge, err)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	}

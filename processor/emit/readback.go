@@ -51,7 +51,7 @@ type Expected struct {
 	Timestamp int64  // as in Held; 0 if the column is null, or the broker replaces it
 	// Kept is false if the target is right to lack the row: it has expired there, or its values are rejected.
 	Kept bool
-	// MayBeRemoved says that a topic of appends may have removed the row, although that is not likely enough to unset Kept.
+	// MayBeRemoved says that a topic may have removed the row, although that is not likely enough to unset Kept.
 	MayBeRemoved bool
 }
 

@@ -348,7 +348,12 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 // partnerless reports whether the present key can have no row of an inner or semi join in a window, however many records its first input has.
 func (r *JoinReader) partnerless() bool {
 	j := r.body.Join
-	return j.Kind == plan.InWindow && (j.Type == plan.Inner || j.Type == plan.Semi) && (r.null || r.scan(1, -far, far).count(0) == 0)
+	if j.Kind != plan.InWindow || (j.Type != plan.Inner && j.Type != plan.Semi) {
+		return false
+	}
+	lacks := func(input int) bool { return r.scan(input, -far, far).count(0) == 0 }
+	// The first input's slots come first, and a cursor is slow to go back. But a table may spare reading them.
+	return r.null || (!r.stage.Inputs[1].Table && lacks(0)) || lacks(1)
 }
 
 // side returns the part of the pair that one input gives.

@@ -158,7 +158,7 @@ func TestTheCursorOfExpiredRecordsDecodesBackAndStaysShort(t *testing.T) {
 	c, back := expiredCursor{}, expiredCursor{}
 	c.add(record(0, 9, 10, 10))
 	c.add(record(0, 4, 20, 20))
-	if err := back.merge(c.encode()); err != nil || !reflect.DeepEqual(back, c) {
+	if err := back.merge(c.encode(maxCursor)); err != nil || !reflect.DeepEqual(back, c) {
 		t.Fatalf("%v came back as %v, %v", c, back, err)
 	}
 	for m, want := range map[*sideRecord]bool{record(0, 9, 10, 30): true, record(0, 4, 20, 30): true, record(0, 5, 20, 30): false,
@@ -173,7 +173,7 @@ func TestTheCursorOfExpiredRecordsDecodesBackAndStaysShort(t *testing.T) {
 	for shard := range 1024 {
 		c.add(record(shard, 1<<40+int64(shard), 1<<41, 1<<41))
 	}
-	if text := c.encode(); len(text) > 4096 || back.merge(text) != nil || len(back) < 700 || !back.has(record(1023, 1<<40, 0, 0)) {
+	if text := c.encode(maxCursor); len(text) > 4096 || back.merge(text) != nil || len(back) < 700 || !back.has(record(1023, 1<<40, 0, 0)) {
 		t.Errorf("%d characters hold %d shards", len(text), len(back))
 	}
 	newer := base64.RawStdEncoding.EncodeToString([]byte{ExpiredCursorVersion + 1})
@@ -183,10 +183,10 @@ func TestTheCursorOfExpiredRecordsDecodesBackAndStaysShort(t *testing.T) {
 }
 
 func FuzzExpiredCursor(f *testing.F) {
-	f.Add(expiredCursor{0: {{9, 10}, {4, 20}}, 300: {{1, -5}}}.encode())
+	f.Add(expiredCursor{0: {{9, 10}, {4, 20}}, 300: {{1, -5}}}.encode(maxCursor))
 	f.Fuzz(func(t *testing.T, text string) {
 		if c := (expiredCursor{}); c.merge(text) == nil {
-			if err := c.merge(c.encode()); err != nil {
+			if err := c.merge(c.encode(maxCursor)); err != nil {
 				t.Errorf("%v: %v", c, err)
 			}
 		}

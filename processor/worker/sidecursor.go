@@ -19,7 +19,8 @@ type sideCursor interface {
 	add(m *sideRecord)
 	// merge adds what a committed cursor says.
 	merge(text string) error
-	encode() string
+	// encode leaves out what it can to stay within about so many bytes before base64.
+	encode(most int) string
 }
 
 // offsetCursor is for records whose outcome depends on the log alone: all below it are written.
@@ -27,7 +28,7 @@ type offsetCursor int64
 
 func (c *offsetCursor) has(m *sideRecord) bool { return m.offset < int64(*c) }
 func (c *offsetCursor) add(m *sideRecord)      { *c = max(*c, offsetCursor(m.offset+1)) }
-func (c *offsetCursor) encode() string         { return strconv.FormatInt(int64(*c), 10) }
+func (c *offsetCursor) encode(int) string      { return strconv.FormatInt(int64(*c), 10) }
 
 func (c *offsetCursor) merge(text string) error {
 	n, err := strconv.ParseInt(text, 10, 64)
@@ -74,9 +75,9 @@ func (c expiredCursor) put(shard int, u expiredUpTo) {
 	}
 }
 
-// encode lists the entries by falling offset, as differences. Some 700 fit. It leaves out the rest, whose records may be written twice if
+// encode lists the entries by falling offset, as differences. Some 700 fit in maxCursor. It leaves out the rest, whose records may be written twice if
 // their shards have not accepted them yet.
-func (c expiredCursor) encode() string {
+func (c expiredCursor) encode(most int) string {
 	type entry struct {
 		shard int
 		expiredUpTo
@@ -90,7 +91,7 @@ func (c expiredCursor) encode() string {
 	slices.SortFunc(all, func(a, b entry) int { return cmp.Or(cmp.Compare(b.offset, a.offset), cmp.Compare(a.shard, b.shard)) })
 	b, last := []byte{ExpiredCursorVersion}, expiredUpTo{}
 	for _, e := range all {
-		if len(b) > maxCursor {
+		if len(b) > most {
 			break
 		}
 		b = binary.AppendVarint(binary.AppendVarint(binary.AppendUvarint(b, uint64(e.shard)), e.offset-last.offset), e.horizon-last.horizon)

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -42,6 +43,7 @@ type sideWriter struct {
 	replaced bool // another writer has replaced this one
 	writer   transaction.Writer[log.Message, log.Cursor]
 	cursor   sideCursor // as writer has read or last committed it
+	halvings int        // of maxCursor: one for each cursor that the cluster has rejected
 }
 
 func newSideWriters(w *Worker) *sideWriters {
@@ -130,7 +132,10 @@ func (a *sideWriters) commit(ctx context.Context, o *sideWriter, list []sideReco
 	if err := o.writer.Write(ctx, messages); err != nil {
 		return err
 	}
-	if err := o.writer.Commit(ctx, log.Cursor{Topic: messages[0].Topic, Text: o.cursor.encode()}); err != nil {
+	if err := o.writer.Commit(ctx, log.Cursor{Topic: messages[0].Topic, Text: o.cursor.encode(maxCursor >> o.halvings)}); err != nil {
+		if errors.Is(err, log.ErrCursorTooLarge) {
+			o.halvings++
+		}
 		return err
 	}
 	a.w.metrics.sideRecords.Add(float64(len(messages)))

@@ -11,7 +11,10 @@ import (
 )
 
 // output is a topic that a job writes to, and what happens while that is impossible.
-type output struct{ topic, what, waits string }
+type output struct {
+	topic, what, waits string
+	repaired           bool // it gets rows, and is read back
+}
 
 func outputsOf(j *plan.Plan) (list []output) {
 	waits := [...]string{
@@ -27,7 +30,7 @@ func outputsOf(j *plan.Plan) (list []output) {
 			waits[o.Content] = "rows that the " + o.Sink.Kind() + " does not take wait"
 		}
 		if o.Topic != "" {
-			list = append(list, output{o.Topic, o.Name(), waits[o.Content]})
+			list = append(list, output{o.Topic, o.Name(), waits[o.Content], o.Content == plan.Rows})
 		}
 	}
 	return list
@@ -71,9 +74,16 @@ func unwritable(j *plan.Plan, known map[string]log.Topic, region crdt.RegionID) 
 			out = append(out, fmt.Sprintf("topic %s of %s does not exist in %s: %s until it does", o.topic, o.what, region, o.waits))
 		case t.ReadOnly:
 			out = append(out, fmt.Sprintf("this region may not write to topic %s of %s in %s: %s until it may", o.topic, o.what, region, o.waits))
+		case t.SettingsUnknown() && o.repaired:
+			out = append(out, unknownSettings(o.topic, t, region, "a repair can't tell rows that compaction or retention has removed from lost ones"))
 		}
 	}
 	return out
+}
+
+// unknownSettings returns the warning about a topic whose settings the cluster withholds.
+func unknownSettings(name string, t log.Topic, region crdt.RegionID, consequence string) string {
+	return fmt.Sprintf("the configuration of topic %s is unknown in %s (%s), so %s: grant the nodes DescribeConfigs on it", name, region, t.Refused, consequence)
 }
 
 // needsKafka says which of a job's outputs the region's log can never take, and what then happens in this region.
@@ -85,7 +95,7 @@ func (c *Coordinator) needsKafka(j *plan.Plan) (why, waits string) {
 	list := outputsOf(j)
 	for _, in := range j.Sources() {
 		if in.CopyOf != "" {
-			list = append(list, output{in.Topic, "copy", "no window closes"})
+			list = append(list, output{in.Topic, "copy", "no window closes", false})
 		}
 	}
 	if len(list) == 0 {

@@ -16,12 +16,14 @@ func TestOutputTopicsThatCannotBeWrittenAreWarnedOf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	events := log.Topic{Partitions: 1}
+	events, withheld := log.Topic{Partitions: 1}, log.Topic{Partitions: 1, Refused: errors.New("DENIED")}
 	for name, c := range map[string]struct {
 		known map[string]log.Topic
 		want  []string
 	}{
 		"all are there": {map[string]log.Topic{"rows": {Partitions: 1}, "late": {Partitions: 1}, "events-bad": {Partitions: 1, Compacted: true}}, nil},
+		"settings are withheld": {map[string]log.Topic{"rows": withheld, "late": withheld, "events-bad": events},
+			[]string{"the configuration of topic rows is unknown in a (DENIED)"}},
 		"none is": {nil, []string{"topic rows of emit.sinks does not exist in a", "topic late of side_outputs.late does not exist in a",
 			"topic events-bad of side_outputs.invalid does not exist in a"}},
 		"not to be seen, and not to be written": {map[string]log.Topic{"rows": {Refused: errors.New("DENIED")}, "late": {Partitions: 1}, "events-bad": {Partitions: 1, ReadOnly: true}},

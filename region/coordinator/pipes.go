@@ -101,6 +101,9 @@ func pipeProblems(j *plan.Plan, known map[string]log.Topic, decided []registry.D
 		out = append(out, fmt.Sprintf("topic %s has %d partitions in %s, and %s only %d: the others wait until it has as many", name, from.Partitions,
 			region, output, to.Partitions))
 	}
+	if from.SettingsUnknown() {
+		out = append(out, unknownSettings(name, from, region, "compaction may remove unread records unnoticed"))
+	}
 	return append(out, unwritable(j, known, region)...)
 }
 

@@ -33,8 +33,9 @@ func (c *Coordinator) RetentionWarnings(ctx context.Context, id crdt.GenerationI
 		known, _ := c.o.Logs.Describe(ctx, topic)
 		spans, _ := c.o.Logs.Spans(ctx, topic)
 		now, kept := time.Now().UnixMilli(), known[topic].Retention
+		unknown := known[topic].SettingsUnknown()
 		if logs, ok := c.o.Logs.(Archived); ok && logs.Archives(ctx, topic) {
-			kept = 0 // as if for ever
+			kept, unknown = 0, false // as if for ever
 		}
 		oldest, lost := now, false
 		for p, offset := range read[topic] {
@@ -47,6 +48,8 @@ func (c *Coordinator) RetentionWarnings(ctx context.Context, id crdt.GenerationI
 		case lost:
 			warnings = append(warnings, fmt.Sprintf("topic %s in %s has deleted records that were not read: its sources will stop when they resume",
 				topic, c.o.Region))
+		case unknown:
+			warnings = append(warnings, unknownSettings(topic, known[topic], c.o.Region, "its retention may delete unread records at any time"))
 		case kept > 0 && (always || now-oldest >= kept/2):
 			warnings = append(warnings, fmt.Sprintf("topic %s in %s keeps records for %s: resume before %s, or unread ones may be deleted",
 				topic, c.o.Region, strict.FormatDuration(kept), time.UnixMilli(oldest+kept).UTC().Format(time.RFC3339)))

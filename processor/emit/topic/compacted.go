@@ -2,6 +2,8 @@ package topic
 
 import (
 	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 )
 
@@ -13,10 +15,12 @@ const maxCompacted = 1 << 20
 type newestWindows struct {
 	ends   map[uint64]int64
 	memory budget.Reservation
+	// unsure says that the topic's settings are unknown, so it may not be compacted at all.
+	unsure bool
 }
 
-func newNewestWindows(memory budget.Memory) *newestWindows {
-	return &newestWindows{ends: map[uint64]int64{}, memory: budget.In(memory)}
+func newNewestWindows(topic log.Topic, memory budget.Memory) *newestWindows {
+	return &newestWindows{ends: map[uint64]int64{}, memory: budget.In(memory), unsure: topic.SettingsUnknown()}
 }
 
 func (w *newestWindows) note(key []byte, end int64) {
@@ -34,6 +38,16 @@ func (w *newestWindows) of(key []byte) (end int64, known bool) {
 		end, known = w.ends[stored.Sum(key)]
 	}
 	return end, known
+}
+
+// excuse notes that a later record of its key has the place of a row. If that is not sure, the row is still written where it may never
+// have been sent: a takeover sends new windows first, and would otherwise lose all before them.
+func (w *newestWindows) excuse(e *emit.Expected) {
+	if w.unsure {
+		e.MayBeRemoved = true
+	} else {
+		e.Kept = false
+	}
 }
 
 func (w *newestWindows) close() {

@@ -72,7 +72,7 @@ func (k *Opener) flatRowsOf(ctx context.Context, stage *plan.Stage, s job.KafkaS
 	if f.unregistered() != nil && k.Registry == nil {
 		return nil, noRegistry(s.Topic, job.Avro)
 	}
-	if key == nil {
+	if key == nil && s.Flat.Timestamp == nil { // no setting of the topic matters
 		return f, nil
 	}
 	found, err := k.cluster.Describe(ctx, s.Topic)

@@ -51,8 +51,8 @@ func (k *Opener) readFlat(ctx context.Context, topic stored.Topic, own ours, sin
 		}
 	}
 	t := &flatTarget{Topic: topic, ours: own, opener: k, rows: rows, own: map[schemaUse]bool{}}
-	if rows.topic.Compacted && !sink.Flat.Upsert {
-		t.newest = newNewestWindows(topic.Memory)
+	if rows.topic.MayBeCompacted() && rows.key.Flat != nil && !sink.Flat.Upsert {
+		t.newest = newNewestWindows(rows.topic, topic.Memory)
 	}
 	return t, nil
 }
@@ -90,7 +90,7 @@ func (t *flatTarget) findRemoved(ctx context.Context) error {
 	return t.Trimmed(ctx, func(oldest *log.Record) {
 		switch {
 		case oldest == nil:
-			t.removed.empty(time.Now(), found[t.Name].Retention)
+			t.removed.empty(time.Now(), found[t.Name])
 		case t.readHeaders(oldest, &h):
 			t.removed.trimmed(oldest.Timestamp, h.End)
 		default:
@@ -231,12 +231,13 @@ func (t *flatTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected,
 		case keyErr == nil && t.rows.sink.Flat.Upsert && t.rows.strays.of(key) != nil:
 			expected[i].Kept = true // and it equals nothing, so it is written again
 		case keyErr == nil && valueErr == nil:
-			// Several rows of one window may have the key, and compaction leaves only the last.
-			newest, known := t.newest.of(body)
 			removed, mayBeRemoved := t.removed.judge(t.spec.Stage, &rows[i])
-			expected[i] = emit.Expected{Sum: combined(stored.Sum(body), stored.Sum(value)), Kept: (!known || rows[i].End > newest) && !removed,
-				MayBeRemoved: mayBeRemoved}
-			if !t.rows.topic.LogAppendTime {
+			expected[i] = emit.Expected{Sum: combined(stored.Sum(body), stored.Sum(value)), Kept: !removed, MayBeRemoved: mayBeRemoved}
+			// Several rows of one window may have the key, and compaction leaves only the last.
+			if newest, known := t.newest.of(body); known && rows[i].End <= newest {
+				t.newest.excuse(&expected[i])
+			}
+			if !t.rows.topic.LogAppendTime && !t.rows.topic.SettingsUnknown() {
 				expected[i].Timestamp = t.rows.value.Timestamp(&rows[i])
 			}
 		}

@@ -66,7 +66,7 @@ func isKeyedRow(r *log.Record) bool {
 // before the sink's own fields.
 func (k *Opener) inheritKeying(ctx context.Context, f *flatRows) error {
 	declared := f.keying
-	replaces := f.sink.Flat.Upsert || f.topic.Compacted
+	replaces := f.sink.Flat.Upsert || f.topic.MayBeCompacted()
 	explicit := f.sink.Flat.Partitioner != "" || declared.style != 0
 	if f.key.Flat == nil || !f.sink.Flat.InheritsKeys() || f.sink.ByShard() || (explicit && !replaces) {
 		return nil

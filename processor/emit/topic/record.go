@@ -111,8 +111,8 @@ func (o *outlet) writeSweep(ctx context.Context, sweep job.Row) error {
 			continue
 		}
 		found, err := o.opener.cluster.Describe(ctx, m.Topic)
-		if err = cmp.Or(err, found[m.Topic].Refused); err != nil || found[m.Topic].Partitions == 0 {
-			return fmt.Errorf("count the partitions of topic %s: %w", m.Topic, cmp.Or(err, emit.ErrShape))
+		if err != nil || found[m.Topic].Partitions == 0 {
+			return fmt.Errorf("count the partitions of topic %s: %w", m.Topic, cmp.Or(err, found[m.Topic].Refused, emit.ErrShape))
 		}
 		for m.Partition = range int32(found[m.Topic].Partitions) {
 			messages = append(messages, m)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -31,9 +32,13 @@ func (x *removedRows) trimmed(first, end int64) {
 	x.before, x.lastEnd = max(x.before, first), max(x.lastEnd, end)
 }
 
-// empty notes such a partition that has no records left. retention is the topic's, in ms, or 0.
-func (x *removedRows) empty(now time.Time, retention int64) {
-	x.trimmed(now.UnixMilli()-retention, crdt.MaxTime)
+// empty notes such a partition that has no records left.
+func (x *removedRows) empty(now time.Time, topic log.Topic) {
+	before := now.UnixMilli() - topic.Retention
+	if topic.SettingsUnknown() { // any row may have been removed, and none is known to be
+		before = crdt.MinTime
+	}
+	x.trimmed(before, crdt.MaxTime)
 	x.emptied = true
 }
 

@@ -40,8 +40,8 @@ func (k *Opener) Read(ctx context.Context, spec emit.Spec) (emit.Target, error) 
 	if err != nil {
 		return nil, err
 	}
-	if found[sink.Topic].Compacted {
-		t.newest = newNewestWindows(spec.Memory)
+	if found[sink.Topic].MayBeCompacted() {
+		t.newest = newNewestWindows(found[sink.Topic], spec.Memory)
 	}
 	t.binary, err = newBinaryRows(spec, k.Registry, t.keys)
 	if err != nil {
@@ -114,8 +114,9 @@ func (t *target) Expect(_ context.Context, rows []job.Row) (expected []emit.Expe
 	var key []byte
 	for i := 0; i < len(expected) && t.newest != nil; i++ {
 		key = t.spec.AppendKey(key[:0], rows[i].KeyValues[:len(t.keys)])
-		end, known := t.newest.of(key)
-		expected[i].Kept = !known || rows[i].End >= end
+		if end, known := t.newest.of(key); known && rows[i].End < end {
+			t.newest.excuse(&expected[i])
+		}
 	}
 	return expected, err
 }

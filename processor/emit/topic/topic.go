@@ -3,6 +3,7 @@ package topic
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -34,7 +35,7 @@ type Opener struct {
 // NewOpener returns the opener of a node.
 func NewOpener(cluster log.Cluster, logger hclog.Logger) *Opener {
 	inspector, _ := cluster.(log.Inspector)
-	w := &watcher{cluster: inspector, topics: map[string]*watchedTopic{}, watches: map[*watch]bool{}}
+	w := &watcher{cluster: inspector, topics: map[string]*watchedTopic{}, watches: map[*watch]bool{}, extentBytes: maxExtentBytes}
 	return &Opener{Rejects: emit.NewRejects(logger), cluster: cluster, logger: logger, watcher: w}
 }
 
@@ -176,6 +177,9 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 		return err
 	}
 	if err := o.t.Commit(ctx, log.Cursor{Topic: o.sinks[0].Topic, Text: cursor}); err != nil {
+		if errors.Is(err, log.ErrCursorTooLarge) && o.watch.shorten() {
+			return fmt.Errorf("%w; the next try records the offsets of fewer partitions", err)
+		}
 		return err
 	}
 	o.watch.committed(o.t)

@@ -104,8 +104,9 @@ func (x *watch) begin() error {
 	for _, t := range x.topics {
 		x.extents = append(x.extents, t.copyExtent())
 	}
+	most := x.extentBytes
 	x.mu.Unlock()
-	x.text = x.formatExtents()
+	x.text = x.formatExtents(most)
 	return x.loss
 }
 
@@ -135,20 +136,31 @@ func (x *watch) committed(by log.Transactor) {
 	}
 }
 
-// maxExtentBytes keeps a cursor below Kafka's limit of 4,096 bytes after base64. It has room for the marks of about 400 partitions.
+// maxExtentBytes keeps a cursor below Kafka's default limit of 4,096 bytes after base64. It has room for the marks of about 400 partitions.
 const maxExtentBytes = 2700
 
 // A topic takes at most topicBytes without its marks, and each of them markBytes.
 const topicBytes, markBytes = 5 + 16 + 3, 25
 
+// shorten gives the node's next extents half the length of this transaction's, and reports whether that has any. x may be nil.
+func (x *watch) shorten() bool {
+	if x == nil || x.text == "" {
+		return false
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.extentBytes = min(x.extentBytes, base64.RawURLEncoding.DecodedLen(len(x.text))/2)
+	return true
+}
+
 func hashName(topic string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(topic))) }
 
-// formatExtents returns the text for a cursor. Each topic has the hash of its name, its id, and as many marks as fit.
-func (x *watch) formatExtents() string {
+// formatExtents returns the text for a cursor. Each topic has the hash of its name, its id, and as many marks as fit in so many bytes.
+func (x *watch) formatExtents(most int) string {
 	var b []byte
-	topics := x.topics[:min(len(x.topics), maxExtentBytes/topicBytes)]
+	topics := x.topics[:min(len(x.topics), most/topicBytes)]
 	for i, t := range topics {
-		room := maxExtentBytes - len(b) - (len(topics)-i)*topicBytes
+		room := most - len(b) - (len(topics)-i)*topicBytes
 		var marks []byte
 		count := 0
 		for _, m := range x.extents[i].Marks {

@@ -23,6 +23,8 @@ type watcher struct {
 	topics  map[string]*watchedTopic // they outlive their outlets, which the failure of a broker closes
 	watches map[*watch]bool
 	stop    context.CancelFunc // ends the inspections; nil while there is no watch
+	// extentBytes bounds the extents in a cursor. It falls when the cluster rejects one.
+	extentBytes int
 }
 
 // watchedTopic is what a node knows of a topic.
