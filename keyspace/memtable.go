@@ -3,6 +3,9 @@ package keyspace
 import (
 	"bytes"
 	"encoding/binary"
+	"maps"
+	"slices"
+	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
 )
@@ -30,6 +33,24 @@ type copyTable struct {
 	times map[int64]*timeTable
 
 	inParts bool // the sets of large slots may be written in parts
+
+	sorted struct {
+		sync.Once
+		times  []int64
+		tables []*timeTable
+	}
+}
+
+// inOrder returns the times of a frozen table, and their slots. It sorts them once, since a reader may open an iterator for each.
+func (ct *copyTable) inOrder() ([]int64, []*timeTable) {
+	s := &ct.sorted
+	s.Do(func() {
+		s.times = slices.Sorted(maps.Keys(ct.times))
+		for _, time := range s.times {
+			s.tables = append(s.tables, ct.times[time])
+		}
+	})
+	return s.times, s.tables
 }
 
 // Approximate overheads in bytes, including their share of a map: of a copy or time, and of a small value.

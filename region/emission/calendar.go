@@ -119,9 +119,12 @@ func (c *calendar) take(r outbox.Release) (due []heldRow) {
 		c.bytes -= len(row.key) + heldRowSize
 	}
 	c.reserve() // less than before
-	byName := func(a, b heldRow) int { return cmp.Or(cmp.Compare(a.end, b.end), bytes.Compare(a.key, b.key)) }
-	slices.SortFunc(due, byName)
-	return slices.CompactFunc(due, func(a, b heldRow) bool { return byName(a, b) == 0 })
+	slices.SortFunc(due, compareHeld)
+	return slices.CompactFunc(due, func(a, b heldRow) bool { return compareHeld(a, b) == 0 })
+}
+
+func compareHeld(a, b heldRow) int {
+	return cmp.Or(cmp.Compare(a.end, b.end), bytes.Compare(a.key, b.key))
 }
 
 // heldRows is a heap with the earliest Due first.

@@ -2,6 +2,8 @@ package emission
 
 import (
 	"fmt"
+	"slices"
+	"sort"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -113,6 +115,13 @@ func releasedBetween(from, to outbox.Release, due int64) bool {
 // releaseListed calls send with some of the calendar's rows.
 func (w *writer) releaseListed(snap *shard.Snapshot, due []heldRow, send func(*job.Row) error) error {
 	for len(due) > 0 {
+		if closed := w.closedRun(due); closed != nil {
+			if err := w.releaseByScan(snap, closed, send); err != nil {
+				return err
+			}
+			due = due[len(closed):]
+			continue
+		}
 		end := due[0].end
 		var keys [][]byte
 		for ; len(due) > 0 && due[0].end == end; due = due[1:] {
@@ -123,6 +132,35 @@ func (w *writer) releaseListed(snap *shard.Snapshot, due []heldRow, send func(*j
 		}
 	}
 	return nil
+}
+
+// closedRun returns the first of some rows if they are of several windows that one of the plan's watermarks closes, as in a backlog.
+// That happens to a window once, so scanning it costs no more than sending it whole would have.
+func (w *writer) closedRun(due []heldRow) []heldRow {
+	o := &w.g.Outbox
+	to := o.PlannedRelease()
+	if !releasedBetween(o.Release, to, due[0].end) {
+		return nil
+	}
+	watermark := to.Shown
+	if due[0].end <= to.Final {
+		watermark = to.Final
+	}
+	run := due[:sort.Search(len(due), func(i int) bool { return due[i].end > watermark })]
+	if run[0].end == run[len(run)-1].end {
+		return nil
+	}
+	return run
+}
+
+// releaseByScan is releaseListed in one walk. A join opens an iterator for each slice of its reach in every read.
+func (w *writer) releaseByScan(snap *shard.Snapshot, due []heldRow, send func(*job.Row) error) error {
+	return snap.Rows(w.g.StageView, outbox.SpanOf(due[0].end-1, due[len(due)-1].end), func(row *job.Row) error {
+		if _, listed := slices.BinarySearchFunc(due, heldRow{end: row.End, key: row.Key}, compareHeld); !listed {
+			return nil
+		}
+		return send(row)
+	})
 }
 
 // keepCalendar notes that the calendar has all that the open batch has held back. A batch that leaves windows to a repair has not seen their rows.
