@@ -164,7 +164,7 @@ func TestExtentsFitIntoACursor(t *testing.T) {
 		}
 		x.topics, x.extents = append(x.topics, &watchedTopic{name: strconv.Itoa(i)}), append(x.extents, extent)
 	}
-	text := x.formatExtents()
+	text := x.formatExtents(maxExtentBytes)
 	read := parseExtents(text)
 	if len(text) > 3600 || strings.Contains(text, " ") || read[hashName("2")].ID != x.extents[2].ID || read[hashName("0")].Marks[99] != x.extents[0].Marks[99] {
 		t.Errorf("%d bytes: %s", len(text), text)
