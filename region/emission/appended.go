@@ -101,6 +101,7 @@ func (r *runner) readTopic(ctx context.Context, g *shard.OutletView, place int, 
 
 // writeBatch writes the rows of a batch, and reports whether it may be committed. Without an error, the topics have to be read first.
 func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err error) {
+	w.g.Working = w.ctx.Err
 	if looksUp(w.g) {
 		if r.mustReadTopics(w.g) { // a repair was asked for since the step was chosen
 			return false, nil

@@ -97,7 +97,6 @@ func (r *runner) batch(ctx context.Context) error {
 			g.Watermark = min(g.Watermark, g.Outbox.Full)
 		}
 		r.steps.Begin(g.Outbox.Last)
-		g.Working = ctx.Err
 		w.rowBuffer, w.steps = newRowBuffer(r.e.c.BatchMemory), &r.steps
 		defer w.rowBuffer.free()
 		w.held.memory = budget.In(r.e.c.SinkMemory)

@@ -53,7 +53,7 @@ func TestATopicWithUnknownSettingsMayBeCompacted(t *testing.T) {
 
 func TestATopicWithUnknownSettingsMayHaveAnyRetentionAndTimestamps(t *testing.T) {
 	l := newWithoutSettings(t)
-	s := flat(t, "form: append, timestamp: window_end, columns: {k: text, n: int}")
+	s := flat(t, "form: append, timestamp: until, columns: {until: {from: window_end, type: timestamp(3)}, n: int}")
 	succeeds(t, emittest.Send(t, l.node, s, "1", counted(0, "x")))
 	client, err := kgo.NewClient(kgo.SeedBrokers(l.broker.ListenAddrs()...))
 	succeeds(t, err)
