@@ -26,14 +26,16 @@ func (p *picked) add(v Value, at Order) {
 	if p.last {
 		d = -d
 	}
-	if d >= 0 {
-		return
+	loser := picked{v: v, at: at}
+	if d < 0 {
+		loser, p.at = *p, at
+		if v != p.v {
+			p.v = v.Clone()
+		}
 	}
-	p.at = at
-	if v == p.v {
-		return
+	if p.hasHeader() {
+		p.inherit(loser)
 	}
-	p.v = v.Clone()
 }
 
 func (p *picked) merge(o accumulator) {

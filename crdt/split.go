@@ -3,7 +3,7 @@ package crdt
 import "fmt"
 
 // SplitCell cuts an encoded cell into cells that add up to it, and calls each with them until it returns false. It cuts between
-// columns and between the members of a set, of counts and of a ranking.
+// columns and between the members of a set, of counts, of a ranking and of a Patch.
 // A piece has about size bytes at most, unless it holds a single larger value. Only the
 // first piece counts the records. A piece is valid during the call. SplitCell fails with ErrEncoding, before the first call.
 func SplitCell(cell []byte, size int, each func(piece []byte) bool) error {
@@ -18,6 +18,8 @@ func SplitCell(cell []byte, size int, each func(piece []byte) bool) error {
 			row.stream.split(s, i, payload)
 		case row.Takes.Ranks():
 			splitRanking(s, i, payload)
+		case s.columns[i].op == OpFirst:
+			splitFirst(s, i, payload)
 		default:
 			s.putWhole(i, payload)
 		}

@@ -3,7 +3,6 @@ package processor
 import (
 	"cmp"
 	"encoding/base64"
-	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -23,12 +22,6 @@ const (
 	whereMoves    = "an update moves a row into or out of where, so its old values are taken back wrongly or not at all: put the condition into the aggregates"
 	truncated     = "the table is truncated, and its rows stay in the aggregates"
 )
-
-// unavailable is what Debezium writes for a large value that an update has left unchanged.
-const unavailable = "__debezium_unavailable_value"
-
-// unavailableForms are that text, and its bytes as JSON holds those of a binary column.
-var unavailableForms = [...]string{unavailable, base64.StdEncoding.EncodeToString([]byte(unavailable)), hex.EncodeToString([]byte(unavailable))}
 
 // oldRow finds what the job's fields were before an update. Nothing in it decides a record's outcome.
 type oldRow struct {
@@ -107,7 +100,7 @@ func (k *looker) doubtTexts() string {
 	for i := range k.input.Fields {
 		switch f, s := &k.input.Fields[i], k.row.Values[i].Text(); {
 		case s == "":
-		case len(s) >= len(unavailable) && slices.Contains(unavailableForms[:], s):
+		case decode.IsPlaceholderText(s) && !(k.patcher != nil && k.view.op == "d"):
 			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
 		case f.Number && f.Type == plan.Untyped && k.input.Format == recordformat.JSON && likeDecimalBytes(s):
 			return f.Name + " is compared as a text, and looks like a decimal in base64: declare it as " +

@@ -36,6 +36,9 @@ type conversion struct {
 	parts       conversions
 	places      map[string]int // of a row's members among the parts
 	clock       clock
+	// maxBytes bounds a nested value. The names of a row's members can make it much longer than its record.
+	maxBytes int
+	tooLarge crdt.Value
 }
 
 // conversions are those of some fields of an input. A job that declares nothing has none.
@@ -123,7 +126,10 @@ func (all conversions) apply(row *decode.Row) {
 		c := &all[i]
 		v, state := &row.Values[c.slot], &row.States[c.slot]
 		if c.rereads {
-			c.reread(v, state)
+			was, misfit := *v, *state == decode.Misfit
+			if c.reread(v, state); misfit || loses(was, *v) {
+				*state = decode.Misfit
+			}
 			continue
 		}
 		if v.Kind() == plainKinds[c.column.Type] || v.IsNull() {
@@ -138,7 +144,7 @@ func (all conversions) apply(row *decode.Row) {
 			}
 		}
 		if c.lenient && *state == decode.Unusable {
-			*v, *state = crdt.Null(), decode.Present
+			*v, *state = crdt.Null(), decode.Misfit
 		}
 	}
 }
@@ -213,7 +219,7 @@ func (c *conversion) spelled(v crdt.Value) crdt.Value {
 		return crdt.Unusable("base64 without a scale (declare it as a decimal under columns)")
 	case c.texts == plan.AsBase64:
 		return decode.Base64Decimal(s, c.column.Scale)
-	case s == unavailable:
+	case s == decode.Placeholder:
 		return crdt.Unusable("Debezium's placeholder (the table needs REPLICA IDENTITY FULL)")
 	case c.ambiguous && isBase64(s):
 		return crdt.Unusable(fmt.Sprintf("%.24q, maybe a decimal in base64 (say %s)", s,

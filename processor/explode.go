@@ -6,9 +6,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// maxExploded bounds the bytes of the keys and texts of one record's rows: each may repeat a large field of the record.
+// maxExploded bounds the bytes of the keys and texts of one record's rows, unless one value may have more: each may repeat a large field of the record.
 const maxExploded = 4 << 20
 
 // explode makes a row of each element of the record's array that passes where. The record has one outcome: if an element
@@ -20,6 +21,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 		return crdt.Invalid, unfit
 	}
 	var rows []madeRow
+	limit := max(maxExploded, expr.MaxValue(k.input.LargeRows))
 	size, kept, lists := 0, 0, len(k.lists)
 	one := look{key: l.key, args: make([]crdt.Value, k.width())}
 	for i := range count {
@@ -44,8 +46,8 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 		for a, v := range one.args {
 			row.args[a], size = v.Clone(), size+len(v.Text())
 		}
-		if rows, size = append(rows, row), size+len(row.key); size > maxExploded {
-			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, maxExploded)
+		if rows, size = append(rows, row), size+len(row.key); size > limit {
+			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, limit)
 		}
 	}
 	for f, slot := range from.slots { // a Sight is to hear of the fields that any element had

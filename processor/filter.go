@@ -13,18 +13,20 @@ import (
 type Filter struct {
 	k looker
 	l look
+	// Sight has what Watch has noticed.
+	Sight *Sight
 }
 
 // NewFilter returns the Filter of a source of an input.
 func NewFilter(in *plan.Input, source crdt.Source) (*Filter, error) {
-	f := &Filter{k: looker{input: in, row: decode.NewRow(len(in.Fields))}}
+	f := &Filter{k: looker{input: in, row: decode.NewRow(len(in.Fields))}, Sight: newSight(in)}
 	return f, f.k.openDecoder(source, DeclaredLayout(in))
 }
 
 // Pass returns the input's fields of a record, or nil if where rejects it. An error says why the record is invalid. The row is valid
 // until the next call, and as long as the record is.
 func (f *Filter) Pass(r *log.Record) (*decode.Row, error) {
-	f.k.lists = f.k.lists[:0]
+	f.k.lists, f.l.states = f.k.lists[:0], nil
 	var err error
 	switch {
 	case f.k.view != nil:
@@ -37,10 +39,22 @@ func (f *Filter) Pass(r *log.Record) (*decode.Row, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.k.showFields(&f.l, false)
 	if passes, err := f.k.where(); !passes {
 		return nil, err
 	}
 	return f.k.row, nil
+}
+
+// Watch shows the Sight the record of the last Pass. invalid is nil, or says why the record is.
+func (f *Filter) Watch(r *log.Record, invalid error) {
+	f.l.decision = Decision{}
+	if invalid != nil {
+		f.l.decision = Decision{Outcome: crdt.Invalid, Reason: invalid.Error()}
+	}
+	f.Sight.Records++
+	f.Sight.watch(r.Offset, &f.l)
+	f.Sight.Sample(r)
 }
 
 // Value evaluates a value of a select over the record that passed last, as a job's row would have it. It is valid as long as the row

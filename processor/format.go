@@ -74,7 +74,9 @@ func newJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 	}
 	d, err := newUnframedJSON(in, paths)
 	if reader := in.Reading.As.Value; reader != "" {
-		d = decode.NewForeign(d, reader, in.Reading.As.Instants, foreignColumns(in, paths))
+		foreign := decode.NewForeign(d, reader, in.Reading.As.Instants, foreignColumns(in, paths))
+		foreign.Wanted = paths
+		d = foreign
 	}
 	if in.Reading.Framed {
 		d = decode.Framed{DigitKeeper: d}

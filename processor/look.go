@@ -22,7 +22,9 @@ type look struct {
 	moves    bool           // its time moves the watermark
 	early    bool           // its timestamp is before that of the input's Startup
 	noted    bool           // its notes have changed how it was read, which its hash does not show
-	states   []decode.State // of its fields; nil where it can't be decoded, or they are no news to a Sight
+	states   []decode.State // of its fields; nil where it can't be decoded
+	deletes  bool           // so it need not have them all
+	writer   *writer        // nil without a schema, and for a delete
 	key      []byte
 	args     []crdt.Value // of the aggregates, or the one event; what count() takes stays null
 	taken    int          // how many of args were evaluated
@@ -43,7 +45,9 @@ type looker struct {
 	event    *plan.Event          // what a fold keeps of a record, in place of aggregates; else nil
 	keeper   *keeper              // nil unless each record gets a slot of its own
 	table    *table               // nil unless the input is one
-	decoder  decode.Decoder       // nil if there is a view
+	patcher  *patcher             // nil unless its updates may leave fields out
+	writers  map[writerKey]*writer
+	decoder  decode.Decoder // nil if there is a view
 	view     *view
 	time     clock
 	first    int64 // earlier events are filtered
@@ -105,6 +109,7 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 		return k, err
 	}
 	if in.Table {
+		k.patcher = newPatcher(stage, int(source.Input))
 		err = k.openTable(stage.Body.(*plan.Select), source, layout)
 	} else {
 		err = k.openDecoder(source, layout)
@@ -141,7 +146,7 @@ func (k *looker) width() int {
 
 // look looks at a record. l shares bytes with it and with the looker: they are valid until the next look.
 func (k *looker) look(r *log.Record, l *look) {
-	l.moves, l.states, l.taken, l.made = false, nil, 0, nil
+	l.moves, l.states, l.taken, l.made, l.writer = false, nil, 0, nil, nil
 	l.early = k.input.Startup.Mode == plan.FromTimestamp && r.Timestamp != log.NoTimestamp && r.Timestamp < k.input.Startup.Timestamp
 	if k.unhashed {
 		l.decision = k.judgeAsMeant(r, l)
@@ -203,7 +208,7 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	if err != nil {
 		return k.undecoded(err)
 	}
-	l.states = k.row.States
+	k.showFields(l, k.view != nil && k.view.op == "d")
 	et, err := k.eventTime()
 	if err != nil {
 		v.Reason = k.because(err)
@@ -270,7 +275,7 @@ func (k *looker) where() (passes bool, err error) {
 
 func (k *looker) checkNotNull() error {
 	for _, f := range k.input.NotNull {
-		if k.row.Values[f].IsNull() {
+		if k.row.Values[f].IsNull() && k.patcher.omits(f) != unchanged {
 			return fmt.Errorf("%s is null or absent, and is declared not null", k.input.Fields[f].Name)
 		}
 	}
@@ -293,7 +298,7 @@ func (k *looker) eventTime() (int64, error) {
 	f := k.input.Time.Field
 	v := k.row.Values[f]
 	switch k.row.States[f] {
-	case decode.Present:
+	case decode.Present, decode.Misfit:
 		if !k.millis {
 			break
 		}

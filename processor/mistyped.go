@@ -23,10 +23,23 @@ func (c *conversion) single(v crdt.Value) crdt.Value {
 
 // orNull returns null for a value of another type, if the source asks for that. A value beyond a limit stays unusable.
 func (c *conversion) orNull(v crdt.Value) crdt.Value {
-	if c.mistyped == plan.ConvertOrNull && v.IsUnusable() && v != tooNested {
+	if c.mistyped == plan.ConvertOrNull && v.IsUnusable() && v != c.tooLarge {
 		return crdt.Null()
 	}
 	return v
+}
+
+// loses reports whether a conversion has made null, false or a whole number of what was none of these.
+func loses(was, is crdt.Value) bool {
+	switch {
+	case was.Kind() == is.Kind():
+		return false
+	case is.Kind() == crdt.KindBool:
+		return !is.Bool() && was != crdt.Int(0) && !strings.EqualFold(strings.TrimSpace(was.Text()), "false")
+	case is.Kind() == crdt.KindInt:
+		return (was.Kind() == crdt.KindFloat || was.Kind() == crdt.KindDecimal) && was.Canonical() != is
+	}
+	return is.IsNull()
 }
 
 // isLenient reports whether a field without a column is null where it would be unusable. SQL's DATE, TIMESTAMP and NUMERIC are such

@@ -11,11 +11,6 @@ import (
 	"github.com/watershed-db/watershed/processor/times"
 )
 
-// maxNested bounds the bytes of a nested value. The names of a row's members can make it much longer than its record.
-const maxNested = 1 << 20
-
-var tooNested = crdt.Unusable(fmt.Sprintf("more than %d bytes", maxNested))
-
 // written finds fields as the record that was decoded last has them.
 type written struct {
 	decoder  decode.Decoder
@@ -46,6 +41,8 @@ func (all conversions) readFrom(w *written) {
 func (c *conversion) openNested(in *plan.Input, f plan.Field) {
 	c.mistyped = in.Reading.Mistyped
 	c.column.Nested = f.Nested
+	c.maxBytes = expr.MaxValue(in.LargeRows)
+	c.tooLarge = crdt.Unusable(fmt.Sprintf("more than %d bytes", c.maxBytes))
 	c.signedZeros = in.Reading.As.SignedZeros && f.Type == plan.Float
 	c.rereads = f.Nested != nil || c.signedZeros || (c.mistyped != "" && f.Type != plan.Untyped)
 	if f.Nested == nil {
@@ -157,8 +154,8 @@ func (c *conversion) part(of decode.Described, d decode.Document, name string, s
 	v := c.orNull(c.whole(of.Part(name, d)))
 	*size += len(name) + valueBytes + len(v.Text())
 	switch {
-	case v == tooNested || *size > maxNested:
-		return tooNested
+	case v == c.tooLarge || *size > c.maxBytes:
+		return c.tooLarge
 	case v.IsUnusable() && name != "":
 		return crdt.Unusable(fmt.Sprintf("%s in %.40q", v.Text(), name))
 	}

@@ -37,7 +37,7 @@ func TestANestedValueMustHaveTheTypesOfItsParts(t *testing.T) {
 		{"{map: int}", `{"a":"1"}`, `a text (its column is int) in "a"`},
 		{"{array: int}", `{}`, "an object (its column is array)"},
 		{"{array: int}", `7`, "a single value"},
-		{"{array: {row: {a_long_name: int}}}", "[" + strings.Repeat("{},", 50_000) + "{}]", "more than 1048576 bytes"},
+		{"{array: {row: {a_long_name: int}}}", "[" + strings.Repeat("{},", 500_000) + "{}]", "more than 10485760 bytes"},
 	})
 }
 

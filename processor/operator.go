@@ -6,12 +6,14 @@ package processor
 import (
 	"errors"
 	"fmt"
+	"regexp"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -49,6 +51,14 @@ type flags struct {
 	Duplicate bool
 	// unasked marks a record whose schema has not been looked up, so that nothing can be decided.
 	unasked bool
+}
+
+// beyondLargeValue matches how reasons name expr.MaxLargeValue.
+var beyondLargeValue = regexp.MustCompile(fmt.Sprintf("more than (%d bytes|%d MiB)", expr.MaxLargeValue, expr.MaxLargeValue>>20))
+
+// TooLarge reports whether a record is invalid, and it or what the job makes of it is larger than a row may be.
+func TooLarge(r *log.Record, d Decision) bool {
+	return d.Outcome == crdt.Invalid && (len(r.Value) > expr.MaxLargeValue || beyondLargeValue.MatchString(d.Reason))
 }
 
 // Operator judges the records of one source in the order of its log: decode, time, implausible, observe the watermark,
@@ -124,6 +134,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	}
 	if o.sight != nil {
 		o.sight.take(l, o.takes)
+		o.sight.watch(offset, l)
 	}
 	before := o.point.Watermark
 	v, watermark := l.decision, before
@@ -138,6 +149,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	}
 	if v.Outcome == crdt.Counted && o.table != nil {
 		o.placeVersion(offset, l, before)
+		v.Reason = o.postponeLarge()
 	} else if v.Outcome == crdt.Counted {
 		o.place = v.Time
 		if o.event != nil {

@@ -12,10 +12,8 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// maxKeptBytes bounds the bytes of the texts and lists that a slot keeps of one record.
-const maxKeptBytes = 1 << 20
-
-// maxKeptRows bounds the bytes of the slots of one record's rows, which must fit in one Advance. A value counts as valueBytes and its text.
+// maxKeptRows bounds the bytes of the slots of one record's rows, which must fit in one Advance, unless one row may have more.
+// A value counts as valueBytes and its text.
 const maxKeptRows, valueBytes = 8 << 20, 10
 
 // keeper is a looker's extra state if the records of its input are kept whole.
@@ -27,6 +25,7 @@ type keeper struct {
 	keys     plan.Keys
 	schema   *crdt.Schema
 	bundles  bool
+	maxRows  int // see maxKeptRows
 
 	id           []byte // the value of unique, as a key
 	source       []byte // the operator's, encoded
@@ -50,6 +49,7 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 		return nil
 	}
 	k := &keeper{stage: stage, keys: keys, schema: stage.Cells().Schema, bundles: stage.Bundles(int(source.Input)), source: crdt.AppendSource(nil, source)}
+	k.maxRows = max(maxKeptRows, expr.MaxValue(in.LargeRows))
 	if selects == nil {
 		return k
 	}
@@ -120,20 +120,30 @@ func (k *looker) keep(l *look) (reason string) {
 	for i, p := range k.keeper.kept {
 		v, err := k.value(p)
 		if err != nil {
-			if !k.nulls(p, err, l) {
+			omitted := k.patcher != nil && k.patcher.omits(k.patcher.Reads[i]...) != given
+			if !omitted && !k.nulls(p, err, l) {
 				return k.because(err)
 			}
 			v = crdt.Null()
 		}
 		l.args[i] = v
 	}
-	size := 0
-	for _, v := range l.args {
+	return k.checkSize(l.args)
+}
+
+// sizeOf returns the bytes of the texts and lists among some values.
+func sizeOf(values []crdt.Value) (size int) {
+	for _, v := range values {
 		size += len(v.Text())
 	}
-	if size > maxKeptBytes {
+	return size
+}
+
+// checkSize returns why a slot can't keep some values, or nothing.
+func (k *looker) checkSize(values []crdt.Value) (reason string) {
+	if limit := expr.MaxValue(k.input.LargeRows); sizeOf(values) > limit {
 		k.oversized = true
-		return fmt.Sprintf("the values that the job keeps of it take more than %d bytes", maxKeptBytes)
+		return fmt.Sprintf("the values that the job keeps of it take more than %d bytes", limit)
 	}
 	return ""
 }
@@ -147,8 +157,8 @@ func (k *keeper) weigh(size *int, row *look) (reason string) {
 	for _, v := range row.args {
 		*size += valueBytes + len(v.Text())
 	}
-	if *size > maxKeptRows {
-		return fmt.Sprintf("the values that the job keeps of its rows take more than %d bytes", maxKeptRows)
+	if *size > k.maxRows {
+		return fmt.Sprintf("the values that the job keeps of its rows take more than %d bytes", k.maxRows)
 	}
 	return ""
 }

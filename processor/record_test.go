@@ -113,7 +113,7 @@ func TestARecordWithoutAnIdOrTooLargeForItsSlotIsInvalid(t *testing.T) {
 	file := keeping(`unique: id, key: [k], aggregates: {v: first(v)}`, "window: {tumbling: 10ms}")
 	long := func(n int) string { return strings.Repeat("x", n) }
 	o := originOf(t, file, "east", `{"ts":1,"k":1}`, `{"ts":1,"k":1,"id":null}`, `{"ts":1,"k":1,"id":{}}`, `{"ts":1,"id":1,"k":"`+long(record.MaxUserKey)+`"}`,
-		`{"ts":1,"id":1,"k":1,"v":"`+long(maxKeptBytes+1)+`"}`, `{"ts":1,"id":"`+long(2*keyspace.MaxUserKey)+`","k":"`+long(record.MaxUserKey-3)+`"}`)
+		`{"ts":1,"id":1,"k":1,"v":"`+long(10<<20+1)+`"}`, `{"ts":1,"id":"`+long(2*keyspace.MaxUserKey)+`","k":"`+long(record.MaxUserKey-3)+`"}`)
 	want := []string{"0 invalid: its id for unique, id, is null", "1 invalid: its id", "2 invalid: ", "3 invalid: the key takes", "4 invalid: the values"}
 	if !slices.EqualFunc(o.reasons, want, strings.HasPrefix) || len(o.deltas) != 1 || len(o.deltas[0].Slot.Key) > keyspace.MaxUserKey {
 		t.Errorf("%d slots, and %q", len(o.deltas), o.reasons)

@@ -20,15 +20,14 @@ type Scout struct {
 	looker
 	decimals *decode.Decimals
 	key      []byte
-	spare    asked  // of the last Looked that was answered
-	had      []bool // by field: a record that this Scout looked at had it
-	lacks    int    // how many none had
+	spare    asked // of the last Looked that was answered
 }
 
 // Looked holds a Scout's results for a run of records. It shares no bytes with them.
 type Looked struct {
 	looks    []look
 	args     []crdt.Value
+	states   []decode.State
 	bytes    []byte // keys and texts; none is written twice before the next Look
 	lists    []byte // the same for lists
 	decimals decode.Decimals
@@ -49,7 +48,6 @@ func (r Reader) Scout() (*Scout, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.had, s.lacks = make([]bool, len(s.input.Fields)), len(s.input.Fields)
 	return s, nil
 }
 
@@ -72,6 +70,7 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	to.looks = slices.Grow(to.looks[:0], len(records))[:len(records)]
 	to.args = slices.Grow(to.args[:0], args*len(records))[:args*len(records)]
 	to.bytes, s.lists = emptied(to.bytes), emptied(to.lists)
+	to.states = slices.Grow(to.states[:0], len(s.input.Fields)*len(records))
 	clear(to.args)
 	if s.call != nil {
 		takes, _ := SheetFields(s.input.Process)
@@ -102,10 +101,9 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 				l.args[k] = own(to, l.args[k])
 			}
 		}
-		if s.lacks > 0 && s.showsMore(l.states) {
-			l.states = slices.Clone(l.states)
-		} else {
-			l.states = nil
+		if start := len(to.states); l.states != nil {
+			to.states = append(to.states, l.states...)
+			l.states = to.states[start:]
 		}
 		if s.call != nil && l.decision.Outcome == crdt.Counted {
 			s.wait(to, i)
@@ -124,18 +122,6 @@ func emptied(b []byte) []byte {
 		return nil
 	}
 	return borrowed.Release(b)
-}
-
-// showsMore reports whether a record has a field that none before it had. Only such a record's states are news to a Sight.
-func (s *Scout) showsMore(states []decode.State) bool {
-	before := s.lacks
-	for i, state := range states {
-		if state != decode.Absent && !s.had[i] {
-			s.had[i] = true
-			s.lacks--
-		}
-	}
-	return s.lacks < before
 }
 
 // keep returns a copy of s.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -25,6 +26,7 @@ type Sight struct {
 	input         *plan.Input
 	timed, in1970 uint64 // records with an event time, and those with one that a coarser unit would make plausible
 	sample        *sample
+	drift         drift
 }
 
 // Mixed is what a min or max has taken.
@@ -34,11 +36,17 @@ type Mixed struct {
 	Texts   bool
 }
 
+func newSight(in *plan.Input) *Sight {
+	s := &Sight{Fields: make([]bool, len(in.Fields)), absent: len(in.Fields), input: in}
+	s.drift.fields = lists.Map(watchedFields(in), func(f watchedField) fieldHistory { return fieldHistory{watchedField: f} })
+	return s
+}
+
 // Observe makes the reader's operator keep a Sight from here on, and returns it.
 func (r Reader) Observe() *Sight {
 	o := r.fed.op
-	o.sight = &Sight{Fields: make([]bool, len(o.input.Fields)), Mixed: make([]Mixed, len(o.ops)), absent: len(o.input.Fields)}
-	o.sight.input = o.input
+	o.sight = newSight(o.input)
+	o.sight.Mixed = make([]Mixed, len(o.ops))
 	o.sight.Whole = o.point.Last == crdt.Hash{}
 	o.sight.extremes = slices.Contains(o.takes, aggregate.Ordered)
 	return o.sight
@@ -46,10 +54,11 @@ func (r Reader) Observe() *Sight {
 
 // CopyFrom makes s know what another Sight of the same input does.
 func (s *Sight) CopyFrom(other *Sight) {
-	fields, mixed := s.Fields[:0], s.Mixed[:0]
+	fields, mixed, watched := s.Fields[:0], s.Mixed[:0], s.drift.fields[:0]
 	*s = *other
 	s.Fields = append(fields, other.Fields...)
 	s.Mixed = append(mixed, other.Mixed...)
+	s.drift.fields = append(watched, other.drift.fields...)
 }
 
 // Times of 1990 to 2100 lie between these, if their unit is a thousand times coarser than the declared one.

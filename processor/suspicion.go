@@ -73,16 +73,32 @@ type sample struct{ value, key []string }
 // Bounds of a sample.
 const maxSampleBytes, maxSampleNames, maxSampleDepth = 1 << 20, 500, 8
 
-// Sample shows the Sight a record that it has taken. It keeps the names in the first one, if a field is absent so far.
+// Sample shows the Sight the record that it has taken last. It keeps the names in the first one, if a field is absent so far, and
+// looks for new names when a field disappears.
 func (s *Sight) Sample(r *log.Record) {
-	if s.sample != nil || s.absent == 0 || r.Value == nil || len(r.Key)+len(r.Value) > maxSampleBytes {
+	if s.drift.curious || (s.sample == nil && s.absent > 0) {
+		s.readNames(r)
+	}
+}
+
+func (s *Sight) readNames(r *log.Record) {
+	if r.Value == nil || len(r.Key)+len(r.Value) > maxSampleBytes {
 		return
 	}
-	s.sample = &sample{appendNames(nil, "", r.Value), appendNames(nil, "", r.Key)}
-	if plan.HasImages(s.input.Envelope) {
-		for i, name := range s.sample.value {
-			s.sample.value[i] = strings.TrimPrefix(strings.TrimPrefix(name, payload+"."), string(plan.After)+".")
+	names := appendNames(nil, "", r.Value)
+	var ofRow []string
+	for i, name := range names {
+		inRow := !plan.HasImages(s.input.Envelope)
+		if !inRow {
+			names[i], inRow = strings.CutPrefix(strings.TrimPrefix(name, payload+"."), string(plan.After)+".")
 		}
+		if inRow {
+			ofRow = append(ofRow, names[i])
+		}
+	}
+	s.drift.learn(ofRow)
+	if s.sample == nil && s.absent > 0 {
+		s.sample = &sample{names, appendNames(nil, "", r.Key)}
 	}
 }
 

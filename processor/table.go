@@ -47,6 +47,9 @@ type version struct {
 	// logged says that since is when a delete was written, because its own time is missing or may be that of the row before it.
 	logged bool
 	nulled bool // see Decision.Nulled
+	// patch is the header of its crdt.Patch. filtered says that it deletes only because of where, and keeps its values.
+	patch    []byte
+	filtered bool
 	sweeping
 }
 
@@ -101,7 +104,8 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 
 // judgeVersion is judge for a table. A job's start does not apply: a row counts however long ago it was written.
 func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
-	l.version.sweeping = sweeping{}
+	l.version.sweeping, l.version.patch, l.version.filtered = sweeping{}, nil, false
+	k.patcher.reset()
 	deletes, err := k.seeVersion(r, l)
 	if err != nil {
 		return k.undecoded(err)
@@ -110,7 +114,10 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 		return Decision{Outcome: crdt.Counted, Time: crdt.MinTime}
 	}
 	if r.Value != nil {
-		l.states = k.row.States[:len(k.input.Fields)]
+		k.showFields(l, deletes || (k.input.Envelope == plan.Upsert && k.flagsDelete()))
+	}
+	if k.patcher != nil {
+		k.findMissing(l.writer)
 	}
 	v := k.versionTime(r, deletes)
 	rejected := !deletes && k.table.ownTimes && k.rejects()
@@ -126,8 +133,7 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 	l.moves = v.Time != crdt.MinTime
 	l.version.nulled = false
 	k.dateVersion(r, &l.version, v.Time, deletes, rejected)
-	deletes = deletes || rejected
-	v.Reason = k.evaluateVersion(l, deletes)
+	v.Reason = k.evaluateVersion(l, deletes, rejected)
 	if v.Reason != "" {
 		v.Outcome = crdt.Invalid
 		if k.input.Envelope == plan.Debezium && documentAsText.Match(r.Value) {
@@ -155,7 +161,7 @@ const mongoReason = "after is a text, as Debezium writes it for MongoDB: flatten
 
 // rejects reports whether where is false of the looker's row. Such an update is a delete, which needs nothing but its key.
 func (k *looker) rejects() bool {
-	if k.input.Where == nil {
+	if k.input.Where == nil || k.patcher.defersWhere() {
 		return false
 	}
 	v, err := k.input.Where.Eval(k.row.Values)
@@ -238,23 +244,29 @@ func (k *looker) versionTime(r *log.Record, deletes bool) Decision {
 }
 
 // evaluateVersion evaluates the key and the values of the looker's row. It returns why the record is invalid, or nothing.
-func (k *looker) evaluateVersion(l *look, deletes bool) (reason string) {
-	if !deletes {
+func (k *looker) evaluateVersion(l *look, deletes, rejected bool) (reason string) {
+	if !deletes && !rejected {
 		if err := k.checkNotNull(); err != nil {
 			return k.because(err)
 		}
+	}
+	if !deletes && !rejected && !k.patcher.defersWhere() {
 		passes, err := k.holds(k.input.Where)
 		if err != nil && !k.nulls(k.input.Where, err, l) {
 			return k.because(err)
 		}
-		deletes = !passes
+		rejected = !passes
 	}
-	l.version.deletes = deletes
+	l.version.deletes = deletes || rejected
 	if reason = k.primaryKey(l); reason != "" {
 		return reason
 	}
-	if !deletes {
-		reason = k.keep(l)
+	if rejected {
+		k.keepFiltered(l)
+	} else if !deletes {
+		if reason = k.keep(l); reason == "" {
+			reason = k.addPatch(l)
+		}
 	}
 	if reason == "" && k.view.op == "u" {
 		k.deleteOldKey(l)
@@ -334,6 +346,19 @@ func (o *Operator) placeVersion(offset int64, l *look, before int64) {
 	}
 }
 
+// maxTwice bounds the bytes of a version that is kept twice, since both copies must fit in one Advance.
+const maxTwice = 7 << 20
+
+// postponeLarge makes a version that is too large for an override hold only from that one's time. It returns the doubt for that, or "".
+func (o *Operator) postponeLarge() (doubt string) {
+	v := &o.version
+	if !o.table.looksUp() || v.since >= v.major || (v.deletes && !v.filtered) || sizeOf(o.args)+len(v.patch) <= maxTwice {
+		return ""
+	}
+	v.since = v.major
+	return "a row of more than 7 MiB is out of order, so temporal joins find it only from the latest time in its partition"
+}
+
 // looksUp reports whether the table keeps a version for each time.
 func (t *table) looksUp() bool { return t.join != nil && t.join.Kind == plan.Lookup }
 
@@ -388,8 +413,8 @@ func (o *Operator) versionCell() []byte {
 	if o.input.FollowsSweeps && !o.version.sweeps {
 		o.version.Mark(&c)
 	}
-	if !deletes {
-		c.Values = crdt.AppendValues(c.Values, o.args...)
+	if !deletes || (o.version.filtered && o.rank != oldKeyRank) {
+		c.Values, c.Patch = crdt.AppendValues(c.Values, o.args...), o.version.patch
 	}
 	k.values = c.Values
 	c.Since = o.version.since

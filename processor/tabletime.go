@@ -14,9 +14,6 @@ import (
 // changeTimes are the members of Debezium's envelope that date a change: when the database made it, and when the connector read it.
 var changeTimes = [...]plan.Field{{Name: plan.EnvelopePrefix + "source.ts_ms"}, {Name: plan.EnvelopePrefix + "ts_ms"}}
 
-// flattened begins the names of the fields that Debezium adds to a row when it takes the envelope off.
-const flattened = "__"
-
 // Why a lookup over files may give other rows than over topics.
 const (
 	undatedTable = "the table has no time of its own, so here its last rows hold for all events, and live each holds from its $timestamp: " +
@@ -26,7 +23,9 @@ const (
 
 // datesChanges reports whether a table's time is that of a change. Otherwise it is a column, which a delete leaves as it was.
 func datesChanges(in *plan.Input) bool {
-	ofChange := func(f plan.Field) bool { return f.Own != 0 || f.OfEnvelope() || strings.HasPrefix(f.Name, flattened) }
+	ofChange := func(f plan.Field) bool {
+		return f.Own != 0 || f.OfEnvelope() || strings.HasPrefix(f.Name, plan.FlattenedPrefix)
+	}
 	if of := in.Reading.Time; of != nil {
 		return lists.All(expr.Tree(of).Fields(), func(n *expr.Node) bool { return ofChange(in.Fields[n.Slot]) })
 	}
@@ -58,9 +57,9 @@ func (k *looker) dateVersion(r *log.Record, v *version, own int64, deletes, reje
 func (k *looker) flagsDelete() bool {
 	for i := range k.input.Fields {
 		switch v := k.row.Values[i]; k.input.Fields[i].Name {
-		case flattened + "deleted":
+		case plan.FlattenedPrefix + "deleted":
 			return v == crdt.Text("true") || v == crdt.Bool(true)
-		case flattened + "op":
+		case plan.FlattenedPrefix + "op":
 			return v == crdt.Text("d")
 		}
 	}

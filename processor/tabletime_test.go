@@ -106,7 +106,9 @@ func TestATombstoneDeletesFromATableInAvroWhateverItsKeyIsWrittenIn(t *testing.T
 
 func TestWhatDebeziumWritesInPlaceOfValuesIsNamed(t *testing.T) {
 	const placeholder = `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`
-	v := &versions{t: t, job: tableOf(t, debeziumTable+"format: json")}
+	j, err := job.ParsePinned("t", []byte("{name: t, sources: [{topic: t, table: true, "+debeziumTable+"format: json}], select: {n: n}}"), job.BuiltinsAt(format.Evolution-1))
+	v := &versions{t: t, job: j}
+	v.check(err)
 	v.read("a", change("u", 1, "null", `{"id":1,"n":`+placeholder+`}`), change("c", 1, "null", `"{\"id\":2}"`))
 	v.want("1="+placeholder, "counted n is Debezium's placeholder", "invalid after is a text, as Debezium writes it for MongoDB")
 }

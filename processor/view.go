@@ -42,6 +42,7 @@ type side struct {
 	row     *decode.Row
 	slots   []int      // by field of the job: its slot in row, or -1
 	paths   [][]string // by field of the job; nil where its slot is -1
+	rowPath []string   // of the object that has the columns
 	ops     [2]int     // slots of the envelope's op, outside and inside "payload"
 	wrapper [2]int     // slots of "schema" and "payload" themselves, if the input Unwraps
 	old     *oldRow    // nil if the job does not care for the row before an update
@@ -118,7 +119,10 @@ func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view,
 }
 
 func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.Image) (s *side, err error) {
-	s = &side{paths: make([][]string, len(in.Fields))}
+	s = &side{paths: make([][]string, len(in.Fields)), rowPath: prefix}
+	if plan.HasImages(in.Envelope) {
+		s.rowPath = append(slices.Clip(prefix), string(image))
+	}
 	var paths wanted
 	slot := paths.slot
 	var items []int
@@ -254,6 +258,9 @@ func (k *looker) see(r *log.Record, l *look) error {
 		return err
 	}
 	k.row.Remark = v.last.remarked()
+	if k.patcher != nil {
+		k.findPlaceholders(r.Value)
+	}
 	if v.input.Envelope != plan.NoEnvelope {
 		k.doubtChange(r.Value)
 	}

@@ -145,6 +145,24 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the records of {{ $labels.job_name }} in {{ $labels.region }} are invalid, and do not count."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#records-are-invalid
 
+      - alert: WatershedSchemaChanged
+        expr: sum by (job, region, job_name, topic) (watershed_schema_changes) > 0
+        for: 20s
+        labels: {severity: page}
+        annotations:
+          summary: "A field that {{ $labels.job_name }} reads has disappeared from {{ $labels.topic }} in {{ $labels.region }}, or its type no longer fits."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-sources-schema-has-changed
+
+      - alert: WatershedPipeRowsRejected
+        expr: >-
+          sum by (job, region, pipe) (
+          (watershed_pipe_rejected_rows_total unless last_over_time(watershed_pipe_rejected_rows_total[1h] offset 15m))
+          or increase(watershed_pipe_rejected_rows_total[15m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Rows of the pipe {{ $labels.pipe }} are too large for its topic in {{ $labels.region }}."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#rows-were-rejected
+
       # The counter begins with the first such row, which increase() does not see.
       - alert: WatershedRowsRejected
         expr: >-

@@ -440,6 +440,35 @@ tests:
               summary: "10% of the records of surge in a are invalid, and do not count."
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#records-are-invalid
 
+  - name: a changed schema is told of while it lasts
+    interval: 1m
+    input_series:
+      - {series: 'watershed_schema_changes{job="w", region="a", instance="a-1", job_name="invoices", topic="customers"}', values: "_ 1 1 0"}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WatershedSchemaChanged}
+      - {eval_time: 3m, alertname: WatershedSchemaChanged}
+      - eval_time: 2m
+        alertname: WatershedSchemaChanged
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a, job_name: invoices, topic: customers}
+            exp_annotations:
+              summary: "A field that invoices reads has disappeared from customers in a, or its type no longer fits."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-sources-schema-has-changed
+
+  - name: a pipe's first rejected row is told of
+    interval: 1m
+    input_series:
+      - {series: 'watershed_pipe_rejected_rows_total{job="w", region="a", instance="a-1", pipe="scores"}', values: "_ _ 1x30"}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: WatershedPipeRowsRejected}
+      - eval_time: 5m
+        alertname: WatershedPipeRowsRejected
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, pipe: scores}
+            exp_annotations:
+              summary: "Rows of the pipe scores are too large for its topic in a."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#rows-were-rejected
+
   - name: the first rejected row is told of, and so is each later one
     interval: 1m
     input_series:

@@ -32,6 +32,9 @@ var (
 // NewLog returns a region's cluster, extended by its archive.
 func NewLog(cluster log.Cluster, a *Archive) *Log { return &Log{cluster, a} }
 
+// Live returns the cluster without the archive.
+func (l *Log) Live() log.Cluster { return l.Cluster }
+
 // Open implements log.Cluster.
 func (l *Log) Open(logger hclog.Logger) (log.Consumer, error) {
 	cluster, err := l.Cluster.Open(logger)

@@ -40,6 +40,7 @@ type Client struct {
 	recent          recentTopics
 	rack            rack
 	compression     compression
+	sizes           sizeLimits
 
 	library            *clientLogger
 	explicit, implicit *shared // the connections of Transactors, with versions 1 and 2 of the transaction protocol

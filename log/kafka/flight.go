@@ -299,10 +299,12 @@ func (f *flight) unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (l
 			continue
 		case a.ErrorCode == kerr.MessageTooLarge.Code || a.ErrorCode == kerr.RecordListTooLarge.Code:
 			why = fmt.Errorf("%w (one record of %d bytes, %d after compression): raise the topic's `max.message.bytes`", kerr.ErrorForCode(a.ErrorCode), b.next.bytes, len(b.sealed))
+			refused := len(b.sealed)
 			if b.shrink(f.identity, f.shared.client.compression) {
 				left = append(left, b)
 				continue
 			}
+			f.shared.client.sizes.noteRefusal(b.Topic, refused)
 		case a.ErrorCode == kerr.UnsupportedCompressionType.Code:
 			why = fmt.Errorf("%w (set kafka.compression to a codec that the broker supports)", kerr.UnsupportedCompressionType)
 		case a.ErrorMessage != nil:

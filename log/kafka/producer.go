@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,6 +35,7 @@ type ProducerConfig struct {
 type Producer struct {
 	options []kgo.Opt
 	timeout time.Duration
+	large   *Producer // writes the records that exceed a usual batch, one at a time; nil in that one
 	mu      struct {
 		sync.Mutex
 		cl     *kgo.Client // nil after a failure, until the next call
@@ -63,6 +65,7 @@ func NewProducer(client *Client, config ProducerConfig, logger hclog.Logger) (*P
 		kgo.RecordPartitioner(partitioner{byKey: kgo.StickyKeyPartitioner(nil)}),
 	)
 	p := &Producer{options: opts, timeout: config.Timeout}
+	p.large = &Producer{options: append(slices.Clip(opts), kgo.ProducerBatchMaxBytes(maxRecord), kgo.MaxBufferedBytes(maxRecord)), timeout: config.Timeout}
 	if _, err := p.client(); err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
 	}
@@ -100,6 +103,22 @@ func (p *Producer) discard(cl *kgo.Client) {
 // Produce writes messages and waits until all are acknowledged, one has failed, or ctx is done. After an error, any of them
 // may have been written. Produce uses nothing of messages after it returns.
 func (p *Producer) Produce(ctx context.Context, messages []log.Message) error {
+	for {
+		i := slices.IndexFunc(messages, func(m log.Message) bool { return batchHeader+sizeOf(&m) > usualBatch })
+		if i < 0 {
+			return p.produce(ctx, messages)
+		}
+		if err := p.produce(ctx, messages[:i]); err != nil {
+			return err
+		}
+		if err := p.large.produce(ctx, messages[i:i+1]); err != nil {
+			return err
+		}
+		messages = messages[i+1:]
+	}
+}
+
+func (p *Producer) produce(ctx context.Context, messages []log.Message) error {
 	if len(messages) == 0 {
 		return nil
 	}
@@ -186,6 +205,9 @@ func definite(err error) bool {
 
 // Close gives up calls in progress and closes the connections. It can be called twice.
 func (p *Producer) Close() {
+	if p.large != nil {
+		p.large.Close()
+	}
 	p.mu.Lock()
 	cl := p.mu.cl
 	p.mu.cl, p.mu.closed = nil, true

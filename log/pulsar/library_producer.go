@@ -33,6 +33,7 @@ func (l *library) produce(ctx context.Context, name string, how writing) (produc
 	p.failed, p.fail = context.WithCancelCause(context.Background())
 	options := pulsar.ProducerOptions{
 		Topic: l.topic(name), SendTimeout: sendWithin, CompressionType: pulsar.LZ4, DisableBatching: how != batched,
+		EnableChunking: how == single, // a row may be larger than the brokers' messages
 		// A producer that reconnects sends older messages after newer ones. So it ends instead, and its owner starts over.
 		MaxReconnectToBroker: new(uint),
 		BackOffPolicyFunc: func() backoff.Policy {

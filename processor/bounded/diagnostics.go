@@ -210,6 +210,9 @@ func (a *diagnostics) warnings(known bool) []string {
 			out = append(out, a.sight.MixedWarning()+": "+at)
 		}
 	}
+	for _, c := range a.sight.SchemaChanges() {
+		out = append(out, c.What+c.Explain(fmt.Sprintf("%s record %d", a.file, c.First+1)))
+	}
 	if known {
 		for _, s := range a.sight.Absent() {
 			out = append(out, s.What+s.Hint)

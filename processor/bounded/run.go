@@ -269,7 +269,7 @@ func (r *Run) Warnings() []string {
 	if n := r.overflowed.Load(); n > 0 {
 		out = append(out, rows.OverflowWarning(n))
 	}
-	for _, c := range [...]rows.Caveat{rows.ListCut, rows.BeforeTable} { // the others are told with their counts
+	for _, c := range [...]rows.Caveat{rows.ListCut, rows.BeforeTable, rows.UnknownValue} { // the others are told with their counts
 		if r.caveats[c].Load() {
 			out = append(out, c.String())
 		}

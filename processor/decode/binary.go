@@ -211,6 +211,9 @@ func (d *Binary) read(writer *schema.Type, previous *plan, record []byte, start 
 	} else if s.avro(d.plan.avro, 0); s.err == nil && s.i < len(record) {
 		s.broken("bytes after the last field")
 	}
+	if _, corrupt := s.err.(*corruptError); s.err != nil && !corrupt {
+		return SchemaError{s.err}
+	}
 	return s.err
 }
 

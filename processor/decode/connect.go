@@ -28,6 +28,8 @@ type Connect struct {
 	plans map[string]*connectPlan
 	size  int
 	last  *connectPlan
+
+	current *connectPlan // of the last record; nil if it had no schema
 }
 
 // connectPlan says which wanted fields stand for something else in the records of one schema.
@@ -67,6 +69,7 @@ func (d *Connect) Decode(record []byte, row *Row) error {
 		return err
 	}
 	p := d.planOf(record)
+	d.current = p
 	if p == nil {
 		return nil
 	}

@@ -35,6 +35,7 @@ const (
 	Micros
 	Nanos
 	Digits // there is, with a decimal in place of the float that a JSON number would be; see JSON.KeepDigits
+	Misfit // there is, with null or a part of it in place of a value that does not fit its column
 )
 
 // What an Unusable field holds, for messages.

@@ -2,6 +2,7 @@ package decode
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/recordformat"
@@ -12,6 +13,11 @@ import (
 // not fit its column. Jobs pin what it does as plan.ReadAsPin.
 type Foreign struct {
 	DigitKeeper
+	// Wanted are the paths that the DigitKeeper reads. Those that become null get the state Misfit.
+	Wanted [][]string
+
+	path     []string // of the member that is being written
+	misfits  []int    // among Wanted
 	reader   recordformat.Reader
 	instants recordformat.Instants
 	columns  recordformat.Declared
@@ -31,9 +37,15 @@ func (f *Foreign) Decode(record []byte, row *Row) error {
 	if err := f.syntax.Decode(record, &f.noRow); err != nil {
 		return err
 	}
-	f.out = f.out[:0]
+	f.out, f.misfits = f.out[:0], f.misfits[:0]
 	f.object(bytes.TrimSpace(record), &f.columns)
-	return f.DigitKeeper.Decode(f.out, row)
+	err := f.DigitKeeper.Decode(f.out, row)
+	for _, slot := range f.misfits {
+		if row.States[slot] == Present && row.Values[slot].IsNull() {
+			row.States[slot] = Misfit
+		}
+	}
+	return err
 }
 
 func (f *Foreign) keep(d Document) bool {
@@ -63,6 +75,9 @@ func (f *Foreign) part(d Document, t *recordformat.Declared) bool {
 		return true
 	}
 	f.out = append(f.out[:start], "null"...)
+	if slot := slices.IndexFunc(f.Wanted, func(p []string) bool { return slices.Equal(p, f.path) }); slot >= 0 && !slices.Contains(f.misfits, slot) {
+		f.misfits = append(f.misfits, slot)
+	}
 	return f.reader.IsFlink()
 }
 
@@ -97,7 +112,9 @@ func (f *Foreign) object(d Document, t *recordformat.Declared) (fits bool) {
 	for i := range t.Parts {
 		if member := f.found[base+i]; member != nil {
 			f.begin(crdt.Text(t.Parts[i].Name))
+			f.path = append(f.path, t.Parts[i].Name)
 			fits = f.part(member, &t.Parts[i]) && fits
+			f.path = f.path[:len(f.path)-1]
 		}
 	}
 	f.found = f.found[:base]

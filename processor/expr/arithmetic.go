@@ -9,9 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/decimal"
 )
 
-// maxText bounds a text that an expression makes.
-const maxText = 1 << 20
-
 // sign compiles - or + before a number.
 func (c *compiler) sign(n *Node, x evalFn) evalFn {
 	f, over := c.fault(n, NoNumber, "%s before what is no number", n.Name), c.fault(n, OutOfRange, "integer overflow in -")
@@ -47,7 +44,8 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 		overflow: c.fault(n, OutOfRange, "integer overflow in %s", n.Name),
 		zero:     c.fault(n, ByZero, "%s by zero", n.Name),
 		finite:   c.fault(n, OutOfRange, "%s gives no finite number", n.Name),
-		long:     c.fault(n, BadValue, "+ makes a text of more than %d bytes", maxText),
+		long:     c.fault(n, BadValue, "+ makes a text of more than %d bytes", c.limit),
+		limit:    c.limit,
 	}
 	op := map[string]operator{"+": add, "-": subtract, "*": multiply, "/": divide, "%": modulo}[n.Name]
 	if n.Name == "+" && c.Scope.Digits && !c.Scope.Raw {
@@ -82,7 +80,10 @@ func (c *compiler) arithmetic(n *Node, l, r evalFn) evalFn {
 	}
 }
 
-type arithmeticFaults struct{ types, overflow, zero, finite, long *EvalError }
+type arithmeticFaults struct {
+	types, overflow, zero, finite, long *EvalError
+	limit                               limit
+}
 
 // number returns v as an integer, a float or a decimal, converting an untyped text.
 func number(v crdt.Value) (crdt.Value, bool) {
@@ -139,7 +140,7 @@ func add(x, y crdt.Value, f *arithmeticFaults) (crdt.Value, error) {
 		if !isText(x) || !isText(y) {
 			return crdt.Value{}, f.types
 		}
-		if len(x.Text())+len(y.Text()) > maxText {
+		if len(x.Text())+len(y.Text()) > int(f.limit) {
 			return crdt.Value{}, f.long
 		}
 		return crdt.Text(x.Text() + y.Text()), nil

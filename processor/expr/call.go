@@ -77,6 +77,9 @@ func (c *check) apply(at int, name string, args ...*Node) *Node {
 			out.Type |= arg.Type & Null
 		}
 	}
+	if f.within != nil {
+		out.evaluate = f.within(c.job.limit())
+	}
 	if f.prepare != nil {
 		if evaluate := f.prepare(c, out); evaluate != nil {
 			out.evaluate = evaluate
@@ -110,7 +113,7 @@ func (n *Node) written() (crdt.Value, bool) {
 	return n.Value, n.Op == Literal
 }
 
-// maxConstant bounds the bytes of a result that once keeps. A few literals can make 1 MiB, and a file has room for thousands of calls.
+// maxConstant bounds the bytes of a result that once keeps. A few literals can make megabytes, and a file has room for thousands of calls.
 const maxConstant = 256
 
 // once evaluates a call of literals when it is compiled. One that fails, or gives a long result, is evaluated for each record.

@@ -72,6 +72,8 @@ type Checker struct {
 	WideDecimals bool
 	// FineQuotients rounds what is computed from a quotient of decimals only once, at the end.
 	FineQuotients bool
+	// LargeValues lets texts and lists have MaxLargeValue bytes.
+	LargeValues bool
 	// Totals names the sums among the members of rows. From the first expression on that reads one, integers beyond 64 bits are decimals
 	// in expressions over rows: what is derived from a sum may be read again.
 	Totals []string
@@ -109,6 +111,7 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 	}
 	g := compiler{Use: use, version: k.Version, sqlNulls: k.SQLNulls, sqlNumbers: k.SQLNumbers, wideDecimals: k.WideDecimals}
 	g.fineQuotients = k.FineQuotients
+	g.limit = k.limit()
 	if !use.Scope.Record {
 		k.readsTotals = k.readsTotals || tree.Has(func(n *Node) bool { return n.Op == Field && slices.Contains(k.Totals, n.Name) })
 		g.exactTotals = k.readsTotals

@@ -30,6 +30,7 @@ type compiler struct {
 	sqlNumbers    bool
 	wideDecimals  bool
 	fineQuotients bool
+	limit         limit
 	exactTotals   bool             // only over a row
 	unwritten     map[*Node]evalFn // the microseconds of the calls that give times
 }

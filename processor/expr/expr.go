@@ -3,6 +3,8 @@
 package expr
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/crdt"
 )
 
@@ -42,6 +44,17 @@ func (p *Program) Bare() (slot int, ok bool) { return p.bare, p.bare >= 0 }
 
 // Tree returns the tree that a program was compiled from. It is no method, since Program is public as job.Program.
 func Tree(p *Program) *Node { return p.tree }
+
+// Slots returns all slots of a record that a program reads, in order. Those of Scope.TimeOf are among them.
+func Slots(p *Program) (slots []int) {
+	for _, f := range p.tree.Fields() {
+		if slots = append(slots, f.Slot); f.timed {
+			slots = append(slots, f.timeSlot)
+		}
+	}
+	slices.Sort(slots)
+	return slices.Compact(slots)
+}
 
 // Placeholder returns a program that stands for a value which no expression computes. It must not be evaluated.
 func Placeholder(name string) *Program {

@@ -32,6 +32,8 @@ type function struct {
 	micros  bool // it reads the microseconds of a text or a number
 
 	evaluate evaluator
+	// within takes the place of evaluate for a function whose result may be much larger than its arguments.
+	within func(limit) evaluator
 	// prepare looks at a call whose arguments are checked. It reads those that must be literals, and may narrow the call's type. If it
 	// returns an evaluator, that takes the place of evaluate.
 	prepare func(c *check, call *Node) evaluator
@@ -113,6 +115,7 @@ const (
 	negative       = "of a negative number"
 	negativeCount  = "has a negative count"
 	longText       = "makes a text of more than 1 MiB"
+	longerText     = "makes a text of more than 10 MiB"
 	longPattern    = "has a pattern of more than 1024 bytes"
 	noOrder        = "of values that have no order"
 	outOfYears     = "is not in the years 1 to 9999"
@@ -128,7 +131,7 @@ const (
 )
 
 var functionReasons = []string{overflows, noNumber, offEarth, wrongLength, byZero, tooLong, wrongPlaces,
-	notWhole, negative, negativeCount, longText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout,
+	notWhole, negative, negativeCount, longText, longerText, longPattern, interrupted, noOrder, outOfYears, noStride, otherLayout,
 	otherForm, notFinite, noCharacter, noSeparator, cutList, noList, noObject, noMembers, largeList, minusZero, longComparison}
 
 // functionCodes has the reasons whose code is not BadValue.

@@ -147,4 +147,6 @@ func fnJSONContains(x, y, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Bool(contains), ""
 }
 
-func fnToJSON(x, _, _ crdt.Value) (crdt.Value, string) { return textResult(string(x.AppendJSON(nil))) }
+func (l limit) fnToJSON(x, _, _ crdt.Value) (crdt.Value, string) {
+	return l.text(string(x.AppendJSON(nil)))
+}

@@ -33,14 +33,6 @@ func ofList(f evaluator) evaluator {
 	}
 }
 
-// bounded returns a list that a function has made, if row could have made it too.
-func bounded(list crdt.Value) (crdt.Value, string) {
-	if len(list.Text()) > maxRowBytes || list.Depth() > maxRowDepth {
-		return crdt.Null(), largeList
-	}
-	return list, ""
-}
-
 func fnList(x, _, _ crdt.Value) (crdt.Value, string) { return x, "" }
 
 func fnMember(object, name, _ crdt.Value) (crdt.Value, string) {
@@ -81,7 +73,7 @@ func fnSize(list, _, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Int(n), ""
 }
 
-func fnEntries(object, _, _ crdt.Value) (crdt.Value, string) {
+func (l limit) fnEntries(object, _, _ crdt.Value) (crdt.Value, string) {
 	if !object.IsObject() {
 		return object, noObject
 	}
@@ -89,15 +81,15 @@ func fnEntries(object, _, _ crdt.Value) (crdt.Value, string) {
 	for name, value := range object.Members() {
 		pairs = append(pairs, crdt.ListOf(crdt.Text(name), value))
 	}
-	return bounded(crdt.ListOf(pairs...))
+	return l.list(crdt.ListOf(pairs...))
 }
 
-func fnNumbered(list, _, _ crdt.Value) (crdt.Value, string) {
+func (l limit) fnNumbered(list, _, _ crdt.Value) (crdt.Value, string) {
 	var pairs []crdt.Value
 	for item := range list.Items() {
 		pairs = append(pairs, crdt.ListOf(item, crdt.Int(int64(len(pairs)+1))))
 	}
-	return bounded(crdt.ListOf(pairs...))
+	return l.list(crdt.ListOf(pairs...))
 }
 
 func fnPluck(list, index, _ crdt.Value) (crdt.Value, string) {
@@ -118,11 +110,11 @@ func fnCompact(list, _, _ crdt.Value) (crdt.Value, string) {
 	return crdt.ListOf(slices.DeleteFunc(slices.Collect(list.Items()), crdt.Value.IsNull)...), ""
 }
 
-func fnChain(a, b, _ crdt.Value) (crdt.Value, string) {
+func (l limit) fnChain(a, b, _ crdt.Value) (crdt.Value, string) {
 	if b.Kind() != crdt.KindList {
 		return b, noList
 	}
-	return bounded(crdt.ListOf(slices.AppendSeq(slices.Collect(a.Items()), b.Items())...))
+	return l.list(crdt.ListOf(slices.AppendSeq(slices.Collect(a.Items()), b.Items())...))
 }
 
 func fnFlatten(list, _, _ crdt.Value) (crdt.Value, string) {
@@ -157,7 +149,7 @@ func fnFirstNull(list, _, _ crdt.Value) (crdt.Value, string) {
 	return crdt.Int(int64(slices.IndexFunc(slices.Collect(list.Items()), crdt.Value.IsNull))), ""
 }
 
-func fnJoinItems(list, separator, forNull crdt.Value) (crdt.Value, string) {
+func (l limit) fnJoinItems(list, separator, forNull crdt.Value) (crdt.Value, string) {
 	var texts []string
 	size := 0
 	for item := range list.Items() {
@@ -166,8 +158,8 @@ func fnJoinItems(list, separator, forNull crdt.Value) (crdt.Value, string) {
 		}
 		text := plain(item)
 		size += len(text) + len(separator.Text())
-		if size > maxRowBytes {
-			return crdt.Null(), longText
+		if size > int(l) {
+			return crdt.Null(), l.exceeded()
 		}
 		texts = append(texts, text)
 	}

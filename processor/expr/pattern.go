@@ -158,14 +158,22 @@ func prepareRegexpReplace(c *check, call *Node) evaluator {
 	if v, ok := c.literal(call, 3, crdt.KindInt, "the number of matches to replace"); ok {
 		limit = int(v.Int())
 	}
+	const tooMany = maxText + 2 // matches, which take memory too. Only a longer text can have them.
+	if limit < 0 || limit > tooMany {
+		limit = tooMany
+	}
+	size := c.job.limit()
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		s, end := x.Text(), 0
-		if len(s) > maxText { // the matches take memory too
-			return x, longText
+		if len(s) > int(size) {
+			return x, size.exceeded()
 		}
 		matches, ended := m.all(s, limit)
 		if !ended {
 			return x, interrupted
+		}
+		if len(matches) == tooMany {
+			return x, cutList
 		}
 		var out strings.Builder
 		for _, match := range matches {
@@ -175,8 +183,8 @@ func prepareRegexpReplace(c *check, call *Node) evaluator {
 				if p.group >= 0 && match[2*p.group] >= 0 {
 					out.WriteString(s[match[2*p.group]:match[2*p.group+1]])
 				}
-				if out.Len()+len(s)-match[1] > maxText {
-					return x, longText
+				if out.Len()+len(s)-match[1] > int(size) {
+					return x, size.exceeded()
 				}
 			}
 			end = match[1]

@@ -13,11 +13,8 @@ import (
 // rowName is the function that makes a list. Its version is that of indexes too.
 const rowName = "row"
 
-// Bounds of what row makes. Derived values can put rows into rows, so they are checked when it is made.
-const (
-	maxRowBytes = 1 << 20
-	maxRowDepth = 8
-)
+// maxRowDepth bounds what row makes. Derived values can put rows into rows, so it is checked when one is made.
+const maxRowDepth = 8
 
 // RowOf returns the expression row(items...), or the item if there is only one.
 func RowOf(items []Parsed) Parsed {
@@ -138,12 +135,13 @@ func (l *listIndex) find(list, x crdt.Value) (int64, bool) {
 // rowMaker is a compiled call of row.
 type rowMaker struct {
 	items    []Program
+	limit    limit
 	tooLarge *EvalError
 	whole    bool // a null item makes the row null
 }
 
 func (c *compiler) row(n *Node) *rowMaker {
-	m := &rowMaker{tooLarge: c.fault(n, BadValue, "a row of more than %d bytes, or more than %d lists deep,", maxRowBytes, maxRowDepth)}
+	m := &rowMaker{limit: c.limit, tooLarge: c.fault(n, BadValue, "a row of more than %d bytes, or more than %d lists deep,", c.limit, maxRowDepth)}
 	for _, arg := range n.Args {
 		item := Program{bare: -1}
 		switch {
@@ -167,7 +165,7 @@ func NullIfAnyIs(p *Program) *Program {
 	if p.row == nil {
 		return p
 	}
-	m := &rowMaker{items: p.row.items, tooLarge: p.row.tooLarge, whole: true}
+	m := &rowMaker{items: p.row.items, limit: p.row.limit, tooLarge: p.row.tooLarge, whole: true}
 	return &Program{source: p.source, tree: p.tree, eval: m.eval, row: m, bare: -1}
 }
 
@@ -185,7 +183,7 @@ func (m *rowMaker) evalInto(b []byte, rec []crdt.Value) (v crdt.Value, _ []byte,
 		} else if v, b, err = EvalInto(b, &m.items[i], rec); err != nil {
 			return v, b, err
 		}
-		if size += len(v.Text()); size > maxRowBytes || (v.Kind() == crdt.KindList && v.DeeperThan(maxRowDepth-1)) {
+		if size += len(v.Text()); size > int(m.limit) || (v.Kind() == crdt.KindList && v.DeeperThan(maxRowDepth-1)) {
 			return crdt.Value{}, b, m.tooLarge
 		}
 		if m.whole && Item(v).IsNull() {

@@ -16,7 +16,7 @@ func TestARowIsBoundedInSizeAndDepth(t *testing.T) {
 		source string
 		first  crdt.Value
 		steps  int
-	}{{"row(x)", crdt.Int(1), maxRowDepth}, {"row(x, x)", crdt.Text(strings.Repeat("x", maxRowBytes/5)), 2}} {
+	}{{"row(x)", crdt.Int(1), maxRowDepth}, {"row(x, x)", crdt.Text(strings.Repeat("x", maxText/5)), 2}} {
 		parsed, _ := k.Parse(x.source, "a")
 		p, problems := k.Check(parsed, Use{Scope: scope, Want: Any | List})
 		if problems != nil {

@@ -19,13 +19,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
-func textResult(s string) (crdt.Value, string) {
-	if len(s) > maxText {
-		return crdt.Null(), longText
-	}
-	return crdt.Text(s), ""
-}
-
 // pick returns the entry of a table that the second argument of a call names.
 func pick[T any](c *check, call *Node, table map[string]T) T {
 	expected := "one of " + strings.Join(lists.SortedKeys(table), ", ") + ", in quotes"
@@ -70,18 +63,18 @@ var encodings = map[string]encoding{
 }
 
 func prepareEncode(c *check, call *Node) evaluator {
-	e := pick(c, call, encodings)
-	return func(x, _, _ crdt.Value) (crdt.Value, string) { return textResult(e.encode([]byte(x.Text()))) }
+	e, l := pick(c, call, encodings), c.job.limit()
+	return func(x, _, _ crdt.Value) (crdt.Value, string) { return l.text(e.encode([]byte(x.Text()))) }
 }
 
 func prepareDecode(c *check, call *Node) evaluator {
-	e := pick(c, call, encodings)
+	e, l := pick(c, call, encodings), c.job.limit()
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		b, err := e.decode(x.Text())
 		if err != nil {
 			return x, otherForm
 		}
-		return textResult(string([]rune(string(b)))) // a byte that is no UTF-8 becomes U+FFFD
+		return l.text(string([]rune(string(b)))) // a byte that is no UTF-8 becomes U+FFFD
 	}
 }
 
@@ -141,23 +134,23 @@ func reverse(s string) string {
 	return string(runes)
 }
 
-func repeat(s string, n int64, _ crdt.Value) (string, string) {
+func (l limit) repeat(s string, n int64, _ crdt.Value) (string, string) {
 	if s == "" || n <= 0 {
 		return "", ""
 	}
-	if n > int64(maxText/len(s)) {
-		return "", longText
+	if n > int64(int(l)/len(s)) {
+		return "", l.exceeded()
 	}
 	return strings.Repeat(s, int(n)), ""
 }
 
-func fnTranslate(x, y, z crdt.Value) (crdt.Value, string) {
+func (l limit) fnTranslate(x, y, z crdt.Value) (crdt.Value, string) {
 	if max(len(y.Text()), len(z.Text())) > MaxPattern {
 		return x, longPattern
 	}
 	from := []rune(y.Text())
 	to := []rune(z.Text())
-	return textResult(strings.Map(func(r rune) rune {
+	return l.text(strings.Map(func(r rune) rune {
 		switch i := slices.Index(from, r); {
 		case i < 0:
 			return r

@@ -84,8 +84,9 @@ var listFunctions = []function{
 		doc: "the value of the object's field with that name, or null if there is none", inSQL: "`r.a`, `m['a']`",
 	},
 	{
-		name: "entries", since: format.Imports, usage: "entries(object)", takes: []Type{aList}, gives: List, evaluate: fnEntries,
-		doc: "the object's fields, as a list of (name, value) pairs", inSQL: "used by `UNNEST` of a map",
+		name: "entries", since: format.Imports, usage: "entries(object)", takes: []Type{aList}, gives: List,
+		within: func(l limit) evaluator { return l.fnEntries },
+		doc:    "the object's fields, as a list of (name, value) pairs", inSQL: "used by `UNNEST` of a map",
 	},
 	{
 		name: "size", since: format.Imports, usage: "size(list)", takes: []Type{aList}, gives: Number, numbers: Integers, evaluate: ofList(fnSize),
@@ -96,12 +97,14 @@ var listFunctions = []function{
 		doc: "x unchanged. It fails unless x is a list or an object",
 	},
 	{
-		name: "chain", since: format.Imports, usage: "chain(list, list)", takes: []Type{aList, aList}, gives: List, evaluate: ofList(fnChain),
-		doc: "the concatenation of two lists",
+		name: "chain", since: format.Imports, usage: "chain(list, list)", takes: []Type{aList, aList}, gives: List,
+		within: func(l limit) evaluator { return ofList(l.fnChain) },
+		doc:    "the concatenation of two lists",
 	},
 	{
-		name: "numbered", since: format.Imports, usage: "numbered(list)", takes: []Type{aList}, gives: List, evaluate: ofList(fnNumbered),
-		doc: "a list of (item, position) pairs, with positions that begin at 1", inSQL: "`UNNEST(...) WITH ORDINALITY`",
+		name: "numbered", since: format.Imports, usage: "numbered(list)", takes: []Type{aList}, gives: List,
+		within: func(l limit) evaluator { return ofList(l.fnNumbered) },
+		doc:    "a list of (item, position) pairs, with positions that begin at 1", inSQL: "`UNNEST(...) WITH ORDINALITY`",
 	},
 	{
 		name: "pluck", since: format.Imports, usage: "pluck(list, index)", takes: []Type{aList, Number}, gives: List, evaluate: ofList(fnPluck),
@@ -132,7 +135,8 @@ var listFunctions = []function{
 	},
 	{
 		name: "join_items", since: format.Imports, usage: "join_items(list, separator)",
-		takes: []Type{aList, Text, Text}, optional: 1, gives: Text, evaluate: ofList(fnJoinItems),
+		takes: []Type{aList, Text, Text}, optional: 1, gives: Text,
+		within: func(l limit) evaluator { return ofList(l.fnJoinItems) },
 		doc: "the items joined into one string, with the separator between them. Null items are skipped, unless a third argument gives a " +
 			"string to write in their place",
 		sql: []string{"array_join", "array_to_string"},

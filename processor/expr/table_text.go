@@ -39,13 +39,15 @@ var textFunctions = []function{
 	},
 	{
 		name: "lpad", since: 8, usage: "lpad(text, length) or lpad(text, length, fill)",
-		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text, evaluate: padding(true),
-		doc: "the string padded on the left to the given length, by default with spaces. A longer string is truncated", sql: []string{"lpad"},
+		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text,
+		within: func(l limit) evaluator { return l.padding(true) },
+		doc:    "the string padded on the left to the given length, by default with spaces. A longer string is truncated", sql: []string{"lpad"},
 	},
 	{
 		name: "rpad", since: 8, usage: "rpad(text, length) or rpad(text, length, fill)",
-		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text, evaluate: padding(false),
-		doc: "the string padded on the right to the given length, by default with spaces. A longer string is truncated", sql: []string{"rpad"},
+		takes: []Type{Text, Integer, Text}, optional: 1, gives: Text,
+		within: func(l limit) evaluator { return l.padding(false) },
+		doc:    "the string padded on the right to the given length, by default with spaces. A longer string is truncated", sql: []string{"rpad"},
 	},
 	{
 		name: "left", since: 8, usage: "left(text, count)", takes: []Type{Text, Integer}, gives: Text, evaluate: counting(left),
@@ -77,14 +79,16 @@ var textFunctions = []function{
 		inSQL: "`split_part(s, '/', 1)`, `string_to_array`",
 	},
 	{
-		name: "replace", since: 8, usage: "replace(text, old, new)", takes: []Type{Text, Text, Text}, gives: Text, evaluate: fnReplace,
-		doc: "the string with every occurrence of old replaced by new", sql: []string{"replace"},
+		name: "replace", since: 8, usage: "replace(text, old, new)", takes: []Type{Text, Text, Text}, gives: Text,
+		within: func(l limit) evaluator { return l.fnReplace },
+		doc:    "the string with every occurrence of old replaced by new", sql: []string{"replace"},
 	},
 	{
 		name: "concat", since: 8, usage: "concat(x, y, ...)",
-		takes: []Type{Bool | Number | Text}, folds: true, nulls: true, gives: Text, evaluate: fnConcat,
-		doc: "the arguments converted to strings and concatenated. Null arguments are ignored",
-		sql: []string{"concat"}, inSQL: "`a \\|\\| b` is `a + b` in a job file",
+		takes: []Type{Bool | Number | Text}, folds: true, nulls: true, gives: Text,
+		within: func(l limit) evaluator { return l.fnConcat },
+		doc:    "the arguments converted to strings and concatenated. Null arguments are ignored",
+		sql:    []string{"concat"}, inSQL: "`a \\|\\| b` is `a + b` in a job file",
 	},
 	{
 		name: "like", since: 8, usage: "like(text, pattern)", takes: []Type{Text, Text}, gives: Bool, prepare: prepareLike,
@@ -111,8 +115,9 @@ var textFunctions = []function{
 		doc: "the string with its characters in reverse order", sql: []string{"reverse"},
 	},
 	{
-		name: "repeat", since: format.Imports, usage: "repeat(text, count)", takes: []Type{Text, Integer}, gives: Text, evaluate: counting(repeat),
-		doc: "the string repeated count times", sql: []string{"repeat"},
+		name: "repeat", since: format.Imports, usage: "repeat(text, count)", takes: []Type{Text, Integer}, gives: Text,
+		within: func(l limit) evaluator { return counting(l.repeat) },
+		doc:    "the string repeated count times", sql: []string{"repeat"},
 	},
 	{
 		name: "initcap", since: format.Imports, usage: "initcap(text)", takes: []Type{Text}, gives: Text, evaluate: textFunction(initcap),
@@ -122,7 +127,8 @@ var textFunctions = []function{
 	},
 	{
 		name: "translate", since: format.Imports, usage: "translate(text, from, to)",
-		takes: []Type{Text, Text, Text}, gives: Text, evaluate: fnTranslate,
+		takes: []Type{Text, Text, Text}, gives: Text,
+		within: func(l limit) evaluator { return l.fnTranslate },
 		doc: "the string with each character of from replaced by the corresponding character of to, or removed if there is none: " +
 			"`translate(\"abc\", \"abc\", \"xy\")` is `\"xy\"`",
 		sql: []string{"translate"},
@@ -210,9 +216,10 @@ var jsonFunctions = []function{
 		sql: []string{"json_contains"},
 	},
 	{
-		name: "to_json", since: format.Imports, usage: "to_json(x)", takes: []Type{anything}, nulls: true, gives: Text, evaluate: fnToJSON,
-		doc: "x converted to JSON. Null becomes JSON's `null`",
-		sql: []string{"to_json"}, inSQL: "also `to_jsonb`, and used by `jsonb_build_object`, `json_object` and `json_array`",
+		name: "to_json", since: format.Imports, usage: "to_json(x)", takes: []Type{anything}, nulls: true, gives: Text,
+		within: func(l limit) evaluator { return l.fnToJSON },
+		doc:    "x converted to JSON. Null becomes JSON's `null`",
+		sql:    []string{"to_json"}, inSQL: "also `to_jsonb`, and used by `jsonb_build_object`, `json_object` and `json_array`",
 	},
 }
 

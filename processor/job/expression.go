@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // Program is a compiled expression. It is immutable and safe for concurrent use. Its Eval computes it over a record's values
@@ -30,7 +31,7 @@ func SpellsDecimal(s string) bool { return expr.SpellsDecimal(s) }
 // checker returns what checks the expressions of a job with these versions.
 func (v versions) checker() expr.Checker {
 	return expr.Checker{Version: v.of("expression"), HasFunction: func(name string) bool { return v.has("function." + name) }, IsAggregate: isAggregate,
-		WideDecimals: v.of("function.decimal") > 1, FineQuotients: v.has("quotients")}
+		WideDecimals: v.of("function.decimal") > 1, FineQuotients: v.has("quotients"), LargeValues: v.has(plan.LargeRowsPin)}
 }
 
 // expression compiles the text of a scalar; its values must be of a type in want (or null). It returns nil when it has
@@ -74,6 +75,7 @@ func (p *parser) check(n *yaml.Node, parsed expr.Parsed, s *scope, use expr.Use)
 	if _, bare := prog.Bare(); s.record && (!bare || use.Want == expr.Number) {
 		s.computeWith(prog)
 	}
+	p.noteAlternatives(prog)
 	return prog
 }
 

@@ -76,6 +76,8 @@ type parser struct {
 	ids   []*yaml.Node     // names of the parameters that get a record's id
 	cut   []span           // values that YAML has ended too early
 
+	alternatives [][]string // see noteAlternatives
+
 	expressions expr.Checker
 	sourceMap   *sourcemap.Map // nil unless the file was translated from SQL
 

@@ -111,7 +111,9 @@ func (p *parser) pipe(root *yaml.Node) {
 	for i := range in.Fields {
 		in.Fields[i].Number = s.numbers[i]
 	}
+	in.LargeRows = j.versions.has(plan.LargeRowsPin)
 	j.Inputs = []Input{in}
+	j.settleAlternatives(p.alternatives)
 }
 
 // from reads what a pipe reads. It returns what expressions can name: unknown, where from says nothing.

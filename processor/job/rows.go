@@ -41,6 +41,9 @@ func (j *Job) Maker() *rows.Maker {
 	if j.Window.Kind == keyspace.Global && slices.ContainsFunc(j.Stages(), (*Job).readsByEventTime) { // only the plan knows which rows have times
 		return rows.NewMaker(j.Stage())
 	}
+	if slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Patches }) {
+		return rows.NewMaker(j.Stage())
+	}
 	return &rows.Maker{Windows: *j.windows(), Inputs: j.Inputs, Slots: j.keys, Keys: len(j.KeyNames), Columns: j.columns,
 		TellsEvents: j.tellsEvents, Total: j.total}
 }

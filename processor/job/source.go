@@ -163,6 +163,7 @@ func (p *parser) closeInputs() {
 			source.after.close(in.Process)
 		}
 		in.Fields = s.fields
+		in.LargeRows = p.job.versions.has(plan.LargeRowsPin)
 		for i := range in.Fields {
 			in.Fields[i].Number = s.numbers[i]
 		}

@@ -136,6 +136,8 @@ func (p *parser) share() {
 			b.Window, b.Trigger, b.Lateness = s.Window, s.Trigger, s.Lateness
 		}
 		s.settleJobRows()
+		s.settleAlternatives(p.alternatives)
+		s.settlePatches(last.ttl == 0 && !last.forgetsDeletes)
 		s.prepareRows()
 	}
 	last.finishWiring()

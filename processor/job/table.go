@@ -114,3 +114,12 @@ func (p *parser) unique(m strict.Pair, what string, s, after *scope, in *Input) 
 func readsTable(j *Job) bool {
 	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Table })
 }
+
+// settlePatches sets which of a stage's tables keep the values that an update leaves out.
+func (j *Job) settlePatches(keepsDeletes bool) {
+	for i := range j.Inputs {
+		in := &j.Inputs[i]
+		in.Patches = j.versions.has(plan.PatchesPin) && plan.MayPatch(*in)
+		in.KeepsDeletes = in.Patches && keepsDeletes
+	}
+}

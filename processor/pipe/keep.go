@@ -47,7 +47,7 @@ func appendDecoded(b []byte, keep []job.Kept, row *decode.Row) ([]byte, error) {
 		switch row.States[k.Field] {
 		case decode.Unusable:
 			return nil, fmt.Errorf("field %s, which the job's `keep` setting copies to the output, has a value that does not match the field's type", k.Name)
-		case decode.Present:
+		case decode.Present, decode.Misfit:
 			b = append(row.Values[k.Field].AppendJSON(appendName(b, k.Name)), ',')
 		}
 	}

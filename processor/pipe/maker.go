@@ -83,6 +83,14 @@ func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 	return m, nil
 }
 
+// Sight returns what the Maker has noticed about the fields of its records. A copy reads none, and has no Sight.
+func (m *Maker) Sight() *processor.Sight {
+	if m.filter == nil {
+		return nil
+	}
+	return m.filter.Sight
+}
+
 // Calls reports whether the pipe has a function.
 func (m *Maker) Calls() bool { return m.job.Sources()[0].Process != nil }
 
@@ -102,6 +110,7 @@ func (m *Maker) Look(records []log.Record) *Poll {
 		f := &p.decisions[i]
 		var err error
 		f.outcome, f.kept, err = m.look(&records[i], takes)
+		m.filter.Watch(&records[i], err)
 		if err != nil {
 			f.outcome, f.reason = crdt.Invalid, err.Error()
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -46,7 +47,7 @@ func Open(ctx context.Context, cluster log.Cluster, id string, j *plan.Plan, s S
 		return nil, err
 	}
 	err = w.out.Resume(ctx, nil, func(cursors []log.Cursor) (err error) {
-		if err := log.EndHanging(ctx, w.out.Sink(), topicsOf(j)...); err != nil {
+		if err := log.EndHanging(ctx, w.out.Sink(), append(topicsOf(j), deadletter.Topic)...); err != nil {
 			return err
 		}
 		w.at, err = begin(cursors, s)

@@ -66,7 +66,14 @@ func (s *Stage) crossing(input int) string {
 		}
 	}
 	add("in keys", in.fieldsIn(in.Key))
-	add("as single values", in.fieldsIn(single))
+	how := "as single values"
+	if p := s.Patching(input); p != nil {
+		single = append(single, in.Where)
+		if p.KeepsFiltered {
+			how += ", also of the rows that are filtered out"
+		}
+	}
+	add(how, in.fieldsIn(single))
 	add("in totals", in.fieldsIn(summed))
 	return "from " + cmp.Or(in.CopyOf, in.Topic) + " these cross regions: " + strings.Join(append(parts, "counts and event times"), "; ")
 }

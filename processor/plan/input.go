@@ -63,6 +63,12 @@ type Input struct {
 
 	// TableRules is the pinned version of how a table is read; 0 for other inputs.
 	TableRules uint16
+	// Patches says that the table keeps the values that an update leaves out; see Patching. KeepsDeletes says that its deletes never expire.
+	Patches, KeepsDeletes bool
+	// Alternatives are groups of Fields of which the job takes the first that is not null.
+	Alternatives [][]int
+	// LargeRows says that the job has pinned LargeRowsPin.
+	LargeRows bool
 	// Unwraps says that a value which Kafka Connect has wrapped in schema and payload is read from its payload.
 	Unwraps bool
 

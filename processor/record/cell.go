@@ -32,6 +32,8 @@ type Cell struct {
 	Members []byte
 	// Since is the greatest own time of the versions in a table's slot. It is the end of the cell's span, if the schema has spans.
 	Since int64
+	// Patch is nil, or the header of a version's crdt.Patch.
+	Patch []byte
 }
 
 // IsVersion reports whether the cell holds a version of a table's row. Their order is inverted, and no record's offset is negative.
@@ -47,7 +49,8 @@ func (c *Cell) AppendTo(b []byte, s *crdt.Schema) []byte {
 		}
 		b = append(binary.AppendVarint(b, span), 0)
 	}
-	b = wire.AppendBytes(append(b, byte(crdt.OpFirst), byte(crdt.KindList)), c.Values)
+	b = binary.AppendUvarint(append(b, byte(crdt.OpFirst), byte(crdt.KindList)), uint64(len(c.Patch)+len(c.Values)))
+	b = append(append(b, c.Patch...), c.Values...)
 	b = append(binary.AppendVarint(binary.AppendVarint(b, c.Time), c.Offset), c.Source...)
 	if len(s.Ops) > BundleColumn {
 		b = append(b, byte(crdt.OpDistinct)|emptyColumn)
@@ -73,6 +76,7 @@ func (c *Cell) Read(cell []byte) error {
 		c.Source = r.Take(max(len(r.B)-(columns-1), 0))
 		if c.IsVersion() {
 			c.Since = last
+			c.Patch, c.Values = crdt.CutPatch(c.Values)
 		}
 	default:
 		r.Fail("it keeps no record")
@@ -86,6 +90,17 @@ func (c *Cell) Read(cell []byte) error {
 // AppendValues appends the kept values to dst. They share the cell's bytes. It fails with crdt.ErrEncoding.
 func (c *Cell) AppendValues(dst []crdt.Value) ([]crdt.Value, error) {
 	return crdt.DecodeValues(dst, c.Values)
+}
+
+// ReadPatch sets p to the cell's version. It shares the cell's bytes, and fails with crdt.ErrEncoding.
+func (c *Cell) ReadPatch(p *crdt.Patch) error {
+	p.Time, p.Offset = c.Time, c.Offset
+	return p.Read(c.Patch, c.Values)
+}
+
+// SetPatch gives the cell the items and gaps of p, in new memory.
+func (c *Cell) SetPatch(p *crdt.Patch) {
+	c.Patch, c.Values = p.AppendHeader(nil), crdt.AppendValues(nil, p.Values()...)
 }
 
 // Sources gives the Order of cells, and decodes each source once. Its zero value is ready.

@@ -51,8 +51,6 @@ type JoinReader struct {
 	seekers       [allSeekers]*seeker
 	sieve         sieve
 	guides        []guide
-	versions      *seeker
-	version       Version
 	within        within
 	records       Records
 	bundle        record.Bundle
@@ -66,6 +64,7 @@ type JoinReader struct {
 	wanted func(key []byte) bool // nil for all rows
 	sorter sorter
 	comparison
+	tableReader
 }
 
 // pass is one walk over the records of one input, in which each meets its partners in the other.
@@ -92,6 +91,7 @@ func NewJoinReader(stage *plan.Stage, store Store) *JoinReader {
 	for i := range stage.Inputs {
 		r.bundles[i] = stage.Bundles(i)
 		r.grows[i] = stage.OnlyGrows(i)
+		r.patchers[i] = NewPatcher(stage, i)
 	}
 	if over := body.Join.Over; over != nil {
 		r.pair = make([]crdt.Value, len(over.Frames)+len(body.Kept[0]))

@@ -191,7 +191,11 @@ func (r *JoinReader) open(seeker int, from crdt.Slot, shared int) bool {
 
 // takeNext adds the next slot of that walk to a page, and reports whether another one follows.
 func (r *JoinReader) takeNext(p *page, input int) bool {
-	if r.records.Next() && !Deletes(&r.records.Cell) {
+	found := r.records.Next()
+	if found && r.records.Cell.Patch != nil {
+		r.fail(r.patchers[input].resolveIn(&r.span, r.end, &r.records.Cell))
+	}
+	if found && !Deletes(&r.records.Cell) {
 		r.fail(r.take(p, len(r.body.Kept[input])))
 	}
 	r.within.passed(r.records.Slot.Key)

@@ -10,18 +10,29 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// tableReader is the part of a JoinReader that reads the versions of tables.
+type tableReader struct {
+	patchers [2]Patcher // by input
+	// Of a lookup.
+	versions  *seeker
+	version   Version
+	current   *record.Cell // nil if the row has no version yet
+	gaps      openGaps
+	shortcuts map[string]shortcut // by gaps and key
+}
+
 // lookUp makes the rows of a lookup for the present key and window. It takes the records of a page from the last to the first, since
 // versions come newest first: one seek serves all records that see the same version.
 func (r *JoinReader) lookUp() {
 	table := r.body.Join.Table
 	own := r.scan(1-table, -far, far)
 	for run := own.next(); len(run) > 0; run = own.next() {
-		since := int64(crdt.MaxTime) // the time of r.version
+		since := int64(crdt.MaxTime) // the time of r.current
 		for i := range slices.Backward(run) {
 			if run[i].time < since {
 				since = r.versionAsOf(run[i].time)
 			}
-			r.giveLookup(&run[i], r.version.Cell())
+			r.giveLookup(&run[i], r.current)
 		}
 	}
 }
@@ -40,9 +51,10 @@ func (r *JoinReader) giveLookup(k *kept, version *record.Cell) {
 	}
 }
 
-// versionAsOf sets r.version to the present key's row as of a time, and returns the time of its newest slot; crdt.MinTime if there is none.
+// versionAsOf sets r.current to the present key's row as of a time, and returns the time of its newest slot; crdt.MinTime if there is none.
 func (r *JoinReader) versionAsOf(time int64) int64 {
 	r.version.Reset()
+	r.current = nil
 	if r.null {
 		return crdt.MinTime
 	}
@@ -62,6 +74,10 @@ func (r *JoinReader) versionAsOf(time int64) int64 {
 		r.fail(r.version.Merge(slot.Class, slots.Cell()))
 		based = based || slot.Class&Override == 0
 		copy(r.sought, slot.Key)
+	}
+	if r.current = r.version.Cell(); r.current != nil && !Deletes(r.current) {
+		r.fillFromOlder(&slots)
+		r.fail(r.patchers[r.body.Join.Table].resolveIn(&r.span, r.end, r.current))
 	}
 	s.passed(r.sought)
 	r.fail(slots.Err())

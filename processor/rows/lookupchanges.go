@@ -73,14 +73,14 @@ func (r *JoinReader) lookUpTwice(run []kept) {
 			if k.time < pastSince {
 				pastSince = r.pastVersionAsOf(k.time)
 			}
-			if k.only == always && sameVersions(r.past.version.Cell(), r.version.Cell()) {
+			if k.only == always && sameVersions(r.past.current, r.current) {
 				continue
 			}
-			r.giveLookup(old, r.past.version.Cell())
+			r.giveLookup(old, r.past.current)
 		}
 		if k.at(after) != nil {
 			r.tell(after)
-			r.giveLookup(k, r.version.Cell())
+			r.giveLookup(k, r.current)
 		}
 		r.settle()
 	}

@@ -136,12 +136,13 @@ type Maker struct {
 	Total       bool // the stage is global and has no key, and its row exists also without any slot
 
 	timing timing
+	stage  *plan.Stage // only tables with Patches need it
 }
 
 // NewMaker returns what makes the rows of a stage.
 func NewMaker(s *plan.Stage) *Maker {
 	return &Maker{Windows: *s.Aggregation(), Inputs: s.Inputs, Slots: s.Keys(), Keys: len(s.Key), Columns: s.AllColumns(),
-		TellsEvents: s.TellsEvents, Total: s.Total, timing: timingOf(s)}
+		TellsEvents: s.TellsEvents, Total: s.Total, timing: timingOf(s), stage: s}
 }
 
 // SlotTimes returns the least and greatest slot time that a walk for s over a window must cover; from > to if there is nothing to see.

@@ -28,8 +28,15 @@ func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
 		s = &swept{Stream: s, sweeps: new(Sweeps)}
 	}
 	var r Records
+	patcher := NewPatcher(m.stage, 0)
 	for r.Reset(m.Cells(s)); r.Next(); {
-		if r.Slot.Time <= max(span.From, span.Horizon) || r.Slot.Time > span.To || !span.Hidden && b.deleted(&r) {
+		if r.Slot.Time <= max(span.From, span.Horizon) || r.Slot.Time > span.To {
+			continue
+		}
+		if err := patcher.resolveIn(&span, r.Slot.Time, &r.Cell); err != nil {
+			return fmt.Errorf("make rows: %w", err)
+		}
+		if !span.Hidden && b.deleted(&r) {
 			continue
 		}
 		if err := b.make(&r); err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
 )
 
 // OldestLookup returns the earliest time as of which a job can still read a table at a horizon. ok is false if it has no lookup, or has
@@ -21,12 +22,14 @@ func OldestLookup(p *plan.Plan, horizon int64) (time int64, ok bool) {
 }
 
 // History is a Cursor over the slots of one origin of a lookup that knows which versions are obsolete: those that the origin has
-// replaced by the oldest time that can be looked up. Horizons only rise and versions only come, so an obsolete one stays so.
+// replaced by the oldest time that can be looked up, and that close none of the gaps of that time's version.
+// Horizons only rise and versions only come, so an obsolete one stays so.
 type History struct {
 	Cursor
 	oldest   int64
-	key      []byte // the last primary key whose row as of oldest was passed
-	since    int64  // the own time of that row's version
+	key      []byte   // the last primary key whose row as of oldest was passed
+	since    int64    // the own time of that row's version
+	gaps     openGaps // of that version
 	obsolete bool
 	err      error
 }
@@ -49,7 +52,7 @@ func (h *History) SeekGE(s crdt.Slot) bool {
 	if key, time, err := CutVersionKey(s.Key); s.Time == VersionsTime && err == nil && time <= h.oldest {
 		s.Key = bytes.Clone(s.Key) // it may be the cursor's own
 		more := h.Cursor.SeekGE(crdt.Slot{Time: s.Time, Key: AppendVersionKey(bytes.Clone(key), h.oldest)})
-		for more && len(h.key) == 0 && crdt.CompareSlots(h.Slot(), s) < 0 {
+		for more && (len(h.key) == 0 || len(h.gaps.items) > 0) && crdt.CompareSlots(h.Slot(), s) < 0 {
 			more = h.judge() && h.Cursor.Next()
 		}
 	}
@@ -68,11 +71,17 @@ func (h *History) judge() bool {
 	if err != nil || time > h.oldest {
 		return err == nil
 	}
+	var c record.Cell
 	if slot.Class&Override == 0 && !bytes.Equal(key, h.key) {
+		_ = c.Read(h.Cell()) // a damaged one has no gaps, and is left to whoever makes its row
+		h.gaps.begin(&c)
 		h.key = append(h.key[:0], key...)
 		h.since = time
 	}
-	h.obsolete = bytes.Equal(key, h.key) && time < h.since
+	if bytes.Equal(key, h.key) {
+		needed := len(h.gaps.items) > 0 && c.Read(h.Cell()) == nil && h.gaps.closeWith(&c)
+		h.obsolete = time < h.since && !needed
+	}
 	return true
 }
 

@@ -96,7 +96,7 @@ func (u *unexpired) Cell() []byte {
 	if in == nil || !in.Table || c.Read(u.Cursor.Cell()) != nil {
 		return u.Cursor.Cell()
 	}
-	c.Copies = 1
+	c.Copies, c.Patch = 1, nil
 	c.Since = max(c.Since, u.horizon)
 	u.cell = c.AppendTo(u.cell[:0], stage.Schema())
 	return u.cell

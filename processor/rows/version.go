@@ -40,7 +40,7 @@ var anySource = crdt.AppendSource(nil, crdt.Source{Region: "-", Topic: "-"})
 
 // VersionCell returns the cell of a version. Merged cells keep the version with the greatest (major, minor): time and offset, or the rank
 // of another job's row. minor is in [0, 1<<62). A cell keeps the first in order, so both are inverted. The order also says whether the
-// version is a delete, which has no values.
+// version is a delete, whose values, if it has any, are only for later versions to inherit.
 func VersionCell(major, minor int64, deletes bool, values []byte) record.Cell {
 	if minor <<= 1; deletes {
 		minor++
@@ -72,7 +72,7 @@ type Version struct {
 // lastVersion is that of one source.
 type lastVersion struct {
 	class uint16
-	cell  record.Cell // owns its Values
+	cell  record.Cell // owns its bytes
 }
 
 // Reset empties v for another row.
@@ -99,9 +99,15 @@ func (v *Version) Merge(class uint16, cell []byte) error {
 	}
 	held := &v.sources[i].cell
 	held.Since = max(held.Since, c.Since)
-	if !known || c.Time < held.Time || (c.Time == held.Time && c.Offset < held.Offset) {
-		*held = record.Cell{Values: append(borrowed.Release(held.Values), c.Values...), Time: c.Time, Offset: c.Offset, Source: anySource, Since: held.Since}
+	if known && (c.Time > held.Time || (c.Time == held.Time && c.Offset >= held.Offset)) {
+		inherit(held, &c, false)
+		return nil
 	}
+	if known {
+		inherit(&c, held, false)
+	}
+	*held = record.Cell{Values: append(borrowed.Release(held.Values), c.Values...), Patch: slices.Clone(c.Patch), Time: c.Time, Offset: c.Offset,
+		Source: anySource, Since: held.Since}
 	return nil
 }
 
@@ -112,6 +118,11 @@ func (v *Version) Cell() *record.Cell {
 		if c := &v.sources[i].cell; best == nil || Supersedes(c, best) {
 			best = c
 			best.Copies = v.copies
+		}
+	}
+	for i := range v.sources {
+		if c := &v.sources[i].cell; c != best {
+			inherit(best, c, false)
 		}
 	}
 	return best

@@ -55,7 +55,8 @@ type feeder struct {
 		expired   map[crdt.Source]expiry
 		omitted   map[omissionKind]Omission
 		sights    map[crdt.Source]*processor.Sight
-		answered  map[key]int64 // see Report
+		changes   map[crdt.Source]map[string]noticedChange // by What
+		answered  map[key]int64                            // see Report
 
 		upstream map[crdt.Source][]Upstream // see Assigned
 		passed   map[crdt.Source][]int64    // see Assigned
@@ -104,6 +105,7 @@ func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
 	f.mu.sights = make(map[crdt.Source]*processor.Sight)
+	f.mu.changes = make(map[crdt.Source]map[string]noticedChange)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]sourceProgress), make(map[crdt.Source]bool), make(map[crdt.Source]error)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
 	return f
@@ -194,6 +196,7 @@ func (f *feeder) run(ctx context.Context) {
 	f.mu.Unlock()
 	defer f.w.sideWriters.closeWork(work{f.id, f.origin})
 	defer f.forgetParked()
+	defer f.forgetChanges()
 	defer f.tasks.Wait()
 	defer cancel()
 	if c, ok := f.log.(log.Cluster); ok && !f.copied() {

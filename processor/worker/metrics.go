@@ -20,16 +20,18 @@ type Metrics struct {
 	memory      prometheus.Gauge
 	tasks       prometheus.Gauge
 
-	schemaWaits *prometheus.GaugeVec // by topic
+	schemaWaits   *prometheus.GaugeVec // by topic
+	schemaChanges *prometheus.GaugeVec // by job and topic
 
 	// By function.
 	answered, polls, refusals, asking, unanswered *prometheus.CounterVec
 	calls, waiting                                *prometheus.GaugeVec
 
 	// By pipe.
-	piped     *prometheus.CounterVec
-	retried   *prometheus.CounterVec
-	pipeWaits *prometheus.GaugeVec
+	piped        *prometheus.CounterVec
+	retried      *prometheus.CounterVec
+	pipeRejected *prometheus.CounterVec
+	pipeWaits    *prometheus.GaugeVec
 }
 
 // NewMetrics returns a worker's metrics, registered with r unless it is nil.
@@ -57,6 +59,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Tasks that read sources, over all jobs. Each can use one core."}),
 		schemaWaits: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_schema_waits",
 			Help: "Readers of a topic that wait for a schema that the schema registry does not return."}, []string{"topic"}),
+		schemaChanges: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_schema_changes",
+			Help: "Fields that a job reads and that have disappeared from a topic or no longer fit, once for each partition."}, []string{"job_name", "topic"}),
 		answered: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_records_total",
 			Help: "Records that a user's function has answered."}, []string{"function"}),
 		polls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_batches_total",
@@ -75,6 +79,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Rows and invalid records that a pipe has committed to its topics."}, []string{"pipe"}),
 		retried: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_pipe_retried_records_total",
 			Help: "Records that a pipe's function was asked about again, because of an error that may not be the record's fault."}, []string{"pipe"}),
+		pipeRejected: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_pipe_rejected_rows_total",
+			Help: "Rows that were too large for a pipe's topic, and went to the dead-letter topic."}, []string{"pipe"}),
 		pipeWaits: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_pipe_waiting_sources",
 			Help: "Sources of a pipe that wait for their function, their topics or their cursor."}, []string{"pipe"}),
 	}
@@ -84,8 +90,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		m.records[o] = records.WithLabelValues(crdt.Outcome(o).String())
 	}
 	if r != nil {
-		r.MustRegister(records, m.doubtful, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.sideRecords, m.memory, m.tasks, m.schemaWaits,
-			m.answered, m.polls, m.refusals, m.calls, m.asking, m.unanswered, m.waiting, m.piped, m.retried, m.pipeWaits)
+		r.MustRegister(records, m.doubtful, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.sideRecords, m.memory, m.tasks, m.schemaWaits, m.schemaChanges,
+			m.answered, m.polls, m.refusals, m.calls, m.asking, m.unanswered, m.waiting, m.piped, m.retried, m.pipeRejected, m.pipeWaits)
 	}
 	return m
 }

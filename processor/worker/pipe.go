@@ -44,15 +44,16 @@ var errUnanswered = errors.New("the job can't process this partition, because it
 type pipeTask struct {
 	Source
 	callTimer
-	f       *feeder
-	logger  hclog.Logger
-	stop    context.CancelFunc
-	limit   int       // of records in the next poll
-	written time.Time // when the last cursor was committed
-	retrier *pipe.Retrier
-	passed  map[int64]string // see pipe.Maker.Passed
-	calling callMemory
-	writing writeMemory
+	f        *feeder
+	logger   hclog.Logger
+	stop     context.CancelFunc
+	limit    int       // of records in the next poll
+	written  time.Time // when the last cursor was committed
+	retrier  *pipe.Retrier
+	passed   map[int64]string // see pipe.Maker.Passed
+	diverted int              // rows of the open transaction; see divertOversized
+	calling  callMemory
+	writing  writeMemory
 
 	mu struct {
 		sync.Mutex
@@ -131,6 +132,7 @@ func (p *pipeTask) work(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.diverted = 0
 	w, err := p.openWriter(ctx)
 	if err != nil {
 		return err
@@ -141,6 +143,10 @@ func (p *pipeTask) work(ctx context.Context) error {
 	maps.DeleteFunc(p.passed, func(offset int64, _ string) bool { return offset < w.Point().Offset })
 	maker.ForwardDuplicates(p.f.w.config.Deployment)
 	maker.Passed = p.passed
+	if sight := maker.Sight(); sight != nil {
+		sight.Whole = w.Point() == p.First
+		p.f.observe(p.ID, sight)
+	}
 	maker.Invalid = func(offset int64, reason string) { p.f.omit(p.ID, offset, crdt.Invalid, reason) }
 	r, err := p.f.log.Open(p.logger)
 	if err != nil {
@@ -186,6 +192,9 @@ func (p *pipeTask) openWriter(ctx context.Context) (*pipe.Writer, error) {
 // write adds a part of a poll's messages to the transaction. Only those that a function has made take memory of their own worth counting:
 // a select passes on little at a time, and a copy shares the bytes of the fetched records.
 func (p *pipeTask) write(ctx context.Context, w *pipe.Writer, part []log.Message, made bool) error {
+	if err := p.divertOversized(ctx, part); err != nil {
+		return err
+	}
 	size := sizeOfAll(part)
 	p.writing.add(size)
 	if made {
@@ -204,6 +213,7 @@ func (p *pipeTask) commit(ctx context.Context, w *pipe.Writer, messages int, to 
 	}
 	p.writing.release()
 	p.written = time.Now()
+	p.reportDiverted(from.Offset)
 	for o, n := range to.Counts {
 		p.f.w.metrics.records[o].Add(float64(n - from.Counts[o]))
 	}
@@ -271,6 +281,7 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 			return fmt.Errorf("the pipe can't write its output rows: %w", err)
 		}
 		p.calling.Release()
+		p.f.keepSight(p.ID, maker.Sight())
 		age := time.Since(p.written)
 		if behind && broken == nil && age < catchUpFor && !maker.Calls() {
 			continue

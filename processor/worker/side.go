@@ -15,7 +15,9 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
 // sideBatch is how many bytes gather before they are written without waiting for a shard's flush. Reading continues meanwhile.
@@ -66,10 +68,17 @@ func why(in *job.Input, v processor.Decision) string {
 
 // add keeps a copy of a record that is in no row, if the job has a side output for it.
 func (s *side) add(feed *processor.Batcher, src crdt.Source, rec *log.Record, v processor.Decision) {
+	if v.Outcome == crdt.Counted && !v.Expired {
+		return
+	}
 	j := s.f.job
 	topic := j.SideOutputs.Of(v.Outcome)
 	if v.Expired {
 		topic = j.SideOutputs.Late
+	}
+	unasked := topic == "" && j.Sources()[src.Input].LargeRows && processor.TooLarge(rec, v)
+	if unasked {
+		topic = deadletter.Topic
 	}
 	if topic == "" || v.Duplicate {
 		return
@@ -94,10 +103,12 @@ func (s *side) add(feed *processor.Batcher, src crdt.Source, rec *log.Record, v 
 		headers = append(headers, crdt.Header{Key: "generation", Value: hex.AppendEncode(nil, s.f.id[:])})
 	}
 	m := log.Message{Topic: topic, Partition: log.AnyPartition, Key: c.Key, Value: c.Value, Headers: headers}
-	if rec.Timestamp != log.NoTimestamp {
+	if unasked {
+		m.Headers = append(m.Headers, crdt.Header{Key: rowheader.Job, Value: []byte(j.Name)})
+	} else if rec.Timestamp != log.NoTimestamp {
 		m.Timestamp = rec.Timestamp
 	}
-	r := sideRecord{Message: m, stream: sideStream{src, v.Expired}, offset: rec.Offset}
+	r := sideRecord{Message: m, stream: sideStream{src, v.Expired}, offset: rec.Offset, unasked: unasked}
 	if v.Expired {
 		r.expired = feed.Expired()
 		r.expired.Shards = slices.Clone(r.expired.Shards)
@@ -159,8 +170,8 @@ func (s *side) write(ctx context.Context, list []sideRecord) bool {
 	var all sync.WaitGroup
 	for _, list := range of {
 		all.Go(func() {
-			for {
-				err := s.f.w.sideWriters.write(ctx, s.f.id, s.f.suffix, list)
+			for try := 0; ; try++ {
+				err := s.writeOnce(ctx, list, try)
 				if err == nil {
 					break
 				}

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/deadletter"
 )
 
 // sideRecord is a record for a side output.
@@ -20,6 +21,7 @@ type sideRecord struct {
 	stream  sideStream
 	offset  int64 // in the source
 	expired processor.Expired
+	unasked bool // it is too large, and its job has no side output for it
 }
 
 // sideStream is the records that share a transactional id and a cursor.
@@ -115,7 +117,7 @@ func (a *sideWriters) commit(ctx context.Context, o *sideWriter, list []sideReco
 			topics = append(topics, list[i].Topic)
 		}
 		if m := &list[i]; !o.cursor.has(m) {
-			messages = append(messages, m.Message)
+			messages = append(messages, deadletter.Fit(ctx, a.w.config.Cluster, m.Message))
 			o.cursor.add(m) // after an error the cursor is read again
 		}
 	}

@@ -1,6 +1,8 @@
 package worker
 
 import (
+	"time"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor"
 )
@@ -12,9 +14,8 @@ type Sight struct {
 	Suspicions []processor.Suspicion
 }
 
-// observe returns the Sight of a main task's reader. It goes on from what earlier tasks have seen.
-func (f *feeder) observe(s crdt.Source, r processor.Reader) *processor.Sight {
-	sight := r.Observe()
+// observe makes the new Sight of a main task or a pipe go on from what earlier tasks have seen, and returns it.
+func (f *feeder) observe(s crdt.Source, sight *processor.Sight) *processor.Sight {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if earlier := f.mu.sights[s]; earlier != nil {
@@ -23,8 +24,11 @@ func (f *feeder) observe(s crdt.Source, r processor.Reader) *processor.Sight {
 	return sight
 }
 
-// keepSight copies a task's Sight for the reports.
+// keepSight copies a task's Sight for the reports. It may be nil.
 func (f *feeder) keepSight(s crdt.Source, sight *processor.Sight) {
+	if sight == nil {
+		return
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.mu.sights[s] == nil {
@@ -38,14 +42,19 @@ func (f *feeder) forgetSightsLocked() {
 	for s := range f.mu.sights {
 		if _, assigned := f.mu.sources[s]; !assigned {
 			delete(f.mu.sights, s)
+			f.reportChangesLocked(s, nil, time.Time{})
 		}
 	}
 }
 
 func (f *feeder) sightLocked(s crdt.Source) Sight {
 	sight := f.mu.sights[s]
-	if sight == nil || !sight.Readable() {
+	if sight == nil {
 		return Sight{}
 	}
-	return Sight{sight.Records, sight.Whole, sight.Suspicions()}
+	changes := f.reportChangesLocked(s, sight.SchemaChanges(), time.Now())
+	if changes == nil && !sight.Readable() {
+		return Sight{}
+	}
+	return Sight{sight.Records, sight.Whole, append(changes, sight.Suspicions()...)}
 }

@@ -370,6 +370,9 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)
 		}
+		if s.sight != nil {
+			s.sight.Sample(r)
+		}
 		t.side.add(t.feed, s.ID, r, v)
 	}
 	if tracer := t.f.w.config.Tracer; tracer != nil {
@@ -381,9 +384,6 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	} else {
 		err = s.reader.TakeAll(records, f.looked, f.next, done)
 		f.next += len(records)
-	}
-	if s.sight != nil {
-		s.sight.Sample(&records[0])
 	}
 	switch {
 	case errors.Is(err, processor.ErrAnswers):
@@ -405,9 +405,7 @@ func (t *task) moved(s *source, now time.Time) {
 	s.heard, s.state = now, awake
 	s.watch = t.f.job.Milestone(p.Watermark)
 	s.take(p.Offset)
-	if s.sight != nil {
-		t.f.keepSight(s.ID, s.sight)
-	}
+	t.f.keepSight(s.ID, s.sight)
 	for _, to := range t.targets {
 		if _, flagged := to.flags[s.ID]; flagged {
 			delete(to.flags, s.ID) // the next Advance removes the flag. Until then time goes on without the source.

@@ -5,12 +5,14 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -162,7 +164,7 @@ func (p *flatPart) of(row *job.Row, a *arena) ([]byte, error) {
 
 // appendFlat makes the records of rows for a flat topic. A retraction is a tombstone, or nothing where rows are appended.
 // A row that does not fit is put aside and retracted, so that nobody takes its earlier version for the current one.
-func (o *outlet) appendFlat(messages []log.Message, f *flatRows, rows []job.Row) []log.Message {
+func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flatRows, rows []job.Row) []log.Message {
 	var a arena
 	common := append(o.headers(), f.headers...)
 	headers := make([]crdt.Header, 0, len(rows)*(len(common)+4))
@@ -210,9 +212,25 @@ func (o *outlet) appendFlat(messages []log.Message, f *flatRows, rows []job.Row)
 			m.Headers = append(m.Headers, duplicate)
 		}
 		headers = m.Headers[len(m.Headers):]
-		messages = append(messages, m)
+		messages = o.appendIfFits(ctx, messages, f, row, m)
 	}
 	return messages
+}
+
+// appendIfFits appends a row's record. If that is too large for its topic, it puts the row aside and retracts it.
+func (o *outlet) appendIfFits(ctx context.Context, messages []log.Message, f *flatRows, row *job.Row, m log.Message) []log.Message {
+	why := deadletter.CheckSize(ctx, o.opener.cluster, m)
+	if why == nil {
+		return append(messages, m)
+	}
+	messages = append(messages, o.reject(m.Topic, row, why))
+	m.Value = nil
+	if !f.sink.Flat.Upsert || deadletter.CheckSize(ctx, o.opener.cluster, m) != nil {
+		return messages
+	}
+	complete := slices.IndexFunc(m.Headers, func(h crdt.Header) bool { return h.Key == completeHeader })
+	m.Headers[complete].Value = strconv.AppendBool(nil, false)
+	return append(messages, m)
 }
 
 func (o *outlet) warnOfRetraction(s job.KafkaSink, row *job.Row) {

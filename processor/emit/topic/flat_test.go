@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
@@ -113,7 +114,7 @@ func TestAColumnCanBeTheTimestampOfItsRecord(t *testing.T) {
 // Otherwise every repair would write all rows again.
 func TestNoTimestampIsExpectedOfAnUpsertTopicWhoseBrokerReplacesIt(t *testing.T) {
 	k, _ := newKafka(t)
-	_, err := k.cluster.(creator).CreateTopic(t.Context(), "stamped", 1, 1, map[string]string{"message.timestamp.type": "LogAppendTime"})
+	_, err := k.cluster.(*kafka.Client).CreateTopic(t.Context(), "stamped", 1, 1, map[string]string{"message.timestamp.type": "LogAppendTime"})
 	succeeds(t, err)
 	s := flat(t, "form: upsert, timestamp: until, "+endAndCount)
 	sink := s.Sinks[0].(job.KafkaSink)

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
 	"github.com/watershed-db/watershed/processor/job"
@@ -220,12 +221,15 @@ func combined(key, value uint64) uint64 {
 }
 
 // Expect implements emit.Target. A row that can't be written equals nothing, and the topic is right to lack it.
-func (t *flatTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, error) {
+func (t *flatTarget) Expect(ctx context.Context, rows []job.Row) ([]emit.Expected, error) {
 	expected := make([]emit.Expected, len(rows))
 	var a arena
 	for i := range rows {
 		key, keyErr := t.rows.key.of(&rows[i], &a)
 		value, valueErr := t.rows.value.of(&rows[i], &a)
+		if valueErr == nil {
+			valueErr = deadletter.CheckSize(ctx, t.opener.cluster, log.Message{Topic: t.rows.sink.Topic, Key: key, Value: value})
+		}
 		body := key[min(len(t.rows.key.header), len(key)):]
 		switch {
 		case keyErr == nil && t.rows.sink.Flat.Upsert && t.rows.strays.of(key) != nil:

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/emit/internal/stored"
@@ -31,7 +32,7 @@ const takeoverPartitions = 5
 func newTakeover(t *testing.T) takeover {
 	k, _ := newKafka(t)
 	withRegistry(t, k)
-	_, err := k.cluster.(creator).CreateTopic(t.Context(), "taken", takeoverPartitions, 1, map[string]string{"cleanup.policy": "compact"})
+	_, err := k.cluster.(*kafka.Client).CreateTopic(t.Context(), "taken", takeoverPartitions, 1, map[string]string{"cleanup.policy": "compact"})
 	succeeds(t, err)
 	return takeover{t, k}
 }

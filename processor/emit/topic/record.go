@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rowheader"
@@ -27,7 +28,7 @@ type messageBuffer struct {
 
 // messages makes a record of each row for each topic that is not flat. Its key is the JSON of the row's key; see keyMembers. That or the shard chooses
 // the partition, so the rows of one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
-func (o *outlet) messages(in *messageBuffer, rows []job.Row) []log.Message {
+func (o *outlet) messages(ctx context.Context, in *messageBuffer, rows []job.Row) []log.Message {
 	messages := in.messages[:0]
 	if o.ranked == nil {
 		return messages
@@ -63,6 +64,9 @@ func (o *outlet) messages(in *messageBuffer, rows []job.Row) []log.Message {
 				m = o.formats.message(k, to, key, &rows[i], headers)
 			}
 			m.Partition = o.partition(to)
+			if why := deadletter.CheckSize(ctx, o.opener.cluster, m); why != nil && !rows[i].Hidden && !emit.IsSweep(&rows[i]) {
+				m = o.reject(to.Topic, &rows[i], why)
+			}
 			messages = append(messages, m)
 		}
 	}
@@ -103,7 +107,7 @@ func (o *outlet) partition(to job.KafkaSink) int32 {
 // its windows: compaction keeps it until a higher sweep of the same ones comes. A flat topic gets none.
 func (o *outlet) writeSweep(ctx context.Context, sweep job.Row) error {
 	var messages []log.Message
-	for k, m := range o.messages(new(messageBuffer), []job.Row{sweep}) {
+	for k, m := range o.messages(ctx, new(messageBuffer), []job.Row{sweep}) {
 		_, end := sweep.Bounds()
 		m.Key = fmt.Appendf(nil, `{"shard":%q,"sweep":%q,"window_end":%q}`, o.spec.ShardName(), emit.SweepTime(&sweep), end.Format(time.RFC3339Nano))
 		if o.ranked[k].ByShard() {

@@ -2,28 +2,23 @@ package topic
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// rejectedTopic gets the rows that flat topics can't hold, in the transaction that leaves them out.
-const rejectedTopic = "watershed-rejected"
+// rejectedTopic gets the rows that their topics can't hold, in the transaction that leaves them out.
+const rejectedTopic = deadletter.Topic
 
 // rejections is what an outlet has put aside.
 type rejections struct {
 	rows     int    // in the open transaction
 	reason   string // of the last one
 	hasTopic bool
-}
-
-// creator is a cluster in which nodes can create topics.
-type creator interface {
-	CreateTopic(ctx context.Context, name string, partitions int32, replicas int16, configs map[string]string) (made bool, err error)
 }
 
 // reject returns the record that puts a row aside.
@@ -37,25 +32,23 @@ func (o *outlet) reject(topic string, row *job.Row, why error) log.Message {
 	}
 }
 
-// prepareAside creates rejectedTopic when a row first needs it. Without it rows wait, so that none is lost.
-func (o *outlet) prepareAside(ctx context.Context) error {
-	if o.rejected.rows == 0 || o.rejected.hasTopic {
+// prepareAside creates rejectedTopic when a row first needs it, and fits the messages for it to its limit. Without it rows wait, so
+// that none is lost.
+func (o *outlet) prepareAside(ctx context.Context, messages []log.Message) error {
+	if o.rejected.rows == 0 {
 		return nil
 	}
-	found, err := o.opener.cluster.Describe(ctx, rejectedTopic)
-	if err != nil {
-		return err
+	if !o.rejected.hasTopic {
+		if err := deadletter.Create(ctx, o.opener.cluster); err != nil {
+			return fmt.Errorf("%w: %s; to send such rows to a dead-letter topic, create topic %s and let the nodes write to it: %w", emit.ErrShape, o.rejected.reason, rejectedTopic, err)
+		}
+		o.rejected.hasTopic = true
 	}
-	if found[rejectedTopic].Partitions == 0 {
-		err = errors.ErrUnsupported
-		if c, ok := o.opener.cluster.(creator); ok {
-			_, err = c.CreateTopic(ctx, rejectedTopic, 1, 0, nil)
+	for i := range messages {
+		if messages[i].Topic == rejectedTopic {
+			messages[i] = deadletter.Fit(ctx, o.opener.cluster, messages[i])
 		}
 	}
-	if err != nil {
-		return fmt.Errorf("%w: %s; to send such rows to a dead-letter topic, create topic %s and let the nodes write to it: %w", emit.ErrShape, o.rejected.reason, rejectedTopic, err)
-	}
-	o.rejected.hasTopic = true
 	return nil
 }
 

@@ -62,7 +62,7 @@ func TestARecordsKeyHasRowOnlyIfItHasNothingElse(t *testing.T) {
 			t.Fatal(err)
 		}
 		row := job.Row{End: 1000, KeyValues: []crdt.Value{crdt.Text("x"), crdt.Text("r")}[2-len(j.KeyNames):], Values: []crdt.Value{crdt.Int(1)}}
-		m := o.(*outlet).messages(new(messageBuffer), []job.Row{row})[0]
+		m := o.(*outlet).messages(t.Context(), new(messageBuffer), []job.Row{row})[0]
 		if o.Close(); string(m.Key) != want || string(m.Value) != string(j.AppendSent(nil, &row)) {
 			t.Errorf("with %q the record is %s %s, want the key %s and the whole row", key, m.Key, m.Value, want)
 		}

@@ -22,7 +22,7 @@ import (
 type Opener struct {
 	// Registry is the schema registry of the region's topics, or nil. Set it before the first Open.
 	Registry *catalog.Catalog
-	// Rejects counts the rows that flat topics can't hold. A node replaces it with its own before the first Open.
+	// Rejects counts the rows that their topics can't hold. A node replaces it with its own before the first Open.
 	Rejects *emit.Rejects
 
 	cluster log.Cluster
@@ -99,11 +99,7 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 
 // topics returns all that the outlet may write to.
 func (o *outlet) topics() []string {
-	names := lists.Map(o.sinks, func(s job.KafkaSink) string { return s.Topic })
-	if len(o.ranked) < len(o.sinks) {
-		names = append(names, rejectedTopic)
-	}
-	return names
+	return append(lists.Map(o.sinks, func(s job.KafkaSink) string { return s.Topic }), rejectedTopic)
 }
 
 // check refuses a topic that does not exist or lacks the shard's partition, and registers the rows' schemas. Any other problem is left to
@@ -150,15 +146,15 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	}
 	buffer := spareMessages.Get().(*messageBuffer)
 	defer spareMessages.Put(buffer)
-	buffer.messages = o.messages(buffer, rows)
+	buffer.messages = o.messages(ctx, buffer, rows)
 	defer func() { clear(buffer.messages) }()
 	if o.formats.err != nil {
 		return o.formats.err
 	}
 	for _, f := range o.flat {
-		buffer.messages = o.appendFlat(buffer.messages, f, rows)
+		buffer.messages = o.appendFlat(ctx, buffer.messages, f, rows)
 	}
-	if err := o.prepareAside(ctx); err != nil {
+	if err := o.prepareAside(ctx, buffer.messages); err != nil {
 		return err
 	}
 	return o.t.Write(ctx, buffer.messages)

@@ -189,7 +189,7 @@ func each[E, T any](list []E, f func(E) (T, error)) (out []T, err error) {
 }
 
 func newChecker() expr.Checker {
-	return expr.Checker{Version: 2, SQLNulls: true, WideDecimals: true,
+	return expr.Checker{Version: 2, SQLNulls: true, WideDecimals: true, LargeValues: true,
 		HasFunction: func(string) bool { return true }, IsAggregate: func(string) bool { return false }}
 }
 

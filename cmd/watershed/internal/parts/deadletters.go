@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/deadletter"
 )
 
 // deadLetters writes dead letters to the region's Kafka. It connects when the first one arrives.
@@ -22,7 +23,7 @@ func (l *deadLetters) Send(ctx context.Context, m log.Message) error {
 	if err != nil {
 		return err
 	}
-	return p.Produce(ctx, []log.Message{m})
+	return p.Produce(ctx, []log.Message{deadletter.Fit(ctx, l.kafka.own, m)})
 }
 
 func (l *deadLetters) connect() (*kafka.Producer, error) {
