@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -106,7 +105,7 @@ func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int)
 		panic(fmt.Sprintf("processor: a relay to a stage that reads no stage: %v", err))
 	}
 	cells := to.Cells()
-	r := &Relay{looker: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: keepsNames(from, k.input),
+	r := &Relay{looker: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: from.PassesNamesTo(k.input),
 		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), look: look{args: make([]crdt.Value, k.width())}}
 	r.timed = to.Over() != nil || k.input.ByEventTime
 	r.meets = len(to.Inputs) > 1 || to.Over() != nil
@@ -163,18 +162,6 @@ func relayFieldOf(from *plan.Stage, f plan.Field) relayField {
 		return relayField{kind: eventOrder}
 	}
 	return relayField{rowValue, slices.IndexFunc(from.Body.Columns(), func(c plan.RowColumn) bool { return c.Name == f.Name })}
-}
-
-// keepsNames reports whether the rows of a stage have names that tell them apart under the next stage's key. Rows with different keys can
-// have one name, so the next key must have every member.
-func keepsNames(from *plan.Stage, to *plan.Input) bool {
-	members := from.Key[:len(from.Inputs[0].Key)] // all but a name
-	return len(members) < len(from.Key) && !slices.ContainsFunc(members, func(member string) bool {
-		return !slices.ContainsFunc(to.Key, func(p *expr.Program) bool {
-			f, bare := p.Bare()
-			return bare && to.Fields[f].Name == member && !to.Fields[f].Item
-		})
-	})
 }
 
 // Add gathers what a row gives. It does not keep the row.

@@ -77,6 +77,7 @@ func addLineage(p *output.Page, l jobview.Lineage) {
 	p.Table(header, rows)
 	p.Text(lines...)
 	p.Text(lists.Map(l.Dropped, jobview.Dropped.String)...)
+	p.Text(lists.Map(l.Cutovers, jobview.Cutover.String)...)
 	if l.Held {
 		p.Text("a switch is being decided: no window closes until then")
 	}

@@ -102,7 +102,8 @@ func newJobSwitch() *cobra.Command {
 type switchResult struct {
 	Job        string   `json:"job"`
 	To         string   `json:"to"`
-	After      *string  `json:"after"` // null if the generation has all windows
+	After      *string  `json:"after"`               // null if the generation has all windows
+	ByOffset   bool     `json:"by_offset,omitempty"` // it also has the later records of earlier windows
 	Changed    bool     `json:"changed"`
 	Correction bool     `json:"correction"`
 	Missing    []string `json:"missing"` // regions that could not be reached and will learn of it
@@ -132,7 +133,7 @@ func switchJob(ctx context.Context, cmd *cobra.Command, c *client.Client, in *wa
 		return switchResult{}, fmt.Errorf("switch %s: %w", in.GetName(), err)
 	}
 	r := switchResult{Job: in.GetName(), After: output.TimeOrNull(answer.GetAfterMs()), Changed: answer.GetChanged(), Correction: answer.GetCorrection(),
-		Missing: append([]string{}, answer.GetMissing()...), Warnings: append([]string{}, answer.GetWarnings()...)}
+		Missing: append([]string{}, answer.GetMissing()...), Warnings: append([]string{}, answer.GetWarnings()...), ByOffset: answer.GetByOffset()}
 	if timeline := answer.GetLineage().GetTimeline(); len(timeline) > 0 {
 		r.To = timeline[len(timeline)-1].GetGeneration()
 	}
@@ -153,6 +154,9 @@ func (r switchResult) print(cmd *cobra.Command, f output.Format) error {
 	}
 	if r.After != nil {
 		windows = "after " + *r.After
+	}
+	if r.ByOffset {
+		windows = "by offset"
 	}
 	t := output.NewTable(cmd.OutOrStdout(), "JOB", "RESULT", "TO", "WINDOWS", "NOT YET IN")
 	t.Add(r.Job, result, r.To, windows, listed(r.Missing))

@@ -318,10 +318,53 @@ func Rekeyed(s, other Sink, sameWindows bool) string {
 		return "has rows of another form: keep the form, or name another target"
 	case !mine.Upsert:
 		return ""
-	case !reflect.DeepEqual(mine.Key, theirs.Key) || mine.KeyFormat != theirs.KeyFormat || mine.KeyTimes != theirs.KeyTimes || mine.TextDecimals != theirs.TextDecimals:
-		return "has the key (" + strings.Join(namesOf(theirs.Key), ", ") + "): keep its columns, their types and how they are written, or name another target"
+	case !reflect.DeepEqual(mine.asWritten(mine.Key), theirs.asWritten(theirs.Key)) || mine.KeyFormat != theirs.KeyFormat || mine.KeyTimes != theirs.KeyTimes || mine.TextDecimals != theirs.TextDecimals:
+		return "has the key (" + strings.Join(namesOf(theirs.Key), ", ") + "): keep its columns, their types and how they are written, or name another target" + mine.whyTypesMatter()
 	case !sameWindows && mine.keyHas(WindowStart) != mine.keyHas(WindowEnd):
 		return "has only one bound in its key, which can't tell the new windows from the old: keep the windows, or name another target"
+	}
+	return ""
+}
+
+// KeyRetyped reports whether one of some sinks writes upserts whose key had other types before.
+func KeyRetyped(now, before []Sink) bool {
+	return slices.ContainsFunc(now, func(s Sink) bool {
+		other, _ := lists.Find(before, func(other Sink) bool { return other.Target() == s.Target() })
+		mine, theirs := TraitsOf(s).Flat, TraitsOf(other).Flat
+		return mine != nil && theirs != nil && mine.Upsert && !reflect.DeepEqual(mine.Key, theirs.Key)
+	})
+}
+
+// asWritten returns columns of the key without what only limits their values. Two keys that are then equal write a value alike.
+func (f *Flat) asWritten(columns []FlatColumn) (plain []FlatColumn) {
+	for _, c := range columns {
+		c.Parts = f.asWritten(c.Parts)
+		isTimestamp := strings.HasPrefix(c.Type, "timestamp")
+		switch {
+		case f.KeyFormat == "avro" && isTimestamp:
+			c.Places = min(max(c.Places, 3), 4) // milliseconds, or else microseconds
+		case f.KeyFormat == "avro", f.KeyFormat == "raw":
+		case isTimestamp:
+			c.Places = 0
+		case c.Type == "int":
+			c.Type = "bigint"
+		case c.Type == "float":
+			c.Type = "double"
+		case c.Digits > 0:
+			c.Digits = maxFlatDigits
+		}
+		c.NotNull = c.NotNull && f.KeyFormat == "avro"
+		plain = append(plain, c)
+	}
+	return plain
+}
+
+func (f *Flat) whyTypesMatter() string {
+	switch f.KeyFormat {
+	case "avro":
+		return ". An Avro key begins with the id of its schema, so even a wider type changes every key"
+	case "raw":
+		return ". A raw key has the size of its type"
 	}
 	return ""
 }

@@ -51,6 +51,12 @@ func TraitsOf(s Sink) Traits {
 	return Traits{}
 }
 
+// Appends reports whether a sink gets flat rows that it can neither replace nor take back.
+func Appends(s Sink) bool {
+	flat := TraitsOf(s).Flat
+	return flat != nil && !flat.Upsert
+}
+
 // Overlap is a target that the sinks of two jobs write to.
 type Overlap struct {
 	Text string // the target, what becomes of the rows, and what to do; empty if the sinks share nothing

@@ -49,6 +49,8 @@ type Spec struct {
 	Homes func() Homes
 	// Steps, if set, hears of each row that a sink has taken whose Write is slow, so that a long Write is not taken for one that hangs.
 	Steps Steps
+	// Rejected, if set, hears what Rejects.Add does.
+	Rejected func(rows int, where, why string)
 	// Stuck tells a Trier that rows wait for the sink. It then needs a response from the target, even if that takes a request which
 	// the target's owner can see.
 	Stuck bool

@@ -35,6 +35,9 @@ func (r *Rejects) Add(spec Spec, rows int, where, why string) {
 		return
 	}
 	r.WithLabelValues(spec.Stage.Plan.Name, spec.Sinks[0].Kind()).Add(float64(rows))
+	if spec.Rejected != nil {
+		spec.Rejected(rows, where, why)
+	}
 	if r.logged.Due("") {
 		r.logger.Warn("a sink can't take some rows; they are put aside", "job", spec.Stage.Plan.Name, "rows", rows, "in", where, "reason", why)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -17,6 +18,34 @@ type Lineage struct {
 	Timeline    []Segment    `json:"timeline,omitempty"`
 	Held        bool         `json:"held,omitempty"` // no window closes, since a switch is being decided
 	Dropped     []Dropped    `json:"dropped_history,omitempty"`
+	Cutovers    []Cutover    `json:"cutovers,omitempty"`
+}
+
+// Cutover says from which offset of each partition on a generation has the records.
+type Cutover struct {
+	Generation string           `json:"generation"` // "" if it was deleted
+	Offsets    map[string]int64 `json:"offsets"`    // by region/topic/partition
+}
+
+func newCutover(m *watershedv1.Cutover) Cutover {
+	c := Cutover{m.GetGeneration(), map[string]int64{}}
+	for _, p := range m.GetOffsets() {
+		source := crdt.Source{Region: crdt.RegionID(p.GetRegion()), Topic: p.GetTopic(), Partition: p.GetPartition(), Incarnation: p.GetIncarnation()}
+		c.Offsets[source.String()] = p.GetOffset()
+	}
+	return c
+}
+
+// shownOffsets bounds the partitions that the text of a Cutover names.
+const shownOffsets = 4
+
+func (c Cutover) String() string {
+	offsets := lists.Map(lists.SortedKeys(c.Offsets), func(name string) string { return fmt.Sprintf("%s at %d", name, c.Offsets[name]) })
+	if more := len(offsets) - shownOffsets; more > 0 {
+		offsets = append(offsets[:shownOffsets], fmt.Sprintf("and %d more in --output json", more))
+	}
+	return fmt.Sprintf("%s took over by offset, whatever a record's event time: %s", cmp.Or(c.Generation, "a deleted generation"),
+		cmp.Or(strings.Join(offsets, ", "), "at the beginning"))
 }
 
 // Dropped says that the switch to a generation has given up records of a region.
@@ -79,6 +108,9 @@ func newLineage(l *watershedv1.Lineage) (out Lineage) {
 		return Segment{output.TimeOrNull(s.GetAfterMs()), s.GetGeneration()}
 	})
 	out.Held = l.GetHeld()
+	for _, c := range l.GetCutovers() {
+		out.Cutovers = append(out.Cutovers, newCutover(c))
+	}
 	for _, d := range l.GetDropped() {
 		out.Dropped = append(out.Dropped, Dropped{d.GetRegion(), d.GetGeneration()})
 	}

@@ -115,6 +115,36 @@ func Origin(name []byte) []byte {
 	return region
 }
 
+// Place returns what AppendPlace has written into a name. The source has no topic or input, and its region shares the name's bytes.
+func Place(name []byte) (s crdt.Source, offset int64, ok bool) {
+	log, rest := cutLog(name)
+	region, numbers, _ := bytes.Cut(log, []byte{'.'})
+	partition, numbers := cutNumber(numbers)
+	incarnation, _ := cutNumber(numbers)
+	at, _ := cutNumber(rest)
+	s = crdt.Source{Region: crdt.RegionID(Text(region).Text()), Partition: int32(partition), Incarnation: uint32(incarnation)}
+	return s, int64(at), len(rest) > 0
+}
+
+// AppendRoute appends the inputs by which the row with a name has come: that of the stage which reads its topic, and then that of
+// each union; see AppendUnited. The name must have a Place.
+func AppendRoute(route, name []byte) []byte {
+	_, rest := cutLog(name)
+	_, rest = cutNumber(rest) // the offset
+	for len(rest) > 0 {
+		united := rest[0] == '-' // or else a rank follows
+		var number uint64
+		if number, rest = cutNumber(rest[1:]); united {
+			route = AppendInput(route, int(number))
+		}
+	}
+	last, _ := Head(name)
+	return AppendInput(route, last)
+}
+
+// AppendInput appends one input to a route.
+func AppendInput(route []byte, input int) []byte { return appendNumber(route, uint64(input)) }
+
 func cutLog(name []byte) (log, rest []byte) {
 	_, place := cutNumber(name)
 	_, place = cutDigits(place, timeDigits)

@@ -109,7 +109,7 @@ func addBorrowedTasks(state *shard.State, candidates map[Task]int64) (logs []crd
 	for _, l := range shard.LastTell[*registry.TellLineages](state).Lineages {
 		for _, b := range l.Borrowed {
 			g := state.Generation(b.Generation)
-			if g == nil || l.Timeline.Serves(g.ID) || !state.Regions().Removed(b.Source.Region) {
+			if g == nil || l.Assignment().Serves(g.ID) || !state.Regions().Removed(b.Source.Region) {
 				continue
 			}
 			if at, declared := g.Point(b.Source); declared {

@@ -59,16 +59,49 @@ func (c *Coordinator) firstOffsets(ctx context.Context, j *plan.Plan, g registry
 		if err != nil {
 			return nil, err
 		}
+		skipped, err := c.soughtOffsets(ctx, j, g, &in, own)
+		if err != nil {
+			return nil, err
+		}
 		for _, s := range own {
 			p := partitionOf(s)
 			span, ok := spans[p]
 			if !ok {
 				return nil, fmt.Errorf("the broker returned no start offset for partition %s, so the job can't start reading it: check that the partition exists and has a leader", s)
 			}
-			out[s] = max(span.Start, found[p], startup[p])
+			out[s] = max(span.Start, found[p], startup[p], skipped[p])
 		}
 	}
 	return out, nil
+}
+
+// soughtOffsets returns where some sources begin by a generation's Seek. It skips no record which a cutover may give it.
+func (c *Coordinator) soughtOffsets(ctx context.Context, j *plan.Plan, g registry.Generation, in *job.Input, sources []crdt.Source,
+) (map[log.Partition]int64, error) {
+	if g.Seek == 0 {
+		return nil, nil
+	}
+	g.Start = g.ReadsFrom()
+	found, err := c.seek(ctx, in.Topic, firstStamp(j, g, in))
+	served, skipped := c.servedByOthers(j.Name, g.ID), map[log.Partition]int64{}
+	for _, s := range sources {
+		offset, _ := served.Of(s)
+		skipped[partitionOf(s)] = min(found[partitionOf(s)], offset)
+	}
+	return skipped, err
+}
+
+// servedByOthers returns offsets that are not beyond a generation's first cutover, whether that is decided or not.
+func (c *Coordinator) servedByOthers(job string, id crdt.GenerationID) registry.Offsets {
+	state := c.o.Shards.State(0)
+	l, ok := state.Registry().Lineage(job)
+	if cutover, decided := lists.Find(l.Cutovers, func(c registry.Cutover) bool { return c.Generation == id }); decided {
+		return cutover.Offsets
+	}
+	if !ok || l.Assignment().Serves(id) || state.Generation(l.Serving().ID) == nil {
+		return nil
+	}
+	return registry.OffsetsOf(state.Generation(l.Serving().ID).Points())
 }
 
 // startupStamp is firstStamp for an input's Startup. The operator filters what is read too early.

@@ -35,6 +35,7 @@ func (e *Emission) spec(g *shard.OutletView, outlet string, epoch election.Epoch
 func (r *runner) fence(ctx context.Context, g *shard.OutletView, epoch election.Epoch) error {
 	spec := r.e.spec(g, r.sink, epoch)
 	spec.Steps = &r.steps
+	spec.Rejected = r.rejected.add
 	if g.Plan.SendsBeside() {
 		spec.Homes = r.e.homes
 	}

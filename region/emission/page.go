@@ -216,7 +216,7 @@ func (w *writer) sweepPage(p *pass) error {
 	if p.restates { // the topic that is gone may have had windows that are still open here
 		last = outbox.GlobalEnd
 	}
-	for after, upTo := range was.Share.Timeline(w.g.ID).Stretches(w.g.ID) {
+	for after, upTo := range was.Share.Assignment(w.g.ID).Undivided().Stretches(w.g.ID) {
 		after = max(after, p.reached, w.g.Horizon)
 		upTo = min(upTo, p.page.reaches, last)
 		if after >= upTo {

@@ -117,6 +117,9 @@ func (r *runner) notePass(st *shard.State, g *shard.OutletView) {
 	if p := r.pass; p != nil && (p.g.Outbox.PendingRepair.Asked != pending.Asked || p.epoch != uint64(r.epoch(st, g)) || p.g.Spec != g.Spec) {
 		r.dropPass()
 	}
+	if p := r.pass; p != nil && g.Outbox.Share.ByOffset() && p.g.Outbox.Share.Digest() != g.Outbox.Share.Digest() {
+		r.dropPass()
+	}
 	if r.attempts.asked != pending.Asked {
 		r.forgetAttempts(pending.Asked)
 		if pending.Causes.Has(^(outbox.Overflowed | outbox.Remainder)) {

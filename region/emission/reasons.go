@@ -96,7 +96,7 @@ func (r *runner) setWaitReason(err error) {
 	if err == nil && r.waitReason == "" {
 		return
 	}
-	r.failing.Store(reasonOf(err) == "sink" && !errors.Is(err, errReadingTopic) && !errors.Is(err, errReplaying))
+	r.failing.Store(reasonOf(err) == "sink" && !errors.Is(err, errReadingTopic) && !errors.Is(err, errReplaying) && !errors.Is(err, errEarlierRows))
 	r.e.reasons.set(r.outletID, err)
 	reason := reasonOf(err)
 	r.e.c.Metrics.setHeld(r.job, r.sink, r.waitReason, reason)

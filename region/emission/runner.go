@@ -47,6 +47,7 @@ type runner struct {
 	report       atomic.Pointer[Report] // never nil
 	watchers     watchers
 	orders       orders
+	rejected     rejections
 
 	outlet   transaction.Writer[job.Row, string]
 	detector backlog.Detector
@@ -56,6 +57,7 @@ type runner struct {
 	shortcuts
 	repairing
 	appending
+	takingOver
 	upserted *upserted // nil, or for the open batch
 	viewless uint64    // the last batch that has lacked the view of the one before, or 0
 	guessing

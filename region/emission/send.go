@@ -75,7 +75,7 @@ func (r *runner) batch(ctx context.Context) error {
 			r.cursor.N, r.cursor.Index = g.Outbox.Last, snap.Index
 			return nil
 		}
-		if !g.Fed() {
+		if !g.Fed() || awaitsCutover(snap.State, g) {
 			return nil
 		}
 		// If a log was sealed below, what it held beyond was sent, and counts no more.
@@ -387,7 +387,7 @@ func idOf(stage *plan.Stage, row *job.Row) rowID {
 
 // put gathers a copy of a row, unless the sink is known to have it, or is to have another generation's.
 func (w *writer) put(row job.Row, retracted bool) error {
-	if !w.g.Outbox.Share.Serves(row.End) {
+	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) {
 		return nil
 	}
 	row.Hidden = retracted

@@ -41,7 +41,7 @@ func fences(err error) bool {
 
 // awaitsSharer reports whether the outlet must not send yet, because of another generation that writes to its sink.
 func (r *runner) awaitsSharer(st *shard.State, g *shard.OutletView) bool {
-	return st.AwaitsSharer(g) || slices.ContainsFunc(st.Sharers(g), func(sharer *shard.OutletView) bool {
+	return r.awaitsSwitch(st, g) || st.AwaitsSharer(g) || slices.ContainsFunc(st.Sharers(g), func(sharer *shard.OutletView) bool {
 		other, runs := r.e.runners.Runner(outletID{sharer.ID, r.sink})
 		return st.Emits(sharer.Generation) && (!runs || other.mustFence(st, sharer))
 	})

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -98,7 +100,7 @@ func (w *writer) repeatWithin(snap *shard.Snapshot, gone *job.Row) error {
 // passed `having` then. Below its own horizon the generation can't tell which rows it lacks.
 func (w *writer) sharerRows(snap *shard.Snapshot, from, to int64) (list walks) {
 	contested := w.g.Outbox.Contested
-	if contested.Empty() {
+	if contested.Empty() || (sendsSingleRows(w.g) && lists.All(w.g.Plan.Emit.SinksOf(w.g.Outbox.Outlet), sinks.Appends)) {
 		return nil
 	}
 	for _, g := range snap.Sharers(w.g) {
@@ -109,7 +111,7 @@ func (w *writer) sharerRows(snap *shard.Snapshot, from, to int64) (list walks) {
 		x := &walk{}
 		x.next, x.stop = iter.Pull(func(yield func(*job.Row) bool) {
 			x.err = snap.Rows(g.StageView, span, func(row *job.Row) error {
-				if row.Start < contested.UpTo && !yield(row) {
+				if row.Start < contested.UpTo && !w.spares(row) && !yield(row) {
 					return errStopped
 				}
 				return nil
@@ -121,9 +123,9 @@ func (w *writer) sharerRows(snap *shard.Snapshot, from, to int64) (list walks) {
 	return list
 }
 
-// retractable reports whether a row of one job can be written as a retraction of another.
+// retractable reports whether a row of one job can be written as a retraction of another, by the same shard.
 func retractable(of, by *plan.Stage) bool {
-	return slices.Equal(of.Key, by.Key) && (of.Window.Kind == keyspace.Global) == (by.Window.Kind == keyspace.Global)
+	return slices.Equal(of.Key, by.Key) && of.BySource == by.BySource && (of.Window.Kind == keyspace.Global) == (by.Window.Kind == keyspace.Global)
 }
 
 // errStopped ends a walk whose rows are not needed any more.

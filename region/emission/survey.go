@@ -164,7 +164,7 @@ func (s *survey) runSink(ctx context.Context, place uint32) error {
 	take := func(e *repair.Entry) error {
 		s.read.Add(1)
 		if e.Kind == repair.Version {
-			if !s.g.Outbox.Share.Serves(e.End) {
+			if !s.g.Outbox.Share.ServesRow(e.End, e.Key) {
 				return nil
 			}
 			s.ahead = max(s.ahead, min(e.End, outbox.GlobalEnd))
@@ -257,7 +257,7 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) re
 	rules := repair.Rules{
 		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Spec), Every: g.Spec.Trigger.Count,
 		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.PendingRepair.Causes.Has(outbox.Requested|outbox.Removed),
-		Sent: s.sent.has, ByValues: g.Plan.Delivers() && (s.sink.Once || s.sink.SkipsUnchanged),
+		Sent: s.sent.has, Spares: s.spares, ByValues: g.Plan.Delivers() && (s.sink.Once || s.sink.SkipsUnchanged),
 		Appended: s.sink.Once && !o.PendingRepair.Causes.Has(outbox.Corrected|outbox.Rewritten),
 		Covers: func(n *repair.Name) bool {
 			return n.End > s.after && min(n.End, outbox.GlobalEnd) <= upTo && holds(g, n)
@@ -282,7 +282,7 @@ func (s *survey) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) re
 
 // holds reports whether an outlet's generation can tell what a row is to be.
 func holds(g *shard.OutletView, n *repair.Name) bool {
-	return n.End > g.Horizon && g.Outbox.Share.Serves(n.End) && !g.Spec.Window.HeadLost(n.Start, g.Horizon)
+	return n.End > g.Horizon && g.Outbox.Share.ServesRow(n.End, n.Key) && !g.Spec.Window.HeadLost(n.Start, g.Horizon)
 }
 
 // belowCount reports whether a row has too few records for its trigger.
@@ -392,6 +392,9 @@ func nameOf(row *job.Row) repair.Name {
 // addSharers adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
 // the part of a topic that its retention has dropped, which consumers still have.
 func (s *survey) addSharers(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
+	if s.appends() && sendsSingleRows(g) { // a sharer has more of them than it has sent, and the topic can take none back
+		return nil
+	}
 	contested := g.Outbox.Contested
 	if outbox.Sweeps(g.Spec) {
 		contested = outbox.Stretch{After: s.after, UpTo: g.Outbox.PendingRepair.Skipped()}

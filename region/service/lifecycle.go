@@ -14,7 +14,7 @@ type lifecycleService struct {
 
 // toLineage converts a Lineage for clients.
 func toLineage(l registry.Lineage) *watershedv1.Lineage {
-	out := &watershedv1.Lineage{Job: l.Job, Id: l.At[:], Held: l.Hold != nil}
+	out := &watershedv1.Lineage{Job: l.Job, Id: l.At[:], Held: l.Hold != nil, Cutovers: toCutovers(l)}
 	for _, g := range l.Generations {
 		x := &watershedv1.Generation{Name: g.Label(), Id: g.ID[:], KeepUntilMs: g.KeepUntil, State: stateOf(l, g)}
 		if g.Rate != registry.Unlimited {
@@ -25,7 +25,7 @@ func toLineage(l registry.Lineage) *watershedv1.Lineage {
 		}
 		out.Generations = append(out.Generations, x)
 	}
-	for _, s := range l.Timeline {
+	for _, s := range l.Assignment().Outline() {
 		g, _ := l.Generation(s.Generation)
 		out.Timeline = append(out.Timeline, &watershedv1.Segment{AfterMs: s.After, Generation: g.Label()})
 	}

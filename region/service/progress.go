@@ -42,7 +42,7 @@ func (s *Server) progress(ctx context.Context, l registry.Lineage, g registry.Ge
 		if known := st.Generation(g.ID); known != nil {
 			from = max(from, switching.ThroughStages(known.Plan, switching.UnreadUntil(st, known)))
 		}
-		out.WholeFromMs = new(max(from, g.Start))
+		out.WholeFromMs = new(max(from, g.ReadsFrom()))
 	}
 	return out
 }

@@ -56,6 +56,7 @@ func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoint
 	}
 	if g := st.Generation(id); g != nil {
 		out.Overdue = g.Overdue()
+		out.Rejected = s.rejectedOf(r, g)
 		out.State = answer.ShownState(r, s.o.Region, st, g, omitPoints)
 		for _, p := range out.State.GetPoints() {
 			at, _ := g.SourceState(answer.SourceOf(p))

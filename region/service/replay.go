@@ -225,6 +225,7 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 		return nil, plan, status.Errorf(codes.Unavailable, "job %s has not started in %s yet: try again later", l.Job, c.o.Region)
 	}
 	a.inherits = len(unreadable(c.o.Router.State(0), a.serving)) > 0 && c.Workflows.CommonFormat(ctx) >= format.History
+	a.cutovers = c.Workflows.CommonFormat(ctx) >= format.Cutovers
 	e, _ := a.reg.Job(l.Serving().Name)
 	var found findings
 	a.job, found = c.checkAgain(ctx, l.Job, c.file(e))

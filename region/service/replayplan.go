@@ -26,6 +26,7 @@ type replayAsk struct {
 	reg      *registry.Registry
 	now      int64
 	inherits bool // the job keeps records that only a copy can give a replay, and every region has the format for that
+	cutovers bool // every region has format.Cutovers
 }
 
 // replayPlan is what a request for a replay comes to.
@@ -72,6 +73,7 @@ func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 	if serving := l.Serving(); a.copies(serving.Start) {
 		p.replay.CopyOf, p.replay.Start = serving.ID, serving.Start
 	}
+	a.prepareCutover(l, &p.replay)
 	p.replay.Number, p.replay.Name, err = a.name(l, p.abandon)
 	return p, err
 }
@@ -128,7 +130,7 @@ func (a replayAsk) differs(g registry.Generation) string {
 		return "file"
 	case a.in.GetAs() != "" && a.in.GetAs() != g.Name:
 		return "name"
-	case a.in.FromMs != nil && a.start(a.reg.LineageOf(e)) < g.Start: // "an hour ago" is later each time
+	case a.in.FromMs != nil && a.start(a.reg.LineageOf(e)) < g.ReadsFrom(): // "an hour ago" is later each time
 		return "start"
 	}
 	return ""

@@ -119,7 +119,7 @@ func datesOf(first *shard.State, ref jobRef) []string {
 	if ref.only || dates == nil {
 		return dates
 	}
-	for _, segment := range ref.lineage.Timeline {
+	for segment := range ref.lineage.Assignment().Segments() {
 		other := first.Generation(segment.Generation)
 		if other == nil {
 			continue

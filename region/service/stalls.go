@@ -84,6 +84,7 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 	answers, _ := s.atLeaders(ctx, id, all, true)
 	var silent []string
 	var overflowed, unfit, overdue uint64
+	var rejected []*regionv1.RejectedRows
 	var leftOut []*regionv1.LeftOutRows
 	for _, shardID := range all {
 		answer := answers[shardID]
@@ -98,6 +99,7 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 		overflowed += answer.GetOverflowed()
 		overdue += answer.GetOverdue()
 		unfit += answer.GetUnfitTotals()
+		rejected = append(rejected, answer.GetRejected()...)
 		leftOut = append(leftOut, answer.GetLeftOut()...)
 	}
 	if silent != nil {
@@ -117,6 +119,7 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 	}
 	j.Stalls = stall.Merge(j.Stalls)
 	j.Repairs = mergeRepairs(j.Repairs)
+	warnOfRejectedRows(j, s.o.Region, rejected)
 	warnOfLeftOutRows(j, s.o.Router.State(0).Generation(id), s.o.Region, leftOut)
 }
 

@@ -28,7 +28,7 @@ func (s lifecycleService) Switch(ctx context.Context, in *watershedv1.SwitchRequ
 	}
 	return &watershedv1.SwitchResponse{
 		Lineage: toLineage(done.Lineage), AfterMs: done.After, Changed: done.Changed, Correction: done.Correction, Warnings: done.Warnings,
-		Missing: s.Workflows.AwaitLineage(ctx, done.Lineage),
+		Missing: s.Workflows.AwaitLineage(ctx, done.Lineage), ByOffset: done.ByOffset,
 	}, nil
 }
 
@@ -98,6 +98,7 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 	}
 	x.Final = last.Settled(last.Watermark, g.Points())
 	x.Lacks = switching.Lacks(st, g)
+	addOffsets(&x, r, st, g)
 	for _, box := range g.Feeders() {
 		if box.Fed == (shard.FeedCursor{}) && !st.Serves(g) { // cells were replaced, as by a copy, and the next stage has yet to get them
 			x.Watermark = crdt.MinTime

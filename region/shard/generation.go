@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -44,7 +45,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		a.setQueried(g)
 	}
 	a.enterGeneration(g)
-	a.followTimelines()
+	a.followTimelines(a.st)
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
 }
@@ -93,11 +94,14 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		a.tick(g)
 	}
 	a.fitOutlets(g)
-	a.followTimelines()
+	a.followTimelines(a.st)
 	for box := range a.outboxes(g) {
 		if box.Feeds == 0 && (box.Emits && !emitted[box.Outlet] || triggered || !box.Delivery.KeepsOutbox(before.DeliveryOf(box.Outlet))) {
 			box.Revise()  // what changed meanwhile was not marked
 			box.Until = 0 // or for another owner
+		}
+		if a.st.Format >= format.Cutovers && box.Emits && sinks.KeyRetyped(j.Emit.SinksOf(box.Outlet), before.Emit.SinksOf(box.Outlet)) {
+			box.Revise() // the sink may now take rows that it has rejected
 		}
 	}
 	a.Set(fileKey(g.ID), j.File)

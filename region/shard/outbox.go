@@ -19,7 +19,7 @@ func (a *applier) outbox(whole *Generation, box *outbox.State) *outbox.Step {
 	g := whole.Stage(whole.readBy(box))
 	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Stage: g.Spec, Seams: a.st.seams(g.Source()), Sources: g, Index: a.index, Horizon: g.Horizon,
 		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g.Generation) && !box.Unused, Epoch: a.st.Epoch(),
-		Format: a.st.Format, Delivery: g.Plan.DeliveryOf(box.Outlet), Held: a.st.Held(whole)}
+		Format: a.st.Format, Delivery: g.Plan.DeliveryOf(box.Outlet), Held: a.st.Held(whole), AwaitsCutover: a.st.AwaitsCutover(whole)}
 }
 
 // changeOwner adapts the outboxes when the region becomes the shard's owner or ceases to be it. former is the owner before.

@@ -62,6 +62,9 @@ func (s *State) neededByOthers(g *StageView) int64 {
 	if s.Held(g.Generation) { // the horizons that the switch was told must stand
 		return crdt.MinTime
 	}
+	if s.awaitsNewTopic(g.Generation) {
+		return crdt.MinTime
+	}
 	if !g.Spec.IsLast() { // switches are about the last stage, whose floor comes up the edges
 		return needed
 	}
@@ -84,13 +87,15 @@ type sharer struct {
 	place int // in the generation's outboxes
 	was   outbox.State
 	share *outbox.Share
+	held  crdt.GenerationID // see State.heldUnder
 }
 
 // fresh reports whether the outbox joins the sink, and has sent nothing.
 func (x sharer) fresh() bool { return x.was.Share == nil && x.was.MayHaveShown() == crdt.MinTime }
 
 // followTimelines gives each outbox the Share that the shard was told of. It must follow every command that brings a Lineage or an outbox.
-func (a *applier) followTimelines() {
+// before has the Lineages from before the command.
+func (a *applier) followTimelines(before *State) {
 	type sink struct {
 		began  crdt.GenerationID
 		outlet string
@@ -104,7 +109,7 @@ func (a *applier) followTimelines() {
 				continue
 			}
 			k := sink{cmp.Or(share, box.Share).Began, box.Outlet}
-			sharers[k] = append(sharers[k], sharer{g.ID, i, box, share})
+			sharers[k] = append(sharers[k], sharer{g.ID, i, box, share, before.heldUnder(g, a.cfg.Self)})
 			if !share.Equal(box.Share) && !slices.Contains(stale, k) {
 				stale = append(stale, k)
 			}
@@ -114,6 +119,9 @@ func (a *applier) followTimelines() {
 		common := editOf(sharers[k])
 		for _, x := range sharers[k] {
 			e := common
+			if x.was.Share.ByOffset() || x.share.ByOffset() {
+				e.After = x.firstGain(common)
+			}
 			if x.fresh() { // the shard may have followed the switch to it before it had the generation
 				e.After = min(e.After, x.share.Skip(crdt.MinTime))
 			}
@@ -138,16 +146,17 @@ func editOf(sharers []sharer) outbox.Edit {
 			e.Causes |= x.was.PendingRepair.Causes
 			e.Away = e.Away || x.was.Away
 		}
-		before := x.was.Share.Timeline(x.id)
-		after, changed := before.FirstChange(x.share.Timeline(x.id))
-		if !changed || x.fresh() {
-			continue
-		}
-		e.After = min(e.After, after)
-		for _, segment := range before {
-			i := slices.IndexFunc(sharers, func(o sharer) bool { return o.id == segment.Generation })
-			for _, upTo := range before.Stretches(segment.Generation) { // nobody knows how far a deleted generation had come
-				corrects = corrects || upTo > after && (i < 0 || sharers[i].was.MayHaveShown() > after)
+		for before, next := range x.was.Share.Assignment(x.id).Pairs(x.ofEarlierRecords()) {
+			after, changed := before.FirstChange(next)
+			if !changed || x.fresh() {
+				continue
+			}
+			e.After = min(e.After, after)
+			for _, segment := range before {
+				i := slices.IndexFunc(sharers, func(o sharer) bool { return o.id == segment.Generation })
+				for _, upTo := range before.Stretches(segment.Generation) { // nobody knows how far a deleted generation had come
+					corrects = corrects || upTo > after && (i < 0 || sharers[i].was.MayHaveShown() > after)
+				}
 			}
 		}
 	}
@@ -169,5 +178,5 @@ func (s *State) shareOf(g *Generation, box *outbox.State) *outbox.Share {
 	if box.Feeds > 0 {
 		return nil
 	}
-	return outbox.ShareOf(s.Lineage(g), g.ID, box.Outlet)
+	return outbox.ShareOf(s.Lineage(g), g.ID, g.Plan, box.Outlet)
 }

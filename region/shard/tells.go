@@ -52,7 +52,7 @@ func (a *applier) tell(i int, c registry.Tell) {
 	a.st.tells = slices.Clone(a.st.tells)
 	a.st.tells[i] = c
 	if _, ok := c.(*registry.TellLineages); ok {
-		a.followTimelines()
+		a.followTimelines(&before)
 		a.followSeams(&before)
 	}
 	a.Set(tellKey(registry.Tells[i]), c.AppendBody([]byte{registry.RecordVersion}))

@@ -116,12 +116,15 @@ func (w *Runner) enterLineage(ctx context.Context, l registry.Lineage) error {
 // decide asks every region where it stands under a hold, and returns the Lineage after the switch.
 func (w *Runner) decide(ctx context.Context, l registry.Lineage) (registry.Lineage, error) {
 	v, err := w.survey(ctx, l, l.Hold.Without)
+	if err == nil && l.Hold.ByOffset { // a shard that had reported may have fed later rows to one that was not held yet
+		v, err = w.survey(ctx, l, l.Hold.Without)
+	}
 	if err != nil {
 		return l, err
 	}
 	d, err := v.Decide(*l.Hold, time.Now().UnixMilli())
 	if err == nil && d.Changed {
-		w.Logger.Info("a job switches", "job", l.Job, "to", d.Lineage.Serving().Label(), "after_ms", d.Lineage.Timeline.Last().After,
+		w.Logger.Info("a job switches", "job", l.Job, "to", d.Lineage.Serving().Label(), "after_ms", d.Lineage.Assignment().Outline().Last().After,
 			"correction", d.Correction)
 	}
 	return d.Lineage, err

@@ -122,7 +122,17 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 // EncodeExtent returns an Extent as nodes send it.
 func EncodeExtent(x switching.Extent) *peerv1.Extent {
 	return &peerv1.Extent{Closed: x.Closed, Watermark: x.Watermark, Final: x.Final, Horizon: x.Horizon, WholeFrom: x.WholeFrom, Folded: x.Folded,
-		Due: x.Due, Shown: x.Shown, Sent: x.Sent, Senders: x.Senders, Lacks: lists.Map(x.Lacks, encodeLack)}
+		Due: x.Due, Shown: x.Shown, Sent: x.Sent, Senders: x.Senders, Lacks: lists.Map(x.Lacks, encodeLack),
+		Read: lists.Map(x.Read, encodeOffset), Newest: x.Newest, Short: x.Short}
+}
+
+func encodeOffset(at registry.LogOffset) *peerv1.LogOffset {
+	return &peerv1.LogOffset{Region: string(at.Log.Region), Topic: at.Log.Topic, Partition: at.Log.Partition, Incarnation: at.Log.Incarnation, Offset: at.Offset}
+}
+
+func decodeOffset(m *peerv1.LogOffset) registry.LogOffset {
+	log := crdt.Source{Region: crdt.RegionID(m.GetRegion()), Topic: m.GetTopic(), Partition: m.GetPartition(), Incarnation: m.GetIncarnation()}
+	return registry.LogOffset{Log: log, Offset: m.GetOffset()}
 }
 
 func encodeLack(l switching.Lack) *peerv1.Lack {
@@ -140,5 +150,5 @@ func decodeLack(m *peerv1.Lack) switching.Lack {
 func DecodeExtent(m *peerv1.Extent) switching.Extent {
 	return switching.Extent{Closed: m.GetClosed(), Watermark: m.GetWatermark(), Final: m.GetFinal(), Horizon: m.GetHorizon(),
 		Due: m.GetDue(), WholeFrom: m.GetWholeFrom(), Folded: m.GetFolded(), Shown: m.GetShown(), Sent: m.GetSent(), Senders: m.GetSenders(),
-		Lacks: lists.Map(m.GetLacks(), decodeLack)}
+		Lacks: lists.Map(m.GetLacks(), decodeLack), Read: lists.Map(m.GetRead(), decodeOffset), Newest: m.GetNewest(), Short: m.GetShort()}
 }

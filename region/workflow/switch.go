@@ -16,7 +16,9 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/router"
@@ -39,7 +41,8 @@ const (
 // Switched is the result of Switch.
 type Switched struct {
 	switching.Decision
-	After int64 // the boundary
+	After    int64 // the boundary, or the Until of a cutover
+	ByOffset bool  // the records from a cutover on have changed hands, and no others
 }
 
 // errEdited says that somebody else has changed the job, so the call begins again.
@@ -59,12 +62,13 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 		if err != nil {
 			return Switched{}, err
 		}
+		h.ByOffset = w.switchesByOffset(ctx, l, h.To)
 		forecast, err := w.forecast(ctx, l, h, in.GetForce())
 		switch {
 		case errors.Is(err, errEdited):
 			continue
 		case err != nil || !forecast.Changed:
-			return Switched{Decision: forecast, After: standingBoundary(l, h)}, err
+			return Switched{Decision: forecast, After: standingBoundary(l, h), ByOffset: len(l.Cutovers) > 0 && h.After >= registry.LastCutover}, err
 		case holds == holdsPerCall:
 			return Switched{}, status.Errorf(codes.Aborted, "job %s did not switch to the other version: not every region was ready for the switch within %v, so nothing has changed. Run the switch again", l.Job, surveyWithin)
 		}
@@ -74,12 +78,28 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 		} else if err != nil {
 			return Switched{}, err
 		}
-		if after, changed := l.Timeline.FirstChange(next.Timeline); changed && next.Serving().ID == h.To {
+		if after, changed := boundaryOf(l, next, h); changed && next.Serving().ID == h.To {
 			forecast.Lineage, forecast.Warnings = next, append(forecast.Warnings, rateWarnings(l, next)...)
-			return Switched{Decision: forecast, After: after}, nil
+			return Switched{Decision: forecast, After: after, ByOffset: h.ByOffset && h.After >= registry.LastCutover}, nil
 		}
 		holds++ // the next forecast says why, if the cause lasts
 	}
+}
+
+// switchesByOffset reports whether a switch to a generation can make a cutover.
+func (w *Runner) switchesByOffset(ctx context.Context, l registry.Lineage, to crdt.GenerationID) bool {
+	files := sharing.In(w.Router.State(0), l)
+	old, next := files.Of(l.Serving().ID), files.Of(to)
+	return old != nil && next != nil && plan.SwitchesByOffset(old, next) && w.CommonFormat(ctx) >= format.Cutovers
+}
+
+// boundaryOf returns the boundary of the switch between two Lineages, and whether there was one.
+func boundaryOf(before, next registry.Lineage, h registry.Hold) (after int64, changed bool) {
+	after, changed = before.Assignment().Outline().FirstChange(next.Assignment().Outline())
+	if !changed { // only rows within divided windows may have changed hands
+		after = next.Assignment().Outline().Last().After
+	}
+	return after, changed || (h.ByOffset && !before.Assignment().Equal(next.Assignment()))
 }
 
 // rateWarnings says that a switch has removed the job's rate limit, if it has.
@@ -93,8 +113,8 @@ func rateWarnings(before, after registry.Lineage) []string {
 
 // standingBoundary returns the boundary of a switch that was made already. An undo has left none in the timeline.
 func standingBoundary(l registry.Lineage, h registry.Hold) int64 {
-	after := l.Timeline.Last().After
-	if l.Undo == (registry.Segment{After: h.After, Generation: h.To}) && h.After != registry.NextWindow {
+	after := l.Assignment().Outline().Last().After
+	if l.Undo == (registry.Segment{After: h.After, Generation: h.To}) && h.After < registry.LastCutover {
 		return max(after, h.After)
 	}
 	return after
@@ -171,7 +191,7 @@ func (w *Runner) holdFor(l registry.Lineage, in *watershedv1.SwitchRequest) (h r
 
 // forecast returns what a switch would come to now, or why it is refused. It holds nothing.
 func (w *Runner) forecast(ctx context.Context, l registry.Lineage, h registry.Hold, force bool) (d switching.Decision, err error) {
-	if switching.Done(l.Timeline, h) {
+	if switching.Done(l, h) {
 		return switching.Decision{Lineage: l}, nil
 	}
 	// Regions answer only under the Lineage that they have, so an edit ends the wait for them.

@@ -958,13 +958,15 @@ func (x *Progress) GetTimeLeftMs() int64 {
 
 // Lineage is a job's generations, and which of them serves which windows.
 type Lineage struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`                   // rises with each change, 16 bytes
-	Generations   []*Generation          `protobuf:"bytes,3,rep,name=generations,proto3" json:"generations,omitempty"` // the oldest first
-	Timeline      []*Segment             `protobuf:"bytes,4,rep,name=timeline,proto3" json:"timeline,omitempty"`       // a window belongs to the last segment that begins before its end
-	Held          bool                   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`              // no window closes, since a switch is being decided
-	Dropped       []*DroppedHistory      `protobuf:"bytes,6,rep,name=dropped,proto3" json:"dropped,omitempty"`         // by region
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Job         string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Id          []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`                   // rises with each change, 16 bytes
+	Generations []*Generation          `protobuf:"bytes,3,rep,name=generations,proto3" json:"generations,omitempty"` // the oldest first
+	Timeline    []*Segment             `protobuf:"bytes,4,rep,name=timeline,proto3" json:"timeline,omitempty"`       // a window belongs to the last segment that begins before its end
+	Held        bool                   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`              // no window closes, since a switch is being decided
+	Dropped     []*DroppedHistory      `protobuf:"bytes,6,rep,name=dropped,proto3" json:"dropped,omitempty"`         // by region
+	// The switches by offset, in order. With those, the timeline names only the first generation that has rows in a window.
+	Cutovers      []*Cutover `protobuf:"bytes,7,rep,name=cutovers,proto3" json:"cutovers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1041,6 +1043,66 @@ func (x *Lineage) GetDropped() []*DroppedHistory {
 	return nil
 }
 
+func (x *Lineage) GetCutovers() []*Cutover {
+	if x != nil {
+		return x.Cutovers
+	}
+	return nil
+}
+
+// Cutover says from which offset of each partition on a generation has the records, whatever their event time.
+type Cutover struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Generation    string                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"` // its name; "" if it was deleted
+	Offsets       []*SourcePoint         `protobuf:"bytes,2,rep,name=offsets,proto3" json:"offsets,omitempty"`       // it has all of a partition that is not listed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Cutover) Reset() {
+	*x = Cutover{}
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Cutover) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Cutover) ProtoMessage() {}
+
+func (x *Cutover) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Cutover.ProtoReflect.Descriptor instead.
+func (*Cutover) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Cutover) GetGeneration() string {
+	if x != nil {
+		return x.Generation
+	}
+	return ""
+}
+
+func (x *Cutover) GetOffsets() []*SourcePoint {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
 // DroppedHistory says that a switch has given up records of a region.
 type DroppedHistory struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1052,7 +1114,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1126,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1139,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -1110,7 +1172,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1184,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1197,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Generation) GetName() string {
@@ -1190,7 +1252,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1202,7 +1264,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1215,7 +1277,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -1246,7 +1308,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1320,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1333,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -1334,7 +1396,7 @@ type SinkRepair struct {
 
 func (x *SinkRepair) Reset() {
 	*x = SinkRepair{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1408,7 @@ func (x *SinkRepair) String() string {
 func (*SinkRepair) ProtoMessage() {}
 
 func (x *SinkRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1421,7 @@ func (x *SinkRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
 func (*SinkRepair) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SinkRepair) GetSink() string {
@@ -1484,7 +1546,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1496,7 +1558,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1509,7 +1571,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Stall) GetKind() string {
@@ -1590,7 +1652,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1602,7 +1664,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1615,7 +1677,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1717,7 +1779,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +1791,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +1804,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -1797,7 +1859,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1809,7 +1871,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1822,7 +1884,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1853,7 +1915,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1865,7 +1927,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1878,7 +1940,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1920,7 +1982,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +1994,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2007,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -1979,7 +2041,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2053,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2066,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -2031,7 +2093,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2043,7 +2105,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2056,7 +2118,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -2164,14 +2226,20 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\ftime_left_ms\x18\x06 \x01(\x03H\x01R\n" +
 	"timeLeftMs\x88\x01\x01B\x10\n" +
 	"\x0e_whole_from_msB\x0f\n" +
-	"\r_time_left_ms\"\xe6\x01\n" +
+	"\r_time_left_ms\"\x99\x02\n" +
 	"\aLineage\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12:\n" +
 	"\vgenerations\x18\x03 \x03(\v2\x18.watershed.v1.GenerationR\vgenerations\x121\n" +
 	"\btimeline\x18\x04 \x03(\v2\x15.watershed.v1.SegmentR\btimeline\x12\x12\n" +
 	"\x04held\x18\x05 \x01(\bR\x04held\x126\n" +
-	"\adropped\x18\x06 \x03(\v2\x1c.watershed.v1.DroppedHistoryR\adropped\"H\n" +
+	"\adropped\x18\x06 \x03(\v2\x1c.watershed.v1.DroppedHistoryR\adropped\x121\n" +
+	"\bcutovers\x18\a \x03(\v2\x15.watershed.v1.CutoverR\bcutovers\"^\n" +
+	"\aCutover\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x01 \x01(\tR\n" +
+	"generation\x123\n" +
+	"\aoffsets\x18\x02 \x03(\v2\x19.watershed.v1.SourcePointR\aoffsets\"H\n" +
 	"\x0eDroppedHistory\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x1e\n" +
 	"\n" +
@@ -2299,7 +2367,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -2313,22 +2381,23 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*Outage)(nil),              // 9: watershed.v1.Outage
 	(*Progress)(nil),            // 10: watershed.v1.Progress
 	(*Lineage)(nil),             // 11: watershed.v1.Lineage
-	(*DroppedHistory)(nil),      // 12: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 13: watershed.v1.Generation
-	(*Segment)(nil),             // 14: watershed.v1.Segment
-	(*LeftOut)(nil),             // 15: watershed.v1.LeftOut
-	(*SinkRepair)(nil),          // 16: watershed.v1.SinkRepair
-	(*Stall)(nil),               // 17: watershed.v1.Stall
-	(*JobSource)(nil),           // 18: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 19: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 20: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 21: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 22: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 23: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 24: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 25: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 26: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 27: watershed.v1.ShardState
+	(*Cutover)(nil),             // 12: watershed.v1.Cutover
+	(*DroppedHistory)(nil),      // 13: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 14: watershed.v1.Generation
+	(*Segment)(nil),             // 15: watershed.v1.Segment
+	(*LeftOut)(nil),             // 16: watershed.v1.LeftOut
+	(*SinkRepair)(nil),          // 17: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 18: watershed.v1.Stall
+	(*JobSource)(nil),           // 19: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 20: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 21: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 22: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 23: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 24: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 25: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 26: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 27: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 28: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.ValidateJobRequest.together:type_name -> watershed.v1.JobFile
@@ -2337,48 +2406,50 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 3: watershed.v1.ApplyJobRequest.together:type_name -> watershed.v1.JobFile
 	6,  // 4: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
 	5,  // 5: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
-	18, // 6: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	15, // 7: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	17, // 8: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	25, // 9: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	19, // 6: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	16, // 7: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	18, // 8: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	26, // 9: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
 	11, // 10: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
 	10, // 11: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	16, // 12: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	17, // 12: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
 	9,  // 13: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
 	8,  // 14: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
 	7,  // 15: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
-	13, // 16: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	14, // 17: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	12, // 18: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	26, // 19: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	6,  // 20: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	6,  // 21: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	27, // 22: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 23: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 24: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	19, // 25: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	21, // 26: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	23, // 27: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 28: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 29: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	19, // 30: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	21, // 31: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	23, // 32: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 33: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 34: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	20, // 35: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	22, // 36: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	24, // 37: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 38: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 39: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	20, // 40: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	22, // 41: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	24, // 42: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	33, // [33:43] is the sub-list for method output_type
-	23, // [23:33] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	14, // 16: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	15, // 17: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	13, // 18: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	12, // 19: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
+	27, // 20: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
+	27, // 21: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	6,  // 22: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	6,  // 23: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	28, // 24: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 25: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 26: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	20, // 27: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	22, // 28: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	24, // 29: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 30: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 31: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	20, // 32: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	22, // 33: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	24, // 34: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 35: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	5,  // 36: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	21, // 37: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	23, // 38: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	25, // 39: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 40: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	5,  // 41: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	21, // 42: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	23, // 43: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	25, // 44: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	35, // [35:45] is the sub-list for method output_type
+	25, // [25:35] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -2389,16 +2460,16 @@ func file_watershed_v1_job_proto_init() {
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_job_proto_msgTypes[2].OneofWrappers = []any{}
 	file_watershed_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[13].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[19].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[21].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[14].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[20].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

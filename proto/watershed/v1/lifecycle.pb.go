@@ -626,13 +626,15 @@ func (x *SwitchRequest) GetDropHistory() []string {
 }
 
 type SwitchResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lineage       *Lineage               `protobuf:"bytes,1,opt,name=lineage,proto3" json:"lineage,omitempty"`
-	AfterMs       int64                  `protobuf:"varint,2,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // the boundary
-	Changed       bool                   `protobuf:"varint,3,opt,name=changed,proto3" json:"changed,omitempty"`                // false if the timeline was so already
-	Correction    bool                   `protobuf:"varint,4,opt,name=correction,proto3" json:"correction,omitempty"`          // closed windows have changed hands
-	Missing       []string               `protobuf:"bytes,5,rep,name=missing,proto3" json:"missing,omitempty"`                 // regions that are unreachable now and will learn of it later
-	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Lineage    *Lineage               `protobuf:"bytes,1,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	AfterMs    int64                  `protobuf:"varint,2,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // the boundary
+	Changed    bool                   `protobuf:"varint,3,opt,name=changed,proto3" json:"changed,omitempty"`                // false if the timeline was so already
+	Correction bool                   `protobuf:"varint,4,opt,name=correction,proto3" json:"correction,omitempty"`          // closed windows have changed hands
+	Missing    []string               `protobuf:"bytes,5,rep,name=missing,proto3" json:"missing,omitempty"`                 // regions that are unreachable now and will learn of it later
+	Warnings   []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The generation has all records from an offset of each partition on, also those whose windows end before the boundary.
+	ByOffset      bool `protobuf:"varint,7,opt,name=by_offset,json=byOffset,proto3" json:"by_offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -707,6 +709,13 @@ func (x *SwitchResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *SwitchResponse) GetByOffset() bool {
+	if x != nil {
+		return x.ByOffset
+	}
+	return false
 }
 
 type RepairRequest struct {
@@ -901,7 +910,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\fdrop_history\x18\b \x03(\tR\vdropHistoryB\v\n" +
 	"\t_after_msB\n" +
 	"\n" +
-	"\b_keep_ms\"\xcc\x01\n" +
+	"\b_keep_ms\"\xe9\x01\n" +
 	"\x0eSwitchResponse\x12/\n" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x19\n" +
 	"\bafter_ms\x18\x02 \x01(\x03R\aafterMs\x12\x18\n" +
@@ -910,7 +919,8 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"correction\x18\x04 \x01(\bR\n" +
 	"correction\x12\x18\n" +
 	"\amissing\x18\x05 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"j\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x1b\n" +
+	"\tby_offset\x18\a \x01(\bR\bbyOffset\"j\n" +
 	"\rRepairRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x18\n" +

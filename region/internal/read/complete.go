@@ -184,6 +184,9 @@ func (x *segment) lacks(to int64, r *regionEnds, at router.Progress) string {
 		if p.Watermark == crdt.MaxTime || isFinal(x.spec, x.lastEnd(to), p.Watermark) {
 			continue
 		}
+		if x.records.endBy(source, p.Offset) {
+			continue
+		}
 		end, told := r.ends[registry.LogOf(source)]
 		idle := slices.Contains(at.Idle, source)
 		switch {
@@ -203,7 +206,7 @@ func (x *segment) lacks(to int64, r *regionEnds, at router.Progress) string {
 	for _, source := range slices.SortedFunc(maps.Keys(r.ends), crdt.CompareSources) {
 		for i, in := range x.spec.Plan.Sources() {
 			source.Input = uint16(i)
-			if _, read := at.Points[source]; in.Topic == source.Topic && !read {
+			if _, read := at.Points[source]; in.Topic == source.Topic && !read && !x.records.endBy(source, 0) {
 				return fmt.Sprintf("source %s is not being read yet", source)
 			}
 		}

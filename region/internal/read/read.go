@@ -218,28 +218,41 @@ func (s *Server) passRows(ctx context.Context, id keyspace.ShardID, snap *shard.
 	}
 	each, done := q.rank(add)
 	encoder := encoder{query: q, shard: id}
-	for _, x := range q.segments {
-		g := x.in(snap.State)
-		name := generationName(snap.State, g)
-		read := x.rows
-		if q.wantsEdges() {
-			read = x.edges
-		}
-		err := read(snap, g, func(row *job.Row) error {
-			e, err := encoder.encode(row, name)
-			if err != nil {
-				return err
-			}
-			return each(e)
-		})
+	err := q.eachRow(snap, func(row *job.Row, generation string) error {
+		e, err := encoder.encode(row, generation)
 		if err != nil {
 			return err
 		}
+		return each(e)
+	})
+	if err != nil {
+		return err
 	}
 	if err := done(); err != nil || len(rows) == 0 {
 		return err
 	}
 	return out(part{rows: rows})
+}
+
+// eachRow calls each with a snapshot's selected rows in order, and with the names of their generations.
+func (q *query) eachRow(snap *shard.Snapshot, each func(row *job.Row, generation string) error) error {
+	if len(q.segments) > 1 && q.segments[0].records != nil {
+		return q.interleave(snap, each)
+	}
+	for _, x := range q.segments {
+		name := generationName(snap.State, x.in(snap.State))
+		if err := q.rowsOf(x, snap, func(row *job.Row) error { return each(row, name) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (q *query) rowsOf(x *segment, snap *shard.Snapshot, each func(*job.Row) error) error {
+	if q.wantsEdges() {
+		return x.edges(snap, x.in(snap.State), each)
+	}
+	return x.rows(snap, x.in(snap.State), each)
 }
 
 // readShard passes on a shard's answer with the requested consistency, from any node that can give it.

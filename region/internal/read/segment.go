@@ -26,27 +26,41 @@ type segment struct {
 	stage       int
 	after, upTo int64
 	shape       *shape
+	records     *recordRanges // nil if the job has no cutovers
 }
 
 // segmentsOf cuts a selection along a view's timeline. It leaves out earlier segments that can have none of its rows.
 func segmentsOf(v view, sel *selection) (list []*segment) {
-	last := len(v.timeline) - 1
-	for i, s := range v.timeline[:last] {
-		g, upTo := v.in(v.known, s.Generation), v.timeline[i+1].After
+	all := v.stretches()
+	last := len(all) - 1
+	for _, x := range all[:last] {
+		g := v.in(v.known, x.generation)
 		if g == nil || readable(g) != nil || g.Spec.Window.Kind == keyspace.Global {
 			continue
 		}
-		if upTo <= sel.from || sel.endsAfter != nil && upTo <= *sel.endsAfter {
+		if x.upTo <= sel.from || sel.endsAfter != nil && x.upTo <= *sel.endsAfter {
 			continue
 		}
-		x := &segment{*sel, g.ID, g.Number(), s.After, upTo, newShape(g.Spec, sel.spec)}
+		x.selection, x.stage, x.shape = *sel, g.Number(), newShape(g.Spec, sel.spec)
 		if !slices.Equal(g.Spec.KeyColumns(), sel.spec.KeyColumns()) || answer.Selects(g.Spec) != answer.Selects(sel.spec) {
 			x.keys = nil
 		}
 		x.spec = g.Spec
 		list = append(list, x)
 	}
-	return append(list, &segment{*sel, v.timeline[last].Generation, v.serving().Number(), v.timeline[last].After, crdt.MaxTime, nil})
+	all[last].selection, all[last].stage = *sel, v.serving().Number()
+	return append(list, all[last])
+}
+
+// stretches returns the view's segments without their selections. The last one is the serving generation's.
+func (v view) stretches() (list []*segment) {
+	if len(v.assignment().Cutovers) > 0 {
+		return v.overlappingStretches()
+	}
+	for s, upTo := range v.assignment().Segments() {
+		list = append(list, &segment{generation: s.Generation, after: s.After, upTo: upTo})
+	}
+	return list
 }
 
 // span returns the window ends to read in a shard.
@@ -64,7 +78,7 @@ func (x *segment) rows(snap *shard.Snapshot, g *shard.StageView, each func(*job.
 // rowsIn is rows for a part of the segment's span.
 func (x *segment) rowsIn(snap *shard.Snapshot, g *shard.StageView, span job.Span, each func(*job.Row) error) error {
 	return x.read(snap, g, span, func(r *job.Row) error {
-		if r = x.shape.of(r); !x.wants(r) {
+		if r = x.shape.of(r); !x.wants(r) || !x.records.has(r) {
 			return nil
 		}
 		return each(r)
@@ -112,6 +126,9 @@ func (x *segment) reaches(w flush.Offsets) func(*shard.State) bool {
 		}
 		for source, offset := range w {
 			at, ok := g.Point(source)
+			if x.records.endBy(source, at.Offset) {
+				continue
+			}
 			if !ok && !g.Superseded(source) || ok && at.Offset < offset && !isFinal(x.spec, x.upTo, at.Watermark) {
 				return false
 			}
@@ -158,14 +175,14 @@ func (v view) reflects(st *shard.State, alone func(*shard.StageView) *watershedv
 			counted[g.ID], sum.Expired = true, sum.Expired+g.Expired
 		}
 		if upTo != crdt.MaxTime {
-			lowerPoints(sum.Points, g, upTo)
+			lowerPoints(sum.Points, g, upTo, v.rangesOf(g.Generation))
 		}
 	}
 	return sum
 }
 
 // lowerPoints lowers points to those of a generation that serves the windows up to an end, where what it has not read may count in them.
-func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int64) {
+func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int64, records *recordRanges) {
 	for i := range points {
 		source := answer.SourceOf(points[i])
 		for input, in := range g.Plan.Sources() {
@@ -174,7 +191,7 @@ func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int6
 			}
 			own := source
 			own.Input = uint16(input)
-			if at, ok := g.Point(own); ok && at.Offset < points[i].GetOffset() && !isFinal(g.Spec, end, at.Watermark) {
+			if at, ok := g.Point(own); ok && at.Offset < points[i].GetOffset() && !isFinal(g.Spec, end, at.Watermark) && !records.endBy(own, at.Offset) {
 				points[i] = answer.Point(source, at)
 			}
 		}
@@ -185,11 +202,11 @@ func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int6
 // one was added or restored since, and has yet to take them from the others.
 func (x *segment) checkRetired(st *shard.State, v view) error {
 	part, _ := v.lineage.Generation(x.generation)
-	g := x.in(st)
-	if g == nil || x.upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.History) {
+	g, upTo := x.in(st), x.records.lastWindow(x.upTo)
+	if g == nil || upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.History) {
 		return nil
 	}
-	if g.Watermark != crdt.MinTime || g.Horizon >= x.upTo {
+	if g.Watermark != crdt.MinTime || g.Horizon >= upTo {
 		return nil
 	}
 	advice := "try again"
@@ -197,5 +214,5 @@ func (x *segment) checkRetired(st *shard.State, v view) error {
 		advice = "run watershed upgrade"
 	}
 	return status.Errorf(codes.Unavailable, "this region has not yet copied the older windows of %s from the other regions: %s, or read only the newer windows with --from %s",
-		part.Label(), advice, time.UnixMilli(x.upTo).UTC().Format(time.RFC3339Nano))
+		part.Label(), advice, time.UnixMilli(upTo).UTC().Format(time.RFC3339Nano))
 }

@@ -28,7 +28,7 @@ const reasonOtherRegion = "other region"
 // view is what a name means to a read, as far as this node knows: a job's timeline, or one generation.
 type view struct {
 	lineage  registry.Lineage
-	timeline registry.Timeline // of one segment if the name is a generation's
+	timeline registry.Timeline // of one segment if the name is a generation's; with cutovers, their outline
 	follows  bool              // the name is the job's
 	known    *shard.State      // has the generations of the timeline
 	stage    *int              // the number of the stage that is read; nil for the job's rows
@@ -38,26 +38,39 @@ func newView(l registry.Lineage, only *registry.Generation, st *shard.State) vie
 	if only != nil {
 		return view{l, registry.Timeline{{After: crdt.MinTime, Generation: only.ID}}, false, st, nil}
 	}
-	return view{l, l.Timeline, true, st, nil}
+	return view{l, l.Assignment().Outline(), true, st, nil}
 }
 
 // serving returns the generation of the last segment, at the stage that is read. It gives an answer its columns.
 func (v view) serving() *shard.StageView { return v.in(v.known, v.timeline.Last().Generation) }
 
+// assignment returns which generations the read takes its rows from.
+func (v view) assignment() registry.Assignment {
+	if v.follows && len(v.lineage.Cutovers) > 0 {
+		return v.lineage.Assignment()
+	}
+	return registry.Assignment{Timeline: v.timeline}
+}
+
+// divided reports whether that is more than one.
+func (v view) divided() bool { return len(v.timeline) > 1 || len(v.assignment().Cutovers) > 0 }
+
 // id identifies the timeline. Edits that leave it as it is, such as a pause, don't disturb reads.
 func (v view) id() []byte {
 	id := v.timeline[0].Generation
-	if len(v.timeline) > 1 {
-		id = xxh3.Hash128(v.timeline.AppendTo(nil)).Bytes()
+	if v.divided() {
+		id = xxh3.Hash128(v.assignment().AppendTo(nil)).Bytes()
 	}
 	return id[:]
 }
 
 // knownTo reports whether a shard has all generations of the timeline.
 func (v view) knownTo(st *shard.State) bool {
-	return !slices.ContainsFunc(v.timeline, func(s registry.Segment) bool {
+	unknown := func(s registry.Segment) bool {
 		return s.Generation != crdt.GenerationID{} && st.Generation(s.Generation) == nil
-	})
+	}
+	return !slices.ContainsFunc(v.timeline, unknown) &&
+		!slices.ContainsFunc(v.assignment().Cutovers, func(c registry.Cutover) bool { return slices.ContainsFunc(c.Before, unknown) })
 }
 
 // compare returns 0 if a shard was told of the view's timeline, less if it has an earlier one, and more if it has a later one.
@@ -67,7 +80,7 @@ func (v view) compare(st *shard.State) int {
 	}
 	told := shard.LastTell[*registry.TellLineages](st).Named(v.lineage.Job)
 	switch {
-	case told == nil && len(v.timeline) == 1, told != nil && slices.Equal(told.Timeline, v.timeline):
+	case told == nil && !v.divided(), told != nil && told.Assignment().Equal(v.assignment()):
 		return 0
 	case told != nil && registry.Earlier(v.lineage.At, told.At):
 		return 1
@@ -91,7 +104,7 @@ func (s *Server) awaitView(ctx context.Context, r *replica.Replica, v view) (at 
 
 // outdated reports whether a shard that has reached the view has gone on to another timeline. It may drop a generation before it is told.
 func (v view) outdated(st *shard.State) bool {
-	return v.compare(st) > 0 || len(v.timeline) > 1 && !v.knownTo(st)
+	return v.compare(st) > 0 || v.divided() && !v.knownTo(st)
 }
 
 // check fails unless a shard that has reached the view can still answer by it.

@@ -391,7 +391,7 @@ func (b *watchBatch) add(r *job.Row) error {
 
 // put adds r, which has the answer's columns. row is nil, or the message of r's generation that watchers share: nobody may modify it.
 func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
-	if b.retractParts(r) || !b.segment.wants(r) {
+	if b.retractParts(r) || !b.segment.wants(r) || !b.segment.records.has(r) {
 		return b.ctx.Err()
 	}
 	k := sentKey{r.End, string(r.Key)}

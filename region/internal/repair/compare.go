@@ -28,6 +28,8 @@ type Rules struct {
 	Covers func(*Name) bool
 	// Sent reports whether a batch has sent a row since the read of the target began.
 	Sent func(*Name) bool
+	// Spares, if set, reports whether a difference is to stay.
+	Spares func(*Name, Verdict) bool
 	// Epoch and Revision are the rank of the retraction of a row that the shard does not have.
 	Epoch, Revision uint64
 	// Counts says that revisions count records, and so are a part of a row.
@@ -136,6 +138,9 @@ func (c *Comparison) Flush() error {
 			}
 		}
 		v := c.verdict(r)
+		if v > Equal && c.Spares != nil && c.Spares(&r.Name, v) {
+			continue
+		}
 		if !c.Appended {
 			c.checkRank(r, v)
 		}

@@ -148,7 +148,8 @@ func misfit(j, other *plan.Plan, outlet string, correction bool) string {
 	if mine, theirs := rowsOf(j), rowsOf(other); mine != theirs {
 		return fmt.Sprintf("has rows of %s, and the file gives rows of %s: name another target", theirs, mine)
 	}
-	if staged := j.Revises(); staged != other.Revises() {
+	appends := lists.All(j.Emit.SinksOf(outlet), sinks.Appends) // their rows have neither a shard nor sweeps
+	if staged := j.Revises(); staged != other.Revises() && !appends {
 		return "would get rows of a job with stages or a join, and of one without: only the first have a shard, and sweeps; name another target. " +
 			"A ttl counts as a stage here, and so does the retention of a table"
 	}

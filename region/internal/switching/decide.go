@@ -26,9 +26,12 @@ type Decision struct {
 	Tear       string // why rows around the boundary are lost or doubled; "" if none are
 }
 
-// Done reports whether a timeline already is as a hold asks. It is false if only a View can tell.
-func Done(t registry.Timeline, h registry.Hold) bool {
-	return t.Last().Generation == h.To && t.Last().After <= h.After
+// Done reports whether a job already is as a hold asks. It is false if only a View can tell.
+func Done(l registry.Lineage, h registry.Hold) bool {
+	if namesNoTime(h) {
+		return l.Serving().ID == h.To
+	}
+	return lists.All(l.Assignment().Timelines(), func(t registry.Timeline) bool { return t.Last().Generation == h.To && t.Last().After <= h.After })
 }
 
 // Decide returns the Lineage after the switch that a hold asks for, or the refusal, which says what to do. now is in Unix
@@ -36,20 +39,29 @@ func Done(t registry.Timeline, h registry.Hold) bool {
 func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	d, to := Decision{Lineage: v.Lineage.Clone()}, v.generation(h.To)
 	d.Lineage.Hold = nil
-	if Done(v.Lineage.Timeline, h) {
+	if Done(v.Lineage, h) {
 		return d, nil
+	}
+	if err := v.checkReady(to); err != nil {
+		return d, err
+	}
+	if h.ByOffset && namesNoTime(h) {
+		return v.decideByOffset(d, h, now)
 	}
 	after, err := v.boundary(to, h)
 	if err != nil {
 		return d, err
 	}
-	d.Lineage.Timeline = v.Lineage.Timeline.Switched(after, to.ID)
-	d.Changed = !slices.Equal(d.Lineage.Timeline, v.Lineage.Timeline)
+	d.Lineage.Assign(v.Lineage.Assignment().Switched(after, to.ID))
+	d.Changed = !d.Lineage.Assignment().Equal(v.Lineage.Assignment())
 	if !d.Changed {
 		return d, nil
 	}
-	if len(d.Lineage.Timeline) > registry.MaxSegments {
-		return d, fmt.Errorf("the job has switched versions too often: its results can be divided among its versions into at most %d time ranges. Delete an old version of the job, or switch with --at earliest", registry.MaxSegments)
+	if h.ByOffset && (h.After == Earliest || after <= v.closed()) { // a time in the future is meant as a time
+		d.Lineage.Assign(d.Lineage.Assignment().CutOver(v.cutoverTo(to)))
+	}
+	if err := checkSize(d.Lineage); err != nil {
+		return d, err
 	}
 	sharers := v.sharers(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
@@ -67,15 +79,28 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 			d.Lineage.Undo.After = registry.NextWindow
 		}
 	}
-	for i := range d.Lineage.Generations {
-		switch g := &d.Lineage.Generations[i]; {
+	v.replace(&d.Lineage, to, sharers, now+h.Keep)
+	return d, nil
+}
+
+// checkSize refuses a Lineage that has too many segments.
+func checkSize(l registry.Lineage) error {
+	if len(slices.Concat(l.Assignment().Timelines()...)) > registry.MaxSegments {
+		return fmt.Errorf("the job has switched versions too often: its results can be divided among its versions into at most %d time ranges. Delete an old version of the job, or switch with --at earliest", registry.MaxSegments)
+	}
+	return nil
+}
+
+// replace lets a generation run without limits, and its sharers at least until a time.
+func (v View) replace(l *registry.Lineage, to *Generation, sharers []*Generation, until int64) {
+	for i := range l.Generations {
+		switch g := &l.Generations[i]; {
 		case g.ID == to.ID:
 			g.Rate, g.KeepUntil = registry.Unlimited, 0
 		case slices.Contains(sharers, v.generation(g.ID)):
-			g.KeepUntil = max(g.KeepUntil, now+h.Keep)
+			g.KeepUntil = max(g.KeepUntil, until)
 		}
 	}
-	return d, nil
 }
 
 // undoes reports whether a hold takes back the last switch. The Lineage then keeps its Undo, so a second undo finds nothing to do.
@@ -87,7 +112,7 @@ func (v View) undoes(h registry.Hold) bool {
 func (v View) closed() int64 {
 	last := int64(crdt.MinTime)
 	for _, g := range v.Generations {
-		for after, upTo := range v.Lineage.Timeline.Stretches(g.ID) {
+		for after, upTo := range v.Lineage.Assignment().Stretches(g.ID) {
 			if end := g.floor(min(g.Closed, upTo)); end >= after {
 				last = max(last, end)
 			}
@@ -96,17 +121,26 @@ func (v View) closed() int64 {
 	return last
 }
 
+// checkReady refuses a generation that can't take over at any boundary.
+func (v View) checkReady(to *Generation) error {
+	switch serving := v.serving(); {
+	case to.folds() != serving.folds():
+		return fmt.Errorf("only one of %s and %s has a fold (stateful UDF), so the job can't switch between them: apply the new file under another name", to.Label(), serving.Label())
+	case to.WholeFrom == NotBegun:
+		return fmt.Errorf("can't switch the job to version %s yet: it has not started reading in every region. `watershed job show %[1]s` gives the reason", to.Label())
+	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
+		return fmt.Errorf("the job's new version %s lacks rows of a table that the current version %s has, so it can't take over. The table's topic no longer retains those rows. Either apply the job file under another job name, "+
+			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
+	}
+	return nil
+}
+
 // boundary returns the time after which the windows go to a generation.
 func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	sharers := v.sharers(to, crdt.MinTime)
 	switch serving := v.serving(); {
-	case to.folds() != serving.folds():
-		return 0, fmt.Errorf("only one of %s and %s has a fold (stateful UDF), so the job can't switch between them: apply the new file under another name", to.Label(), serving.Label())
-	case to.WholeFrom == NotBegun:
-		return 0, fmt.Errorf("can't switch the job to version %s yet: it has not started reading in every region. `watershed job show %[1]s` gives the reason", to.Label())
-	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
-		return 0, fmt.Errorf("the job's new version %s lacks rows of a table that the current version %s has, so it can't take over. The table's topic no longer retains those rows. Either apply the job file under another job name, "+
-			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
+	case h.After == registry.LastCutover:
+		return 0, errors.New("the last switch was by offset, and not every region has confirmed the format for that: try again")
 	case to.global() || serving.global():
 		return crdt.MinTime, checkGlobal(to, serving, h)
 	case to.folds() && h.After != registry.NextWindow:
@@ -183,7 +217,7 @@ func (v View) commonFrom(to *Generation, t int64) int64 {
 }
 
 // begins returns the time from which a generation has every record.
-func (g *Generation) begins() int64 { return max(g.WholeFrom, g.Start) }
+func (g *Generation) begins() int64 { return max(g.WholeFrom, g.ReadsFrom()) }
 
 // wholeAfter returns the end of the last window in which a generation may lack records that a sharer has.
 func wholeAfter(to *Generation, sharers []*Generation) int64 {
@@ -255,6 +289,9 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 	}
 	if old != to && after != crdt.MinTime && old.placesLateRecordsUnlike(to) {
 		list = append(list, "a select goes by its slices, and out_of_orderness has changed: late records around the boundary can be repeated, or missed")
+	}
+	if old != to && after != crdt.MinTime && !h.ByOffset && old.Job.Last().Stateless && to.Job.Last().Stateless {
+		list = append(list, whyNotByOffset(old, to))
 	}
 	if after != crdt.MinTime && pairsUnlike(old, to) {
 		list = append(list, "the join's key, on or where has changed: a record that waits for a partner at the boundary can be repeated, or missed")

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Extent says how far a generation is in some copies of shards: one, those of a region, or all. Its times are the last stage's.
@@ -20,6 +21,10 @@ type Extent struct {
 	// Senders are the shards whose rows one of the copies sends, sorted. While a shard changes hands, none may.
 	Senders []uint32
 	Lacks   []Lack
+
+	Read   registry.Offsets // the greatest; only under a hold that is ByOffset
+	Newest int64            // the end of the last window that those records have rows in
+	Short  bool             // a copy has yet to read records from before a cutover
 }
 
 // NotBegun is the WholeFrom of a generation that has yet to decide where it begins to read.
@@ -28,7 +33,7 @@ const NotBegun = crdt.MaxTime
 // Nowhere is the Extent of no copy. Merging it changes nothing.
 func Nowhere() Extent {
 	return Extent{Closed: crdt.MinTime, Watermark: crdt.MaxTime, Due: crdt.MaxTime, Final: crdt.MaxTime, Horizon: crdt.MinTime, WholeFrom: crdt.MinTime,
-		Folded: crdt.MaxTime, Shown: crdt.MinTime, Sent: crdt.MaxTime}
+		Folded: crdt.MaxTime, Shown: crdt.MinTime, Sent: crdt.MaxTime, Newest: crdt.MinTime}
 }
 
 // Merge returns the Extent of the copies of both.
@@ -43,5 +48,6 @@ func (a Extent) Merge(b Extent) Extent {
 		Closed: max(a.Closed, b.Closed), Watermark: min(a.Watermark, b.Watermark), Final: min(a.Final, b.Final),
 		Horizon: max(a.Horizon, b.Horizon), WholeFrom: max(a.WholeFrom, b.WholeFrom), Folded: min(a.Folded, b.Folded),
 		Due: min(a.Due, b.Due), Shown: max(a.Shown, b.Shown), Sent: min(a.Sent, b.Sent), Senders: slices.Compact(senders), Lacks: lacks,
+		Read: a.Read.Max(b.Read), Newest: max(a.Newest, b.Newest), Short: a.Short || b.Short,
 	}
 }

@@ -39,7 +39,7 @@ func (v View) spoils(to *Generation, l Lack) int64 {
 		return crdt.MinTime
 	}
 	last := int64(crdt.MinTime)
-	for after, upTo := range v.Lineage.Timeline.Stretches(l.Of) {
+	for after, upTo := range v.Lineage.Assignment().Stretches(l.Of) {
 		if end > after {
 			last = min(end, upTo)
 		}

@@ -106,7 +106,7 @@ func lackOf(st *shard.State, g *shard.Generation, in *job.Input, other *shard.Ge
 func startsLater(st *shard.State, g, other *shard.Generation) bool {
 	mine, _ := st.Lineage(g).Generation(g.ID)
 	theirs, _ := st.Lineage(g).Generation(other.ID)
-	return mine.Start > theirs.Start
+	return mine.ReadsFrom() > theirs.ReadsFrom()
 }
 
 // UnreadUntil returns a time after every event that the job's other generations have from sealed logs and removed regions, and that g

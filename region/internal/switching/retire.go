@@ -24,11 +24,14 @@ func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
 		if g.KeepUntil == 0 || now < g.KeepUntil || g == serving {
 			continue
 		}
+		if g.owesRecords() {
+			continue
+		}
 		last := v.lastWindow(g)
 		// Retention goes by the serving generation's time, so it may pass windows that one which is behind has yet to send.
 		over := v.expired(g, last) && v.served(g, last)
 		switch {
-		case g.Rate != 0 && (g.Final >= last || over):
+		case g.Rate != 0 && (v.final(g) >= last || over):
 			next = v.Lineage.Clone()
 			next.Generations[i].Rate, next.Generations[i].Retired = 0, true
 			return next, g.Label(), "paused"
@@ -42,8 +45,8 @@ func (v View) Retire(now int64) (next registry.Lineage, name, did string) {
 // lastWindow returns the watermark at which a replaced generation has closed all that it serves; crdt.MinTime if it serves nothing.
 func (v View) lastWindow(g *Generation) int64 {
 	last := int64(crdt.MinTime)
-	for _, upTo := range v.Lineage.Timeline.Stretches(g.ID) {
-		last = g.floor(upTo)
+	for _, upTo := range v.Lineage.Assignment().Stretches(g.ID) {
+		last = max(last, g.floor(upTo))
 	}
 	if g.folds() && last != crdt.MinTime { // a step takes the events before its end
 		return last + 1
@@ -85,6 +88,9 @@ func (v View) served(g *Generation, last int64) bool {
 // as far as windows had closed in an earlier View.
 func (v View) Unsent(id crdt.GenerationID, began View) string {
 	g := v.generation(id)
+	if g.owesRecords() {
+		return "it has not read all records from before the cutover"
+	}
 	if last := v.lastWindow(g); !v.served(g, last) {
 		return "its rows of the windows that end up to " + timeText(last) + " are not all sent"
 	}

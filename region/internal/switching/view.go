@@ -45,9 +45,8 @@ func (v View) serving() *Generation { return v.generation(v.Lineage.Timeline.Las
 
 // sharers lists the other generations that serve windows which end after a time, in the order of the timeline.
 func (v View) sharers(of *Generation, after int64) (list []*Generation) {
-	t := v.Lineage.Timeline
-	for i, s := range t {
-		if g := v.generation(s.Generation); g != nil && g != of && (i+1 == len(t) || t[i+1].After > after) {
+	for s, upTo := range v.Lineage.Assignment().Segments() {
+		if g := v.generation(s.Generation); g != nil && g != of && upTo > after {
 			list = append(list, g)
 		}
 	}

@@ -545,6 +545,7 @@ class Lineage(_message.Message):
     TIMELINE_FIELD_NUMBER: _builtins.int
     HELD_FIELD_NUMBER: _builtins.int
     DROPPED_FIELD_NUMBER: _builtins.int
+    CUTOVERS_FIELD_NUMBER: _builtins.int
     job: _builtins.str
     id: _builtins.bytes
     """rises with each change, 16 bytes"""
@@ -562,6 +563,10 @@ class Lineage(_message.Message):
     def dropped(self) -> _containers.RepeatedCompositeFieldContainer[Global___DroppedHistory]:
         """by region"""
 
+    @_builtins.property
+    def cutovers(self) -> _containers.RepeatedCompositeFieldContainer[Global___Cutover]:
+        """The switches by offset, in order. With those, the timeline names only the first generation that has rows in a window."""
+
     def __init__(
         self,
         *,
@@ -571,14 +576,43 @@ class Lineage(_message.Message):
         timeline: _abc.Iterable[Global___Segment] | None = ...,
         held: _builtins.bool = ...,
         dropped: _abc.Iterable[Global___DroppedHistory] | None = ...,
+        cutovers: _abc.Iterable[Global___Cutover] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dropped", b"dropped", "generations", b"generations", "held", b"held", "id", b"id", "job", b"job", "timeline", b"timeline"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cutovers", b"cutovers", "dropped", b"dropped", "generations", b"generations", "held", b"held", "id", b"id", "job", b"job", "timeline", b"timeline"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___Lineage: _TypeAlias = Lineage  # noqa: Y015
+
+@_typing.final
+class Cutover(_message.Message):
+    """Cutover says from which offset of each partition on a generation has the records, whatever their event time."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    GENERATION_FIELD_NUMBER: _builtins.int
+    OFFSETS_FIELD_NUMBER: _builtins.int
+    generation: _builtins.str
+    """its name; "" if it was deleted"""
+    @_builtins.property
+    def offsets(self) -> _containers.RepeatedCompositeFieldContainer[_state_pb2.SourcePoint]:
+        """it has all of a partition that is not listed"""
+
+    def __init__(
+        self,
+        *,
+        generation: _builtins.str = ...,
+        offsets: _abc.Iterable[_state_pb2.SourcePoint] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["generation", b"generation", "offsets", b"offsets"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Cutover: _TypeAlias = Cutover  # noqa: Y015
 
 @_typing.final
 class DroppedHistory(_message.Message):

@@ -345,12 +345,15 @@ class SwitchResponse(_message.Message):
     CORRECTION_FIELD_NUMBER: _builtins.int
     MISSING_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    BY_OFFSET_FIELD_NUMBER: _builtins.int
     after_ms: _builtins.int
     """the boundary"""
     changed: _builtins.bool
     """false if the timeline was so already"""
     correction: _builtins.bool
     """closed windows have changed hands"""
+    by_offset: _builtins.bool
+    """The generation has all records from an offset of each partition on, also those whose windows end before the boundary."""
     @_builtins.property
     def lineage(self) -> _job_pb2.Lineage: ...
     @_builtins.property
@@ -368,10 +371,11 @@ class SwitchResponse(_message.Message):
         correction: _builtins.bool = ...,
         missing: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        by_offset: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["lineage", b"lineage"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["after_ms", b"after_ms", "changed", b"changed", "correction", b"correction", "lineage", b"lineage", "missing", b"missing", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["after_ms", b"after_ms", "by_offset", b"by_offset", "changed", b"changed", "correction", b"correction", "lineage", b"lineage", "missing", b"missing", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

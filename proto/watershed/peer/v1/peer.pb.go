@@ -3909,6 +3909,9 @@ type Extent struct {
 	Senders       []uint32               `protobuf:"varint,9,rep,packed,name=senders,proto3" json:"senders,omitempty"`
 	Due           int64                  `protobuf:"zigzag64,10,opt,name=due,proto3" json:"due,omitempty"`
 	Lacks         []*Lack                `protobuf:"bytes,11,rep,name=lacks,proto3" json:"lacks,omitempty"`
+	Read          []*LogOffset           `protobuf:"bytes,12,rep,name=read,proto3" json:"read,omitempty"`
+	Newest        int64                  `protobuf:"zigzag64,13,opt,name=newest,proto3" json:"newest,omitempty"`
+	Short         bool                   `protobuf:"varint,14,opt,name=short,proto3" json:"short,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4020,6 +4023,104 @@ func (x *Extent) GetLacks() []*Lack {
 	return nil
 }
 
+func (x *Extent) GetRead() []*LogOffset {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
+func (x *Extent) GetNewest() int64 {
+	if x != nil {
+		return x.Newest
+	}
+	return 0
+}
+
+func (x *Extent) GetShort() bool {
+	if x != nil {
+		return x.Short
+	}
+	return false
+}
+
+// LogOffset is a registry.LogOffset.
+type LogOffset struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Topic         string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	Partition     int32                  `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
+	Incarnation   uint32                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Offset        int64                  `protobuf:"varint,5,opt,name=offset,proto3" json:"offset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogOffset) Reset() {
+	*x = LogOffset{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogOffset) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogOffset) ProtoMessage() {}
+
+func (x *LogOffset) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogOffset.ProtoReflect.Descriptor instead.
+func (*LogOffset) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *LogOffset) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *LogOffset) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *LogOffset) GetPartition() int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *LogOffset) GetIncarnation() uint32 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *LogOffset) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
 // Lack is a switching.Lack.
 type Lack struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4036,7 +4137,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4149,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4162,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -4453,7 +4554,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x18\n" +
 	"\alineage\x18\x03 \x01(\fR\alineage\"E\n" +
 	"\x0eSurveyResponse\x123\n" +
-	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\xaa\x02\n" +
+	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\x8a\x03\n" +
 	"\x06Extent\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\x12R\x06closed\x12\x1c\n" +
 	"\twatermark\x18\x02 \x01(\x12R\twatermark\x12\x14\n" +
@@ -4467,7 +4568,16 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\asenders\x18\t \x03(\rR\asenders\x12\x10\n" +
 	"\x03due\x18\n" +
 	" \x01(\x12R\x03due\x12-\n" +
-	"\x05lacks\x18\v \x03(\v2\x17.watershed.peer.v1.LackR\x05lacks\"\x9c\x01\n" +
+	"\x05lacks\x18\v \x03(\v2\x17.watershed.peer.v1.LackR\x05lacks\x120\n" +
+	"\x04read\x18\f \x03(\v2\x1c.watershed.peer.v1.LogOffsetR\x04read\x12\x16\n" +
+	"\x06newest\x18\r \x01(\x12R\x06newest\x12\x14\n" +
+	"\x05short\x18\x0e \x01(\bR\x05short\"\x91\x01\n" +
+	"\tLogOffset\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1c\n" +
+	"\tpartition\x18\x03 \x01(\x05R\tpartition\x12 \n" +
+	"\vincarnation\x18\x04 \x01(\rR\vincarnation\x12\x16\n" +
+	"\x06offset\x18\x05 \x01(\x03R\x06offset\"\x9c\x01\n" +
 	"\x04Lack\x12\x0e\n" +
 	"\x02of\x18\x01 \x01(\fR\x02of\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x14\n" +
@@ -4509,7 +4619,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
@@ -4568,8 +4678,9 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*SurveyRequest)(nil),    // 54: watershed.peer.v1.SurveyRequest
 	(*SurveyResponse)(nil),   // 55: watershed.peer.v1.SurveyResponse
 	(*Extent)(nil),           // 56: watershed.peer.v1.Extent
-	(*Lack)(nil),             // 57: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),    // 58: watershed.v1.SinkRepair
+	(*LogOffset)(nil),        // 57: watershed.peer.v1.LogOffset
+	(*Lack)(nil),             // 58: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),    // 59: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -4609,53 +4720,54 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 34: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
 	0,  // 35: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
 	51, // 36: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	58, // 37: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	59, // 37: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
 	0,  // 38: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
 	56, // 39: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	57, // 40: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	2,  // 41: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	7,  // 42: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	10, // 43: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	13, // 44: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	15, // 45: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	19, // 46: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	21, // 47: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	32, // 48: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	23, // 49: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	26, // 50: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
-	29, // 51: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
-	34, // 52: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	37, // 53: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	40, // 54: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	42, // 55: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	45, // 56: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	49, // 57: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	52, // 58: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	54, // 59: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 60: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	8,  // 61: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	11, // 62: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	14, // 63: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	18, // 64: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	20, // 65: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	22, // 66: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	33, // 67: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	24, // 68: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	27, // 69: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
-	30, // 70: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
-	36, // 71: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	38, // 72: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	41, // 73: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	43, // 74: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	46, // 75: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	50, // 76: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	53, // 77: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	55, // 78: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	60, // [60:79] is the sub-list for method output_type
-	41, // [41:60] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	58, // 40: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	57, // 41: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
+	2,  // 42: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	7,  // 43: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	10, // 44: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	13, // 45: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	15, // 46: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	19, // 47: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	21, // 48: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	32, // 49: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	23, // 50: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	26, // 51: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
+	29, // 52: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	34, // 53: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	37, // 54: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	40, // 55: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	42, // 56: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	45, // 57: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	49, // 58: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	52, // 59: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	54, // 60: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 61: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	8,  // 62: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	11, // 63: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	14, // 64: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	18, // 65: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	20, // 66: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	22, // 67: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	33, // 68: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 69: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 70: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
+	30, // 71: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	36, // 72: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	38, // 73: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	41, // 74: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	43, // 75: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	46, // 76: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	50, // 77: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	53, // 78: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	55, // 79: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	61, // [61:80] is the sub-list for method output_type
+	42, // [42:61] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -4672,7 +4784,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   58,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

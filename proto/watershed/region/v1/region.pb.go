@@ -1579,6 +1579,7 @@ type StandResponse struct {
 	UnfitTotals   uint64                 `protobuf:"varint,20,opt,name=unfit_totals,json=unfitTotals,proto3" json:"unfit_totals,omitempty"` // keys whose running totals the leader has no memory for
 	Overdue       uint64                 `protobuf:"varint,25,opt,name=overdue,proto3" json:"overdue,omitempty"`                            // versions of tables that are older than a delete which the shard had dropped
 	Repairs       []*v1.SinkRepair       `protobuf:"bytes,30,rep,name=repairs,proto3" json:"repairs,omitempty"`
+	Rejected      []*RejectedRows        `protobuf:"bytes,35,rep,name=rejected,proto3" json:"rejected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1704,6 +1705,90 @@ func (x *StandResponse) GetRepairs() []*v1.SinkRepair {
 	return nil
 }
 
+func (x *StandResponse) GetRejected() []*RejectedRows {
+	if x != nil {
+		return x.Rejected
+	}
+	return nil
+}
+
+// RejectedRows is an emission.Rejected.
+type RejectedRows struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sink          string                 `protobuf:"bytes,1,opt,name=sink,proto3" json:"sink,omitempty"`
+	Rows          uint64                 `protobuf:"varint,2,opt,name=rows,proto3" json:"rows,omitempty"`
+	Where         string                 `protobuf:"bytes,3,opt,name=where,proto3" json:"where,omitempty"`
+	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`
+	AtMs          int64                  `protobuf:"varint,5,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RejectedRows) Reset() {
+	*x = RejectedRows{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RejectedRows) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RejectedRows) ProtoMessage() {}
+
+func (x *RejectedRows) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RejectedRows.ProtoReflect.Descriptor instead.
+func (*RejectedRows) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *RejectedRows) GetSink() string {
+	if x != nil {
+		return x.Sink
+	}
+	return ""
+}
+
+func (x *RejectedRows) GetRows() uint64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *RejectedRows) GetWhere() string {
+	if x != nil {
+		return x.Where
+	}
+	return ""
+}
+
+func (x *RejectedRows) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *RejectedRows) GetAtMs() int64 {
+	if x != nil {
+		return x.AtMs
+	}
+	return 0
+}
+
 // LeftOutRows are the rows of one stage that a shard's leader could not make, or could not pass on.
 type LeftOutRows struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1717,7 +1802,7 @@ type LeftOutRows struct {
 
 func (x *LeftOutRows) Reset() {
 	*x = LeftOutRows{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +1814,7 @@ func (x *LeftOutRows) String() string {
 func (*LeftOutRows) ProtoMessage() {}
 
 func (x *LeftOutRows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +1827,7 @@ func (x *LeftOutRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOutRows.ProtoReflect.Descriptor instead.
 func (*LeftOutRows) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LeftOutRows) GetStage() uint32 {
@@ -1782,7 +1867,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1794,7 +1879,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1807,7 +1892,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ObserveRequest) GetDeployment() string {
@@ -1828,7 +1913,7 @@ type ObserveResponse struct {
 
 func (x *ObserveResponse) Reset() {
 	*x = ObserveResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +1925,7 @@ func (x *ObserveResponse) String() string {
 func (*ObserveResponse) ProtoMessage() {}
 
 func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +1938,7 @@ func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveResponse.ProtoReflect.Descriptor instead.
 func (*ObserveResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ObserveResponse) GetGroups() []*GroupView {
@@ -1893,7 +1978,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +1990,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2003,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GroupView) GetShard() uint32 {
@@ -1980,7 +2065,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2077,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2090,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Seat) GetNode() string {
@@ -2036,7 +2121,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2048,7 +2133,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2061,7 +2146,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AlterRequest) GetDeployment() string {
@@ -2114,7 +2199,7 @@ type AlterResponse struct {
 
 func (x *AlterResponse) Reset() {
 	*x = AlterResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2211,7 @@ func (x *AlterResponse) String() string {
 func (*AlterResponse) ProtoMessage() {}
 
 func (x *AlterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2224,7 @@ func (x *AlterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterResponse.ProtoReflect.Descriptor instead.
 func (*AlterResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
 }
 
 type PlacementRequest struct {
@@ -2154,7 +2239,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +2251,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +2264,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PlacementRequest) GetDeployment() string {
@@ -2223,7 +2308,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2235,7 +2320,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2248,7 +2333,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PlacementResponse) GetTable() []byte {
@@ -2301,7 +2386,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +2398,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2411,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WorkerReport) GetDeployment() string {
@@ -2389,7 +2474,7 @@ type WorkerFunction struct {
 
 func (x *WorkerFunction) Reset() {
 	*x = WorkerFunction{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2401,7 +2486,7 @@ func (x *WorkerFunction) String() string {
 func (*WorkerFunction) ProtoMessage() {}
 
 func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2414,7 +2499,7 @@ func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFunction.ProtoReflect.Descriptor instead.
 func (*WorkerFunction) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WorkerFunction) GetSignature() string {
@@ -2456,7 +2541,7 @@ type SourceReport struct {
 
 func (x *SourceReport) Reset() {
 	*x = SourceReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2553,7 @@ func (x *SourceReport) String() string {
 func (*SourceReport) ProtoMessage() {}
 
 func (x *SourceReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2566,7 @@ func (x *SourceReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceReport.ProtoReflect.Descriptor instead.
 func (*SourceReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SourceReport) GetGeneration() []byte {
@@ -2615,7 +2700,7 @@ type Sight struct {
 
 func (x *Sight) Reset() {
 	*x = Sight{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2627,7 +2712,7 @@ func (x *Sight) String() string {
 func (*Sight) ProtoMessage() {}
 
 func (x *Sight) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2640,7 +2725,7 @@ func (x *Sight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sight.ProtoReflect.Descriptor instead.
 func (*Sight) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Sight) GetRecords() uint64 {
@@ -2676,7 +2761,7 @@ type Suspicion struct {
 
 func (x *Suspicion) Reset() {
 	*x = Suspicion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2688,7 +2773,7 @@ func (x *Suspicion) String() string {
 func (*Suspicion) ProtoMessage() {}
 
 func (x *Suspicion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2701,7 +2786,7 @@ func (x *Suspicion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspicion.ProtoReflect.Descriptor instead.
 func (*Suspicion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Suspicion) GetWhat() string {
@@ -2737,7 +2822,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2749,7 +2834,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2762,7 +2847,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -2810,7 +2895,7 @@ type JobAssignment struct {
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +2907,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +2920,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -2911,7 +2996,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2923,7 +3008,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2936,7 +3021,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -2969,7 +3054,7 @@ type AssignedSource struct {
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3066,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3079,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -3066,7 +3151,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3078,7 +3163,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3091,7 +3176,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -3136,7 +3221,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3148,7 +3233,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3161,7 +3246,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -3220,7 +3305,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3232,7 +3317,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3245,7 +3330,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -3300,7 +3385,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3312,7 +3397,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3325,7 +3410,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -3351,7 +3436,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3363,7 +3448,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3376,7 +3461,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -3404,7 +3489,7 @@ type UnflushedRequest_Read struct {
 
 func (x *UnflushedRequest_Read) Reset() {
 	*x = UnflushedRequest_Read{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3501,7 @@ func (x *UnflushedRequest_Read) String() string {
 func (*UnflushedRequest_Read) ProtoMessage() {}
 
 func (x *UnflushedRequest_Read) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3592,7 @@ type UnflushedResponse_Flush struct {
 
 func (x *UnflushedResponse_Flush) Reset() {
 	*x = UnflushedResponse_Flush{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3604,7 @@ func (x *UnflushedResponse_Flush) String() string {
 func (*UnflushedResponse_Flush) ProtoMessage() {}
 
 func (x *UnflushedResponse_Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3714,7 +3799,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
 	"omitPoints\x124\n" +
-	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xed\x03\n" +
+	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xac\x04\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
@@ -3730,7 +3815,14 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\acaveats\x18\x0f \x01(\rR\acaveats\x12!\n" +
 	"\funfit_totals\x18\x14 \x01(\x04R\vunfitTotals\x12\x18\n" +
 	"\aoverdue\x18\x19 \x01(\x04R\aoverdue\x122\n" +
-	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\"i\n" +
+	"\arepairs\x18\x1e \x03(\v2\x18.watershed.v1.SinkRepairR\arepairs\x12=\n" +
+	"\brejected\x18# \x03(\v2!.watershed.region.v1.RejectedRowsR\brejected\"s\n" +
+	"\fRejectedRows\x12\x12\n" +
+	"\x04sink\x18\x01 \x01(\tR\x04sink\x12\x12\n" +
+	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x14\n" +
+	"\x05where\x18\x03 \x01(\tR\x05where\x12\x10\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\x12\x13\n" +
+	"\x05at_ms\x18\x05 \x01(\x03R\x04atMs\"i\n" +
 	"\vLeftOutRows\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x18\n" +
 	"\acrowded\x18\x02 \x01(\bR\acrowded\x12\x12\n" +
@@ -3934,7 +4026,7 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                    // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),              // 1: watershed.region.v1.UploadOutcome
@@ -3961,109 +4053,111 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*ReadTableResponse)(nil),       // 22: watershed.region.v1.ReadTableResponse
 	(*StandRequest)(nil),            // 23: watershed.region.v1.StandRequest
 	(*StandResponse)(nil),           // 24: watershed.region.v1.StandResponse
-	(*LeftOutRows)(nil),             // 25: watershed.region.v1.LeftOutRows
-	(*ObserveRequest)(nil),          // 26: watershed.region.v1.ObserveRequest
-	(*ObserveResponse)(nil),         // 27: watershed.region.v1.ObserveResponse
-	(*GroupView)(nil),               // 28: watershed.region.v1.GroupView
-	(*Seat)(nil),                    // 29: watershed.region.v1.Seat
-	(*AlterRequest)(nil),            // 30: watershed.region.v1.AlterRequest
-	(*AlterResponse)(nil),           // 31: watershed.region.v1.AlterResponse
-	(*PlacementRequest)(nil),        // 32: watershed.region.v1.PlacementRequest
-	(*PlacementResponse)(nil),       // 33: watershed.region.v1.PlacementResponse
-	(*WorkerReport)(nil),            // 34: watershed.region.v1.WorkerReport
-	(*WorkerFunction)(nil),          // 35: watershed.region.v1.WorkerFunction
-	(*SourceReport)(nil),            // 36: watershed.region.v1.SourceReport
-	(*Sight)(nil),                   // 37: watershed.region.v1.Sight
-	(*Suspicion)(nil),               // 38: watershed.region.v1.Suspicion
-	(*Assignment)(nil),              // 39: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),           // 40: watershed.region.v1.JobAssignment
-	(*PinnedVersion)(nil),           // 41: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),          // 42: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),                // 43: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),           // 44: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),          // 45: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),            // 46: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),           // 47: watershed.region.v1.VouchResponse
-	(*UnflushedRequest_Read)(nil),   // 48: watershed.region.v1.UnflushedRequest.Read
-	(*UnflushedResponse_Flush)(nil), // 49: watershed.region.v1.UnflushedResponse.Flush
-	(*v1.ScanRequest)(nil),          // 50: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),           // 51: watershed.v1.ShardState
-	(*v1.TableValue)(nil),           // 52: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil),     // 53: watershed.v1.GetValueResponse
-	(*v11.RepairOrder)(nil),         // 54: watershed.peer.v1.RepairOrder
-	(*v1.Stall)(nil),                // 55: watershed.v1.Stall
-	(*v11.Extent)(nil),              // 56: watershed.peer.v1.Extent
-	(*v1.SinkRepair)(nil),           // 57: watershed.v1.SinkRepair
-	(*v1.LeftOut)(nil),              // 58: watershed.v1.LeftOut
+	(*RejectedRows)(nil),            // 25: watershed.region.v1.RejectedRows
+	(*LeftOutRows)(nil),             // 26: watershed.region.v1.LeftOutRows
+	(*ObserveRequest)(nil),          // 27: watershed.region.v1.ObserveRequest
+	(*ObserveResponse)(nil),         // 28: watershed.region.v1.ObserveResponse
+	(*GroupView)(nil),               // 29: watershed.region.v1.GroupView
+	(*Seat)(nil),                    // 30: watershed.region.v1.Seat
+	(*AlterRequest)(nil),            // 31: watershed.region.v1.AlterRequest
+	(*AlterResponse)(nil),           // 32: watershed.region.v1.AlterResponse
+	(*PlacementRequest)(nil),        // 33: watershed.region.v1.PlacementRequest
+	(*PlacementResponse)(nil),       // 34: watershed.region.v1.PlacementResponse
+	(*WorkerReport)(nil),            // 35: watershed.region.v1.WorkerReport
+	(*WorkerFunction)(nil),          // 36: watershed.region.v1.WorkerFunction
+	(*SourceReport)(nil),            // 37: watershed.region.v1.SourceReport
+	(*Sight)(nil),                   // 38: watershed.region.v1.Sight
+	(*Suspicion)(nil),               // 39: watershed.region.v1.Suspicion
+	(*Assignment)(nil),              // 40: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),           // 41: watershed.region.v1.JobAssignment
+	(*PinnedVersion)(nil),           // 42: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),          // 43: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),                // 44: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),           // 45: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),          // 46: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),            // 47: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),           // 48: watershed.region.v1.VouchResponse
+	(*UnflushedRequest_Read)(nil),   // 49: watershed.region.v1.UnflushedRequest.Read
+	(*UnflushedResponse_Flush)(nil), // 50: watershed.region.v1.UnflushedResponse.Flush
+	(*v1.ScanRequest)(nil),          // 51: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),           // 52: watershed.v1.ShardState
+	(*v1.TableValue)(nil),           // 53: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil),     // 54: watershed.v1.GetValueResponse
+	(*v11.RepairOrder)(nil),         // 55: watershed.peer.v1.RepairOrder
+	(*v1.Stall)(nil),                // 56: watershed.v1.Stall
+	(*v11.Extent)(nil),              // 57: watershed.peer.v1.Extent
+	(*v1.SinkRepair)(nil),           // 58: watershed.v1.SinkRepair
+	(*v1.LeftOut)(nil),              // 59: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
-	48, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
-	49, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
+	49, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
+	50, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
 	0,  // 2: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
 	18, // 3: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
 	15, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
 	17, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
 	18, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
 	18, // 7: watershed.region.v1.Result.each:type_name -> watershed.region.v1.Result
-	50, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	51, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	52, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	53, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	54, // 12: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	51, // 13: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	55, // 14: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	56, // 15: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
-	25, // 16: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
-	57, // 17: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
-	28, // 18: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	29, // 19: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	36, // 20: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	35, // 21: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	58, // 22: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	37, // 23: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	38, // 24: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	40, // 25: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	42, // 26: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	41, // 27: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	43, // 28: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 29: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 30: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 31: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 32: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 33: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 34: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 35: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 36: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 37: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	26, // 38: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	30, // 39: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 40: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 41: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	32, // 42: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	34, // 43: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	44, // 44: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	46, // 45: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 46: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 47: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 48: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 49: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 50: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 51: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 52: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 53: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	27, // 54: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	31, // 55: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 56: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 57: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	33, // 58: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	39, // 59: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	45, // 60: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	47, // 61: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	46, // [46:62] is the sub-list for method output_type
-	30, // [30:46] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	51, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	52, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	53, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	54, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	55, // 12: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	52, // 13: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	56, // 14: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	57, // 15: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	26, // 16: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
+	58, // 17: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
+	25, // 18: watershed.region.v1.StandResponse.rejected:type_name -> watershed.region.v1.RejectedRows
+	29, // 19: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	30, // 20: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	37, // 21: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	36, // 22: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	59, // 23: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	38, // 24: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	39, // 25: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	41, // 26: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	43, // 27: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	42, // 28: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	44, // 29: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 30: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 31: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 32: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 33: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 34: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 35: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 36: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 37: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 38: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	27, // 39: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	31, // 40: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 41: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 42: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	33, // 43: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	35, // 44: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	45, // 45: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	47, // 46: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 47: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 48: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 49: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 50: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 51: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 52: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 53: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 54: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	28, // 55: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	32, // 56: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 57: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 58: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	34, // 59: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	40, // 60: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	46, // 61: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	48, // 62: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	47, // [47:63] is the sub-list for method output_type
+	31, // [31:47] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
@@ -4073,15 +4167,15 @@ func file_watershed_region_v1_region_proto_init() {
 	}
 	file_watershed_region_v1_region_proto_msgTypes[7].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[19].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[34].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[38].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[35].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -212,10 +212,21 @@ func (s *Step) followRepairs(e Edit, skip int64, count uint64) {
 	if s.compares() && (e.Shown > e.After || s.Count > count) {
 		causes |= Corrected
 		skip = max(skip, LastEnd(s.Stage, min(e.Shown, s.PartialWatermark)))
+		if s.Format >= format.Cutovers && (s.Delivery.ByRow || s.Stage.Stateless) { // sharers have sent rows ahead of this watermark
+			skip = max(skip, s.endFrom(max(e.Shown, s.Shown)))
+		}
 	}
 	if causes != 0 && s.Emits {
 		s.owe(causes, e.After, skip)
 	}
+}
+
+// endFrom returns the stage's first window end at or after a time.
+func (s *Step) endFrom(t int64) int64 {
+	if end := LastEnd(s.Stage, t); end >= t || s.Stage.Window.Kind == keyspace.Global {
+		return end
+	}
+	return s.Stage.Window.NextEnd(t)
 }
 
 // RepairStep says what a Repair does.

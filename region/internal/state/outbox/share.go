@@ -1,11 +1,10 @@
 package outbox
 
 import (
-	"slices"
-
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -14,12 +13,14 @@ import (
 type Share struct {
 	Began    crdt.GenerationID // with the outlet's name, it names the sink
 	of       crdt.GenerationID
-	timeline registry.Timeline
+	rows     registry.Assignment
+	timeline registry.Timeline // has the windows in which the generation may serve rows
+	names    plan.Provenance
 	digest   uint64
 }
 
 // ShareOf returns the Share that a Lineage, which may be nil, gives an outlet of a generation.
-func ShareOf(l *registry.Lineage, id crdt.GenerationID, outlet string) *Share {
+func ShareOf(l *registry.Lineage, id crdt.GenerationID, job *plan.Plan, outlet string) *Share {
 	if l == nil {
 		return nil
 	}
@@ -27,20 +28,27 @@ func ShareOf(l *registry.Lineage, id crdt.GenerationID, outlet string) *Share {
 	if !shared {
 		return nil
 	}
-	s := &Share{Began: sink.Began, of: id, timeline: l.TimelineOf(id, outlet)}
-	if !slices.Equal(s.timeline, (*Share)(nil).Timeline(id)) {
-		s.digest = xxh3.Hash(s.timeline.AppendTo(nil)) | 1
+	s := &Share{Began: sink.Began, of: id, rows: l.AssignmentOf(id, outlet)}
+	s.timeline = s.rows.WindowsOf(id)
+	if !s.rows.Equal(registry.AllTo(id)) {
+		s.digest = xxh3.Hash(s.rows.AppendTo(nil)) | 1
+	}
+	if s.ByOffset() {
+		s.names = job.Provenance()
 	}
 	return s
 }
 
-// Timeline returns the one that the sink follows. id is the generation's.
-func (s *Share) Timeline(id crdt.GenerationID) registry.Timeline {
+// Assignment returns the one that the sink follows. id is the generation's.
+func (s *Share) Assignment(id crdt.GenerationID) registry.Assignment {
 	if s == nil {
-		return registry.Timeline{{After: crdt.MinTime, Generation: id}}
+		return registry.AllTo(id)
 	}
-	return s.timeline
+	return s.rows
 }
+
+// ByOffset reports whether the sink follows a cutover.
+func (s *Share) ByOffset() bool { return s != nil && len(s.rows.Cutovers) > 0 }
 
 // Digest lets regions compare their timelines. It is 0 if the generation serves all windows.
 func (s *Share) Digest() uint64 {
@@ -55,11 +63,21 @@ func (s *Share) Equal(o *Share) bool {
 	if s == nil || o == nil {
 		return s == o
 	}
-	return s.Began == o.Began && slices.Equal(s.timeline, o.timeline)
+	return s.Began == o.Began && s.rows.Equal(o.rows)
 }
 
-// Serves reports whether the generation sends the windows with an end.
+// Serves reports whether the generation sends rows of the windows with an end.
 func (s *Share) Serves(end int64) bool { return s == nil || s.timeline.At(end) == s.of }
+
+// ServesRow reports whether the generation sends one of its rows.
+func (s *Share) ServesRow(end int64, key []byte) bool {
+	return s == nil || s.rows.OfRow(s.names, end, key) == s.of
+}
+
+// MayRetract reports whether a row that the generation does not have is its to retract.
+func (s *Share) MayRetract(end int64, key []byte) bool {
+	return s == nil || s.rows.OfForeignRow(s.names, end, key) == s.of
+}
 
 // Skip moves a cursor over the windows of other generations: it returns the time after which the generation next serves, at least t.
 // That is crdt.MaxTime if it serves nothing after t.

@@ -44,6 +44,7 @@ type Step struct {
 	Seams                       []plan.Seam   // of its join
 	Delivery                    plan.Delivery // of a sink's outlet
 	Held                        bool          // see shard.State.Held
+	AwaitsCutover               bool          // see shard.State.AwaitsCutover
 	Sources                     Sources
 	Index                       uint64 // of the command
 	Horizon                     int64
@@ -79,8 +80,19 @@ func (s *Step) storeUnder(prefix []byte, k window, changed uint64) {
 	s.Set(key, value)
 }
 
+// tracks reports whether the outbox notes the changes of a row.
+func (s *Step) tracks(k window) bool {
+	switch {
+	case s.AwaitsCutover: // which may give it the row
+		return true
+	case s.Share.ByOffset():
+		return s.Share.ServesRow(k.end, []byte(k.key))
+	}
+	return s.Share.Serves(k.end)
+}
+
 func (s *Step) markDirty(k window) {
-	if !s.Share.Serves(k.end) {
+	if !s.tracks(k) {
 		return
 	}
 	if s.marking() {

@@ -15,7 +15,7 @@ func Sweeps(stage *plan.Stage) bool { return stage.IsLast() && stage.Plan.Revise
 // rows of them. The plan sends all rows of these windows, so a sweep voids only those that don't exist.
 func (o *State) Swept(id crdt.GenerationID, horizon int64) iter.Seq2[int64, int64] {
 	return func(yield func(after, upTo int64) bool) {
-		timeline := o.Share.Timeline(id)
+		timeline := o.Share.Assignment(id).Undivided()
 		for after, upTo := range timeline.Stretches(id) {
 			after, upTo = max(after, o.Partial, o.PendingRepair.Skipped(), horizon), min(upTo, o.Open.To)
 			shown := o.Shown > after || o.Doubt != 0

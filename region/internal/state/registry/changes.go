@@ -5,14 +5,14 @@ const changesVersion = 3
 
 // hasChanges reports whether a field of changesVersion is set.
 func (l Lineage) hasChanges() bool {
-	return len(l.Cutovers) > 0
+	return l.hasOffsetSwitches()
 }
 
 func (l Lineage) appendChanges(b []byte) []byte {
-	b = appendCutovers(b, l.Cutovers)
+	b = l.appendOffsetSwitches(b)
 	return b
 }
 
 func (r *Reader) changes(l *Lineage) {
-	l.Cutovers = r.cutovers()
+	r.offsetSwitches(l)
 }

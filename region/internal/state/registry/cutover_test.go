@@ -10,14 +10,17 @@ import (
 
 func lineageWithCutover() Lineage {
 	l := lineageWithHistory()
-	l.Cutovers = []Cutover{{Generation: l.At, Offsets: Offsets{{crdt.Source{Region: "b", Topic: "t"}, 7}}}}
+	l.Cutovers = []Cutover{{Generation: l.At, Offsets: Offsets{{crdt.Source{Region: "b", Topic: "t"}, 7}}, Before: Timeline{{After: crdt.MinTime}},
+		Until: 1000, Held: l.At, SameNames: true}}
+	l.Generations[0].Seek = 500
+	l.Hold.ByOffset = true
 	return l
 }
 
 func TestALineageWithACutoverIsStoredWholeAndWaitsForItsFormat(t *testing.T) {
 	l := lineageWithCutover()
 	e, err := DecodeEntry(Entry{Epoch: 1, Position: 2, Op: JobSet, Lineage: &l}.AppendTo(nil))
-	if err != nil || !reflect.DeepEqual(e.Lineage.Cutovers, l.Cutovers) {
+	if err != nil || !reflect.DeepEqual(e.Lineage.Cutovers, l.Cutovers) || e.Lineage.Serving() != l.Serving() || !e.Lineage.Hold.ByOffset {
 		t.Fatalf("%+v, %v", e.Lineage, err)
 	}
 	if e.CheckFormat(format.Cutovers-1) == nil {

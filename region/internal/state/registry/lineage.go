@@ -34,7 +34,7 @@ type Lineage struct {
 	Borrowed    []Borrowed
 	Dropped     []Dropped // by region
 	Seams       []Seam    // in order; each is at the beginning of a segment
-	Cutovers    []Cutover // of the switches by offset, in order
+	Cutovers    []Cutover // of the switches by offset, in order; see Assignment
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -50,6 +50,8 @@ type Generation struct {
 	Applied   int64 // when a job with a start or a startup was applied, in Unix milliseconds; a replay has it only with a startup
 	// CopyOf is set if it begins with the first points and the cells of another generation, and reads the log only from there.
 	CopyOf crdt.GenerationID
+	// Seek is the event time at which it begins to read its topics, or 0. Unlike Start, it filters no later record for being older.
+	Seek int64
 }
 
 // Hold asks every shard to raise no watermark of the job, so that the registry's owner can decide a switch.
@@ -60,6 +62,8 @@ type Hold struct {
 	Without []crdt.RegionID // regions that are not asked; sorted
 	Drop    []crdt.RegionID // regions whose history the switch may give up; sorted
 	Seams   bool            // every region has the format for a Seam
+	// ByOffset says that the switch may make a Cutover. Shared sinks then get no rows during the hold.
+	ByOffset bool
 }
 
 // NextWindow asks for a switch after the last window that any region has closed.
@@ -71,6 +75,14 @@ func (g Generation) Label() string {
 		return g.Name + "-v1"
 	}
 	return g.Name
+}
+
+// ReadsFrom returns the event time from which the generation reads every record.
+func (g Generation) ReadsFrom() int64 {
+	if g.Seek == 0 {
+		return g.Start
+	}
+	return max(g.Start, g.Seek)
 }
 
 // Generation returns a live generation of the job.
@@ -119,7 +131,7 @@ func (l Lineage) Clone() Lineage {
 func (l Lineage) Without(id crdt.GenerationID) Lineage {
 	l.Sinks = l.sinksWithout(id)
 	l.Generations = slices.DeleteFunc(slices.Clone(l.Generations), func(g Generation) bool { return g.ID == id })
-	l.Timeline = l.Timeline.without(id)
+	l.Assign(l.Assignment().without(id))
 	l.Borrowed = lists.Filter(l.Borrowed, func(b Borrowed) bool { return b.Generation != id })
 	l.Seams = lists.Filter(l.Seams, func(s Seam) bool { return s.Generation != id })
 	return l
@@ -128,14 +140,15 @@ func (l Lineage) Without(id crdt.GenerationID) Lineage {
 // check says what is wrong with the Lineage of a live job.
 func (l Lineage) check() error {
 	isLive := func(id crdt.GenerationID) bool { _, ok := l.Generation(id); return ok }
+	timelines := l.Assignment().Timelines()
 	switch {
 	case len(l.Generations) > MaxGenerations:
 		return fmt.Errorf("a job can have at most %d generations (versions, each with its own state): delete one first", MaxGenerations)
-	case !l.Timeline.valid():
+	case !lists.All(timelines, Timeline.valid):
 		return fmt.Errorf("internal error: the schedule of which job version computes which time range is invalid: expected 1 to %d time ranges in ascending order", MaxSegments)
 	case !isLive(l.Timeline.Last().Generation):
 		return errors.New("can't delete the version of the job that computes its future windows: first switch to another version with `watershed job switch`")
-	case slices.ContainsFunc(l.Timeline, func(s Segment) bool { return s.Generation != crdt.GenerationID{} && !isLive(s.Generation) }):
+	case slices.ContainsFunc(slices.Concat(timelines...), func(s Segment) bool { return s.Generation != crdt.GenerationID{} && !isLive(s.Generation) }):
 		return errors.New("internal error: a catalog update assigns some of the job's windows to a version of the job that does not exist, so it was rejected")
 	case l.Hold != nil && !isLive(l.Hold.To):
 		return errors.New("can't delete this version of the job while the job is switching to it: wait until the switch has ended")
@@ -206,7 +219,8 @@ func (r *Reader) Lineage() (l Lineage) {
 func (r *Reader) lineageFields() (l Lineage) {
 	l.Job, l.At = r.Text(MaxName), r.Take16()
 	l.Generations = wire.List(&r.Reader, MaxGenerations+1, func() Generation { // check refuses the last one, and says why
-		return Generation{r.Take16(), r.Uint32(), r.Text(MaxName), r.Varint(), r.Varint(), r.Varint(), r.Bool(), r.Varint(), r.Take16()}
+		return Generation{ID: r.Take16(), Number: r.Uint32(), Name: r.Text(MaxName), Rate: r.Varint(), Start: r.Varint(), KeepUntil: r.Varint(),
+			Retired: r.Bool(), Applied: r.Varint(), CopyOf: r.Take16()}
 	}, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
 	l.Timeline = r.Timeline()
 	if r.Bool() {

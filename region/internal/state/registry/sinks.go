@@ -35,17 +35,34 @@ func (l Lineage) Sink(id crdt.GenerationID, outlet string) (Sink, bool) {
 // A shared sink follows the job's timeline, in which a generation that does not write to it counts as deleted. But a sink that
 // a later generation began has all that one's windows, so the segments before its first writer's are Began's.
 func (l *Lineage) TimelineOf(id crdt.GenerationID, outlet string) Timeline {
+	return l.AssignmentOf(id, outlet).WindowsOf(id)
+}
+
+// AssignmentOf is TimelineOf with the job's cutovers.
+func (l *Lineage) AssignmentOf(id crdt.GenerationID, outlet string) Assignment {
 	if l == nil {
-		return Timeline{{crdt.MinTime, id}}
+		return AllTo(id)
 	}
 	sink, shared := l.Sink(id, outlet)
 	if !shared {
-		return Timeline{{crdt.MinTime, id}}
+		return AllTo(id)
 	}
-	t, stands := slices.Clone(l.Timeline), crdt.GenerationID{}
+	var stands crdt.GenerationID
 	if _, lives := l.Generation(sink.Began); lives {
 		stands = sink.Began
 	}
+	return l.Assignment().edited(func(t Timeline) Timeline {
+		own := l.amongWriters(sink, t, stands)
+		if first, _ := l.Generation(t[0].Generation); slices.Contains(sink.Writers, first.Number) {
+			stands = crdt.GenerationID{}
+		}
+		return own
+	})
+}
+
+// amongWriters returns a timeline as a sink follows it. stands has the segments before the first one of a writer.
+func (l *Lineage) amongWriters(sink Sink, t Timeline, stands crdt.GenerationID) Timeline {
+	t = slices.Clone(t)
 	for i := range t {
 		switch g, lives := l.Generation(t[i].Generation); {
 		case !lives:

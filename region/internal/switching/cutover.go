@@ -1,0 +1,103 @@
+package switching
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+func namesNoTime(h registry.Hold) bool {
+	return h.After == registry.NextWindow || h.After == registry.LastCutover
+}
+
+// decideByOffset is Decide for a switch that gives a generation the records from a cutover on. It needs no history.
+func (v View) decideByOffset(d Decision, h registry.Hold, now int64) (Decision, error) {
+	to, old := v.generation(h.To), v.serving()
+	d.Changed = true
+	d.Correction = h.After == registry.LastCutover
+	if d.Correction {
+		d.Lineage.Assign(v.Lineage.Assignment().SinceLastCutover(to.ID))
+	} else {
+		d.Lineage.Assign(v.Lineage.Assignment().CutOver(v.cutoverTo(to)))
+	}
+	if err := v.fits(to, d.Correction); err != nil {
+		return d, err
+	}
+	if !v.undoes(h) {
+		d.Lineage.Undo = v.undoTo(old)
+	}
+	d.Warnings = cutoverWarnings(old, to, h)
+	v.replace(&d.Lineage, to, []*Generation{old}, now+h.Keep)
+	return d, checkSize(d.Lineage)
+}
+
+// cutoverTo returns the first cutover beyond all records whose rows may have been sent. A generation that has served before has passed
+// over what it has read since, so its offsets count too.
+func (v View) cutoverTo(to *Generation) registry.Cutover {
+	c := registry.Cutover{Generation: to.ID, Until: crdt.MinTime, Held: v.Lineage.At}
+	c.SameNames = maps.Equal(v.serving().Job.Provenance(), to.Job.Provenance())
+	for _, g := range v.Generations {
+		if v.Lineage.Timeline.Serves(g.ID) || (g.ID == to.ID && g.KeepUntil != 0) {
+			events := g.Job.Provenance()
+			c.Offsets = c.Offsets.Max(lists.Filter(g.Read, func(at registry.LogOffset) bool { return events.Has(at.Log.Topic) }))
+			c.Until = max(c.Until, g.Newest)
+		}
+	}
+	return c
+}
+
+// undoTo returns the switch that goes back to a generation. If a sink can't take back the rows that it gets meanwhile, that is another cutover.
+func (v View) undoTo(old *Generation) registry.Segment {
+	sharesAppends := slices.ContainsFunc(old.Job.Emit.Sinks, func(s sinks.Sink) bool {
+		_, shared := v.Lineage.Sink(old.ID, sinks.OutletOf(s))
+		return shared && sinks.Appends(s)
+	})
+	if sharesAppends || v.fits(old, true) != nil {
+		return registry.Segment{After: registry.NextWindow, Generation: old.ID}
+	}
+	return registry.Segment{After: registry.LastCutover, Generation: old.ID}
+}
+
+func cutoverWarnings(old, to *Generation, h registry.Hold) (list []string) {
+	if len(h.Without) > 0 {
+		list = append(list, fmt.Sprintf("%s may serve %s until it is back; its append topics keep the rows that they get meanwhile, and other sinks are corrected then",
+			strings.Join(lists.Strings(h.Without), ", "), old.Label()))
+	}
+	if old.Rate == 0 && to.KeepUntil != 0 && h.After == registry.NextWindow {
+		list = append(list, fmt.Sprintf("%s is paused, and may have yet to read records from before the cutover: watershed job resume %[1]s", old.Label()))
+	}
+	if to.Start > old.Start && to.Job.Start.Kind == plan.Earliest {
+		list = append(list, fmt.Sprintf("%s filters out records with an event time before %s, also those that arrive later: to keep them, replay the job without --from",
+			to.Label(), timeText(to.Start)))
+	}
+	return list
+}
+
+// whyNotByOffset warns of a switch of stateless generations by time.
+func whyNotByOffset(old, to *Generation) string {
+	why := "it has a stage that unites other stages or changes their key"
+	if plan.SwitchesByOffset(old.Job, to.Job) {
+		why = fmt.Sprintf("format %d is not in force in every region (watershed upgrade)", format.Cutovers)
+	}
+	return "the job switches by event time instead of by offset, since " + why + ": a later record with a time before the boundary can be missed"
+}
+
+// owesRecords reports whether a replaced generation has to read on to a cutover.
+func (g *Generation) owesRecords() bool { return g.Short && !g.StoppedForGood() }
+
+// final returns the end of the last window in which a replaced generation's rows can't change. Later records are not its own if it has
+// ended at a cutover, so it need not wait for quiet partitions.
+func (v View) final(g *Generation) int64 {
+	if g.Job.Last().Stateless && !v.Lineage.Timeline.Serves(g.ID) {
+		return g.Watermark
+	}
+	return g.Final
+}

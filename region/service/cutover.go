@@ -1,0 +1,55 @@
+package service
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
+	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// prepareCutover keeps the replay of a stateless job from filtering records that its file takes. Retention then only says where it
+// begins to read.
+func (a replayAsk) prepareCutover(l registry.Lineage, replay *registry.Generation) {
+	stateless := a.job.Last().Stateless || plan.SwitchesByOffset(a.serving.Plan, a.job)
+	if replay.CopyOf != (crdt.GenerationID{}) {
+		replay.Seek = l.Serving().Seek
+	}
+	if !a.cutovers || !stateless || a.in.FromMs != nil {
+		return
+	}
+	retained := a.start(l)
+	a.in = &watershedv1.ReplayRequest{FromMs: new(int64(crdt.MinTime))}
+	if ofFile := a.start(l); ofFile < replay.Start {
+		replay.CopyOf = crdt.GenerationID{} // a copy would have to go on filtering
+		replay.Start, replay.Seek = ofFile, retained
+	}
+}
+
+// addOffsets fills in what cutovers need of a generation's Extent.
+func addOffsets(x *switching.Extent, r *replica.Replica, st *shard.State, g *shard.Generation) {
+	if st.AwaitsCutover(g) {
+		x.Read = registry.OffsetsOf(g.Points())
+		x.Newest = g.Result().NewestEnd()
+	}
+	if l := st.Lineage(g); l != nil {
+		x.Short = g.ShortOf(l.Assignment().Limit(g.ID), st.Members(r.Config())) > 0
+	}
+}
+
+// toCutovers converts a job's cutovers for clients.
+func toCutovers(l registry.Lineage) (list []*watershedv1.Cutover) {
+	timelines := l.Assignment().Timelines()
+	for i, c := range l.Cutovers {
+		g, _ := l.Generation(timelines[i+1][0].Generation)
+		offsets := lists.Map(c.Offsets, func(at registry.LogOffset) *watershedv1.SourcePoint {
+			return answer.Point(at.Log, crdt.FirstPoint(at.Log, at.Offset))
+		})
+		list = append(list, &watershedv1.Cutover{Generation: g.Label(), Offsets: offsets})
+	}
+	return list
+}
