@@ -330,7 +330,7 @@ func (a applyResult) result() string {
 	if a.Replaced == nil {
 		return appliedText[a.Changed]
 	}
-	if s := a.Replaced.Switch; s.After != nil {
+	if s := a.Replaced.Switch; s.After != nil && !s.ByOffset {
 		return fmt.Sprintf("replaced by %s after %s", s.To, *s.After)
 	}
 	return "replaced by " + a.Replaced.Switch.To

@@ -66,7 +66,8 @@ func newJobSwitch() *cobra.Command {
 			"correction: sinks receive the new rows, and retractions of the rows that only the old generation has. The old\n" +
 			"generation keeps running for --keep, is then paused, and is deleted when its windows have passed retention. --undo\n" +
 			"switches back at the same boundary, and waits until the old generation has caught up. The command is idempotent. If it\n" +
-			"is interrupted, the regions complete or abort the switch automatically.",
+			"is interrupted, the regions complete or abort the switch automatically.\n\n" +
+			"A job that only filters, projects or unites its input switches at an offset of each partition instead.",
 		Example: "  watershed job switch fares --to fares-v2\n" +
 			"  watershed job switch fares --to fares-v2 --at earliest\n" +
 			"  watershed job switch fares --undo",

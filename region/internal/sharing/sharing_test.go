@@ -182,3 +182,34 @@ func TestAReplayLeavesSharedSideOutputsAloneUntilTheSwitch(t *testing.T) {
 	l.Lineage = l.Without(v(1))
 	want("[true []]")
 }
+
+func TestAFlatKeyMayChangeToATypeWithTheSameBytes(t *testing.T) {
+	const topic, table = "kafka: {topic: a, key_format: ", "postgres: {target: db, table: t"
+	for _, c := range []struct {
+		sink, from, to string
+		fits           bool
+	}{
+		{topic + "json", "int", "bigint", true},
+		{topic + "json", "bigint", "int not null", true},
+		{topic + "json", "float", "double", true},
+		{topic + "json", "decimal(5,2)", "decimal(12,2)", true},
+		{topic + "json", "timestamp(3)", "timestamp(6)", true},
+		{topic + "text", "int", "bigint", true},
+		{table, "int", "bigint", true},
+		{topic + "json", "decimal(5,2)", "decimal(12,3)", false},
+		{topic + "json", "int", "double", false},
+		{topic + "json", "int", "text", false},
+		{topic + "raw", "int", "bigint", false},
+		{topic + "avro", "int", "bigint", false},
+	} {
+		typed := func(name string) *plan.Plan {
+			sink := fmt.Sprintf("{%s, form: upsert, columns: {k: %q, n: bigint}}}", c.sink, name)
+			return file(t, sink, "tumbling: 1m", "global: true, every: 1s", "[k, l]", "[k]", "side_outputs: {late: {topic: late}},", "",
+				"sinks: [{kafka", "from: every-region, sinks: [{kafka")
+		}
+		next := typed(c.to)
+		if why := Rekeyed(next.Emit.Sinks[0], next, typed(c.from)); (why == "") != c.fits {
+			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}

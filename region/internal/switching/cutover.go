@@ -74,6 +74,10 @@ func cutoverWarnings(old, to *Generation, h registry.Hold) (list []string) {
 	if old.Rate == 0 && to.KeepUntil != 0 && h.After == registry.NextWindow {
 		list = append(list, fmt.Sprintf("%s is paused, and may have yet to read records from before the cutover: watershed job resume %[1]s", old.Label()))
 	}
+	if was, is := renumbered(old.Job, to.Job); was != "" && !lists.All(to.Job.Emit.Sinks, sinks.Appends) {
+		list = append(list, fmt.Sprintf("topic %s takes the place of %s among the job's sources: a record with the partition, offset and event time of an earlier one "+
+			"gets the same row id, and replaces that row in a sink. To avoid that, list new topics last", is, was))
+	}
 	if to.Start > old.Start && to.Job.Start.Kind == plan.Earliest {
 		list = append(list, fmt.Sprintf("%s filters out records with an event time before %s, also those that arrive later: to keep them, replay the job without --from",
 			to.Label(), timeText(to.Start)))
@@ -81,9 +85,28 @@ func cutoverWarnings(old, to *Generation, h registry.Hold) (list []string) {
 	return list
 }
 
-// whyNotByOffset warns of a switch of stateless generations by time.
+// renumbered returns two topics whose rows are named alike in two generations, or nothing.
+func renumbered(old, next *plan.Plan) (was, is string) {
+	before, now := old.Provenance(), next.Provenance()
+	for _, route := range lists.SortedKeys(before) {
+		if topic, kept := now[route]; kept && topic != before[route] {
+			return before[route], topic
+		}
+	}
+	return "", ""
+}
+
+// byRecord reports whether one generation is stateless, and the other at most looks rows up.
+func byRecord(a, b *Generation) bool {
+	looksUp := func(s *plan.Stage) bool {
+		return s.Selection() != nil && (s.Join() == nil || s.Join().Kind == plan.Lookup)
+	}
+	return (a.Job.Last().Stateless || b.Job.Last().Stateless) && lists.All(slices.Concat(a.Job.Stages, b.Job.Stages), looksUp)
+}
+
+// whyNotByOffset warns of a switch of such generations by time.
 func whyNotByOffset(old, to *Generation) string {
-	why := "it has a stage that unites other stages or changes their key"
+	why := "its row ids contain no offsets"
 	if plan.SwitchesByOffset(old.Job, to.Job) {
 		why = fmt.Sprintf("format %d is not in force in every region (watershed upgrade)", format.Cutovers)
 	}

@@ -290,7 +290,7 @@ func (v View) warnings(to *Generation, h registry.Hold, after int64) (list []str
 	if old != to && after != crdt.MinTime && old.placesLateRecordsUnlike(to) {
 		list = append(list, "a select goes by its slices, and out_of_orderness has changed: late records around the boundary can be repeated, or missed")
 	}
-	if old != to && after != crdt.MinTime && !h.ByOffset && old.Job.Last().Stateless && to.Job.Last().Stateless {
+	if old != to && after != crdt.MinTime && !h.ByOffset && byRecord(old, to) {
 		list = append(list, whyNotByOffset(old, to))
 	}
 	if after != crdt.MinTime && pairsUnlike(old, to) {

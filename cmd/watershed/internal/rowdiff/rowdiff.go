@@ -163,7 +163,9 @@ func (c *cursor) next() (err error) {
 		if err != nil {
 			return err
 		}
-		if before.row != nil && before.compare(p) >= 0 {
+		// Around a cutover, two generations may give one name to records of different topics.
+		twin := before.row != nil && before.row.GetGeneration() != p.row.GetGeneration() && before.compare(p) == 0
+		if before.row != nil && before.compare(p) >= 0 && !twin {
 			return ErrOrder
 		}
 		c.place = p

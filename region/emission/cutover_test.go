@@ -1,0 +1,226 @@
+package emission
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// cutoverBench is a shard with two generations of a projection that share a topic. The value of a record is its offset plus 1.
+type cutoverBench struct {
+	*replayed
+	topic    *onceTopic // which holds the rows of both in earlier
+	from, to *cutoverSide
+	times    []int64 // of the records
+	now      time.Time
+}
+
+// cutoverSide is one of the generations.
+type cutoverSide struct {
+	*simVersion
+	sink   *deliveryBench // has its cursor
+	runner *runner
+	worker func(time int64, side, k, v int) *shard.Advance
+	read   int
+}
+
+// newCutoverBench makes the second generation select an expression. The first one lacks some pins.
+func newCutoverBench(t *testing.T, sink, changed string, lacks ...string) *cutoverBench {
+	file := func(value string) string {
+		return fmt.Sprintf(`{name: counts, retention: forever, select: {n: %s}, emit: {from: every-region, sinks: [{kafka: {topic: out, %s}}]},
+			sources: [{topic: events, format: json, time: {field: ts, unit: ms}, columns: {v: int}}]}`, value, sink)
+	}
+	b := &cutoverBench{replayed: &replayed{machine: newMachinePinned(t, file("v"), pinsWithout(lacks...))}, now: time.Now()}
+	b.topic = &onceTopic{deliveryBench: &deliveryBench{}}
+	b.v1, b.v2 = newSimVersion(t, 1, file("v"), lacks...), newSimVersion(t, 2, file(changed))
+	b.must(&shard.Raise{Format: format.Cutovers})
+	b.tell(lineageOf(b.v1, b.v2))
+	b.add(b.v2)
+	b.e = New(Config{Replica: b.machine, Sinks: b})
+	b.e.now = func() time.Time { return b.now }
+	b.e.beside = func(ctx context.Context, run func(context.Context)) func() {
+		run(ctx)
+		return func() {}
+	}
+	b.from, b.to = b.side(b.v1), b.side(b.v2)
+	return b
+}
+
+func (b *cutoverBench) side(v *simVersion) *cutoverSide {
+	s := &cutoverSide{simVersion: v, worker: newWorker(b.t, v.id, v.job, "a")}
+	s.sink = &deliveryBench{stagedBench: &stagedBench{}, failsNext: func() bool { return false }}
+	s.runner = b.e.newRunner(outletID{v.id, job.KafkaKind}, "counts")
+	b.e.runners.Adopt(s.runner.outletID, s.runner)
+	return s
+}
+
+func (b *cutoverBench) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	if spec.Generation == b.from.id {
+		return b.from.sink.Open(ctx, spec)
+	}
+	return b.to.sink.Open(ctx, spec)
+}
+
+func (b *cutoverBench) Read(context.Context, emit.Spec) (emit.Target, error) { return b.topic, nil }
+
+// write adds records to the partition.
+func (b *cutoverBench) write(times ...int64) { b.times = append(b.times, times...) }
+
+// catchUp lets generations read all records.
+func (b *cutoverBench) catchUp(sides ...*cutoverSide) {
+	for _, s := range sides {
+		for ; s.read < len(b.times); s.read++ {
+			b.must(s.worker(b.times[s.read], 0, 0, s.read+1))
+		}
+	}
+}
+
+// work lets the runners of some generations step in turn, for five simulated seconds.
+func (b *cutoverBench) work(sides ...*cutoverSide) {
+	for range 100 {
+		b.now = b.now.Add(50 * time.Millisecond)
+		for _, s := range sides {
+			st := b.State()
+			g := s.runner.in(st)
+			a := s.runner.observe(st, g).decide()
+			a.pause = 0
+			if err := s.runner.step(b.t.Context(), st, g, a); err != nil {
+				b.t.Fatal(err)
+			}
+			b.topic.earlier = append(b.topic.earlier, s.sink.committed...)
+			s.sink.committed = nil
+		}
+	}
+}
+
+// flow writes records, and lets both generations read and send.
+func (b *cutoverBench) flow(times ...int64) {
+	b.write(times...)
+	b.catchUp(b.from, b.to)
+	b.work(b.to, b.from)
+}
+
+// hold holds the job, and returns the cutover after all records so far.
+func (b *cutoverBench) hold(to *cutoverSide) registry.Cutover {
+	l := b.lineage
+	l.Hold = &registry.Hold{To: to.id, ByOffset: true}
+	b.tell(l)
+	return b.cutover(to)
+}
+
+func (b *cutoverBench) cutover(to *cutoverSide) registry.Cutover {
+	return registry.Cutover{Generation: to.id, Held: b.lineage.At, SameNames: true, Until: plan.FoldWindow().NextEnd(slices.Max(b.times)),
+		Offsets: registry.Offsets{{Log: source("a"), Offset: int64(len(b.times))}}}
+}
+
+func (b *cutoverBench) cutOver(c registry.Cutover) {
+	l := b.lineage
+	l.Hold = nil
+	l.Assign(l.Assignment().CutOver(c))
+	b.tell(l)
+}
+
+// want checks all that the topic has got, in order. A retraction counts as 0.
+func (b *cutoverBench) want(values ...int64) {
+	b.t.Helper()
+	got := make([]int64, len(b.topic.earlier))
+	for i, row := range b.topic.earlier {
+		if !row.Hidden {
+			got[i] = row.Values[0].Int()
+		}
+	}
+	if !slices.Equal(got, values) {
+		b.t.Errorf("the topic has %v, want %v", got, values)
+	}
+}
+
+// forAppendTopics runs a test for each way in which a projection's rows get appended.
+func forAppendTopics(t *testing.T, changed string, test func(*cutoverBench)) {
+	t.Run("with corrections", func(t *testing.T) { test(newCutoverBench(t, "form: append", changed)) })
+	t.Run("once", func(t *testing.T) { test(newCutoverBench(t, onceSink, changed)) })
+	t.Run("begun in format 16", func(t *testing.T) {
+		test(newCutoverBench(t, "form: append", changed, plan.DeliveryPin, plan.SourceOrderPin, plan.StatelessPin))
+	})
+}
+
+func TestEachRecordIsAppendedByOneGenerationWhateverItsTime(t *testing.T) {
+	forAppendTopics(t, "v + 100", func(b *cutoverBench) {
+		b.flow(5000, 9000)
+		c := b.hold(b.to)
+		b.flow(9001)
+		b.cutOver(c)
+		b.flow()
+		b.flow(10)
+		b.want(1, 2, 103, 104)
+
+		c = b.hold(b.from)
+		b.flow(20)
+		b.cutOver(c)
+		b.flow(9500)
+		b.want(1, 2, 103, 104, 5, 6)
+		if b.topic.reads > 0 {
+			b.t.Errorf("the topic was read %d times", b.topic.reads)
+		}
+
+		for _, s := range []*cutoverSide{b.from, b.to} {
+			b.must(&outbox.Repair{Generation: s.id, Epoch: b.State().Epoch(), Step: outbox.RepairAsk, Causes: outbox.Requested})
+		}
+		b.topic.earlier = slices.Delete(b.topic.earlier, 2, 3)
+		b.flow()
+		b.want(1, 2, 104, 5, 6, 103)
+	})
+}
+
+func TestRowsWaitForThoseFromBeforeTheCutover(t *testing.T) {
+	b := newCutoverBench(t, onceSink, "v + 100")
+	b.flow(5000)
+	b.write(5001)
+	b.cutOver(b.hold(b.to))
+	b.write(5002)
+	b.catchUp(b.to)
+	b.work(b.to, b.from)
+	b.catchUp(b.from)
+	b.now = b.now.Add(time.Hour) // for which the sink refuses the earlier row
+	b.work(b.to)
+	b.want(1)
+	b.flow()
+	b.want(1, 2, 103)
+}
+
+func TestARegionThatHasMissedACutoverAppendsNoRecordAgain(t *testing.T) {
+	forAppendTopics(t, "v + 100", func(b *cutoverBench) {
+		b.flow(5000)
+		c := b.cutover(b.to)
+		b.write(5001, 7000)
+		b.catchUp(b.from)
+		b.work(b.from)
+		b.cutOver(c)
+		b.work(b.to, b.from)
+		b.flow(7001)
+		b.want(1, 2, 3, 104)
+	})
+}
+
+func TestACorrectionAppendsNoRowAgainThatWasSentAheadOfTheWatermark(t *testing.T) {
+	forAppendTopics(t, "v", func(b *cutoverBench) {
+		b.flow(5000)
+		b.write(5001)
+		b.catchUp(b.from)
+		b.work(b.from)
+		b.switchTo(b.v2, crdt.MinTime)
+		b.work(b.to, b.from)
+		b.flow(5002)
+		b.want(1, 2, 3)
+	})
+}
