@@ -54,6 +54,9 @@ type fed struct {
 	high    int64         // the greatest offset of a `taken`: from there on no shard needs a look
 	scout   *Scout        // for ReadAll
 	looked  Looked
+
+	cutover     int64        // earlier records are the predecessor's
+	predecessor *predecessor // nil until one of them is read
 }
 
 // shardPoints are the two points that a feed keeps of a source and a shard.
@@ -107,6 +110,7 @@ func (f *Batcher) Add(source crdt.Source, layout decode.Layout, points []crdt.Po
 		return crdt.Point{}, fmt.Errorf("internal error: partition %s refers to source number %d, but the job has only %d sources", source, source.Input, len(f.plan.Sources()))
 	}
 	s := &fed{source: source, stage: stage, batch: slices.Index(f.plan.TopicStages(), stage), layout: layout, expired: make([]uint64, len(points))}
+	s.cutover = cutoverOf(f.plan, source)
 	for _, p := range points {
 		s.shards = append(s.shards, shardPoints{p, p})
 	}
@@ -214,6 +218,9 @@ func (f *Batcher) Reader(source crdt.Source) (Reader, error) {
 // ErrMismatch, ErrAnswers or ErrOrder the source must be removed: nothing of the record was folded. Records of a source
 // with a function must go through a Scout.
 func (r Reader) Read(rec *log.Record) (Decision, error) {
+	if rec.Offset < r.fed.cutover {
+		return r.readBeforeCutover(rec)
+	}
 	o := r.fed.op
 	o.lookAlone(rec)
 	defer r.feed.foldWaiting()

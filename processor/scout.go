@@ -132,7 +132,7 @@ func keep[T string | []byte](l *Looked, s T) []byte {
 }
 
 // Take is Read for the record at an offset, which was number i of those a Scout looked at, except that it leaves the
-// folding to Batcher.FoldWaiting. from must not change until then.
+// folding to Batcher.FoldWaiting. from must not change until then. The record must not precede a cutover.
 func (r Reader) Take(offset int64, from *Looked, i int) (Decision, error) {
 	if !from.lent {
 		from.lent, r.feed.lent = true, append(r.feed.lent, from)
@@ -160,7 +160,13 @@ func (r Reader) ReadAll(records []log.Record, tell func(*log.Record, Decision)) 
 func (r Reader) TakeAll(records []log.Record, from *Looked, i int, tell func(*log.Record, Decision)) error {
 	defer r.feed.FoldWaiting()
 	for k := range records {
-		v, err := r.Take(records[k].Offset, from, i+k)
+		var v Decision
+		var err error
+		if records[k].Offset < r.fed.cutover {
+			v, err = r.readBeforeCutover(&records[k])
+		} else {
+			v, err = r.Take(records[k].Offset, from, i+k)
+		}
 		if err != nil {
 			return err
 		}

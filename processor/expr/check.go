@@ -116,7 +116,7 @@ func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
 		k.readsTotals = k.readsTotals || tree.Has(func(n *Node) bool { return n.Op == Field && slices.Contains(k.Totals, n.Name) })
 		g.exactTotals = k.readsTotals
 	}
-	prog := &Program{source: p.source, place: use.Scope.place(tree.At), tree: tree, bare: -1}
+	prog := &Program{source: p.source, place: use.Scope.place(tree.At), tree: tree, bare: -1, compiler: g.settings()}
 	switch path, named := pathOf(p.root); {
 	case named && tree.Op == Literal && k.HasFunction(nullWord):
 		return prog.converted(nullWord, constant(crdt.Null())), nil

@@ -29,6 +29,8 @@ type Program struct {
 	eval   evalFn
 	row    *rowMaker // where the expression is a call of row
 	bare   int       // the slot where the expression is one field alone, else -1
+
+	compiler *compiler // see Given; nil if the tree alone does not give eval
 }
 
 // Eval computes the expression over a record's values or a row's (key members, aggregates, derived values). The result may

@@ -178,7 +178,10 @@ func (p *Plan) SameCells(other *Plan) bool {
 // Diff names what differs between two plans, in the order of the file: what changes the meaning and needs a new
 // generation, and what can change in place.
 func (p *Plan) Diff(other *Plan) (meaning, emission []string) {
-	mine, theirs := p.describe(), other.describe()
+	return p.describe().diff(other.describe())
+}
+
+func (d description) diff(other description) (meaning, emission []string) {
 	tell := func(it item) {
 		list := &meaning
 		if it.inPlace {
@@ -199,7 +202,7 @@ func (p *Plan) Diff(other *Plan) (meaning, emission []string) {
 			}
 		}
 	}
-	differ(mine, theirs)
-	differ(theirs, mine)
+	differ(d, other)
+	differ(other, d)
 	return meaning, emission
 }

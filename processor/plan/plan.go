@@ -35,6 +35,8 @@ type Plan struct {
 	Versions map[string]uint16
 	Review   Review
 
+	Predecessor *Predecessor // see After
+
 	// New sets the rest.
 	Outputs []Output
 	Fold    *Fold // the body of the only stage, or nil

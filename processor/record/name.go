@@ -103,6 +103,19 @@ func AppendPlace(name []byte, s *crdt.Source, offset int64) []byte {
 	return appendNumber(appendNumber(appendNumber(name, uint64(s.Partition)), uint64(s.Incarnation)), uint64(offset))
 }
 
+// RankAfterPlace is Rank for a name that has a Place, whose region ends with a dot too.
+func RankAfterPlace(name []byte) int {
+	_, rest := cutLog(name)
+	return Rank(rest)
+}
+
+// AfterHead returns what follows AppendHead's part in a name.
+func AfterHead(name []byte) []byte {
+	_, rest := cutNumber(name)
+	_, rest = cutDigits(rest, timeDigits)
+	return rest
+}
+
 // Log returns what AppendPlace has written into a name before the offset.
 func Log(name []byte) []byte {
 	log, _ := cutLog(name)
@@ -146,8 +159,7 @@ func AppendRoute(route, name []byte) []byte {
 func AppendInput(route []byte, input int) []byte { return appendNumber(route, uint64(input)) }
 
 func cutLog(name []byte) (log, rest []byte) {
-	_, place := cutNumber(name)
-	_, place = cutDigits(place, timeDigits)
+	place := AfterHead(name)
 	_, rest, _ = bytes.Cut(place, []byte{'.'})
 	_, rest = cutNumber(rest) // the partition
 	_, rest = cutNumber(rest) // the incarnation

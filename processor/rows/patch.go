@@ -39,7 +39,7 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 	}
 	unknown = slices.ContainsFunc(p.patch.Gaps, func(g crdt.Gap) bool { return !g.Filled && !g.Optional })
 	if p.hasGap(p.plan.WhereReads) && p.eval(p.stage.Inputs[p.input].Where) != crdt.Bool(true) {
-		c.Offset &^= 1 // see Deletes
+		MakeDelete(c)
 		return unknown, nil
 	}
 	for i, kept := range p.plan.Kept {

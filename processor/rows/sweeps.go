@@ -163,7 +163,7 @@ func (s *swept) Cell() []byte {
 	}
 	s.values = s.values[:0]
 	if s.sweeps.voids(&c) {
-		c.Offset &^= 1 // see Deletes
+		MakeDelete(&c)
 	} else {
 		s.values = crdt.AppendValues(s.values, s.sweeps.values[2:]...)
 	}

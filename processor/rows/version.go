@@ -51,6 +51,12 @@ func VersionCell(major, minor int64, deletes bool, values []byte) record.Cell {
 // Deletes reports whether a cell of a first stage holds the delete of a table's row.
 func Deletes(c *record.Cell) bool { return c.IsVersion() && ^c.Offset&1 != 0 }
 
+// MakeDelete makes a version the delete of its row, in the same place among the others.
+func MakeDelete(c *record.Cell) { c.Offset &^= 1 }
+
+// OffsetOf returns the minor of a version: its offset, unless it is another job's row.
+func OffsetOf(c *record.Cell) int64 { return ^c.Offset >> 1 }
+
 // Override is the bit in the class of a lookup's slot that says: this version is not here by its own time, so older slots may still
 // count. It only overrides the versions that its source has written before it.
 const Override = 1

@@ -1,0 +1,165 @@
+package inherit
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+// sweepItems is how many values precede those of a row that sweeps can void.
+const sweepItems = 2
+
+// patching is a Match's extra state if the new input is a table whose updates may leave values out.
+type patching struct {
+	*plan.Patching
+	items []recipe // its values, and then its operands
+	// resolves says that a reader would evaluate something of a version with gaps that the converted version lacks the fields for.
+	resolves bool
+}
+
+// planPatches finds the recipes of the new input's operands. Only these may use the old operands, which not every version has.
+func (m *Match) planPatches(known facts) {
+	changed := m.new.stage.Patching(m.new.index)
+	if changed == nil {
+		return
+	}
+	field := func(slot int) *expr.Node { return &expr.Node{Op: expr.Field, Slot: slot} }
+	old := m.old.stage.Patching(m.old.index)
+	m.differs = m.differs || old == nil || old.KeepsFiltered != changed.KeepsFiltered
+	for i := 0; old != nil && i < len(old.Operands); i++ {
+		m.learn(known, field(old.Operands[i]), itemFact(len(old.Kept)+i))
+	}
+	m.patching = &patching{Patching: changed, items: slices.Clone(m.values)}
+	complete := len(m.Additions) == 0
+	for _, slot := range changed.Operands {
+		f, ok := known[m.new.fingerprint(field(slot))]
+		if !ok {
+			f, complete = constant(crdt.Null()), false
+		}
+		value := m.new.typed(field(slot), f).value
+		m.patching.items = append(m.patching.items, recipe{reads: []int{f.item}, eval: func(s stored) (crdt.Value, error) { return value(s), nil }})
+	}
+	m.patching.resolves = !complete && (m.new.Where != nil || slices.Contains(changed.Mixed, true))
+}
+
+// convertVersion converts a version of a table's row. It keeps its place among the others, and is a delete if the new filter rejects it.
+func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) error {
+	var old crdt.Patch
+	if err := cell.ReadPatch(&old); err != nil {
+		return err
+	}
+	var head []byte
+	if s.old.FollowsSweeps && len(old.Items) >= sweepItems {
+		head, old.Items = crdt.AppendValues(nil, old.Items[:sweepItems]...), old.Items[sweepItems:]
+	}
+	if err := s.resolve(&cell, &old); err != nil {
+		return err
+	}
+	hasValues := !rows.Deletes(&cell) || len(old.Items) > 0
+	if !rows.Deletes(&cell) && !s.defersFilter(&old) {
+		passes, err := s.passes(stored{s.key, old.Items})
+		if s.failed(err); !passes {
+			rows.MakeDelete(&cell)
+		}
+	}
+	cell.Patch, cell.Values = nil, nil
+	if !rows.Deletes(&cell) || (hasValues && s.patching != nil && s.patching.KeepsFiltered) {
+		cell.SetPatch(s.convertPatch(&old))
+	}
+	cell.Values = append(head, cell.Values...)
+	converted, err := withSpanOf(encoded, cell.AppendTo(nil, s.new.stage.Schema()), cell.Copies)
+	s.emit(s.versionName(name), converted)
+	return err
+}
+
+// resolve gives a version with gaps its final values, and takes the gaps away, unless a reader of the new input can do that.
+func (s *slotRecords) resolve(cell *record.Cell, p *crdt.Patch) error {
+	if len(p.Gaps) == 0 || (s.patching != nil && (!s.patching.resolves || p.Open() != nil)) {
+		return nil
+	}
+	patcher := rows.NewPatcher(s.old.stage, s.old.index)
+	if _, err := patcher.Resolve(cell); err != nil {
+		return err
+	}
+	values, err := cell.AppendValues(nil)
+	copy(p.Items, values)
+	p.Gaps = nil
+	return err
+}
+
+// defersFilter reports whether the new filter reads a gap, and so is left to the reader.
+func (s *slotRecords) defersFilter(old *crdt.Patch) bool {
+	return s.patching != nil && slices.ContainsFunc(s.patching.WhereReads, func(field int) bool {
+		item := s.patching.ItemOf[field]
+		return item >= 0 && gapOf(old, s.patching.items[item]) != nil
+	})
+}
+
+// gapOf returns a gap among the items that a recipe reads, or nil.
+func gapOf(p *crdt.Patch, r recipe) *crdt.Gap {
+	for _, item := range r.reads {
+		if g := p.Gap(item); g != nil {
+			return g
+		}
+	}
+	return nil
+}
+
+// convertPatch computes the new items. One that is made of a gap is a gap too.
+func (s *slotRecords) convertPatch(old *crdt.Patch) *crdt.Patch {
+	out, recipes := &crdt.Patch{}, s.values
+	if s.patching != nil {
+		out.Operands, recipes = len(s.patching.Operands), s.patching.items
+	}
+	own := stored{s.key, slices.Clone(old.Items)} // as the version's record had them
+	for _, g := range old.Gaps {
+		own.items[g.Item] = g.Fallback
+	}
+	for i, r := range recipes {
+		v, err := r.kept(own)
+		if gap := gapOf(old, r); gap != nil && !s.patching.Mixed[i] {
+			g := *gap
+			g.Item, g.Fallback = i, v
+			out.Gaps = append(out.Gaps, g)
+			v, err = r.kept(stored{s.key, old.Items})
+		}
+		s.failed(err)
+		out.Items = append(out.Items, v)
+	}
+	return out
+}
+
+// withSpanOf gives the cell of some versions the span of another, of which a record.Cell has only the end.
+func withSpanOf(original, converted []byte, versions uint64) ([]byte, error) {
+	if versions == 1 {
+		return converted, nil
+	}
+	from, err := crdt.DecodeCell(original)
+	if err != nil {
+		return nil, err
+	}
+	to, err := crdt.DecodeCell(converted)
+	if err != nil {
+		return nil, err
+	}
+	to.First = from.First
+	return to.AppendTo(nil), nil
+}
+
+// versionName returns the name of a version's new slot. Only in a regular join does it begin with its input.
+func (m *Match) versionName(name []byte) []byte {
+	if m.old.isLookedUp() {
+		return name
+	}
+	if m.old.stage.Join() != nil {
+		name = record.AfterHead(name)
+	}
+	if m.new.stage.Join() != nil {
+		name = append(record.AppendHead(nil, m.new.index, 0), name...)
+	}
+	return name
+}
