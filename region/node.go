@@ -330,6 +330,7 @@ func (n *Node) wire() (err error) {
 	first.Lead(n.server.Workflows.KeepFormat)
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepLineages(ctx, first.Changed) })
+	first.Lead(func(ctx context.Context) { n.server.RecordCutovers(ctx, first.Changed) })
 	return errors.Join(n.openPages(), n.server.Auditor.Clean())
 }
 

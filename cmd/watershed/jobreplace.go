@@ -42,7 +42,7 @@ func (o *replaceOptions) flags(cmd *cobra.Command) {
 	switching := switchFlags(others)
 	others.Flags().DurationVar(&o.giveUpAfter, "give-up-after", 10*time.Minute, "stop waiting for a replay that has made no progress for this long")
 	cmd.Flags().AddFlagSet(others.Flags())
-	cmd.Flags().BoolVar(&o.replace, "replace", false, "if a change affects a running job's results: replay the topics with the new file, print the diff, and switch")
+	cmd.Flags().BoolVar(&o.replace, "replace", false, "if a change affects a running job's results: copy or replay its state for the new file, print the diff, and switch")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would change and what that requires, without changing anything")
 	cmd.PreRunE = func(cmd *cobra.Command, files []string) (err error) {
 		others.Flags().VisitAll(func(f *pflag.Flag) {
@@ -127,6 +127,8 @@ type change struct {
 	Copies   bool     `json:"copies,omitempty"`  // it needs no log
 	Records  *int64   `json:"records,omitempty"` // that it would read in the answering region
 	Warnings []string `json:"warnings"`
+
+	Inputs []inputWay `json:"inputs,omitempty"`
 }
 
 // ask asks for the replay that a file needs. The answer is nil if no such job runs, and names no generation if it needs none.
@@ -141,6 +143,7 @@ func (o *replaceOptions) ask(ctx context.Context, c *client.Client, file *sqljob
 	}
 	in := proto.CloneOf(o.replay)
 	in.FileName, in.File, in.IfChanged, in.DryRun = file.Name, file.Text, true, dryRun
+	in.ThenSwitch = o.switchTo
 	answer, err := c.ReplayJob(ctx, in)
 	switch status.Code(err) {
 	case codes.OK, codes.NotFound:
@@ -162,6 +165,7 @@ func (o *replaceOptions) foresee(ctx context.Context, c *client.Client, file *sq
 	switch {
 	case r.Replay != "":
 		x.Action, x.Replay, x.Running, x.From, x.Copies, x.Records = "replace", r.Replay, !r.Begun, r.From, r.Copies, answer.Records
+		x.Inputs = r.Inputs
 		return x, nil
 	case file.Pipe:
 		x.Action = "apply"
@@ -208,7 +212,8 @@ func (x change) lines() []string {
 	} else if x.Records != nil {
 		takes += fmt.Sprintf(": about %d records in this region", *x.Records)
 	}
-	return []string{head + "would get another meaning, which needs --replace", "  changes: " + listed(slices.Concat(x.Changes, x.Updates)), "  takes:   " + takes}
+	lines := []string{head + "would get another meaning, which needs --replace", "  changes: " + listed(slices.Concat(x.Changes, x.Updates)), "  takes:   " + takes}
+	return append(lines, lists.Map(x.Inputs, inputWay.line)...)
 }
 
 // replacement is what --replace has done to a job.
@@ -318,6 +323,7 @@ func (o *replaceOptions) begin(ctx context.Context, cmd *cobra.Command, c *clien
 	r.generation = replays.Of(answer)
 	tell(cmd, fmt.Sprintf("%s: %s changed; %s %s from %s", r.Replay.Job, listed(r.Replay.Changes), r.Replay.Replay,
 		map[bool]string{true: "replays", false: "is replaying already,"}[r.Replay.Begun], r.Replay.from()))
+	r.Replay.tellWays(cmd)
 	if f == output.Table {
 		warn(cmd, r.Replay.Replay, r.Replay.Warnings)
 	}
@@ -379,7 +385,7 @@ func (o *replaceOptions) switchOver(ctx context.Context, cmd *cobra.Command, c *
 	defer cancel()
 	r.Switch, err = switchJob(patient, cmd, c, in, true)
 	if err != nil {
-		return fmt.Errorf("%w; the new job version keeps reprocessing its input in the background: run the same command again to switch to it", err)
+		return fmt.Errorf("%w; the new job version keeps reprocessing its input in the background: once the cause is removed, run the same command again to switch to it", err)
 	}
 	r.switched = true
 	if f == output.Table {

@@ -21,6 +21,7 @@ type replayFlags struct {
 	as, from     string
 	rate         int64
 	abandon, yes bool
+	keepState    bool
 }
 
 func (o *replayFlags) flags(cmd *cobra.Command) {
@@ -29,12 +30,13 @@ func (o *replayFlags) flags(cmd *cobra.Command) {
 	f.StringVar(&o.from, "from", "", "windows that begin before this `TIME` get no rows: earliest, RFC 3339, or how long ago (default one retention back)")
 	f.Int64Var(&o.rate, "rate", 0, "read at most `N` records per second in each region (default no limit)")
 	f.BoolVar(&o.abandon, "abandon", false, "if the job already has a different replay, delete that first")
+	f.BoolVar(&o.keepState, "keep-state", false, "if history can be neither copied nor replayed: keep the stored state, and let new columns and filters count from now on")
 	f.BoolVar(&o.yes, "yes", false, "let the replay of a fold call its UDF again for every event")
 }
 
 // request returns the request for a replay, without its job and file.
 func (o *replayFlags) request(cmd *cobra.Command) (in *watershedv1.ReplayRequest, err error) {
-	in = &watershedv1.ReplayRequest{As: o.as, Abandon: o.abandon, RepeatCalls: o.yes}
+	in = &watershedv1.ReplayRequest{As: o.as, Abandon: o.abandon, RepeatCalls: o.yes, KeepState: o.keepState}
 	if cmd.Flags().Changed("rate") {
 		in.Rate = &o.rate
 		if o.rate < 1 {
@@ -59,6 +61,29 @@ type replayJSON struct {
 	Changes  []string `json:"changes"`          // of the job's meaning
 	Missing  []string `json:"missing"`          // regions that could not be reached and will learn of it
 	Warnings []string `json:"warnings"`
+
+	Inputs []inputWay `json:"inputs,omitempty"`
+}
+
+// inputWay is how one input of a changed job gets its state.
+type inputWay struct {
+	Topic  string `json:"topic"`
+	Stage  string `json:"stage,omitempty"`
+	Way    string `json:"way"` // copy, replay, continue or reject
+	Reason string `json:"reason,omitempty"`
+}
+
+func (in inputWay) line() string {
+	if in.Reason == "" {
+		return fmt.Sprintf("  topic %s: %s", in.Topic, in.Way)
+	}
+	return fmt.Sprintf("  topic %s: %s (%s)", in.Topic, in.Way, in.Reason)
+}
+
+func (r replayJSON) tellWays(cmd *cobra.Command) {
+	for _, in := range r.Inputs {
+		tell(cmd, in.line())
+	}
 }
 
 func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replayJSON {
@@ -66,6 +91,9 @@ func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replay
 		Job: answer.GetLineage().GetJob(), Replay: answer.GetGeneration(), Begun: answer.GetBegun(), Copies: answer.GetCopies(),
 		Changes: orEmpty(answer.GetChanges()),
 		Missing: append([]string{}, answer.GetMissing()...), Warnings: orEmpty(answer.GetWarnings()),
+	}
+	for _, in := range answer.GetInputs() {
+		out.Inputs = append(out.Inputs, inputWay{in.GetTopic(), in.GetStage(), in.GetWay(), in.GetReason()})
 	}
 	if g := replays.Of(answer); g != nil && g.StartMs != nil {
 		out.From = output.TimeOrNull(g.GetStartMs())
@@ -136,6 +164,7 @@ func newJobReplay() *cobra.Command {
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, r)
 		}
+		r.tellWays(cmd)
 		warn(cmd, r.Replay, r.Warnings)
 		t := output.NewTable(cmd.OutOrStdout(), "JOB", "REPLAY", "RESULT", "FROM", "NOT YET IN")
 		t.Add(r.Job, r.Replay, map[bool]string{true: "begun", false: "runs already"}[r.Begun], r.from(), listed(r.Missing))

@@ -164,6 +164,7 @@ func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states 
 	}
 	p.Text(jobview.StallLines(j.Stalls)...)
 	p.Text(jobview.RepairLines(j.Repairs)...)
+	p.Text(lists.Map(j.Additions, jobview.Addition.Line)...)
 	addLineage(p, j.Lineage)
 	p.Gap()
 	addSources(p, j.Sources)

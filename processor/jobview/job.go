@@ -27,6 +27,7 @@ type Job struct {
 	Repairs     []Repair  `json:"repairs,omitempty"`
 	Regional    *Regional `json:"regional,omitempty"`
 	Lineage
+	Additions []Addition `json:"additions,omitempty"`
 }
 
 // Shown is a job with everything known about it.
@@ -51,7 +52,7 @@ func NewJob(j *watershedv1.Job) Job {
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
 		Repairs: NewRepairs(j.GetRepairs()), Regional: newRegional(j.GetRegional()),
 		Edition: j.GetEdition(), Translation: j.GetTranslation(),
-		Lineage: newLineage(j.GetLineage()),
+		Lineage: newLineage(j.GetLineage()), Additions: lists.Map(j.GetAdditions(), newAddition),
 	}
 	for _, s := range j.GetSources() {
 		src := NewSource(s)

@@ -135,6 +135,9 @@ func Describe(p *watershedv1.Progress) string {
 	switch {
 	case p.GetCaughtUp():
 		return "caught up"
+	case p.GetCopy() != nil:
+		c := p.GetCopy()
+		return fmt.Sprintf("copying state: %d of %d shards done, %d MiB copied in the others", c.GetShards()-c.GetShardsLeft(), c.GetShards(), c.GetBytes()>>20)
 	case p.GetRecordsLeft() == 0 && len(p.GetBehind()) == 0:
 		return "feeds its later stages"
 	case p.GetRecordsLeft() == 0:

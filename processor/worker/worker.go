@@ -97,13 +97,22 @@ type Assigned struct {
 	Start  *int64  // windows that begin earlier have no rows, whatever File says; nil if it takes all events
 	Rate   float64 // records a second, over all of Sources; 0 is no limit
 	Sides  Sides
+	// Predecessor loads the generation whose state this one has converted. It is nil if there is none.
+	Predecessor func() (*plan.Predecessor, error)
 }
 
-func (a Assigned) start() int64 {
-	if a.Start == nil {
-		return crdt.MinTime
+// load returns the plan that the records are evaluated by.
+func (a Assigned) load() (*plan.Plan, error) {
+	j, err := job.Load("job", a.File, a.Pinned)
+	if err != nil {
+		return nil, err
 	}
-	return *a.Start
+	j = j.From(*cmp.Or(a.Start, new(int64(crdt.MinTime))))
+	if a.Predecessor == nil {
+		return j, nil
+	}
+	predecessor, err := a.Predecessor()
+	return j.After(predecessor), err
 }
 
 // EmptyRange is a stretch of a log that was read and holds no records, only transaction markers and aborted records. A point lies
@@ -314,7 +323,7 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 		if f != nil && f.assign(a) {
 			continue
 		}
-		j, err := job.Load("job", a.File, a.Pinned)
+		j, err := a.load()
 		if err != nil {
 			w.logger.Error("the assigned job cannot be read", "generation", fmt.Sprintf("%x", a.Generation), "error", err)
 			continue
@@ -322,7 +331,7 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 		if f != nil { // the file is another one with the same meaning
 			f.stop()
 		}
-		f = newFeeder(w, j.From(a.start()), a)
+		f = newFeeder(w, j, a)
 		w.mu.feeders[key] = f
 		all.Go(func() { f.run(ctx) })
 	}

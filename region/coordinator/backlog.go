@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Backlog returns how many offsets of the region's logs a generation would have to read if it began now. Any node can answer.
-func (c *Coordinator) Backlog(ctx context.Context, j *plan.Plan, g registry.Generation) (records int64, err error) {
+// Backlog returns how many offsets of the region's logs a generation would have to read in some inputs if it began now. Any node can answer.
+func (c *Coordinator) Backlog(ctx context.Context, j *plan.Plan, g registry.Generation, inputs []plan.Input) (records int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	spans, err := c.o.Logs.Spans(ctx, topicsOf(j)...)
@@ -18,7 +18,7 @@ func (c *Coordinator) Backlog(ctx context.Context, j *plan.Plan, g registry.Gene
 		return 0, err
 	}
 	var sources []crdt.Source
-	for _, in := range j.Sources() {
+	for _, in := range inputs {
 		for p := range spans {
 			if p.Topic == in.Topic {
 				sources = append(sources, crdt.Source{Input: uint16(in.Index), Region: c.o.Region, Topic: p.Topic, Partition: p.Index})

@@ -30,6 +30,9 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 		for _, origin := range g.Origins() {
 			for at := range g.Sources(origin) {
 				log, task := registry.LogOf(at.Source), Task{g.ID, at.Source}
+				if awaitsCutover(state.Registry(), task) { // the generation's progress tells of its copy
+					continue
+				}
 				reach, told := reaches[log]
 				work := c.Status(task)
 				if origin != c.o.Region {
@@ -113,7 +116,7 @@ func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Sight) 
 	}
 	for _, g := range state.Generations() {
 		ahead := first.Generation(g.ID)
-		if ahead == nil || g.Dormant() || first.Registry().Paused(g.ID) {
+		if ahead == nil || g.Dormant() || first.Registry().Paused(g.ID) || !first.Registry().Inheritance(g.ID).CopierOf(self).Done {
 			continue
 		}
 		own := g.Cursor()

@@ -201,7 +201,6 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 	}
 	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
-	names := map[string]bool{}
 	for _, in := range inputs {
 		t := known[in.Topic]
 		t.Compacted = t.Compacted && !copies(j)
@@ -211,44 +210,56 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 			s.Incarnation = reg.Current(s)
 			if !isDecided(decided, s) && !t.Compacted {
 				missing = append(missing, s)
-				names[in.Topic] = true
 			}
 		}
 	}
 	missing = slices.DeleteFunc(missing, func(s crdt.Source) bool { return !whole && sealBefore(reg, id, s) == nil })
 	missing = c.decideBorrowed(ctx, reg, g, known, missing)
-	missing, err := c.decideCopy(ctx, reg, g, missing)
-	if len(missing) == 0 {
+	copied, missing, err := c.decideCopy(ctx, reg, g, missing)
+	if err != nil {
 		return err
+	}
+	first, err := c.decideInLogs(ctx, reg, g, known, missing)
+	if first = append(first, copied...); err != nil || len(first) == 0 {
+		return err
+	}
+	slices.SortFunc(first, func(a, b registry.Decided) int { return crdt.CompareSources(a.Source, b.Source) })
+	c.propose(ctx, 0, &shard.SourcesDecided{Generation: id, Sources: first})
+	return nil
+}
+
+// decideInLogs returns the first points of sources that begin with what their logs hold.
+func (c *Coordinator) decideInLogs(ctx context.Context, reg *registry.Registry, g *shard.Generation, known map[string]log.Topic, missing []crdt.Source,
+) (decided []registry.Decided, err error) {
+	if len(missing) == 0 {
+		return nil, nil
+	}
+	id, j, names := g.ID, g.Plan, map[string]bool{}
+	for _, s := range missing {
+		names[s.Topic] = true
 	}
 	ask, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	spans, err := c.o.Logs.Spans(ask, lists.SortedKeys(names)...)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	first, err := c.firstOffsets(ask, j, reg.Generation(id), missing, spans)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	command := &shard.SourcesDecided{Generation: id}
 	for _, s := range missing {
 		if d, ok := begin(reg, id, s, known[s.Topic], spans[partitionOf(s)].Start, first[s]); ok {
-			command.Sources = append(command.Sources, d)
+			decided = append(decided, d)
 		} else {
 			c.warnings.warn(id, "a log was sealed without this region, and still holds what was taken: say by `watershed source seal --from` "+
 				"where it goes on", "source", s)
 		}
 	}
-	if len(command.Sources) == 0 {
-		return nil
+	if len(decided) == 0 {
+		return nil, nil
 	}
-	if err := c.recordLost(ask, g, command.Sources, spans); err != nil {
-		return err
-	}
-	slices.SortFunc(command.Sources, func(a, b registry.Decided) int { return crdt.CompareSources(a.Source, b.Source) })
-	c.propose(ctx, 0, command)
-	return nil
+	return decided, c.recordLost(ask, g, decided, spans)
 }
 
 // sealBefore returns the seal after which a source's log continues. It returns nil if there is none, or if the generation has

@@ -142,21 +142,17 @@ func (c *Coordinator) stampAt(ctx context.Context, p log.Partition, offset, end 
 
 // lostUntil returns a time after every event that a source's log has lost before its span.
 func (c *Coordinator) lostUntil(ctx context.Context, g *shard.Generation, s crdt.Source, span log.Span) (int64, error) {
-	until := readUntil(c.o.Shards.State(0), g, s, span.Start)
-	stamp, err := c.stampAt(ctx, partitionOf(s), span.Start, span.End)
-	if err != nil {
-		return 0, err
-	}
+	stamp, err := c.startStamp(ctx, partitionOf(s), span)
+	return switching.LostUntil(&g.Plan.Sources()[s.Input], readUntil(c.o.Shards.State(0), g, s, span.Start), stamp), err
+}
+
+// startStamp returns the timestamp of a log's first record, or the present if it has none.
+func (c *Coordinator) startStamp(ctx context.Context, p log.Partition, span log.Span) (int64, error) {
+	stamp, err := c.stampAt(ctx, p, span.Start, span.End)
 	if stamp == log.NoTimestamp {
 		stamp = time.Now().UnixMilli()
 	}
-	switch future := g.Plan.Sources()[s.Input].MaxFuture; {
-	case future != job.NoMaxFuture:
-		return min(until, stamp+future+1), nil
-	case until == crdt.MaxTime: // nothing bounds the lost events, and their timestamps are the best guess
-		return stamp + 1, nil
-	}
-	return until, nil
+	return stamp, err
 }
 
 // readUntil returns a time after every event below an offset of a log, as the job's other generations know it from reading them. It
@@ -210,6 +206,9 @@ func (c *Coordinator) recordLost(ctx context.Context, g *shard.Generation, first
 	for _, d := range first {
 		span := spans[partitionOf(d.Source)]
 		if span.Start == 0 || d.Point.Offset > span.Start || sealBefore(state.Registry(), g.ID, d.Source) != nil {
+			continue
+		}
+		if state.Inheritance(g).Suffices(d.Source, span.Start) {
 			continue
 		}
 		if g.Plan.Sources()[d.Source.Input].Table {

@@ -109,6 +109,9 @@ func withCopies(j *plan.Plan, known map[string]log.Topic) map[string]log.Topic {
 // tableWarnings tells a job's author of tables that will lack rows.
 func (c *Coordinator) tableWarnings(ctx context.Context, j *plan.Plan, known map[string]log.Topic) (warnings []string) {
 	for _, in := range j.Sources() {
+		if c.hasTable(j.Name, in.Topic) {
+			continue
+		}
 		topic := in.Topic
 		if in.CopyOf != "" && known[topic].Partitions == 0 {
 			topic = in.CopyOf
@@ -123,4 +126,11 @@ func (c *Coordinator) tableWarnings(ctx context.Context, j *plan.Plan, known map
 		}
 	}
 	return warnings
+}
+
+// hasTable reports whether a running job reads a topic as a table. A change of that job keeps the rows, or says why it can't.
+func (c *Coordinator) hasTable(name, topic string) bool {
+	e, _ := c.registry().Serving(name)
+	g := c.o.Shards.State(0).Generation(e.Generation)
+	return g != nil && slices.ContainsFunc(g.Plan.Sources(), func(in plan.Input) bool { return in.Table && in.Topic == topic })
 }

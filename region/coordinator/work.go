@@ -330,6 +330,7 @@ func (c *Coordinator) reassignLocked(reg *registry.Registry) {
 	}
 	tasks := append(tasksOf(state), continued...)
 	tasks = unpaused(reg, tasks)
+	tasks = slices.DeleteFunc(tasks, func(t Task) bool { return awaitsCutover(reg, t) })
 	if stage, _ := reg.Region(c.o.Region); stage > registry.Member || state.Removed() {
 		tasks = nil // this region takes no new records
 	}
@@ -403,6 +404,9 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 		part.Name = c.mu.registry.LineageOf(e).NameOf(e.Generation)
 		if start := c.mu.registry.Generation(e.Generation).Start; start != crdt.MinTime {
 			part.StartMs = &start
+		}
+		if ancestors := c.mu.registry.Ancestors(e.Generation); ancestors != nil {
+			part.Ancestors = registry.AppendAncestors(nil, ancestors)
 		}
 		part.NamesGeneration, part.Muted = sharing.In(state, c.mu.registry.LineageOf(e)).Sides(e.Generation)
 		for _, p := range e.Pinned {

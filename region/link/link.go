@@ -16,16 +16,19 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/worker"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -310,6 +313,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
 		}
+		w.Predecessor = predecessorOf(j.GetAncestors())
 		groups, read := map[crdt.RegionID][]worker.Source{}, map[crdt.Source]worker.EmptyRange{}
 		rates := map[crdt.RegionID]float64{}
 		if copy(w.Generation[:], j.GetGeneration()) != len(w.Generation) {
@@ -347,4 +351,19 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 		}
 	}
 	return out, nil
+}
+
+// predecessorOf returns worker.Assigned.Predecessor. An assignment comes again and again, and is seldom worth parsing its files.
+func predecessorOf(encoded []byte) func() (*plan.Predecessor, error) {
+	if len(encoded) == 0 {
+		return nil
+	}
+	return func() (*plan.Predecessor, error) {
+		r := registry.Reader{Reader: wire.Reader{B: encoded}}
+		ancestors := r.Ancestors()
+		if err := r.Done(); err != nil {
+			return nil, err
+		}
+		return registry.Predecessor(ancestors)
+	}
 }

@@ -10,7 +10,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/inherit"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -43,12 +45,14 @@ func (s *Server) cells(sh *Shard, snap *shard.Snapshot, g *shard.Generation, reg
 	return stream.Send(&peerv1.StateChunk{End: true})
 }
 
-// chunker packs cells into chunks of about chunkBytes.
+// chunker packs cells into chunks of about ChunkBytes.
 type chunker struct {
 	chunk  crdt.Advance
 	send   func(*crdt.Advance) error // keeps nothing of the chunk's list
 	size   int                       // of chunk
 	failed error
+
+	conversion *inherit.Conversion // nil if cells stay as they are
 }
 
 // all sends all cells of an origin.
@@ -61,13 +65,23 @@ func (c *chunker) all(snap *shard.Snapshot, g *shard.Generation, region crdt.Reg
 	return errors.Join(err, c.failed)
 }
 
-// add takes a cell, and reports whether more may follow. A large cell travels in pieces, which the receiver's store adds up. Each
-// has a chunk of its own, since a chunk names a slot once.
+// add takes a cell, and reports whether more may follow.
 func (c *chunker) add(slot crdt.Slot, cell []byte) bool {
-	if len(cell) <= chunkBytes {
+	if c.conversion == nil {
+		return c.addPieces(slot, cell)
+	}
+	converted, err := c.conversion.Append(nil, slot, cell)
+	c.failed = errors.Join(c.failed, err)
+	return err == nil && lists.All(converted, func(d crdt.Delta) bool { return c.addPieces(d.Slot, d.Cell) })
+}
+
+// addPieces is add after the conversion. A large cell travels in pieces, which the receiver's store adds up. Each
+// has a chunk of its own, since a chunk names a slot once.
+func (c *chunker) addPieces(slot crdt.Slot, cell []byte) bool {
+	if len(cell) <= ChunkBytes {
 		return c.put(slot, cell)
 	}
-	err := crdt.SplitCell(cell, chunkBytes, func(piece []byte) bool { return c.flush() && c.put(slot, piece) })
+	err := crdt.SplitCell(cell, ChunkBytes, func(piece []byte) bool { return c.flush() && c.put(slot, piece) })
 	c.failed = errors.Join(c.failed, err)
 	return c.flush()
 }
@@ -85,7 +99,7 @@ func (c *chunker) addParts(slot crdt.Slot, parts crdt.Parts) bool {
 			err = sum.MergeEncoded(cell)
 		}
 		c.failed = err
-		if err == nil && sum != nil && (sum.Size() >= chunkBytes/2 || part == crdt.SetParts-1) {
+		if err == nil && sum != nil && (sum.Size() >= ChunkBytes/2 || part == crdt.SetParts-1) {
 			c.add(slot, sum.AppendTo(nil))
 			sum = nil
 		}
@@ -97,11 +111,14 @@ func (c *chunker) put(slot crdt.Slot, cell []byte) bool {
 	slot.Key = bytes.Clone(slot.Key)
 	c.chunk.Deltas = append(c.chunk.Deltas, crdt.Delta{Slot: slot, Cell: bytes.Clone(cell)})
 	c.size += len(slot.Key) + len(cell) + 16
-	return c.size < chunkBytes || c.flush()
+	return c.size < ChunkBytes || c.flush()
 }
 
 // flush sends the chunk, if it holds anything.
 func (c *chunker) flush() bool {
+	if c.failed == nil && c.conversion != nil {
+		c.chunk.Deltas, c.failed = inherit.InOrder(c.chunk.Deltas)
+	}
 	if c.failed == nil && len(c.chunk.Deltas) > 0 {
 		c.failed = c.send(&c.chunk)
 	}

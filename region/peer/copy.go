@@ -9,11 +9,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/staging"
 )
 
-// A generation that differs from another only in what it makes of its cells begins as a copy of that one: see shard.State.Original.
+// A generation whose state follows from that of another begins as a copy of that one: see shard.State.Original.
 // Each region copies its own origin by a state join with itself, and the others then take that state as they take any other. It also
 // copies the origins of regions that are lost or removed.
 
@@ -51,20 +52,32 @@ func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID, origin c
 		return err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	original := snap.Original(snap.Generation(id), origin)
-	if original == nil {
+	g := snap.Generation(id)
+	if !snap.Copies(s.o.Self, g, origin) {
 		return nil
+	}
+	original := snap.Original(g, origin)
+	cells, horizon := &chunker{chunk: crdt.Advance{Generation: id, Origin: origin}}, original.Horizon
+	if h := snap.Inheritance(g); h.Inputs != nil {
+		if cells.conversion, err = inherit.NewConversion(snap.Started(original), snap.Started(g), h.From(g.Plan)); err != nil {
+			return err
+		}
+		horizon = cells.conversion.Horizon(horizon)
 	}
 	c, err := staging.Begin(ctx, s.o.Replica.Propose, &shard.StageBegin{Generation: id, Origin: origin})
 	if err != nil {
 		return err
 	}
-	cells := &chunker{chunk: crdt.Advance{Generation: id, Origin: origin}, send: func(x *crdt.Advance) error {
+	cells.send = func(x *crdt.Advance) error {
 		return s.addChunk(ctx, c, &shard.StageChunk{Generation: id, Origin: origin, Copy: c.Number, Number: c.Chunks, Deltas: slices.Clone(x.Deltas)})
-	}}
+	}
 	if err := cells.all(snap, original, origin); err != nil {
 		return fmt.Errorf("copy cells: %w", err) // the next Begin drops the copy
 	}
+	if cells.conversion != nil && cells.conversion.Failures > 0 {
+		s.logger.Warn("an expression of the changed job fails on stored records: such events do not count, and such values of a table are null",
+			"job", g.Name, "origin", origin, "records", cells.conversion.Failures)
+	}
 	return c.Switch(ctx, &shard.Install{Chunks: c.Chunks,
-		Install: crdt.Install{Generation: id, Origin: origin, Copy: c.Number, To: original.OriginPoints(origin), Horizon: original.Horizon}})
+		Install: crdt.Install{Generation: id, Origin: origin, Copy: c.Number, To: snap.CopiedPoints(g, original, origin), Horizon: horizon}})
 }

@@ -155,7 +155,7 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	size := 0
 	for _, m := range a.Dirty {
 		out.Changed = append(out.Changed, &peerv1.ChangedRow{WindowEnd: m.End, Key: m.Key})
-		if size += len(m.Key) + 16; size >= chunkBytes {
+		if size += len(m.Key) + 16; size >= ChunkBytes {
 			if err := stream.Send(out); err != nil {
 				return err
 			}

@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/region/staging"
 )
 
-// chunkBytes is about how much one message of a long transfer holds.
-const chunkBytes = 256 << 10
+// ChunkBytes is about how much one message of a long transfer holds.
+const ChunkBytes = 256 << 10
 
 // State streams an origin from one snapshot: cells, points and horizon of one moment.
 func (s *Server) State(req *peerv1.StateRequest, stream grpc.ServerStreamingServer[peerv1.StateChunk]) error {

@@ -10,14 +10,14 @@ import (
 
 // The summaries of a shard grow with jobs times sources, so they travel in parts.
 
-// cutStandings returns the first standings that have about chunkBytes together, at least one, and the rest.
+// cutStandings returns the first standings that have about ChunkBytes together, at least one, and the rest.
 func cutStandings(list []*peerv1.Standing) (part, rest []*peerv1.Standing) {
 	if len(list) < 2 {
 		return list, nil
 	}
 	size := 0
 	for i, m := range list {
-		if size += proto.Size(m); size > chunkBytes && i > 0 {
+		if size += proto.Size(m); size > ChunkBytes && i > 0 {
 			return list[:i], list[i:]
 		}
 	}

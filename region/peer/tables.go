@@ -178,10 +178,10 @@ func (s *Server) tables(sh *Shard, stream grpc.ServerStreamingServer[peerv1.Tabl
 		}
 		return stream.Send(&peerv1.TablesChunk{Chunk: shard.Encode(c)})
 	}
-	if err := snap.Tables().Rows(chunkBytes, func(part []tables.Row) error { return send(&tables.Chunk{Rows: part}) }); err != nil {
+	if err := snap.Tables().Rows(ChunkBytes, func(part []tables.Row) error { return send(&tables.Chunk{Rows: part}) }); err != nil {
 		return err
 	}
-	if err := snap.Tables().SessionParts(chunkBytes, func(part []byte) error { return send(&tables.Chunk{Sessions: part}) }); err != nil {
+	if err := snap.Tables().SessionParts(ChunkBytes, func(part []byte) error { return send(&tables.Chunk{Sessions: part}) }); err != nil {
 		return err
 	}
 	return stream.Send(&peerv1.TablesChunk{End: true})

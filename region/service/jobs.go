@@ -283,7 +283,7 @@ func (s *Server) refused(j *plan.Plan, result shard.Result) error {
 	meaning, _ := old.Changes(j)
 	if j.Needs().Shards {
 		return router.WithReason(codes.FailedPrecondition, reasonOtherMeaning, "job %s runs with another meaning: %s changed; watershed job apply FILE --replace "+
-			"replays the log with the new file, and switches to it", j.Name, strings.Join(meaning, ", "))
+			"copies or replays its state for the new file, and switches to it", j.Name, strings.Join(meaning, ", "))
 	}
 	return router.WithReason(codes.FailedPrecondition, reasonOtherMeaning,
 		"pipe %s runs with another meaning: %s changed; apply it under another name to run both", j.Name, strings.Join(meaning, ", "))
@@ -400,6 +400,7 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			stands, _ = s.remoteStates(ctx, e.Generation)
 			out.Job = s.describe(ref, s.states(), stands)
 			out.Job.Progress = progress
+			out.Job.Additions = s.additionsOf(ctx, ref.lineage, e.Generation)
 			if warning, _ := s.o.Coordinator.ReadsNothing(e.Generation); warning != "" && len(s.Workflows.Holders()) > 1 {
 				warn(out.Job, warning)
 			}

@@ -36,6 +36,14 @@ func (s *Server) progress(ctx context.Context, l registry.Lineage, g registry.Ge
 	out := &watershedv1.Progress{CaughtUp: true}
 	if serving := l.Serving(); g.ID != serving.ID && !s.o.Router.State(0).Generation(g.ID).Dormant() {
 		out = s.watch(ctx, serving, g)
+		for _, c := range l.InheritanceOf(g.ID).Copiers {
+			if !c.Done && !slices.Contains(out.Behind, string(c.By)) {
+				out.CaughtUp, out.Behind = false, append(out.Behind, string(c.By))
+			}
+		}
+		if !out.CaughtUp {
+			out.Copy = s.copyProgress(ctx, g)
+		}
 	}
 	st := s.o.Router.State(0)
 	if from, decided := st.Registry().WholeFrom(g.ID); decided {

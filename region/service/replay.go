@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -23,6 +24,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/redact"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/ways"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -199,11 +201,8 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 		after.Generations[len(after.Generations)-1] = plan.replay
 		commands = append(commands, &registry.SetLineage{Lineage: after})
 	}
-	c.out.Copies = plan.replay.CopyOf != crdt.GenerationID{}
-	if c.in.GetDryRun() && c.out.GetBegun() && !c.out.Copies {
-		if n, err := c.o.Coordinator.Backlog(ctx, j, plan.replay); err == nil { // check has warned of a log that does not answer
-			c.out.Records = &n
-		}
+	if j != nil {
+		c.addBacklog(ctx, j, plan.replay)
 	}
 	c.out.Lineage = toLineage(after)
 	if len(commands) == 0 || c.in.GetDryRun() {
@@ -213,6 +212,17 @@ func (c replayCall) next(ctx context.Context, l *registry.Lineage) (_ registry.C
 		*l = after
 	}
 	return commands[0], len(commands) > 1, nil
+}
+
+// addBacklog says in the answer what a replay reads of its topics.
+func (c replayCall) addBacklog(ctx context.Context, j *plan.Plan, g registry.Generation) {
+	read := lists.Filter(j.Sources(), func(in plan.Input) bool { return !ways.Way(c.out.Inputs[in.Index].GetWay()).Inherits() })
+	c.out.Copies = len(read) == 0
+	if c.in.GetDryRun() && c.out.GetBegun() && !c.out.Copies {
+		if n, err := c.o.Coordinator.Backlog(ctx, j, g, read); err == nil { // check has warned of a log that does not answer
+			c.out.Records = &n
+		}
+	}
 }
 
 // plan checks the file, and decides the replay.
@@ -242,6 +252,9 @@ func (c replayCall) plan(ctx context.Context, l registry.Lineage) (_ *plan.Plan,
 	if plan, err = a.plan(l); err != nil {
 		return nil, plan, status.Error(codes.FailedPrecondition, err.Error())
 	}
+	if err := c.chooseWays(ctx, a, l, &plan); err != nil {
+		return nil, plan, err
+	}
 	c.out.Generation, c.out.Begun = plan.replay.Name, plan.begins()
 	c.out.Warnings = append(c.out.Warnings, a.rateWarnings(l, plan)...)
 	if old := a.serving.Plan; len(c.in.GetFile()) == 0 && old.SQLNulls && !hasCorrectedSQL(old) && hasCorrectedSQL(a.job) {
@@ -262,11 +275,17 @@ func (c replayCall) begin(ctx context.Context, l *registry.Lineage, j *plan.Plan
 		}
 	}
 	l.Generations = append(l.Generations, plan.replay)
+	if plan.inheritance != nil {
+		l.Inheritances = append(l.Inheritances, *plan.inheritance)
+	}
 	if plan.replay.CopyOf == (crdt.GenerationID{}) {
 		l.Borrowed = append(l.Borrowed, c.borrow(ctx, j, l.Serving().ID)...)
 	}
 	warnings, err := c.shareSinks(ctx, l, j)
 	c.out.Warnings = append(c.out.Warnings, warnings...)
+	if err == nil && c.in.GetThenSwitch() != nil {
+		err = c.forecast(ctx, *l, j, crdt.MinTime)
+	}
 	begin := &registry.JobBegin{Lineage: *l}
 	begin.JobApply = registry.JobApply{Name: plan.replay.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
 	return begin, err

@@ -33,6 +33,8 @@ type replayAsk struct {
 type replayPlan struct {
 	replay  registry.Generation // without an ID if it has yet to begin
 	abandon crdt.GenerationID   // a replay that has to be deleted first; else zero
+
+	inheritance *registry.Inheritance // of a replay that begins; nil if it needs none
 }
 
 func (p replayPlan) abandons() bool { return p.abandon != crdt.GenerationID{} }
@@ -42,10 +44,10 @@ func (p replayPlan) begins() bool { return p.replay.ID == crdt.GenerationID{} }
 // plan decides a request for a job with a Lineage.
 func (a replayAsk) plan(l registry.Lineage) (p replayPlan, err error) {
 	if a.in.FromMs != nil && a.in.GetFromMs() != crdt.MinTime && a.job.Last().Window.Kind == keyspace.Global && a.job.Needs().Queries {
-		return p, fmt.Errorf("--from can't be used for job %s, since its global window aggregates over all time, and would lack the earlier records: set `start` in its job file instead", l.Job)
+		return p, fmt.Errorf("--from can't be used for job %s, since its global window aggregates over all time, and would lack the earlier records: to discard that history, set `start` in its job file instead", l.Job)
 	}
 	if a.job.Needs().Owner != a.serving.Plan.Needs().Owner {
-		return p, fmt.Errorf("a replay can't add or remove the fold (stateful UDF) of job %s: give the job another name in its file, and apply it as a new job", l.Job)
+		return p, fmt.Errorf("a replay can't add or remove the fold (stateful UDF) of job %s: give the job another name in its file, and apply it as a new job, which starts without this one's state", l.Job)
 	}
 	if err := a.checkStartups(); err != nil {
 		return p, err
@@ -89,13 +91,13 @@ func (a replayAsk) checkStartups() error {
 		unchanged := slices.ContainsFunc(ofTopic, func(old plan.Input) bool { return old.Startup == in.Startup })
 		if in.Startup.Transient() && len(ofTopic) > 0 && !unchanged {
 			return fmt.Errorf("a replay can't change the startup mode of topic %s to the latest offsets or a consumer group's offsets. A replay starts where job %s did: "+
-				"choose the earliest offset or a timestamp, or apply the file under another name", in.Topic, a.job.Name)
+				"choose the earliest offset or a timestamp, or apply the file under another name, which starts without this job's state", in.Topic, a.job.Name)
 		}
 	}
 	return nil
 }
 
-// copies reports whether the replay can begin with the serving generation's cells, instead of reading the log again: the file changes
+// copies reports whether the replay can begin with all cells of the serving generation as they are, which needs no format.Inheritance: the file changes
 // only what is made of cells. If the log can't give all records any more, an unchanged first stage is enough. Verdicts are not copied, so
 // they rule it out.
 func (a replayAsk) copies(start int64) bool {
@@ -108,14 +110,19 @@ func (a replayAsk) copies(start int64) bool {
 	if a.in.FromMs != nil || len(changes) == 0 || !same || len(a.reg.VerdictsOf(old.ID)) > 0 {
 		return false
 	}
-	// With the replay's versions, the old file must mean what it does now.
-	if anew, err := job.Load(old.Name, old.Plan.File, job.VersionsOf(a.job)); err != nil || !slices.Equal(pinsOfCells(anew), pinsOfCells(old.Plan)) {
+	if a.corrects() || a.reg.Inheritance(old.ID).Inputs != nil {
 		return false
 	}
 	return a.inherits || !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {
 		stage, _ := a.reg.Region(s.Region)
 		return stage > registry.Member || a.reg.Seal(registry.LogOf(s)) != nil
 	})
+}
+
+// corrects reports whether the serving generation's file could give other cells with the replay's versions.
+func (a replayAsk) corrects() bool {
+	anew, err := job.Load(a.serving.Name, a.serving.Plan.File, job.VersionsOf(a.job))
+	return err != nil || !slices.Equal(pinsOfCells(anew), pinsOfCells(a.serving.Plan))
 }
 
 func pinsOfCells(p *plan.Plan) []job.Pinned {

@@ -90,7 +90,7 @@ func (s jobService) checkMove(live, j *plan.Plan) error {
 	switch {
 	case live == nil:
 	case live.Scope.Regional != j.Scope.Regional:
-		return fmt.Errorf("%s %s is running with a different scope, and the scope can't be changed: delete it first, or apply the file under another name", j.Kind(), j.Name)
+		return fmt.Errorf("%s %s is running with a different scope, and the scope can't be changed: delete it first, or apply the file under another name. Either way it starts without its state", j.Kind(), j.Name)
 	case slices.Equal(live.Scope.Regions, j.Scope.Regions):
 	case s.replay:
 		return fmt.Errorf("a replay runs in the same regions as its job, %s: change the regions in a separate step, with watershed job apply", live.Scope.Where())

@@ -148,6 +148,7 @@ type Server struct {
 	stop      sync.Once
 
 	ownerRequests ownerRequests
+	rowCounts     rowCounts
 }
 
 // ErrPortInUse says that another process listens on one of this node's addresses.

@@ -247,6 +247,9 @@ func (a *applier) addSources(c *AddSources) {
 		return
 	}
 	g = a.edit(g.ID)
+	if !g.Declared(c.Origin) && c.Origin == a.cfg.Self {
+		a.origin(g, c.Origin).beganEmpty = a.st.beginsEmpty(g, c.Origin)
+	}
 	a.origin(g, c.Origin).declared = true
 	for _, sp := range unseen {
 		first := sp.Point

@@ -147,8 +147,11 @@ func (origin *originState) appendHead(b []byte) []byte {
 	if origin.staged != nil {
 		b = appendUvarint(appendUvarint(b, uint64(origin.staged.copy)), uint64(origin.staged.chunks))
 	}
-	if origin.eras.Kept > 0 {
+	if origin.eras.Kept > 0 || origin.beganEmpty {
 		b = wire.AppendList(wire.AppendNumbers(b, origin.eras.Kept, origin.inEra), origin.eras.Pins, Pin.append)
+	}
+	if origin.beganEmpty { // since format.Inheritance
+		b = wire.AppendBool(b, true)
 	}
 	return b
 }
@@ -161,6 +164,9 @@ func (origin *originState) readHead(r *registry.Reader) {
 	}
 	if r.Err == nil && len(r.B) > 0 {
 		origin.eras.Kept, origin.inEra, origin.eras.Pins = r.Uvarint(), r.Uvarint(), readPins(r)
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		origin.beganEmpty = r.Bool()
 	}
 }
 

@@ -6,30 +6,80 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Original returns the generation whose cells of an origin g has yet to copy, or nil. Until then the origin's workers leave g alone. A
-// copy equals what reading the log would give: both generations begin at the same points, and give each record the same outcome.
+// copy equals what reading the log would give: both generations begin at the same points, and give each record the same outcome, at least
+// up to the cutover.
 func (s *State) Original(g *Generation, origin crdt.RegionID) *Generation {
-	if g == nil || g.hasRead(origin) {
+	if g == nil || g.hasRead(origin) || (g.origins[origin] != nil && g.origins[origin].beganEmpty) {
 		return nil
 	}
 	mine, _ := s.part(g)
 	original := s.generations[mine.CopyOf]
-	if original == nil || !original.hasRead(origin) || original.Regional() != g.Regional() {
+	if original == nil || !s.hasStateFor(g, original, origin) || original.Regional() != g.Regional() {
 		return nil
 	}
-	for _, st := range original.SourceStates(origin) {
-		if at, _ := g.Point(st.Source); s.barred(g, st.Source, at.Offset, st.Point) {
+	for source, to := range s.CopiedPoints(g, original, origin) {
+		if at, _ := g.Point(source); s.barred(g, source, at.Offset, to) {
 			return nil // the shard would refuse the copy
 		}
+	}
+	if s.Inheritance(g).CopierOf(origin).By == origin && s.passedCutover(g, original, origin) {
+		return nil // the shard was restored from before its copy, and catches up as any other does
 	}
 	return original
 }
 
-// AwaitingCopy yields the generations and origins that have an Original, and that are this region's to copy: its own once it knows the
-// first points, and those of regions that can't do it themselves.
+// Inheritance returns that of a generation, or the zero one.
+func (s *State) Inheritance(g *Generation) registry.Inheritance {
+	if l := s.Lineage(g); l != nil {
+		return l.InheritanceOf(g.ID)
+	}
+	return registry.Inheritance{}
+}
+
+// CopiedPoints returns the points that a generation gets with a copy of an origin.
+func (s *State) CopiedPoints(g, original *Generation, origin crdt.RegionID) crdt.Frontier {
+	return inherit.Points(original.Plan, g.Plan, s.Inheritance(g).From(g.Plan), original.OriginPoints(origin))
+}
+
+// hasStateFor reports whether an original has read any record of an origin in the inputs that g takes.
+func (s *State) hasStateFor(g, original *Generation, origin crdt.RegionID) bool {
+	taken := s.Inheritance(g).From(g.Plan)
+	for st := range original.Sources(origin) {
+		if !st.Unread() && slices.Contains(taken, int(st.Source.Input)) {
+			return true
+		}
+	}
+	return false
+}
+
+// passedCutover reports whether an original has records of an origin that g must evaluate itself.
+func (s *State) passedCutover(g, original *Generation, origin crdt.RegionID) bool {
+	h := s.Inheritance(g)
+	if !h.CopierOf(origin).Done {
+		return false
+	}
+	for source, at := range s.CopiedPoints(g, original, origin) {
+		if h.Converts(int(source.Input)) && at.Offset > h.CutoverOf(source) {
+			return true
+		}
+	}
+	return false
+}
+
+// beginsEmpty reports whether a generation that converts state has none to convert of an origin whose sources are being declared. It
+// must then never copy what the original reads later, since its cutover is recorded without waiting for that.
+func (s *State) beginsEmpty(g *Generation, origin crdt.RegionID) bool {
+	mine, _ := s.part(g)
+	original := s.generations[mine.CopyOf]
+	return len(s.Inheritance(g).Copiers) > 0 && (original == nil || !s.hasStateFor(g, original, origin))
+}
+
+// AwaitingCopy yields the generations and origins that have an Original, and that are this region's to copy.
 func (s *State) AwaitingCopy(self crdt.RegionID) iter.Seq2[crdt.GenerationID, crdt.RegionID] {
 	return func(yield func(crdt.GenerationID, crdt.RegionID) bool) {
 		for _, l := range LastTell[*registry.TellLineages](s).Lineages {
@@ -39,14 +89,26 @@ func (s *State) AwaitingCopy(self crdt.RegionID) iter.Seq2[crdt.GenerationID, cr
 					continue
 				}
 				for _, origin := range original.Origins() {
-					due := (origin == self && g.Declared(self)) || (s.Format >= format.History && s.Missed(origin))
-					if due && s.Original(g, origin) != nil && !yield(x.ID, origin) {
+					if s.Copies(self, g, origin) && !yield(x.ID, origin) {
 						return
 					}
 				}
 			}
 		}
 	}
+}
+
+// Copies reports whether a region is to copy an origin now: its own once it knows the first points, and those of regions that can't do it
+// themselves.
+func (s *State) Copies(self crdt.RegionID, g *Generation, origin crdt.RegionID) bool {
+	original := s.Original(g, origin)
+	if original == nil || (origin == self && !g.Declared(self)) {
+		return false
+	}
+	if h := s.Inheritance(g); len(h.Copiers) > 0 {
+		return h.CopierOf(origin).By == self && !s.passedCutover(g, original, origin)
+	}
+	return origin == self || (s.Format >= format.History && s.Missed(origin))
 }
 
 // HasCopies reports whether any live generation is a copy of another live one. If not, none is AwaitingCopy.

@@ -80,6 +80,8 @@ type originState struct {
 	eras     Ring
 	inEra    uint64  // how many marks the latest era has after its first row
 	moved    markRow // by the running command
+
+	beganEmpty bool // see beginsEmpty
 }
 
 // staged is a copy that is being filled.

@@ -224,12 +224,8 @@ func (w *Runner) check(ctx context.Context, l registry.Lineage, h registry.Hold,
 	if d, err = w.foresee(ctx, h, v, caughtUp); err != nil || !d.Changed {
 		return d, err
 	}
-	if d.Tear != "" {
-		tear := d.Tear + ": rows around the boundary can be repeated, or missed"
-		if !force && h.After != switching.Earliest && l.Undo != (registry.Segment{After: h.After, Generation: h.To}) {
-			return d, refuse("%s; --at earliest moves that to the oldest windows that the job holds, and --force switches anyway", tear)
-		}
-		d.Warnings = append(d.Warnings, tear)
+	if err := checkTear(&d, l, h, force); err != nil {
+		return d, err
 	}
 	began := v
 	for late := time.Now().Add(stepWithin); v.Stuck(h.To, began) != nil && time.Now().Before(late) && clock.Sleep(ctx, askEvery); {
@@ -245,6 +241,19 @@ func (w *Runner) check(ctx context.Context, l registry.Lineage, h registry.Hold,
 	warnings, err := w.Calls.CheckFit(ctx, l, h.To, d.Correction)
 	d.Warnings = append(d.Warnings, warnings...)
 	return d, err
+}
+
+// checkTear refuses a switch that loses or repeats rows around its boundary, or warns of it.
+func checkTear(d *switching.Decision, l registry.Lineage, h registry.Hold, force bool) error {
+	if d.Tear == "" {
+		return nil
+	}
+	tear := d.Tear + ": rows around the boundary can be repeated, or missed"
+	if !force && h.After != switching.Earliest && l.Undo != (registry.Segment{After: h.After, Generation: h.To}) {
+		return refuse("%s; --at earliest moves that to the oldest windows that the job holds, and --force switches anyway", tear)
+	}
+	d.Warnings = append(d.Warnings, tear)
+	return nil
 }
 
 // awaitStages waits until a generation's last stage, in every region, has all that its first stage has now. It refuses the switch after stepWithin.

@@ -487,6 +487,7 @@ type Job struct {
 	Outage        *Outage                `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                 // unset unless some of its sources are left out
 	Edition       string                 `protobuf:"bytes,80,opt,name=edition,proto3" json:"edition,omitempty"`                               // such as 2027; "" if it has none
 	Translation   string                 `protobuf:"bytes,81,opt,name=translation,proto3" json:"translation,omitempty"`                       // the version in which sql was translated; "" unless the job has recorded it. Only Show fills it
+	Additions     []*Addition            `protobuf:"bytes,21,rep,name=additions,proto3" json:"additions,omitempty"`                           // only Show fills it
 	FromSql       bool                   `protobuf:"varint,45,opt,name=from_sql,json=fromSql,proto3" json:"from_sql,omitempty"`               // file was translated from SQL
 	Dates         []string               `protobuf:"bytes,46,rep,name=dates,proto3" json:"dates,omitempty"`                                   // the columns of KIND_TIME that are dates in that SQL, and so midnights of UTC; only List fills it
 	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`                             // unset for a global job
@@ -650,6 +651,13 @@ func (x *Job) GetTranslation() string {
 		return x.Translation
 	}
 	return ""
+}
+
+func (x *Job) GetAdditions() []*Addition {
+	if x != nil {
+		return x.Additions
+	}
+	return nil
 }
 
 func (x *Job) GetFromSql() bool {
@@ -880,6 +888,7 @@ type Progress struct {
 	WholeFromMs   *int64                 `protobuf:"varint,4,opt,name=whole_from_ms,json=wholeFromMs,proto3,oneof" json:"whole_from_ms,omitempty"` // windows that begin earlier lack records of this region; unset until that is known
 	Rate          int64                  `protobuf:"varint,5,opt,name=rate,proto3" json:"rate,omitempty"`                                          // records that it has read in that second
 	TimeLeftMs    *int64                 `protobuf:"varint,6,opt,name=time_left_ms,json=timeLeftMs,proto3,oneof" json:"time_left_ms,omitempty"`    // unset if it has not gained in that second
+	Copy          *CopyProgress          `protobuf:"bytes,7,opt,name=copy,proto3" json:"copy,omitempty"`                                           // unset unless shards are copying the serving generation's state
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -956,6 +965,150 @@ func (x *Progress) GetTimeLeftMs() int64 {
 	return 0
 }
 
+func (x *Progress) GetCopy() *CopyProgress {
+	if x != nil {
+		return x.Copy
+	}
+	return nil
+}
+
+type CopyProgress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shards        uint32                 `protobuf:"varint,1,opt,name=shards,proto3" json:"shards,omitempty"`
+	ShardsLeft    uint32                 `protobuf:"varint,2,opt,name=shards_left,json=shardsLeft,proto3" json:"shards_left,omitempty"`
+	Bytes         uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"` // about how much those have copied so far
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyProgress) Reset() {
+	*x = CopyProgress{}
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyProgress) ProtoMessage() {}
+
+func (x *CopyProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyProgress.ProtoReflect.Descriptor instead.
+func (*CopyProgress) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *CopyProgress) GetShards() uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
+func (x *CopyProgress) GetShardsLeft() uint32 {
+	if x != nil {
+		return x.ShardsLeft
+	}
+	return 0
+}
+
+func (x *CopyProgress) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+// Addition is something that a job has computed only since a change with keep_state.
+type Addition struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	What          string                 `protobuf:"bytes,2,opt,name=what,proto3" json:"what,omitempty"` // such as "field region"
+	SinceMs       int64                  `protobuf:"varint,3,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
+	Cutover       []*SourcePoint         `protobuf:"bytes,4,rep,name=cutover,proto3" json:"cutover,omitempty"`                                   // the first offset that counts in each partition; all of one that is not listed does
+	RowsWithout   *uint64                `protobuf:"varint,5,opt,name=rows_without,json=rowsWithout,proto3,oneof" json:"rows_without,omitempty"` // of a table: the rows that were last written before that; unset until they are counted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Addition) Reset() {
+	*x = Addition{}
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Addition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Addition) ProtoMessage() {}
+
+func (x *Addition) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Addition.ProtoReflect.Descriptor instead.
+func (*Addition) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Addition) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *Addition) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *Addition) GetSinceMs() int64 {
+	if x != nil {
+		return x.SinceMs
+	}
+	return 0
+}
+
+func (x *Addition) GetCutover() []*SourcePoint {
+	if x != nil {
+		return x.Cutover
+	}
+	return nil
+}
+
+func (x *Addition) GetRowsWithout() uint64 {
+	if x != nil && x.RowsWithout != nil {
+		return *x.RowsWithout
+	}
+	return 0
+}
+
 // Lineage is a job's generations, and which of them serves which windows.
 type Lineage struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -973,7 +1126,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -985,7 +1138,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -998,7 +1151,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Lineage) GetJob() string {
@@ -1061,7 +1214,7 @@ type Cutover struct {
 
 func (x *Cutover) Reset() {
 	*x = Cutover{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1073,7 +1226,7 @@ func (x *Cutover) String() string {
 func (*Cutover) ProtoMessage() {}
 
 func (x *Cutover) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1086,7 +1239,7 @@ func (x *Cutover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cutover.ProtoReflect.Descriptor instead.
 func (*Cutover) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Cutover) GetGeneration() string {
@@ -1114,7 +1267,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1279,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1292,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -1172,7 +1325,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1184,7 +1337,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1197,7 +1350,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Generation) GetName() string {
@@ -1252,7 +1405,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1264,7 +1417,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1277,7 +1430,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -1308,7 +1461,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1320,7 +1473,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1333,7 +1486,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -1396,7 +1549,7 @@ type SinkRepair struct {
 
 func (x *SinkRepair) Reset() {
 	*x = SinkRepair{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1408,7 +1561,7 @@ func (x *SinkRepair) String() string {
 func (*SinkRepair) ProtoMessage() {}
 
 func (x *SinkRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1421,7 +1574,7 @@ func (x *SinkRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
 func (*SinkRepair) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SinkRepair) GetSink() string {
@@ -1546,7 +1699,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1558,7 +1711,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1571,7 +1724,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Stall) GetKind() string {
@@ -1652,7 +1805,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1664,7 +1817,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1677,7 +1830,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1779,7 +1932,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1791,7 +1944,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1804,7 +1957,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -1859,7 +2012,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1871,7 +2024,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1884,7 +2037,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -1915,7 +2068,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +2080,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2093,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -1982,7 +2135,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1994,7 +2147,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2007,7 +2160,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -2041,7 +2194,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2053,7 +2206,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2066,7 +2219,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -2093,7 +2246,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2105,7 +2258,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2118,7 +2271,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -2177,7 +2330,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
-	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xbf\x06\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xf5\x06\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -2199,7 +2352,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x06doubts\x18) \x03(\tR\x06doubts\x12,\n" +
 	"\x06outage\x18\x14 \x01(\v2\x14.watershed.v1.OutageR\x06outage\x12\x18\n" +
 	"\aedition\x18P \x01(\tR\aedition\x12 \n" +
-	"\vtranslation\x18Q \x01(\tR\vtranslation\x12\x19\n" +
+	"\vtranslation\x18Q \x01(\tR\vtranslation\x124\n" +
+	"\tadditions\x18\x15 \x03(\v2\x16.watershed.v1.AdditionR\tadditions\x12\x19\n" +
 	"\bfrom_sql\x18- \x01(\bR\afromSql\x12\x14\n" +
 	"\x05dates\x18. \x03(\tR\x05dates\x122\n" +
 	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\x12\x14\n" +
@@ -2216,7 +2370,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\aregions\x18\x01 \x03(\tR\aregions\x12\x18\n" +
 	"\asources\x18\x02 \x01(\rR\asources\x12\x14\n" +
 	"\x05waits\x18\x03 \x01(\bR\x05waits\x12\x12\n" +
-	"\x04away\x18\x04 \x03(\tR\x04away\"\xe9\x01\n" +
+	"\x04away\x18\x04 \x03(\tR\x04away\"\x99\x02\n" +
 	"\bProgress\x12!\n" +
 	"\frecords_left\x18\x01 \x01(\x03R\vrecordsLeft\x12\x1b\n" +
 	"\tcaught_up\x18\x02 \x01(\bR\bcaughtUp\x12\x16\n" +
@@ -2224,9 +2378,22 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\rwhole_from_ms\x18\x04 \x01(\x03H\x00R\vwholeFromMs\x88\x01\x01\x12\x12\n" +
 	"\x04rate\x18\x05 \x01(\x03R\x04rate\x12%\n" +
 	"\ftime_left_ms\x18\x06 \x01(\x03H\x01R\n" +
-	"timeLeftMs\x88\x01\x01B\x10\n" +
+	"timeLeftMs\x88\x01\x01\x12.\n" +
+	"\x04copy\x18\a \x01(\v2\x1a.watershed.v1.CopyProgressR\x04copyB\x10\n" +
 	"\x0e_whole_from_msB\x0f\n" +
-	"\r_time_left_ms\"\x99\x02\n" +
+	"\r_time_left_ms\"]\n" +
+	"\fCopyProgress\x12\x16\n" +
+	"\x06shards\x18\x01 \x01(\rR\x06shards\x12\x1f\n" +
+	"\vshards_left\x18\x02 \x01(\rR\n" +
+	"shardsLeft\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\"\xbd\x01\n" +
+	"\bAddition\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n" +
+	"\x04what\x18\x02 \x01(\tR\x04what\x12\x19\n" +
+	"\bsince_ms\x18\x03 \x01(\x03R\asinceMs\x123\n" +
+	"\acutover\x18\x04 \x03(\v2\x19.watershed.v1.SourcePointR\acutover\x12&\n" +
+	"\frows_without\x18\x05 \x01(\x04H\x00R\vrowsWithout\x88\x01\x01B\x0f\n" +
+	"\r_rows_without\"\x99\x02\n" +
 	"\aLineage\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12:\n" +
@@ -2367,7 +2534,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -2380,24 +2547,26 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*Regional)(nil),            // 8: watershed.v1.Regional
 	(*Outage)(nil),              // 9: watershed.v1.Outage
 	(*Progress)(nil),            // 10: watershed.v1.Progress
-	(*Lineage)(nil),             // 11: watershed.v1.Lineage
-	(*Cutover)(nil),             // 12: watershed.v1.Cutover
-	(*DroppedHistory)(nil),      // 13: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 14: watershed.v1.Generation
-	(*Segment)(nil),             // 15: watershed.v1.Segment
-	(*LeftOut)(nil),             // 16: watershed.v1.LeftOut
-	(*SinkRepair)(nil),          // 17: watershed.v1.SinkRepair
-	(*Stall)(nil),               // 18: watershed.v1.Stall
-	(*JobSource)(nil),           // 19: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 20: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 21: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 22: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 23: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 24: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 25: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 26: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 27: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 28: watershed.v1.ShardState
+	(*CopyProgress)(nil),        // 11: watershed.v1.CopyProgress
+	(*Addition)(nil),            // 12: watershed.v1.Addition
+	(*Lineage)(nil),             // 13: watershed.v1.Lineage
+	(*Cutover)(nil),             // 14: watershed.v1.Cutover
+	(*DroppedHistory)(nil),      // 15: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 16: watershed.v1.Generation
+	(*Segment)(nil),             // 17: watershed.v1.Segment
+	(*LeftOut)(nil),             // 18: watershed.v1.LeftOut
+	(*SinkRepair)(nil),          // 19: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 20: watershed.v1.Stall
+	(*JobSource)(nil),           // 21: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 22: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 23: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 24: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 25: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 26: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 27: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 28: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 29: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 30: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.ValidateJobRequest.together:type_name -> watershed.v1.JobFile
@@ -2406,50 +2575,53 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 3: watershed.v1.ApplyJobRequest.together:type_name -> watershed.v1.JobFile
 	6,  // 4: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
 	5,  // 5: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
-	19, // 6: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	16, // 7: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	18, // 8: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	26, // 9: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	11, // 10: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	21, // 6: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	18, // 7: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	20, // 8: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	28, // 9: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	13, // 10: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
 	10, // 11: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	17, // 12: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	19, // 12: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
 	9,  // 13: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	8,  // 14: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
-	7,  // 15: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
-	14, // 16: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	15, // 17: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	13, // 18: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	12, // 19: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
-	27, // 20: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
-	27, // 21: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	6,  // 22: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	6,  // 23: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	28, // 24: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 25: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 26: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	20, // 27: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	22, // 28: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	24, // 29: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 30: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 31: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	20, // 32: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	22, // 33: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	24, // 34: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 35: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 36: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	21, // 37: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	23, // 38: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	25, // 39: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 40: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 41: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	21, // 42: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	23, // 43: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	25, // 44: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	35, // [35:45] is the sub-list for method output_type
-	25, // [25:35] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	12, // 14: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
+	8,  // 15: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
+	7,  // 16: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
+	11, // 17: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
+	29, // 18: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
+	16, // 19: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	17, // 20: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	15, // 21: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	14, // 22: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
+	29, // 23: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
+	29, // 24: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	6,  // 25: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	6,  // 26: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	30, // 27: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 28: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 29: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	22, // 30: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	24, // 31: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	26, // 32: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 33: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 34: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	22, // 35: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	24, // 36: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	26, // 37: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 38: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	5,  // 39: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	23, // 40: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	25, // 41: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	27, // 42: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 43: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	5,  // 44: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	23, // 45: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	25, // 46: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	27, // 47: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	38, // [38:48] is the sub-list for method output_type
+	28, // [28:38] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -2460,16 +2632,17 @@ func file_watershed_v1_job_proto_init() {
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_job_proto_msgTypes[2].OneofWrappers = []any{}
 	file_watershed_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[14].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[20].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[12].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
 	file_watershed_v1_job_proto_msgTypes[22].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

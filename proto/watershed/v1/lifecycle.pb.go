@@ -304,12 +304,16 @@ type ReplayRequest struct {
 	File     []byte                 `protobuf:"bytes,3,opt,name=file,proto3" json:"file,omitempty"` // empty: the running generation's
 	As       string                 `protobuf:"bytes,4,opt,name=as,proto3" json:"as,omitempty"`     // the generation's name; "" for NAME-vN
 	// Windows that begin earlier have no rows. Unset: one retention back. The least int64 reads the whole log.
-	FromMs        *int64 `protobuf:"varint,5,opt,name=from_ms,json=fromMs,proto3,oneof" json:"from_ms,omitempty"`
-	Rate          *int64 `protobuf:"varint,6,opt,name=rate,proto3,oneof" json:"rate,omitempty"`                             // as in SetRateRequest
-	DryRun        bool   `protobuf:"varint,7,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                 // only say what it would do
-	IfChanged     bool   `protobuf:"varint,8,opt,name=if_changed,json=ifChanged,proto3" json:"if_changed,omitempty"`        // begin nothing if JobService.Apply takes the file
-	Abandon       bool   `protobuf:"varint,9,opt,name=abandon,proto3" json:"abandon,omitempty"`                             // first delete the job's replay, if that is another one
-	RepeatCalls   bool   `protobuf:"varint,10,opt,name=repeat_calls,json=repeatCalls,proto3" json:"repeat_calls,omitempty"` // a fold's function may be called again for every event
+	FromMs      *int64 `protobuf:"varint,5,opt,name=from_ms,json=fromMs,proto3,oneof" json:"from_ms,omitempty"`
+	Rate        *int64 `protobuf:"varint,6,opt,name=rate,proto3,oneof" json:"rate,omitempty"`                             // as in SetRateRequest
+	DryRun      bool   `protobuf:"varint,7,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                 // only say what it would do
+	IfChanged   bool   `protobuf:"varint,8,opt,name=if_changed,json=ifChanged,proto3" json:"if_changed,omitempty"`        // begin nothing if JobService.Apply takes the file
+	Abandon     bool   `protobuf:"varint,9,opt,name=abandon,proto3" json:"abandon,omitempty"`                             // first delete the job's replay, if that is another one
+	RepeatCalls bool   `protobuf:"varint,10,opt,name=repeat_calls,json=repeatCalls,proto3" json:"repeat_calls,omitempty"` // a fold's function may be called again for every event
+	// An input whose state can be neither copied nor replayed keeps it, and what is new counts only for later records.
+	KeepState bool `protobuf:"varint,11,opt,name=keep_state,json=keepState,proto3" json:"keep_state,omitempty"`
+	// The switch that the caller will ask for, without its names. If set, nothing begins where that is certain to be refused.
+	ThenSwitch    *SwitchRequest `protobuf:"bytes,12,opt,name=then_switch,json=thenSwitch,proto3" json:"then_switch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -414,6 +418,20 @@ func (x *ReplayRequest) GetRepeatCalls() bool {
 	return false
 }
 
+func (x *ReplayRequest) GetKeepState() bool {
+	if x != nil {
+		return x.KeepState
+	}
+	return false
+}
+
+func (x *ReplayRequest) GetThenSwitch() *SwitchRequest {
+	if x != nil {
+		return x.ThenSwitch
+	}
+	return nil
+}
+
 type ReplayResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lineage       *Lineage               `protobuf:"bytes,1,opt,name=lineage,proto3" json:"lineage,omitempty"`
@@ -425,6 +443,7 @@ type ReplayResponse struct {
 	Updates       []string               `protobuf:"bytes,7,rep,name=updates,proto3" json:"updates,omitempty"`        // what else it changes
 	Records       *int64                 `protobuf:"varint,8,opt,name=records,proto3,oneof" json:"records,omitempty"` // with dry_run: about how many it would read in the answering region; unset if that is not known
 	Copies        bool                   `protobuf:"varint,9,opt,name=copies,proto3" json:"copies,omitempty"`         // it begins with the running generation's state, and does not read the log again
+	Inputs        []*InputWay            `protobuf:"bytes,10,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -522,6 +541,82 @@ func (x *ReplayResponse) GetCopies() bool {
 	return false
 }
 
+func (x *ReplayResponse) GetInputs() []*InputWay {
+	if x != nil {
+		return x.Inputs
+	}
+	return nil
+}
+
+// InputWay says how one input of a changed job gets its state.
+type InputWay struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Stage         string                 `protobuf:"bytes,2,opt,name=stage,proto3" json:"stage,omitempty"`   // that reads it; "" for the job's last one
+	Way           string                 `protobuf:"bytes,3,opt,name=way,proto3" json:"way,omitempty"`       // copy | replay | continue | reject: it is replayed, but lacks history that a switch needs
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // may be empty
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InputWay) Reset() {
+	*x = InputWay{}
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InputWay) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InputWay) ProtoMessage() {}
+
+func (x *InputWay) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InputWay.ProtoReflect.Descriptor instead.
+func (*InputWay) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *InputWay) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *InputWay) GetStage() string {
+	if x != nil {
+		return x.Stage
+	}
+	return ""
+}
+
+func (x *InputWay) GetWay() string {
+	if x != nil {
+		return x.Way
+	}
+	return ""
+}
+
+func (x *InputWay) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type SwitchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of the job
@@ -541,7 +636,7 @@ type SwitchRequest struct {
 
 func (x *SwitchRequest) Reset() {
 	*x = SwitchRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -553,7 +648,7 @@ func (x *SwitchRequest) String() string {
 func (*SwitchRequest) ProtoMessage() {}
 
 func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[7]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -566,7 +661,7 @@ func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchRequest.ProtoReflect.Descriptor instead.
 func (*SwitchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SwitchRequest) GetName() string {
@@ -641,7 +736,7 @@ type SwitchResponse struct {
 
 func (x *SwitchResponse) Reset() {
 	*x = SwitchResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -653,7 +748,7 @@ func (x *SwitchResponse) String() string {
 func (*SwitchResponse) ProtoMessage() {}
 
 func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[8]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -666,7 +761,7 @@ func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchResponse.ProtoReflect.Descriptor instead.
 func (*SwitchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SwitchResponse) GetLineage() *Lineage {
@@ -730,7 +825,7 @@ type RepairRequest struct {
 
 func (x *RepairRequest) Reset() {
 	*x = RepairRequest{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -742,7 +837,7 @@ func (x *RepairRequest) String() string {
 func (*RepairRequest) ProtoMessage() {}
 
 func (x *RepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[9]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -755,7 +850,7 @@ func (x *RepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
 func (*RepairRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RepairRequest) GetName() string {
@@ -797,7 +892,7 @@ type RepairResponse struct {
 
 func (x *RepairResponse) Reset() {
 	*x = RepairResponse{}
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -809,7 +904,7 @@ func (x *RepairResponse) String() string {
 func (*RepairResponse) ProtoMessage() {}
 
 func (x *RepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_lifecycle_proto_msgTypes[10]
+	mi := &file_watershed_v1_lifecycle_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -822,7 +917,7 @@ func (x *RepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
 func (*RepairResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_lifecycle_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RepairResponse) GetSinks() []*SinkRepair {
@@ -868,7 +963,7 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\amissing\x18\x03 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xa5\x02\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\x82\x03\n" +
 	"\rReplayRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tfile_name\x18\x02 \x01(\tR\bfileName\x12\x12\n" +
@@ -881,10 +976,14 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"if_changed\x18\b \x01(\bR\tifChanged\x12\x18\n" +
 	"\aabandon\x18\t \x01(\bR\aabandon\x12!\n" +
 	"\frepeat_calls\x18\n" +
-	" \x01(\bR\vrepeatCallsB\n" +
+	" \x01(\bR\vrepeatCalls\x12\x1d\n" +
+	"\n" +
+	"keep_state\x18\v \x01(\bR\tkeepState\x12<\n" +
+	"\vthen_switch\x18\f \x01(\v2\x1b.watershed.v1.SwitchRequestR\n" +
+	"thenSwitchB\n" +
 	"\n" +
 	"\b_from_msB\a\n" +
-	"\x05_rate\"\xa4\x02\n" +
+	"\x05_rate\"\xd4\x02\n" +
 	"\x0eReplayResponse\x12/\n" +
 	"\alineage\x18\x01 \x01(\v2\x15.watershed.v1.LineageR\alineage\x12\x1e\n" +
 	"\n" +
@@ -896,9 +995,16 @@ const file_watershed_v1_lifecycle_proto_rawDesc = "" +
 	"\achanges\x18\x06 \x03(\tR\achanges\x12\x18\n" +
 	"\aupdates\x18\a \x03(\tR\aupdates\x12\x1d\n" +
 	"\arecords\x18\b \x01(\x03H\x00R\arecords\x88\x01\x01\x12\x16\n" +
-	"\x06copies\x18\t \x01(\bR\x06copiesB\n" +
+	"\x06copies\x18\t \x01(\bR\x06copies\x12.\n" +
+	"\x06inputs\x18\n" +
+	" \x03(\v2\x16.watershed.v1.InputWayR\x06inputsB\n" +
 	"\n" +
-	"\b_records\"\xf1\x01\n" +
+	"\b_records\"`\n" +
+	"\bInputWay\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
+	"\x05stage\x18\x02 \x01(\tR\x05stage\x12\x10\n" +
+	"\x03way\x18\x03 \x01(\tR\x03way\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\xf1\x01\n" +
 	"\rSwitchRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x1e\n" +
@@ -950,7 +1056,7 @@ func file_watershed_v1_lifecycle_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_lifecycle_proto_rawDescData
 }
 
-var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_watershed_v1_lifecycle_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_watershed_v1_lifecycle_proto_goTypes = []any{
 	(*DefaultsRequest)(nil),    // 0: watershed.v1.DefaultsRequest
 	(*SetDefaultsRequest)(nil), // 1: watershed.v1.SetDefaultsRequest
@@ -959,35 +1065,38 @@ var file_watershed_v1_lifecycle_proto_goTypes = []any{
 	(*SetRateResponse)(nil),    // 4: watershed.v1.SetRateResponse
 	(*ReplayRequest)(nil),      // 5: watershed.v1.ReplayRequest
 	(*ReplayResponse)(nil),     // 6: watershed.v1.ReplayResponse
-	(*SwitchRequest)(nil),      // 7: watershed.v1.SwitchRequest
-	(*SwitchResponse)(nil),     // 8: watershed.v1.SwitchResponse
-	(*RepairRequest)(nil),      // 9: watershed.v1.RepairRequest
-	(*RepairResponse)(nil),     // 10: watershed.v1.RepairResponse
-	(*Lineage)(nil),            // 11: watershed.v1.Lineage
-	(*SinkRepair)(nil),         // 12: watershed.v1.SinkRepair
+	(*InputWay)(nil),           // 7: watershed.v1.InputWay
+	(*SwitchRequest)(nil),      // 8: watershed.v1.SwitchRequest
+	(*SwitchResponse)(nil),     // 9: watershed.v1.SwitchResponse
+	(*RepairRequest)(nil),      // 10: watershed.v1.RepairRequest
+	(*RepairResponse)(nil),     // 11: watershed.v1.RepairResponse
+	(*Lineage)(nil),            // 12: watershed.v1.Lineage
+	(*SinkRepair)(nil),         // 13: watershed.v1.SinkRepair
 }
 var file_watershed_v1_lifecycle_proto_depIdxs = []int32{
-	11, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
-	11, // 1: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
-	11, // 2: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
-	12, // 3: watershed.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	3,  // 4: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
-	5,  // 5: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
-	7,  // 6: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
-	9,  // 7: watershed.v1.LifecycleService.Repair:input_type -> watershed.v1.RepairRequest
-	0,  // 8: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
-	1,  // 9: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
-	4,  // 10: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
-	6,  // 11: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
-	8,  // 12: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
-	10, // 13: watershed.v1.LifecycleService.Repair:output_type -> watershed.v1.RepairResponse
-	2,  // 14: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
-	2,  // 15: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
-	10, // [10:16] is the sub-list for method output_type
-	4,  // [4:10] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	12, // 0: watershed.v1.SetRateResponse.lineage:type_name -> watershed.v1.Lineage
+	8,  // 1: watershed.v1.ReplayRequest.then_switch:type_name -> watershed.v1.SwitchRequest
+	12, // 2: watershed.v1.ReplayResponse.lineage:type_name -> watershed.v1.Lineage
+	7,  // 3: watershed.v1.ReplayResponse.inputs:type_name -> watershed.v1.InputWay
+	12, // 4: watershed.v1.SwitchResponse.lineage:type_name -> watershed.v1.Lineage
+	13, // 5: watershed.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	3,  // 6: watershed.v1.LifecycleService.SetRate:input_type -> watershed.v1.SetRateRequest
+	5,  // 7: watershed.v1.LifecycleService.Replay:input_type -> watershed.v1.ReplayRequest
+	8,  // 8: watershed.v1.LifecycleService.Switch:input_type -> watershed.v1.SwitchRequest
+	10, // 9: watershed.v1.LifecycleService.Repair:input_type -> watershed.v1.RepairRequest
+	0,  // 10: watershed.v1.LifecycleService.Defaults:input_type -> watershed.v1.DefaultsRequest
+	1,  // 11: watershed.v1.LifecycleService.SetDefaults:input_type -> watershed.v1.SetDefaultsRequest
+	4,  // 12: watershed.v1.LifecycleService.SetRate:output_type -> watershed.v1.SetRateResponse
+	6,  // 13: watershed.v1.LifecycleService.Replay:output_type -> watershed.v1.ReplayResponse
+	9,  // 14: watershed.v1.LifecycleService.Switch:output_type -> watershed.v1.SwitchResponse
+	11, // 15: watershed.v1.LifecycleService.Repair:output_type -> watershed.v1.RepairResponse
+	2,  // 16: watershed.v1.LifecycleService.Defaults:output_type -> watershed.v1.DefaultsResponse
+	2,  // 17: watershed.v1.LifecycleService.SetDefaults:output_type -> watershed.v1.DefaultsResponse
+	12, // [12:18] is the sub-list for method output_type
+	6,  // [6:12] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_lifecycle_proto_init() }
@@ -999,14 +1108,14 @@ func file_watershed_v1_lifecycle_proto_init() {
 	file_watershed_v1_lifecycle_proto_msgTypes[3].OneofWrappers = []any{}
 	file_watershed_v1_lifecycle_proto_msgTypes[5].OneofWrappers = []any{}
 	file_watershed_v1_lifecycle_proto_msgTypes[6].OneofWrappers = []any{}
-	file_watershed_v1_lifecycle_proto_msgTypes[7].OneofWrappers = []any{}
+	file_watershed_v1_lifecycle_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_lifecycle_proto_rawDesc), len(file_watershed_v1_lifecycle_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

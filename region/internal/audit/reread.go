@@ -113,12 +113,16 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 			c.lacks(in, latest, fmt.Sprintf("%v can't be read: %s", source, reason(err)))
 			continue
 		}
+		why := "logs have lost their first records"
+		if cutover, at := unrecountable(reg, c.id, in, source); cutover > max(start, first.Point.Offset) {
+			start, timestamp, why = cutover, at, "the earlier records were counted by a previous version of the job"
+		}
 		r := reading{source, first.Point, start <= first.Point.Offset, slices.Compact(slices.Sorted(slices.Values(stops[source])))}
 		if !r.whole {
 			if in.MaxFuture != plan.NoMaxFuture { // as for a replay: no record that is gone was stamped after the first that is left
 				latest = min(latest, after(timestamp, in.MaxFuture))
 			}
-			c.lacks(in, latest, "logs have lost their first records")
+			c.lacks(in, latest, why)
 			r.from = crdt.Point{Offset: start, Watermark: crdt.MinTime}
 			r.stops = lists.Filter(r.stops, func(offset int64) bool { return offset > start })
 		}
@@ -129,6 +133,18 @@ func (c *recount) plan(ctx context.Context) (list []reading) {
 		c.out.total.Add(r.stops[len(r.stops)-1] - r.from.Offset)
 	}
 	return list
+}
+
+// unrecountable returns the offset before which a source's records can't be recounted, and when that was recorded. They need
+// the plans of earlier generations, and must have been converted to the very bytes that single records give.
+func unrecountable(reg *registry.Registry, id crdt.GenerationID, in *plan.Input, source crdt.Source) (cutover, at int64) {
+	h := reg.Inheritance(id)
+	continued := slices.ContainsFunc(h.Additions, func(a registry.Addition) bool { return a.Input == int(source.Input) })
+	filtersPatches := in.Patches && in.Where != nil
+	if !continued && !filtersPatches && lists.All(reg.Ancestors(id), func(a registry.Ancestor) bool { return a.Entry.File != nil }) {
+		return 0, 0
+	}
+	return h.CutoverOf(source), h.At
 }
 
 // after returns t + d for d >= 0, held within the range of times.

@@ -65,11 +65,11 @@ func (c Clearance) needs(message proto.Message, field protoreflect.Name) Level {
 	whySourceWaits := false
 	switch m := message.(type) {
 	case *watershedv1.Job:
-		if slices.Contains([]protoreflect.Name{"file", "sql", "columns", "dates"}, field) {
+		if slices.Contains([]protoreflect.Name{"file", "sql", "columns", "dates", "additions"}, field) {
 			return Results
 		}
 	case *watershedv1.ReplayResponse:
-		if slices.Contains([]protoreflect.Name{"warnings", "changes", "updates"}, field) {
+		if slices.Contains([]protoreflect.Name{"warnings", "changes", "updates", "inputs"}, field) {
 			return Results
 		}
 	case *watershedv1.JobSource:

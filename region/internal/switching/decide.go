@@ -125,12 +125,12 @@ func (v View) closed() int64 {
 func (v View) checkReady(to *Generation) error {
 	switch serving := v.serving(); {
 	case to.folds() != serving.folds():
-		return fmt.Errorf("only one of %s and %s has a fold (stateful UDF), so the job can't switch between them: apply the new file under another name", to.Label(), serving.Label())
+		return fmt.Errorf("only one of %s and %s has a fold (stateful UDF), so the job can't switch between them: apply the new file under another name, which starts without this job's state", to.Label(), serving.Label())
 	case to.WholeFrom == NotBegun:
 		return fmt.Errorf("can't switch the job to version %s yet: it has not started reading in every region. `watershed job show %[1]s` gives the reason", to.Label())
 	case to.WholeFrom >= registry.NeverWhole && serving.WholeFrom < registry.NeverWhole:
-		return fmt.Errorf("the job's new version %s lacks rows of a table that the current version %s has, so it can't take over. The table's topic no longer retains those rows. Either apply the job file under another job name, "+
-			"or write all of the table's rows to a new topic and replay with that topic", to.Label(), serving.Label())
+		return fmt.Errorf("the job's new version %s lacks rows of a table that the current version %s has, so it can't take over. The table's topic no longer retains those rows. %s",
+			to.Label(), serving.Label(), beginAgain(to))
 	}
 	return nil
 }
@@ -259,10 +259,15 @@ func checkGlobal(to, serving *Generation, h registry.Hold) error {
 	case h.After != registry.NextWindow && h.After != Earliest:
 		return errors.New("can't switch versions at a given time: the job has a global window, which covers all time, so the new version replaces all rows at once; omit --at")
 	case to.WholeFrom > max(to.Start, serving.begins()):
-		return fmt.Errorf("job version %s lacks records from before %s, which the topic no longer retains: set `start` in its job file to that time or later, and replay it again",
-			to.Label(), timeText(to.WholeFrom))
+		return fmt.Errorf("job version %s lacks records from before %s, which the topic no longer retains. %s. To discard the history before that time instead, set `start` in its job file",
+			to.Label(), timeText(to.WholeFrom), beginAgain(to))
 	}
 	return nil
+}
+
+// beginAgain is the advice for a generation that lacks history.
+func beginAgain(to *Generation) string {
+	return fmt.Sprintf("Run `watershed job delete %s`, and then `watershed job apply FILE --dry-run`, which lists the ways to keep the job's state", to.Label())
 }
 
 // fits refuses a generation whose file does not fit a sink that it shares.

@@ -82,6 +82,7 @@ func lackOf(st *shard.State, g *shard.Generation, in *job.Input, other *shard.Ge
 	own, _ := g.SourceState(source)
 	behind := own.Point.Offset < has.Point.Offset
 	trimmed := own.First != nil && has.First != nil && own.First.Offset > has.First.Offset && (in.Table || !startsLater(st, g, other))
+	trimmed = trimmed && !st.Inheritance(g).Suffices(source, own.First.Offset)
 	l := Lack{Of: other.ID, Region: source.Region, Offset: own.Point.Offset, Until: until}
 	switch {
 	case !behind && !trimmed:
@@ -119,6 +120,18 @@ func UnreadUntil(st *shard.State, g *shard.Generation) int64 {
 		}
 	}
 	return until
+}
+
+// LostUntil returns a time after every event that a log has lost before a record with a timestamp. read is such a time as a generation
+// knows it from reading those events, or crdt.MaxTime.
+func LostUntil(in *plan.Input, read, timestamp int64) int64 {
+	switch {
+	case in.MaxFuture != plan.NoMaxFuture:
+		return min(read, timestamp+in.MaxFuture+1)
+	case read == crdt.MaxTime: // nothing bounds the lost events, and their timestamps are the best guess
+		return timestamp + 1
+	}
+	return read
 }
 
 // ThroughStages returns a time after every row that the last stage reads, and that may depend on events before a time.

@@ -139,7 +139,8 @@ func (n *Node) job(id crdt.GenerationID) (*plan.Plan, error) {
 			if err != nil {
 				return nil, err
 			}
-			return j.From(reg.Generation(id).Start), nil
+			predecessor, err := reg.Predecessor(id)
+			return j.From(reg.Generation(id).Start).After(predecessor), err
 		}
 	}
 	return nil, fmt.Errorf("job version %x is not running; it may have been replaced or deleted: `watershed job list` shows the current jobs", id)

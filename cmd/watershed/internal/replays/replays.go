@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/jobview"
@@ -67,6 +69,7 @@ type watch struct {
 	gained, told time.Time // when least last fell, and when progress was last told
 	warned       []string
 	meter        meter
+	copied       *watershedv1.CopyProgress
 }
 
 func newWatch(replay *watershedv1.Generation, giveUpAfter time.Duration, now time.Time) *watch {
@@ -88,6 +91,9 @@ func (w *watch) see(j *watershedv1.Job, now time.Time) (lines []string, done boo
 	}
 	if left := p.GetRecordsLeft(); left > 0 && (w.least == 0 || left < w.least) {
 		w.least, w.gained = left, now
+	}
+	if !proto.Equal(p.GetCopy(), w.copied) {
+		w.copied, w.gained = p.GetCopy(), now
 	}
 	losing := now.Sub(w.gained)
 	if losing >= w.giveUpAfter {
@@ -111,6 +117,8 @@ func why(j *watershedv1.Job) string {
 	}
 	own, _ := lists.Find(j.GetLineage().GetGenerations(), func(g *watershedv1.Generation) bool { return g.GetName() == j.GetName() })
 	switch p := j.GetProgress(); {
+	case p.GetCopy() != nil:
+		return fmt.Sprintf("it waits for the copied state of %s; if such a region is down, delete %s and repeat the change with --without", strings.Join(p.GetBehind(), ", "), j.GetName())
 	case len(j.GetStalls()) > 0 || p.GetRecordsLeft() == 0:
 		return fmt.Sprintf("it reads nothing of %s; watershed job show %s says why", strings.Join(p.GetBehind(), ", "), j.GetName())
 	case own.GetRate() > 0:

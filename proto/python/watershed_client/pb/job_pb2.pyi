@@ -277,6 +277,7 @@ class Job(_message.Message):
     OUTAGE_FIELD_NUMBER: _builtins.int
     EDITION_FIELD_NUMBER: _builtins.int
     TRANSLATION_FIELD_NUMBER: _builtins.int
+    ADDITIONS_FIELD_NUMBER: _builtins.int
     FROM_SQL_FIELD_NUMBER: _builtins.int
     DATES_FIELD_NUMBER: _builtins.int
     REGIONAL_FIELD_NUMBER: _builtins.int
@@ -336,6 +337,10 @@ class Job(_message.Message):
         """unset unless some of its sources are left out"""
 
     @_builtins.property
+    def additions(self) -> _containers.RepeatedCompositeFieldContainer[Global___Addition]:
+        """only Show fills it"""
+
+    @_builtins.property
     def dates(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """the columns of KIND_TIME that are dates in that SQL, and so midnights of UTC; only List fills it"""
 
@@ -372,6 +377,7 @@ class Job(_message.Message):
         outage: Global___Outage | None = ...,
         edition: _builtins.str = ...,
         translation: _builtins.str = ...,
+        additions: _abc.Iterable[Global___Addition] | None = ...,
         from_sql: _builtins.bool = ...,
         dates: _abc.Iterable[_builtins.str] | None = ...,
         regional: Global___Regional | None = ...,
@@ -380,7 +386,7 @@ class Job(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "dates", b"dates", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "columns", b"columns", "dates", b"dates", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -495,6 +501,7 @@ class Progress(_message.Message):
     WHOLE_FROM_MS_FIELD_NUMBER: _builtins.int
     RATE_FIELD_NUMBER: _builtins.int
     TIME_LEFT_MS_FIELD_NUMBER: _builtins.int
+    COPY_FIELD_NUMBER: _builtins.int
     records_left: _builtins.int
     caught_up: _builtins.bool
     """within that second it has reached what the serving one had read"""
@@ -508,6 +515,10 @@ class Progress(_message.Message):
     def behind(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """otherwise: the regions in whose logs it has not"""
 
+    @_builtins.property
+    def copy(self) -> Global___CopyProgress:
+        """unset unless shards are copying the serving generation's state"""
+
     def __init__(
         self,
         *,
@@ -517,10 +528,11 @@ class Progress(_message.Message):
         whole_from_ms: _builtins.int | None = ...,
         rate: _builtins.int = ...,
         time_left_ms: _builtins.int | None = ...,
+        copy: Global___CopyProgress | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_time_left_ms", b"_time_left_ms", "_whole_from_ms", b"_whole_from_ms", "time_left_ms", b"time_left_ms", "whole_from_ms", b"whole_from_ms"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_time_left_ms", b"_time_left_ms", "_whole_from_ms", b"_whole_from_ms", "copy", b"copy", "time_left_ms", b"time_left_ms", "whole_from_ms", b"whole_from_ms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_time_left_ms", b"_time_left_ms", "_whole_from_ms", b"_whole_from_ms", "behind", b"behind", "caught_up", b"caught_up", "rate", b"rate", "records_left", b"records_left", "time_left_ms", b"time_left_ms", "whole_from_ms", b"whole_from_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_time_left_ms", b"_time_left_ms", "_whole_from_ms", b"_whole_from_ms", "behind", b"behind", "caught_up", b"caught_up", "copy", b"copy", "rate", b"rate", "records_left", b"records_left", "time_left_ms", b"time_left_ms", "whole_from_ms", b"whole_from_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__time_left_ms: _TypeAlias = _typing.Literal["time_left_ms"]  # noqa: Y015
     _WhichOneofArgType__time_left_ms: _TypeAlias = _typing.Literal["_time_left_ms", b"_time_left_ms"]  # noqa: Y015
@@ -532,6 +544,72 @@ class Progress(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType__whole_from_ms) -> _WhichOneofReturnType__whole_from_ms | None: ...
 
 Global___Progress: _TypeAlias = Progress  # noqa: Y015
+
+@_typing.final
+class CopyProgress(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SHARDS_FIELD_NUMBER: _builtins.int
+    SHARDS_LEFT_FIELD_NUMBER: _builtins.int
+    BYTES_FIELD_NUMBER: _builtins.int
+    shards: _builtins.int
+    shards_left: _builtins.int
+    bytes: _builtins.int
+    """about how much those have copied so far"""
+    def __init__(
+        self,
+        *,
+        shards: _builtins.int = ...,
+        shards_left: _builtins.int = ...,
+        bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes", b"bytes", "shards", b"shards", "shards_left", b"shards_left"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CopyProgress: _TypeAlias = CopyProgress  # noqa: Y015
+
+@_typing.final
+class Addition(_message.Message):
+    """Addition is something that a job has computed only since a change with keep_state."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TOPIC_FIELD_NUMBER: _builtins.int
+    WHAT_FIELD_NUMBER: _builtins.int
+    SINCE_MS_FIELD_NUMBER: _builtins.int
+    CUTOVER_FIELD_NUMBER: _builtins.int
+    ROWS_WITHOUT_FIELD_NUMBER: _builtins.int
+    topic: _builtins.str
+    what: _builtins.str
+    """such as "field region" """
+    since_ms: _builtins.int
+    rows_without: _builtins.int
+    """of a table: the rows that were last written before that; unset until they are counted"""
+    @_builtins.property
+    def cutover(self) -> _containers.RepeatedCompositeFieldContainer[_state_pb2.SourcePoint]:
+        """the first offset that counts in each partition; all of one that is not listed does"""
+
+    def __init__(
+        self,
+        *,
+        topic: _builtins.str = ...,
+        what: _builtins.str = ...,
+        since_ms: _builtins.int = ...,
+        cutover: _abc.Iterable[_state_pb2.SourcePoint] | None = ...,
+        rows_without: _builtins.int | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_rows_without", b"_rows_without", "rows_without", b"rows_without"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_rows_without", b"_rows_without", "cutover", b"cutover", "rows_without", b"rows_without", "since_ms", b"since_ms", "topic", b"topic", "what", b"what"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__rows_without: _TypeAlias = _typing.Literal["rows_without"]  # noqa: Y015
+    _WhichOneofArgType__rows_without: _TypeAlias = _typing.Literal["_rows_without", b"_rows_without"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__rows_without) -> _WhichOneofReturnType__rows_without | None: ...
+
+Global___Addition: _TypeAlias = Addition  # noqa: Y015
 
 @_typing.final
 class Lineage(_message.Message):

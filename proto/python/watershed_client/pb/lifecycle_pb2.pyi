@@ -169,6 +169,8 @@ class ReplayRequest(_message.Message):
     IF_CHANGED_FIELD_NUMBER: _builtins.int
     ABANDON_FIELD_NUMBER: _builtins.int
     REPEAT_CALLS_FIELD_NUMBER: _builtins.int
+    KEEP_STATE_FIELD_NUMBER: _builtins.int
+    THEN_SWITCH_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     """of the job; "" for the one that the file names"""
     file_name: _builtins.str
@@ -186,6 +188,12 @@ class ReplayRequest(_message.Message):
     """first delete the job's replay, if that is another one"""
     repeat_calls: _builtins.bool
     """a fold's function may be called again for every event"""
+    keep_state: _builtins.bool
+    """An input whose state can be neither copied nor replayed keeps it, and what is new counts only for later records."""
+    @_builtins.property
+    def then_switch(self) -> Global___SwitchRequest:
+        """The switch that the caller will ask for, without its names. If set, nothing begins where that is certain to be refused."""
+
     def __init__(
         self,
         *,
@@ -198,10 +206,12 @@ class ReplayRequest(_message.Message):
         if_changed: _builtins.bool = ...,
         abandon: _builtins.bool = ...,
         repeat_calls: _builtins.bool = ...,
+        keep_state: _builtins.bool = ...,
+        then_switch: Global___SwitchRequest | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms", "_rate", b"_rate", "from_ms", b"from_ms", "rate", b"rate"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms", "_rate", b"_rate", "from_ms", b"from_ms", "rate", b"rate", "then_switch", b"then_switch"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms", "_rate", b"_rate", "abandon", b"abandon", "as", b"as", "dry_run", b"dry_run", "file", b"file", "file_name", b"file_name", "from_ms", b"from_ms", "if_changed", b"if_changed", "name", b"name", "rate", b"rate", "repeat_calls", b"repeat_calls"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms", "_rate", b"_rate", "abandon", b"abandon", "as", b"as", "dry_run", b"dry_run", "file", b"file", "file_name", b"file_name", "from_ms", b"from_ms", "if_changed", b"if_changed", "keep_state", b"keep_state", "name", b"name", "rate", b"rate", "repeat_calls", b"repeat_calls", "then_switch", b"then_switch"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__from_ms: _TypeAlias = _typing.Literal["from_ms"]  # noqa: Y015
     _WhichOneofArgType__from_ms: _TypeAlias = _typing.Literal["_from_ms", b"_from_ms"]  # noqa: Y015
@@ -227,6 +237,7 @@ class ReplayResponse(_message.Message):
     UPDATES_FIELD_NUMBER: _builtins.int
     RECORDS_FIELD_NUMBER: _builtins.int
     COPIES_FIELD_NUMBER: _builtins.int
+    INPUTS_FIELD_NUMBER: _builtins.int
     generation: _builtins.str
     """the name of the replay; "" if if_changed needs none"""
     begun: _builtins.bool
@@ -251,6 +262,8 @@ class ReplayResponse(_message.Message):
     def updates(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """what else it changes"""
 
+    @_builtins.property
+    def inputs(self) -> _containers.RepeatedCompositeFieldContainer[Global___InputWay]: ...
     def __init__(
         self,
         *,
@@ -263,16 +276,50 @@ class ReplayResponse(_message.Message):
         updates: _abc.Iterable[_builtins.str] | None = ...,
         records: _builtins.int | None = ...,
         copies: _builtins.bool = ...,
+        inputs: _abc.Iterable[Global___InputWay] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_records", b"_records", "lineage", b"lineage", "records", b"records"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_records", b"_records", "begun", b"begun", "changes", b"changes", "copies", b"copies", "generation", b"generation", "lineage", b"lineage", "missing", b"missing", "records", b"records", "updates", b"updates", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_records", b"_records", "begun", b"begun", "changes", b"changes", "copies", b"copies", "generation", b"generation", "inputs", b"inputs", "lineage", b"lineage", "missing", b"missing", "records", b"records", "updates", b"updates", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__records: _TypeAlias = _typing.Literal["records"]  # noqa: Y015
     _WhichOneofArgType__records: _TypeAlias = _typing.Literal["_records", b"_records"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType__records) -> _WhichOneofReturnType__records | None: ...
 
 Global___ReplayResponse: _TypeAlias = ReplayResponse  # noqa: Y015
+
+@_typing.final
+class InputWay(_message.Message):
+    """InputWay says how one input of a changed job gets its state."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TOPIC_FIELD_NUMBER: _builtins.int
+    STAGE_FIELD_NUMBER: _builtins.int
+    WAY_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    topic: _builtins.str
+    stage: _builtins.str
+    """that reads it; "" for the job's last one"""
+    way: _builtins.str
+    """copy | replay | continue | reject: it is replayed, but lacks history that a switch needs"""
+    reason: _builtins.str
+    """may be empty"""
+    def __init__(
+        self,
+        *,
+        topic: _builtins.str = ...,
+        stage: _builtins.str = ...,
+        way: _builtins.str = ...,
+        reason: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["reason", b"reason", "stage", b"stage", "topic", b"topic", "way", b"way"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___InputWay: _TypeAlias = InputWay  # noqa: Y015
 
 @_typing.final
 class SwitchRequest(_message.Message):

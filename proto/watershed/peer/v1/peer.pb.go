@@ -3791,6 +3791,171 @@ func (x *RepairResponse) GetSinks() []*v1.SinkRepair {
 	return nil
 }
 
+type LogStartsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Topics        []string               `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogStartsRequest) Reset() {
+	*x = LogStartsRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogStartsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogStartsRequest) ProtoMessage() {}
+
+func (x *LogStartsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogStartsRequest.ProtoReflect.Descriptor instead.
+func (*LogStartsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *LogStartsRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *LogStartsRequest) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+type LogStartsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Starts        []*LogStart            `protobuf:"bytes,1,rep,name=starts,proto3" json:"starts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogStartsResponse) Reset() {
+	*x = LogStartsResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogStartsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogStartsResponse) ProtoMessage() {}
+
+func (x *LogStartsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogStartsResponse.ProtoReflect.Descriptor instead.
+func (*LogStartsResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *LogStartsResponse) GetStarts() []*LogStart {
+	if x != nil {
+		return x.Starts
+	}
+	return nil
+}
+
+// LogStart is the first record that a partition or its archive has.
+type LogStart struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Partition     int32                  `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	Offset        int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	TimestampMs   int64                  `protobuf:"varint,4,opt,name=timestamp_ms,json=timestampMs,proto3" json:"timestamp_ms,omitempty"` // the present, if it has none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogStart) Reset() {
+	*x = LogStart{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogStart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogStart) ProtoMessage() {}
+
+func (x *LogStart) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogStart.ProtoReflect.Descriptor instead.
+func (*LogStart) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *LogStart) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *LogStart) GetPartition() int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *LogStart) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *LogStart) GetTimestampMs() int64 {
+	if x != nil {
+		return x.TimestampMs
+	}
+	return 0
+}
+
 type SurveyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -3802,7 +3967,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +3979,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +3992,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -3860,7 +4025,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +4037,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +4050,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -3918,7 +4083,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3930,7 +4095,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3943,7 +4108,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -4058,7 +4223,7 @@ type LogOffset struct {
 
 func (x *LogOffset) Reset() {
 	*x = LogOffset{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4070,7 +4235,7 @@ func (x *LogOffset) String() string {
 func (*LogOffset) ProtoMessage() {}
 
 func (x *LogOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4083,7 +4248,7 @@ func (x *LogOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogOffset.ProtoReflect.Descriptor instead.
 func (*LogOffset) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *LogOffset) GetRegion() string {
@@ -4137,7 +4302,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4149,7 +4314,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4162,7 +4327,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{58}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -4548,7 +4713,17 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x124\n" +
 	"\x05order\x18\x02 \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"@\n" +
 	"\x0eRepairResponse\x12.\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x18.watershed.v1.SinkRepairR\x05sinks\"k\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x18.watershed.v1.SinkRepairR\x05sinks\"Z\n" +
+	"\x10LogStartsRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x16\n" +
+	"\x06topics\x18\x02 \x03(\tR\x06topics\"H\n" +
+	"\x11LogStartsResponse\x123\n" +
+	"\x06starts\x18\x01 \x03(\v2\x1b.watershed.peer.v1.LogStartR\x06starts\"y\n" +
+	"\bLogStart\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12!\n" +
+	"\ftimestamp_ms\x18\x04 \x01(\x03R\vtimestampMs\"k\n" +
 	"\rSurveyRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x18\n" +
@@ -4585,7 +4760,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\x12R\x05until\x12\x16\n" +
-	"\x06coming\x18\a \x01(\bR\x06coming2\xea\v\n" +
+	"\x06coming\x18\a \x01(\bR\x06coming2\xc2\f\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12I\n" +
 	"\x05State\x12\x1f.watershed.peer.v1.StateRequest\x1a\x1d.watershed.peer.v1.StateChunk0\x01\x12L\n" +
@@ -4596,7 +4771,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06Submit\x12 .watershed.peer.v1.SubmitRequest\x1a!.watershed.peer.v1.SubmitResponse\x12J\n" +
 	"\x05Nodes\x12\x1f.watershed.peer.v1.NodesRequest\x1a .watershed.peer.v1.NodesResponse\x12G\n" +
 	"\x04Logs\x12\x1e.watershed.peer.v1.LogsRequest\x1a\x1f.watershed.peer.v1.LogsResponse\x12M\n" +
-	"\x06Topics\x12 .watershed.peer.v1.TopicsRequest\x1a!.watershed.peer.v1.TopicsResponse\x12S\n" +
+	"\x06Topics\x12 .watershed.peer.v1.TopicsRequest\x1a!.watershed.peer.v1.TopicsResponse\x12V\n" +
+	"\tLogStarts\x12#.watershed.peer.v1.LogStartsRequest\x1a$.watershed.peer.v1.LogStartsResponse\x12S\n" +
 	"\bTrySinks\x12\".watershed.peer.v1.TrySinksRequest\x1a#.watershed.peer.v1.TrySinksResponse\x12H\n" +
 	"\x03Own\x12\x1d.watershed.peer.v1.OwnRequest\x1a\x1e.watershed.peer.v1.OwnResponse(\x010\x01\x12G\n" +
 	"\x04Join\x12\x1e.watershed.peer.v1.JoinRequest\x1a\x1f.watershed.peer.v1.JoinResponse\x12U\n" +
@@ -4619,68 +4795,71 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
-	(*Hello)(nil),            // 0: watershed.peer.v1.Hello
-	(*Removed)(nil),          // 1: watershed.peer.v1.Removed
-	(*PullRequest)(nil),      // 2: watershed.peer.v1.PullRequest
-	(*Standing)(nil),         // 3: watershed.peer.v1.Standing
-	(*PullResponse)(nil),     // 4: watershed.peer.v1.PullResponse
-	(*Heartbeat)(nil),        // 5: watershed.peer.v1.Heartbeat
-	(*Entry)(nil),            // 6: watershed.peer.v1.Entry
-	(*StateRequest)(nil),     // 7: watershed.peer.v1.StateRequest
-	(*StateChunk)(nil),       // 8: watershed.peer.v1.StateChunk
-	(*StateHead)(nil),        // 9: watershed.peer.v1.StateHead
-	(*TablesRequest)(nil),    // 10: watershed.peer.v1.TablesRequest
-	(*TablesChunk)(nil),      // 11: watershed.peer.v1.TablesChunk
-	(*TablesHead)(nil),       // 12: watershed.peer.v1.TablesHead
-	(*RecallRequest)(nil),    // 13: watershed.peer.v1.RecallRequest
-	(*RecallResponse)(nil),   // 14: watershed.peer.v1.RecallResponse
-	(*DigestRequest)(nil),    // 15: watershed.peer.v1.DigestRequest
-	(*DigestPage)(nil),       // 16: watershed.peer.v1.DigestPage
-	(*DigestSlot)(nil),       // 17: watershed.peer.v1.DigestSlot
-	(*DigestResponse)(nil),   // 18: watershed.peer.v1.DigestResponse
-	(*SummaryRequest)(nil),   // 19: watershed.peer.v1.SummaryRequest
-	(*SummaryResponse)(nil),  // 20: watershed.peer.v1.SummaryResponse
-	(*SubmitRequest)(nil),    // 21: watershed.peer.v1.SubmitRequest
-	(*SubmitResponse)(nil),   // 22: watershed.peer.v1.SubmitResponse
-	(*LogsRequest)(nil),      // 23: watershed.peer.v1.LogsRequest
-	(*LogsResponse)(nil),     // 24: watershed.peer.v1.LogsResponse
-	(*LogState)(nil),         // 25: watershed.peer.v1.LogState
-	(*TopicsRequest)(nil),    // 26: watershed.peer.v1.TopicsRequest
-	(*TopicsResponse)(nil),   // 27: watershed.peer.v1.TopicsResponse
-	(*TopicState)(nil),       // 28: watershed.peer.v1.TopicState
-	(*TrySinksRequest)(nil),  // 29: watershed.peer.v1.TrySinksRequest
-	(*TrySinksResponse)(nil), // 30: watershed.peer.v1.TrySinksResponse
-	(*SinkTrial)(nil),        // 31: watershed.peer.v1.SinkTrial
-	(*NodesRequest)(nil),     // 32: watershed.peer.v1.NodesRequest
-	(*NodesResponse)(nil),    // 33: watershed.peer.v1.NodesResponse
-	(*OwnRequest)(nil),       // 34: watershed.peer.v1.OwnRequest
-	(*OwnMessage)(nil),       // 35: watershed.peer.v1.OwnMessage
-	(*OwnResponse)(nil),      // 36: watershed.peer.v1.OwnResponse
-	(*JoinRequest)(nil),      // 37: watershed.peer.v1.JoinRequest
-	(*JoinResponse)(nil),     // 38: watershed.peer.v1.JoinResponse
-	(*OwnMark)(nil),          // 39: watershed.peer.v1.OwnMark
-	(*OwnStateRequest)(nil),  // 40: watershed.peer.v1.OwnStateRequest
-	(*OwnStateResponse)(nil), // 41: watershed.peer.v1.OwnStateResponse
-	(*HoldLogRequest)(nil),   // 42: watershed.peer.v1.HoldLogRequest
-	(*HoldLogResponse)(nil),  // 43: watershed.peer.v1.HoldLogResponse
-	(*SealedAt)(nil),         // 44: watershed.peer.v1.SealedAt
-	(*AccountRequest)(nil),   // 45: watershed.peer.v1.AccountRequest
-	(*AccountResponse)(nil),  // 46: watershed.peer.v1.AccountResponse
-	(*AccountHead)(nil),      // 47: watershed.peer.v1.AccountHead
-	(*ChangedRow)(nil),       // 48: watershed.peer.v1.ChangedRow
-	(*SinkRequest)(nil),      // 49: watershed.peer.v1.SinkRequest
-	(*SinkResponse)(nil),     // 50: watershed.peer.v1.SinkResponse
-	(*RepairOrder)(nil),      // 51: watershed.peer.v1.RepairOrder
-	(*RepairRequest)(nil),    // 52: watershed.peer.v1.RepairRequest
-	(*RepairResponse)(nil),   // 53: watershed.peer.v1.RepairResponse
-	(*SurveyRequest)(nil),    // 54: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),   // 55: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),           // 56: watershed.peer.v1.Extent
-	(*LogOffset)(nil),        // 57: watershed.peer.v1.LogOffset
-	(*Lack)(nil),             // 58: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),    // 59: watershed.v1.SinkRepair
+	(*Hello)(nil),             // 0: watershed.peer.v1.Hello
+	(*Removed)(nil),           // 1: watershed.peer.v1.Removed
+	(*PullRequest)(nil),       // 2: watershed.peer.v1.PullRequest
+	(*Standing)(nil),          // 3: watershed.peer.v1.Standing
+	(*PullResponse)(nil),      // 4: watershed.peer.v1.PullResponse
+	(*Heartbeat)(nil),         // 5: watershed.peer.v1.Heartbeat
+	(*Entry)(nil),             // 6: watershed.peer.v1.Entry
+	(*StateRequest)(nil),      // 7: watershed.peer.v1.StateRequest
+	(*StateChunk)(nil),        // 8: watershed.peer.v1.StateChunk
+	(*StateHead)(nil),         // 9: watershed.peer.v1.StateHead
+	(*TablesRequest)(nil),     // 10: watershed.peer.v1.TablesRequest
+	(*TablesChunk)(nil),       // 11: watershed.peer.v1.TablesChunk
+	(*TablesHead)(nil),        // 12: watershed.peer.v1.TablesHead
+	(*RecallRequest)(nil),     // 13: watershed.peer.v1.RecallRequest
+	(*RecallResponse)(nil),    // 14: watershed.peer.v1.RecallResponse
+	(*DigestRequest)(nil),     // 15: watershed.peer.v1.DigestRequest
+	(*DigestPage)(nil),        // 16: watershed.peer.v1.DigestPage
+	(*DigestSlot)(nil),        // 17: watershed.peer.v1.DigestSlot
+	(*DigestResponse)(nil),    // 18: watershed.peer.v1.DigestResponse
+	(*SummaryRequest)(nil),    // 19: watershed.peer.v1.SummaryRequest
+	(*SummaryResponse)(nil),   // 20: watershed.peer.v1.SummaryResponse
+	(*SubmitRequest)(nil),     // 21: watershed.peer.v1.SubmitRequest
+	(*SubmitResponse)(nil),    // 22: watershed.peer.v1.SubmitResponse
+	(*LogsRequest)(nil),       // 23: watershed.peer.v1.LogsRequest
+	(*LogsResponse)(nil),      // 24: watershed.peer.v1.LogsResponse
+	(*LogState)(nil),          // 25: watershed.peer.v1.LogState
+	(*TopicsRequest)(nil),     // 26: watershed.peer.v1.TopicsRequest
+	(*TopicsResponse)(nil),    // 27: watershed.peer.v1.TopicsResponse
+	(*TopicState)(nil),        // 28: watershed.peer.v1.TopicState
+	(*TrySinksRequest)(nil),   // 29: watershed.peer.v1.TrySinksRequest
+	(*TrySinksResponse)(nil),  // 30: watershed.peer.v1.TrySinksResponse
+	(*SinkTrial)(nil),         // 31: watershed.peer.v1.SinkTrial
+	(*NodesRequest)(nil),      // 32: watershed.peer.v1.NodesRequest
+	(*NodesResponse)(nil),     // 33: watershed.peer.v1.NodesResponse
+	(*OwnRequest)(nil),        // 34: watershed.peer.v1.OwnRequest
+	(*OwnMessage)(nil),        // 35: watershed.peer.v1.OwnMessage
+	(*OwnResponse)(nil),       // 36: watershed.peer.v1.OwnResponse
+	(*JoinRequest)(nil),       // 37: watershed.peer.v1.JoinRequest
+	(*JoinResponse)(nil),      // 38: watershed.peer.v1.JoinResponse
+	(*OwnMark)(nil),           // 39: watershed.peer.v1.OwnMark
+	(*OwnStateRequest)(nil),   // 40: watershed.peer.v1.OwnStateRequest
+	(*OwnStateResponse)(nil),  // 41: watershed.peer.v1.OwnStateResponse
+	(*HoldLogRequest)(nil),    // 42: watershed.peer.v1.HoldLogRequest
+	(*HoldLogResponse)(nil),   // 43: watershed.peer.v1.HoldLogResponse
+	(*SealedAt)(nil),          // 44: watershed.peer.v1.SealedAt
+	(*AccountRequest)(nil),    // 45: watershed.peer.v1.AccountRequest
+	(*AccountResponse)(nil),   // 46: watershed.peer.v1.AccountResponse
+	(*AccountHead)(nil),       // 47: watershed.peer.v1.AccountHead
+	(*ChangedRow)(nil),        // 48: watershed.peer.v1.ChangedRow
+	(*SinkRequest)(nil),       // 49: watershed.peer.v1.SinkRequest
+	(*SinkResponse)(nil),      // 50: watershed.peer.v1.SinkResponse
+	(*RepairOrder)(nil),       // 51: watershed.peer.v1.RepairOrder
+	(*RepairRequest)(nil),     // 52: watershed.peer.v1.RepairRequest
+	(*RepairResponse)(nil),    // 53: watershed.peer.v1.RepairResponse
+	(*LogStartsRequest)(nil),  // 54: watershed.peer.v1.LogStartsRequest
+	(*LogStartsResponse)(nil), // 55: watershed.peer.v1.LogStartsResponse
+	(*LogStart)(nil),          // 56: watershed.peer.v1.LogStart
+	(*SurveyRequest)(nil),     // 57: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),    // 58: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),            // 59: watershed.peer.v1.Extent
+	(*LogOffset)(nil),         // 60: watershed.peer.v1.LogOffset
+	(*Lack)(nil),              // 61: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),     // 62: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -4720,54 +4899,58 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 34: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
 	0,  // 35: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
 	51, // 36: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	59, // 37: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	0,  // 38: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	56, // 39: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	58, // 40: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	57, // 41: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
-	2,  // 42: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	7,  // 43: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	10, // 44: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	13, // 45: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	15, // 46: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	19, // 47: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	21, // 48: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	32, // 49: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	23, // 50: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	26, // 51: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
-	29, // 52: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
-	34, // 53: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	37, // 54: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	40, // 55: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	42, // 56: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	45, // 57: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	49, // 58: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	52, // 59: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	54, // 60: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 61: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	8,  // 62: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	11, // 63: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	14, // 64: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	18, // 65: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	20, // 66: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	22, // 67: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	33, // 68: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	24, // 69: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	27, // 70: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
-	30, // 71: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
-	36, // 72: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	38, // 73: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	41, // 74: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	43, // 75: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	46, // 76: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	50, // 77: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	53, // 78: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	55, // 79: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	61, // [61:80] is the sub-list for method output_type
-	42, // [42:61] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	62, // 37: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	0,  // 38: watershed.peer.v1.LogStartsRequest.hello:type_name -> watershed.peer.v1.Hello
+	56, // 39: watershed.peer.v1.LogStartsResponse.starts:type_name -> watershed.peer.v1.LogStart
+	0,  // 40: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	59, // 41: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	61, // 42: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	60, // 43: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
+	2,  // 44: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	7,  // 45: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	10, // 46: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	13, // 47: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	15, // 48: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	19, // 49: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	21, // 50: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	32, // 51: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	23, // 52: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	26, // 53: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
+	54, // 54: watershed.peer.v1.PeerService.LogStarts:input_type -> watershed.peer.v1.LogStartsRequest
+	29, // 55: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	34, // 56: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	37, // 57: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	40, // 58: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	42, // 59: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	45, // 60: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	49, // 61: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	52, // 62: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	57, // 63: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 64: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	8,  // 65: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	11, // 66: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	14, // 67: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	18, // 68: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	20, // 69: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	22, // 70: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	33, // 71: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 72: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 73: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
+	55, // 74: watershed.peer.v1.PeerService.LogStarts:output_type -> watershed.peer.v1.LogStartsResponse
+	30, // 75: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	36, // 76: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	38, // 77: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	41, // 78: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	43, // 79: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	46, // 80: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	50, // 81: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	53, // 82: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	58, // 83: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	64, // [64:84] is the sub-list for method output_type
+	44, // [44:64] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -4784,7 +4967,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   59,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,25 +21,26 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	PeerService_Pull_FullMethodName     = "/watershed.peer.v1.PeerService/Pull"
-	PeerService_State_FullMethodName    = "/watershed.peer.v1.PeerService/State"
-	PeerService_Tables_FullMethodName   = "/watershed.peer.v1.PeerService/Tables"
-	PeerService_Recall_FullMethodName   = "/watershed.peer.v1.PeerService/Recall"
-	PeerService_Digest_FullMethodName   = "/watershed.peer.v1.PeerService/Digest"
-	PeerService_Summary_FullMethodName  = "/watershed.peer.v1.PeerService/Summary"
-	PeerService_Submit_FullMethodName   = "/watershed.peer.v1.PeerService/Submit"
-	PeerService_Nodes_FullMethodName    = "/watershed.peer.v1.PeerService/Nodes"
-	PeerService_Logs_FullMethodName     = "/watershed.peer.v1.PeerService/Logs"
-	PeerService_Topics_FullMethodName   = "/watershed.peer.v1.PeerService/Topics"
-	PeerService_TrySinks_FullMethodName = "/watershed.peer.v1.PeerService/TrySinks"
-	PeerService_Own_FullMethodName      = "/watershed.peer.v1.PeerService/Own"
-	PeerService_Join_FullMethodName     = "/watershed.peer.v1.PeerService/Join"
-	PeerService_OwnState_FullMethodName = "/watershed.peer.v1.PeerService/OwnState"
-	PeerService_HoldLog_FullMethodName  = "/watershed.peer.v1.PeerService/HoldLog"
-	PeerService_Account_FullMethodName  = "/watershed.peer.v1.PeerService/Account"
-	PeerService_Sink_FullMethodName     = "/watershed.peer.v1.PeerService/Sink"
-	PeerService_Repair_FullMethodName   = "/watershed.peer.v1.PeerService/Repair"
-	PeerService_Survey_FullMethodName   = "/watershed.peer.v1.PeerService/Survey"
+	PeerService_Pull_FullMethodName      = "/watershed.peer.v1.PeerService/Pull"
+	PeerService_State_FullMethodName     = "/watershed.peer.v1.PeerService/State"
+	PeerService_Tables_FullMethodName    = "/watershed.peer.v1.PeerService/Tables"
+	PeerService_Recall_FullMethodName    = "/watershed.peer.v1.PeerService/Recall"
+	PeerService_Digest_FullMethodName    = "/watershed.peer.v1.PeerService/Digest"
+	PeerService_Summary_FullMethodName   = "/watershed.peer.v1.PeerService/Summary"
+	PeerService_Submit_FullMethodName    = "/watershed.peer.v1.PeerService/Submit"
+	PeerService_Nodes_FullMethodName     = "/watershed.peer.v1.PeerService/Nodes"
+	PeerService_Logs_FullMethodName      = "/watershed.peer.v1.PeerService/Logs"
+	PeerService_Topics_FullMethodName    = "/watershed.peer.v1.PeerService/Topics"
+	PeerService_LogStarts_FullMethodName = "/watershed.peer.v1.PeerService/LogStarts"
+	PeerService_TrySinks_FullMethodName  = "/watershed.peer.v1.PeerService/TrySinks"
+	PeerService_Own_FullMethodName       = "/watershed.peer.v1.PeerService/Own"
+	PeerService_Join_FullMethodName      = "/watershed.peer.v1.PeerService/Join"
+	PeerService_OwnState_FullMethodName  = "/watershed.peer.v1.PeerService/OwnState"
+	PeerService_HoldLog_FullMethodName   = "/watershed.peer.v1.PeerService/HoldLog"
+	PeerService_Account_FullMethodName   = "/watershed.peer.v1.PeerService/Account"
+	PeerService_Sink_FullMethodName      = "/watershed.peer.v1.PeerService/Sink"
+	PeerService_Repair_FullMethodName    = "/watershed.peer.v1.PeerService/Repair"
+	PeerService_Survey_FullMethodName    = "/watershed.peer.v1.PeerService/Survey"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -72,6 +73,8 @@ type PeerServiceClient interface {
 	Logs(ctx context.Context, in *LogsRequest, opts ...grpc.CallOption) (*LogsResponse, error)
 	// Topics asks this region's log about some topics. Any node replies.
 	Topics(ctx context.Context, in *TopicsRequest, opts ...grpc.CallOption) (*TopicsResponse, error)
+	// LogStarts says which records of some topics the region can no longer read.
+	LogStarts(ctx context.Context, in *LogStartsRequest, opts ...grpc.CallOption) (*LogStartsResponse, error)
 	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
 	TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
@@ -237,6 +240,16 @@ func (c *peerServiceClient) Topics(ctx context.Context, in *TopicsRequest, opts 
 	return out, nil
 }
 
+func (c *peerServiceClient) LogStarts(ctx context.Context, in *LogStartsRequest, opts ...grpc.CallOption) (*LogStartsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LogStartsResponse)
+	err := c.cc.Invoke(ctx, PeerService_LogStarts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TrySinksResponse)
@@ -387,6 +400,8 @@ type PeerServiceServer interface {
 	Logs(context.Context, *LogsRequest) (*LogsResponse, error)
 	// Topics asks this region's log about some topics. Any node replies.
 	Topics(context.Context, *TopicsRequest) (*TopicsResponse, error)
+	// LogStarts says which records of some topics the region can no longer read.
+	LogStarts(context.Context, *LogStartsRequest) (*LogStartsResponse, error)
 	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
 	TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
@@ -448,6 +463,9 @@ func (UnimplementedPeerServiceServer) Logs(context.Context, *LogsRequest) (*Logs
 }
 func (UnimplementedPeerServiceServer) Topics(context.Context, *TopicsRequest) (*TopicsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Topics not implemented")
+}
+func (UnimplementedPeerServiceServer) LogStarts(context.Context, *LogStartsRequest) (*LogStartsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LogStarts not implemented")
 }
 func (UnimplementedPeerServiceServer) TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TrySinks not implemented")
@@ -634,6 +652,24 @@ func _PeerService_Topics_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_LogStarts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LogStartsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).LogStarts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_LogStarts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).LogStarts(ctx, req.(*LogStartsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_TrySinks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(TrySinksRequest)
 	if err := dec(in); err != nil {
@@ -790,6 +826,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Topics",
 			Handler:    _PeerService_Topics_Handler,
+		},
+		{
+			MethodName: "LogStarts",
+			Handler:    _PeerService_LogStarts_Handler,
 		},
 		{
 			MethodName: "TrySinks",

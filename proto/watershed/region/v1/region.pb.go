@@ -1488,6 +1488,195 @@ func (x *ReadTableResponse) GetAnswer() *v1.GetValueResponse {
 	return nil
 }
 
+type OldRowsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	Generation    []byte                 `protobuf:"bytes,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	Input         uint32                 `protobuf:"varint,4,opt,name=input,proto3" json:"input,omitempty"`
+	Before        []byte                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"` // registry.Offsets
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OldRowsRequest) Reset() {
+	*x = OldRowsRequest{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OldRowsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OldRowsRequest) ProtoMessage() {}
+
+func (x *OldRowsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OldRowsRequest.ProtoReflect.Descriptor instead.
+func (*OldRowsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *OldRowsRequest) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
+}
+
+func (x *OldRowsRequest) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *OldRowsRequest) GetGeneration() []byte {
+	if x != nil {
+		return x.Generation
+	}
+	return nil
+}
+
+func (x *OldRowsRequest) GetInput() uint32 {
+	if x != nil {
+		return x.Input
+	}
+	return 0
+}
+
+func (x *OldRowsRequest) GetBefore() []byte {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+type OldRowsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Current       uint64                 `protobuf:"varint,1,opt,name=current,proto3" json:"current,omitempty"`
+	Needed        uint64                 `protobuf:"varint,2,opt,name=needed,proto3" json:"needed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OldRowsResponse) Reset() {
+	*x = OldRowsResponse{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OldRowsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OldRowsResponse) ProtoMessage() {}
+
+func (x *OldRowsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OldRowsResponse.ProtoReflect.Descriptor instead.
+func (*OldRowsResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *OldRowsResponse) GetCurrent() uint64 {
+	if x != nil {
+		return x.Current
+	}
+	return 0
+}
+
+func (x *OldRowsResponse) GetNeeded() uint64 {
+	if x != nil {
+		return x.Needed
+	}
+	return 0
+}
+
+// CopyStatus says how far a shard is with the copy that a generation begins as.
+type CopyStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Done          []string               `protobuf:"bytes,1,rep,name=done,proto3" json:"done,omitempty"`        // origins of which it has all that it is to get
+	Copying       bool                   `protobuf:"varint,2,opt,name=copying,proto3" json:"copying,omitempty"` // it waits for that of another
+	Chunks        uint64                 `protobuf:"varint,3,opt,name=chunks,proto3" json:"chunks,omitempty"`   // that it has of those
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyStatus) Reset() {
+	*x = CopyStatus{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyStatus) ProtoMessage() {}
+
+func (x *CopyStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyStatus.ProtoReflect.Descriptor instead.
+func (*CopyStatus) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *CopyStatus) GetDone() []string {
+	if x != nil {
+		return x.Done
+	}
+	return nil
+}
+
+func (x *CopyStatus) GetCopying() bool {
+	if x != nil {
+		return x.Copying
+	}
+	return false
+}
+
+func (x *CopyStatus) GetChunks() uint64 {
+	if x != nil {
+		return x.Chunks
+	}
+	return 0
+}
+
 type StandRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
@@ -1501,7 +1690,7 @@ type StandRequest struct {
 
 func (x *StandRequest) Reset() {
 	*x = StandRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1513,7 +1702,7 @@ func (x *StandRequest) String() string {
 func (*StandRequest) ProtoMessage() {}
 
 func (x *StandRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1526,7 +1715,7 @@ func (x *StandRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandRequest.ProtoReflect.Descriptor instead.
 func (*StandRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StandRequest) GetDeployment() string {
@@ -1575,6 +1764,7 @@ type StandResponse struct {
 	Lineage       []byte                 `protobuf:"bytes,7,opt,name=lineage,proto3" json:"lineage,omitempty"`        // the id of the job's stored lineage, as the shard was told
 	Extent        *v11.Extent            `protobuf:"bytes,8,opt,name=extent,proto3" json:"extent,omitempty"`          // under that lineage; without whole_from
 	LeftOut       []*LeftOutRows         `protobuf:"bytes,9,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	Copy          *CopyStatus            `protobuf:"bytes,10,opt,name=copy,proto3" json:"copy,omitempty"`                                   // under that lineage too
 	Caveats       uint32                 `protobuf:"varint,15,opt,name=caveats,proto3" json:"caveats,omitempty"`                            // a bit for each way in which the leader knows the rows to lack something
 	UnfitTotals   uint64                 `protobuf:"varint,20,opt,name=unfit_totals,json=unfitTotals,proto3" json:"unfit_totals,omitempty"` // keys whose running totals the leader has no memory for
 	Overdue       uint64                 `protobuf:"varint,25,opt,name=overdue,proto3" json:"overdue,omitempty"`                            // versions of tables that are older than a delete which the shard had dropped
@@ -1586,7 +1776,7 @@ type StandResponse struct {
 
 func (x *StandResponse) Reset() {
 	*x = StandResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1788,7 @@ func (x *StandResponse) String() string {
 func (*StandResponse) ProtoMessage() {}
 
 func (x *StandResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1801,7 @@ func (x *StandResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandResponse.ProtoReflect.Descriptor instead.
 func (*StandResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StandResponse) GetState() *v1.ShardState {
@@ -1677,6 +1867,13 @@ func (x *StandResponse) GetLeftOut() []*LeftOutRows {
 	return nil
 }
 
+func (x *StandResponse) GetCopy() *CopyStatus {
+	if x != nil {
+		return x.Copy
+	}
+	return nil
+}
+
 func (x *StandResponse) GetCaveats() uint32 {
 	if x != nil {
 		return x.Caveats
@@ -1726,7 +1923,7 @@ type RejectedRows struct {
 
 func (x *RejectedRows) Reset() {
 	*x = RejectedRows{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +1935,7 @@ func (x *RejectedRows) String() string {
 func (*RejectedRows) ProtoMessage() {}
 
 func (x *RejectedRows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +1948,7 @@ func (x *RejectedRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectedRows.ProtoReflect.Descriptor instead.
 func (*RejectedRows) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RejectedRows) GetSink() string {
@@ -1802,7 +1999,7 @@ type LeftOutRows struct {
 
 func (x *LeftOutRows) Reset() {
 	*x = LeftOutRows{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1814,7 +2011,7 @@ func (x *LeftOutRows) String() string {
 func (*LeftOutRows) ProtoMessage() {}
 
 func (x *LeftOutRows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1827,7 +2024,7 @@ func (x *LeftOutRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOutRows.ProtoReflect.Descriptor instead.
 func (*LeftOutRows) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LeftOutRows) GetStage() uint32 {
@@ -1867,7 +2064,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1879,7 +2076,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1892,7 +2089,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ObserveRequest) GetDeployment() string {
@@ -1913,7 +2110,7 @@ type ObserveResponse struct {
 
 func (x *ObserveResponse) Reset() {
 	*x = ObserveResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1925,7 +2122,7 @@ func (x *ObserveResponse) String() string {
 func (*ObserveResponse) ProtoMessage() {}
 
 func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1938,7 +2135,7 @@ func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveResponse.ProtoReflect.Descriptor instead.
 func (*ObserveResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ObserveResponse) GetGroups() []*GroupView {
@@ -1978,7 +2175,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2187,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2200,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GroupView) GetShard() uint32 {
@@ -2065,7 +2262,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2077,7 +2274,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2090,7 +2287,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Seat) GetNode() string {
@@ -2121,7 +2318,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2133,7 +2330,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2146,7 +2343,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AlterRequest) GetDeployment() string {
@@ -2199,7 +2396,7 @@ type AlterResponse struct {
 
 func (x *AlterResponse) Reset() {
 	*x = AlterResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2211,7 +2408,7 @@ func (x *AlterResponse) String() string {
 func (*AlterResponse) ProtoMessage() {}
 
 func (x *AlterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2224,7 +2421,7 @@ func (x *AlterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterResponse.ProtoReflect.Descriptor instead.
 func (*AlterResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
 }
 
 type PlacementRequest struct {
@@ -2239,7 +2436,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2251,7 +2448,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2264,7 +2461,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PlacementRequest) GetDeployment() string {
@@ -2308,7 +2505,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2517,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2530,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PlacementResponse) GetTable() []byte {
@@ -2386,7 +2583,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2595,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2608,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WorkerReport) GetDeployment() string {
@@ -2474,7 +2671,7 @@ type WorkerFunction struct {
 
 func (x *WorkerFunction) Reset() {
 	*x = WorkerFunction{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2683,7 @@ func (x *WorkerFunction) String() string {
 func (*WorkerFunction) ProtoMessage() {}
 
 func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2696,7 @@ func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFunction.ProtoReflect.Descriptor instead.
 func (*WorkerFunction) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WorkerFunction) GetSignature() string {
@@ -2541,7 +2738,7 @@ type SourceReport struct {
 
 func (x *SourceReport) Reset() {
 	*x = SourceReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +2750,7 @@ func (x *SourceReport) String() string {
 func (*SourceReport) ProtoMessage() {}
 
 func (x *SourceReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2763,7 @@ func (x *SourceReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceReport.ProtoReflect.Descriptor instead.
 func (*SourceReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SourceReport) GetGeneration() []byte {
@@ -2700,7 +2897,7 @@ type Sight struct {
 
 func (x *Sight) Reset() {
 	*x = Sight{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +2909,7 @@ func (x *Sight) String() string {
 func (*Sight) ProtoMessage() {}
 
 func (x *Sight) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +2922,7 @@ func (x *Sight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sight.ProtoReflect.Descriptor instead.
 func (*Sight) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Sight) GetRecords() uint64 {
@@ -2761,7 +2958,7 @@ type Suspicion struct {
 
 func (x *Suspicion) Reset() {
 	*x = Suspicion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2773,7 +2970,7 @@ func (x *Suspicion) String() string {
 func (*Suspicion) ProtoMessage() {}
 
 func (x *Suspicion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2786,7 +2983,7 @@ func (x *Suspicion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspicion.ProtoReflect.Descriptor instead.
 func (*Suspicion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Suspicion) GetWhat() string {
@@ -2822,7 +3019,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2834,7 +3031,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2847,7 +3044,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -2889,13 +3086,14 @@ type JobAssignment struct {
 	NamesGeneration bool                   `protobuf:"varint,7,opt,name=names_generation,json=namesGeneration,proto3" json:"names_generation,omitempty"` // records of side outputs get the header generation
 	Muted           []string               `protobuf:"bytes,8,rep,name=muted,proto3" json:"muted,omitempty"`                                             // topics of side outputs that get nothing from this generation yet
 	Name            string                 `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`                                               // of the generation in metrics: its job's while it serves
+	Ancestors       []byte                 `protobuf:"bytes,10,opt,name=ancestors,proto3" json:"ancestors,omitempty"`                                    // registry.AppendAncestors; empty unless the generation has converted another's state
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2907,7 +3105,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2920,7 +3118,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -2986,6 +3184,13 @@ func (x *JobAssignment) GetName() string {
 	return ""
 }
 
+func (x *JobAssignment) GetAncestors() []byte {
+	if x != nil {
+		return x.Ancestors
+	}
+	return nil
+}
+
 type PinnedVersion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2996,7 +3201,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3008,7 +3213,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3021,7 +3226,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -3054,7 +3259,7 @@ type AssignedSource struct {
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3066,7 +3271,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3079,7 +3284,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -3151,7 +3356,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3163,7 +3368,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3176,7 +3381,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -3221,7 +3426,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3233,7 +3438,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3246,7 +3451,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{43}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -3305,7 +3510,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3317,7 +3522,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3330,7 +3535,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{44}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -3385,7 +3590,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3602,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[45]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3615,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{45}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -3436,7 +3641,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3448,7 +3653,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[46]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3461,7 +3666,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{46}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -3489,7 +3694,7 @@ type UnflushedRequest_Read struct {
 
 func (x *UnflushedRequest_Read) Reset() {
 	*x = UnflushedRequest_Read{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3501,7 +3706,7 @@ func (x *UnflushedRequest_Read) String() string {
 func (*UnflushedRequest_Read) ProtoMessage() {}
 
 func (x *UnflushedRequest_Read) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[47]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3592,7 +3797,7 @@ type UnflushedResponse_Flush struct {
 
 func (x *UnflushedResponse_Flush) Reset() {
 	*x = UnflushedResponse_Flush{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3604,7 +3809,7 @@ func (x *UnflushedResponse_Flush) String() string {
 func (*UnflushedResponse_Flush) ProtoMessage() {}
 
 func (x *UnflushedResponse_Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[48]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3788,7 +3993,25 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06values\x18\x01 \x03(\v2\x18.watershed.v1.TableValueR\x06values\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\fR\x04keys\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x126\n" +
-	"\x06answer\x18\x04 \x01(\v2\x1e.watershed.v1.GetValueResponseR\x06answer\"\xbb\x01\n" +
+	"\x06answer\x18\x04 \x01(\v2\x1e.watershed.v1.GetValueResponseR\x06answer\"\x94\x01\n" +
+	"\x0eOldRowsRequest\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x01 \x01(\tR\n" +
+	"deployment\x12\x14\n" +
+	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\fR\n" +
+	"generation\x12\x14\n" +
+	"\x05input\x18\x04 \x01(\rR\x05input\x12\x16\n" +
+	"\x06before\x18\x05 \x01(\fR\x06before\"C\n" +
+	"\x0fOldRowsResponse\x12\x18\n" +
+	"\acurrent\x18\x01 \x01(\x04R\acurrent\x12\x16\n" +
+	"\x06needed\x18\x02 \x01(\x04R\x06needed\"R\n" +
+	"\n" +
+	"CopyStatus\x12\x12\n" +
+	"\x04done\x18\x01 \x03(\tR\x04done\x12\x18\n" +
+	"\acopying\x18\x02 \x01(\bR\acopying\x12\x16\n" +
+	"\x06chunks\x18\x03 \x01(\x04R\x06chunks\"\xbb\x01\n" +
 	"\fStandRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3799,7 +4022,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x1f\n" +
 	"\vomit_points\x18\x04 \x01(\bR\n" +
 	"omitPoints\x124\n" +
-	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xac\x04\n" +
+	"\x05order\x18\x1e \x01(\v2\x1e.watershed.peer.v1.RepairOrderR\x05order\"\xe1\x04\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
@@ -3811,7 +4034,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"overflowed\x12\x18\n" +
 	"\alineage\x18\a \x01(\fR\alineage\x121\n" +
 	"\x06extent\x18\b \x01(\v2\x19.watershed.peer.v1.ExtentR\x06extent\x12;\n" +
-	"\bleft_out\x18\t \x03(\v2 .watershed.region.v1.LeftOutRowsR\aleftOut\x12\x18\n" +
+	"\bleft_out\x18\t \x03(\v2 .watershed.region.v1.LeftOutRowsR\aleftOut\x123\n" +
+	"\x04copy\x18\n" +
+	" \x01(\v2\x1f.watershed.region.v1.CopyStatusR\x04copy\x12\x18\n" +
 	"\acaveats\x18\x0f \x01(\rR\acaveats\x12!\n" +
 	"\funfit_totals\x18\x14 \x01(\x04R\vunfitTotals\x12\x18\n" +
 	"\aoverdue\x18\x19 \x01(\x04R\aoverdue\x122\n" +
@@ -3926,7 +4151,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
 	"\x04jobs\x18\x02 \x03(\v2\".watershed.region.v1.JobAssignmentR\x04jobs\x12\x19\n" +
 	"\blease_ms\x18\x03 \x01(\x03R\aleaseMs\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xd8\x02\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xf6\x02\n" +
 	"\rJobAssignment\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3938,7 +4163,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\bstart_ms\x18\x06 \x01(\x12H\x00R\astartMs\x88\x01\x01\x12)\n" +
 	"\x10names_generation\x18\a \x01(\bR\x0fnamesGeneration\x12\x14\n" +
 	"\x05muted\x18\b \x03(\tR\x05muted\x12\x12\n" +
-	"\x04name\x18\t \x01(\tR\x04nameB\v\n" +
+	"\x04name\x18\t \x01(\tR\x04name\x12\x1c\n" +
+	"\tancestors\x18\n" +
+	" \x01(\fR\tancestorsB\v\n" +
 	"\t_start_ms\"=\n" +
 	"\rPinnedVersion\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -3992,7 +4219,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x13UPLOAD_OUTCOME_DONE\x10\x01\x12\x1a\n" +
 	"\x16UPLOAD_OUTCOME_DEPOSED\x10\x02\x12\x19\n" +
 	"\x15UPLOAD_OUTCOME_BEHIND\x10\x03\x12\x19\n" +
-	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\xed\b\n" +
+	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\xc3\t\n" +
 	"\fShardService\x12Q\n" +
 	"\x06Points\x12\".watershed.region.v1.PointsRequest\x1a#.watershed.region.v1.PointsResponse\x12T\n" +
 	"\aAdvance\x12#.watershed.region.v1.AdvanceRequest\x1a$.watershed.region.v1.AdvanceResponse\x12T\n" +
@@ -4002,6 +4229,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\tReadTable\x12%.watershed.region.v1.ReadTableRequest\x1a&.watershed.region.v1.ReadTableResponse\x12N\n" +
 	"\x05Chain\x12!.watershed.region.v1.ChainRequest\x1a\".watershed.region.v1.ChainResponse\x12N\n" +
 	"\x05Stand\x12!.watershed.region.v1.StandRequest\x1a\".watershed.region.v1.StandResponse\x12T\n" +
+	"\aOldRows\x12#.watershed.region.v1.OldRowsRequest\x1a$.watershed.region.v1.OldRowsResponse\x12T\n" +
 	"\aObserve\x12#.watershed.region.v1.ObserveRequest\x1a$.watershed.region.v1.ObserveResponse\x12N\n" +
 	"\x05Alter\x12!.watershed.region.v1.AlterRequest\x1a\".watershed.region.v1.AlterResponse\x12K\n" +
 	"\x04Want\x12 .watershed.region.v1.WantRequest\x1a!.watershed.region.v1.WantResponse\x12^\n" +
@@ -4026,7 +4254,7 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                    // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),              // 1: watershed.region.v1.UploadOutcome
@@ -4051,113 +4279,119 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*ReadResponse)(nil),            // 20: watershed.region.v1.ReadResponse
 	(*ReadTableRequest)(nil),        // 21: watershed.region.v1.ReadTableRequest
 	(*ReadTableResponse)(nil),       // 22: watershed.region.v1.ReadTableResponse
-	(*StandRequest)(nil),            // 23: watershed.region.v1.StandRequest
-	(*StandResponse)(nil),           // 24: watershed.region.v1.StandResponse
-	(*RejectedRows)(nil),            // 25: watershed.region.v1.RejectedRows
-	(*LeftOutRows)(nil),             // 26: watershed.region.v1.LeftOutRows
-	(*ObserveRequest)(nil),          // 27: watershed.region.v1.ObserveRequest
-	(*ObserveResponse)(nil),         // 28: watershed.region.v1.ObserveResponse
-	(*GroupView)(nil),               // 29: watershed.region.v1.GroupView
-	(*Seat)(nil),                    // 30: watershed.region.v1.Seat
-	(*AlterRequest)(nil),            // 31: watershed.region.v1.AlterRequest
-	(*AlterResponse)(nil),           // 32: watershed.region.v1.AlterResponse
-	(*PlacementRequest)(nil),        // 33: watershed.region.v1.PlacementRequest
-	(*PlacementResponse)(nil),       // 34: watershed.region.v1.PlacementResponse
-	(*WorkerReport)(nil),            // 35: watershed.region.v1.WorkerReport
-	(*WorkerFunction)(nil),          // 36: watershed.region.v1.WorkerFunction
-	(*SourceReport)(nil),            // 37: watershed.region.v1.SourceReport
-	(*Sight)(nil),                   // 38: watershed.region.v1.Sight
-	(*Suspicion)(nil),               // 39: watershed.region.v1.Suspicion
-	(*Assignment)(nil),              // 40: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),           // 41: watershed.region.v1.JobAssignment
-	(*PinnedVersion)(nil),           // 42: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),          // 43: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),                // 44: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),           // 45: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),          // 46: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),            // 47: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),           // 48: watershed.region.v1.VouchResponse
-	(*UnflushedRequest_Read)(nil),   // 49: watershed.region.v1.UnflushedRequest.Read
-	(*UnflushedResponse_Flush)(nil), // 50: watershed.region.v1.UnflushedResponse.Flush
-	(*v1.ScanRequest)(nil),          // 51: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),           // 52: watershed.v1.ShardState
-	(*v1.TableValue)(nil),           // 53: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil),     // 54: watershed.v1.GetValueResponse
-	(*v11.RepairOrder)(nil),         // 55: watershed.peer.v1.RepairOrder
-	(*v1.Stall)(nil),                // 56: watershed.v1.Stall
-	(*v11.Extent)(nil),              // 57: watershed.peer.v1.Extent
-	(*v1.SinkRepair)(nil),           // 58: watershed.v1.SinkRepair
-	(*v1.LeftOut)(nil),              // 59: watershed.v1.LeftOut
+	(*OldRowsRequest)(nil),          // 23: watershed.region.v1.OldRowsRequest
+	(*OldRowsResponse)(nil),         // 24: watershed.region.v1.OldRowsResponse
+	(*CopyStatus)(nil),              // 25: watershed.region.v1.CopyStatus
+	(*StandRequest)(nil),            // 26: watershed.region.v1.StandRequest
+	(*StandResponse)(nil),           // 27: watershed.region.v1.StandResponse
+	(*RejectedRows)(nil),            // 28: watershed.region.v1.RejectedRows
+	(*LeftOutRows)(nil),             // 29: watershed.region.v1.LeftOutRows
+	(*ObserveRequest)(nil),          // 30: watershed.region.v1.ObserveRequest
+	(*ObserveResponse)(nil),         // 31: watershed.region.v1.ObserveResponse
+	(*GroupView)(nil),               // 32: watershed.region.v1.GroupView
+	(*Seat)(nil),                    // 33: watershed.region.v1.Seat
+	(*AlterRequest)(nil),            // 34: watershed.region.v1.AlterRequest
+	(*AlterResponse)(nil),           // 35: watershed.region.v1.AlterResponse
+	(*PlacementRequest)(nil),        // 36: watershed.region.v1.PlacementRequest
+	(*PlacementResponse)(nil),       // 37: watershed.region.v1.PlacementResponse
+	(*WorkerReport)(nil),            // 38: watershed.region.v1.WorkerReport
+	(*WorkerFunction)(nil),          // 39: watershed.region.v1.WorkerFunction
+	(*SourceReport)(nil),            // 40: watershed.region.v1.SourceReport
+	(*Sight)(nil),                   // 41: watershed.region.v1.Sight
+	(*Suspicion)(nil),               // 42: watershed.region.v1.Suspicion
+	(*Assignment)(nil),              // 43: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),           // 44: watershed.region.v1.JobAssignment
+	(*PinnedVersion)(nil),           // 45: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),          // 46: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),                // 47: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),           // 48: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),          // 49: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),            // 50: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),           // 51: watershed.region.v1.VouchResponse
+	(*UnflushedRequest_Read)(nil),   // 52: watershed.region.v1.UnflushedRequest.Read
+	(*UnflushedResponse_Flush)(nil), // 53: watershed.region.v1.UnflushedResponse.Flush
+	(*v1.ScanRequest)(nil),          // 54: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),           // 55: watershed.v1.ShardState
+	(*v1.TableValue)(nil),           // 56: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil),     // 57: watershed.v1.GetValueResponse
+	(*v11.RepairOrder)(nil),         // 58: watershed.peer.v1.RepairOrder
+	(*v1.Stall)(nil),                // 59: watershed.v1.Stall
+	(*v11.Extent)(nil),              // 60: watershed.peer.v1.Extent
+	(*v1.SinkRepair)(nil),           // 61: watershed.v1.SinkRepair
+	(*v1.LeftOut)(nil),              // 62: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
-	49, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
-	50, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
+	52, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
+	53, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
 	0,  // 2: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
 	18, // 3: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
 	15, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
 	17, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
 	18, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
 	18, // 7: watershed.region.v1.Result.each:type_name -> watershed.region.v1.Result
-	51, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	52, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	53, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	54, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	55, // 12: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	52, // 13: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	56, // 14: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
-	57, // 15: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
-	26, // 16: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
-	58, // 17: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
-	25, // 18: watershed.region.v1.StandResponse.rejected:type_name -> watershed.region.v1.RejectedRows
-	29, // 19: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	30, // 20: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	37, // 21: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	36, // 22: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	59, // 23: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
-	38, // 24: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
-	39, // 25: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
-	41, // 26: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	43, // 27: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	42, // 28: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	44, // 29: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 30: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 31: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 32: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 33: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 34: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 35: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 36: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 37: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 38: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	27, // 39: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	31, // 40: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 41: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 42: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	33, // 43: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	35, // 44: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	45, // 45: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	47, // 46: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 47: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 48: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 49: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 50: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 51: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 52: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 53: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 54: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	28, // 55: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	32, // 56: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 57: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 58: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	34, // 59: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	40, // 60: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	46, // 61: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	48, // 62: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	47, // [47:63] is the sub-list for method output_type
-	31, // [31:47] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	54, // 8: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	55, // 9: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	56, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	57, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	58, // 12: watershed.region.v1.StandRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	55, // 13: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	59, // 14: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	60, // 15: watershed.region.v1.StandResponse.extent:type_name -> watershed.peer.v1.Extent
+	29, // 16: watershed.region.v1.StandResponse.left_out:type_name -> watershed.region.v1.LeftOutRows
+	25, // 17: watershed.region.v1.StandResponse.copy:type_name -> watershed.region.v1.CopyStatus
+	61, // 18: watershed.region.v1.StandResponse.repairs:type_name -> watershed.v1.SinkRepair
+	28, // 19: watershed.region.v1.StandResponse.rejected:type_name -> watershed.region.v1.RejectedRows
+	32, // 20: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	33, // 21: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	40, // 22: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	39, // 23: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	62, // 24: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	41, // 25: watershed.region.v1.SourceReport.sight:type_name -> watershed.region.v1.Sight
+	42, // 26: watershed.region.v1.Sight.suspicions:type_name -> watershed.region.v1.Suspicion
+	44, // 27: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	46, // 28: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	45, // 29: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	47, // 30: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 31: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 32: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 33: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 34: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 35: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 36: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 37: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 38: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	26, // 39: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	23, // 40: watershed.region.v1.ShardService.OldRows:input_type -> watershed.region.v1.OldRowsRequest
+	30, // 41: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	34, // 42: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 43: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 44: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	36, // 45: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	38, // 46: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	48, // 47: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	50, // 48: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 49: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 50: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 51: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 52: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 53: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 54: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 55: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	27, // 56: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	24, // 57: watershed.region.v1.ShardService.OldRows:output_type -> watershed.region.v1.OldRowsResponse
+	31, // 58: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	35, // 59: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 60: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 61: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	37, // 62: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	43, // 63: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	49, // 64: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	51, // 65: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	49, // [49:66] is the sub-list for method output_type
+	32, // [32:49] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
@@ -4167,15 +4401,15 @@ func file_watershed_region_v1_region_proto_init() {
 	}
 	file_watershed_region_v1_region_proto_msgTypes[7].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[19].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[35].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[39].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[38].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[42].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   49,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

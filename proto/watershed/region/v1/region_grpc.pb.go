@@ -29,6 +29,7 @@ const (
 	ShardService_ReadTable_FullMethodName   = "/watershed.region.v1.ShardService/ReadTable"
 	ShardService_Chain_FullMethodName       = "/watershed.region.v1.ShardService/Chain"
 	ShardService_Stand_FullMethodName       = "/watershed.region.v1.ShardService/Stand"
+	ShardService_OldRows_FullMethodName     = "/watershed.region.v1.ShardService/OldRows"
 	ShardService_Observe_FullMethodName     = "/watershed.region.v1.ShardService/Observe"
 	ShardService_Alter_FullMethodName       = "/watershed.region.v1.ShardService/Alter"
 	ShardService_Want_FullMethodName        = "/watershed.region.v1.ShardService/Want"
@@ -62,6 +63,8 @@ type ShardServiceClient interface {
 	Chain(ctx context.Context, in *ChainRequest, opts ...grpc.CallOption) (*ChainResponse, error)
 	// Stand reports a shard's progress in one generation and in the registry, as its leader sees it.
 	Stand(ctx context.Context, in *StandRequest, opts ...grpc.CallOption) (*StandResponse, error)
+	// OldRows counts the rows of a job's table that were last written before some offsets.
+	OldRows(ctx context.Context, in *OldRowsRequest, opts ...grpc.CallOption) (*OldRowsResponse, error)
 	// Observe returns a node's view of the groups that it is a member of.
 	Observe(ctx context.Context, in *ObserveRequest, opts ...grpc.CallOption) (*ObserveResponse, error)
 	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
@@ -174,6 +177,16 @@ func (c *shardServiceClient) Stand(ctx context.Context, in *StandRequest, opts .
 	return out, nil
 }
 
+func (c *shardServiceClient) OldRows(ctx context.Context, in *OldRowsRequest, opts ...grpc.CallOption) (*OldRowsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OldRowsResponse)
+	err := c.cc.Invoke(ctx, ShardService_OldRows_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *shardServiceClient) Observe(ctx context.Context, in *ObserveRequest, opts ...grpc.CallOption) (*ObserveResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ObserveResponse)
@@ -253,6 +266,8 @@ type ShardServiceServer interface {
 	Chain(context.Context, *ChainRequest) (*ChainResponse, error)
 	// Stand reports a shard's progress in one generation and in the registry, as its leader sees it.
 	Stand(context.Context, *StandRequest) (*StandResponse, error)
+	// OldRows counts the rows of a job's table that were last written before some offsets.
+	OldRows(context.Context, *OldRowsRequest) (*OldRowsResponse, error)
 	// Observe returns a node's view of the groups that it is a member of.
 	Observe(context.Context, *ObserveRequest) (*ObserveResponse, error)
 	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
@@ -296,6 +311,9 @@ func (UnimplementedShardServiceServer) Chain(context.Context, *ChainRequest) (*C
 }
 func (UnimplementedShardServiceServer) Stand(context.Context, *StandRequest) (*StandResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Stand not implemented")
+}
+func (UnimplementedShardServiceServer) OldRows(context.Context, *OldRowsRequest) (*OldRowsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method OldRows not implemented")
 }
 func (UnimplementedShardServiceServer) Observe(context.Context, *ObserveRequest) (*ObserveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Observe not implemented")
@@ -459,6 +477,24 @@ func _ShardService_Stand_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ShardService_OldRows_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OldRowsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShardServiceServer).OldRows(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShardService_OldRows_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShardServiceServer).OldRows(ctx, req.(*OldRowsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ShardService_Observe_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ObserveRequest)
 	if err := dec(in); err != nil {
@@ -568,6 +604,10 @@ var ShardService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Stand",
 			Handler:    _ShardService_Stand_Handler,
+		},
+		{
+			MethodName: "OldRows",
+			Handler:    _ShardService_OldRows_Handler,
 		},
 		{
 			MethodName: "Observe",

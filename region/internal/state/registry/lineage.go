@@ -35,6 +35,8 @@ type Lineage struct {
 	Dropped     []Dropped // by region
 	Seams       []Seam    // in order; each is at the beginning of a segment
 	Cutovers    []Cutover // of the switches by offset, in order; see Assignment
+
+	Inheritances []Inheritance
 }
 
 // Generation is a generation's part in its job's Lineage.
@@ -48,7 +50,7 @@ type Generation struct {
 	KeepUntil int64
 	Retired   bool  // it was replaced, and paused when it had done its work; see StoppedForGood
 	Applied   int64 // when a job with a start or a startup was applied, in Unix milliseconds; a replay has it only with a startup
-	// CopyOf is set if it begins with the first points and the cells of another generation, and reads the log only from there.
+	// CopyOf is set if it begins with the first points and the cells of another generation, and reads the log only from there. See Inheritance.
 	CopyOf crdt.GenerationID
 	// Seek is the event time at which it begins to read its topics, or 0. Unlike Start, it filters no later record for being older.
 	Seek int64
@@ -117,6 +119,7 @@ func (l Lineage) Replay() (Generation, bool) {
 func (l Lineage) Clone() Lineage {
 	l.Generations, l.Timeline, l.Sinks = slices.Clone(l.Generations), slices.Clone(l.Timeline), slices.Clone(l.Sinks)
 	l.Borrowed = slices.Clone(l.Borrowed)
+	l.Inheritances = slices.Clone(l.Inheritances)
 	l.Dropped = slices.Clone(l.Dropped)
 	l.Seams = slices.Clone(l.Seams)
 	l.Cutovers = slices.Clone(l.Cutovers)
@@ -133,6 +136,7 @@ func (l Lineage) Without(id crdt.GenerationID) Lineage {
 	l.Generations = slices.DeleteFunc(slices.Clone(l.Generations), func(g Generation) bool { return g.ID == id })
 	l.Assign(l.Assignment().without(id))
 	l.Borrowed = lists.Filter(l.Borrowed, func(b Borrowed) bool { return b.Generation != id })
+	l.Inheritances = lists.Filter(l.Inheritances, func(h Inheritance) bool { return h.Generation != id })
 	l.Seams = lists.Filter(l.Seams, func(s Seam) bool { return s.Generation != id })
 	return l
 }

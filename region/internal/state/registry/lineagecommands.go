@@ -116,6 +116,9 @@ func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
 	for i, b := range next.Borrowed {
 		next.Borrowed[i].Generation = cmp.Or(b.Generation, e.Generation)
 	}
+	for i, h := range next.Inheritances {
+		next.Inheritances[i].Generation = cmp.Or(h.Generation, e.Generation)
+	}
 	if !runs {
 		next.Timeline = Timeline{{crdt.MinTime, e.Generation}}
 	}

@@ -1,0 +1,113 @@
+package ways
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// LogStart is where a partition begins whose first records were deleted.
+type LogStart struct {
+	registry.LogOffset
+	Timestamp int64 // of its first record
+}
+
+// loss is what a replay of one input can't read.
+type loss struct {
+	sufficiency Sufficiency
+	what        string           // for messages; "" if it lacks nothing
+	until       int64            // a time after the events that it lacks
+	region      crdt.RegionID    // whose records can't be read at all, if any
+	unreadable  bool             // some region's can't be read now
+	starts      registry.Offsets // of its partitions that have lost records
+}
+
+func (l *loss) add(until int64, what string, args ...any) {
+	if until > l.until {
+		l.until, l.what = until, fmt.Sprintf(what, args...)
+	}
+}
+
+// lossOf finds out what a replay of an input would lack.
+func (c Change) lossOf(in Input) (loss, error) {
+	l := loss{until: crdt.MinTime}
+	for _, start := range c.Starts {
+		if start.Log.Topic == in.Source.Topic {
+			l.starts = append(l.starts, start.LogOffset)
+			l.add(c.deletedUntil(in.Source, start), "Kafka has deleted the records of %s before offset %d", start.Log, start.Offset)
+		}
+	}
+	l.starts = l.starts.Max(nil)
+	if l.until == registry.NeverWhole && c.NeededRows != nil && c.Serving.Plan.Sources()[in.From].Table {
+		needed, err := c.NeededRows(in.From, l.starts)
+		if err != nil {
+			return l, err
+		}
+		if l.what = fmt.Sprintf("Kafka has deleted the records of %d of the table's rows", needed); needed == 0 {
+			l.until, l.what = crdt.MinTime, ""
+		}
+	}
+	for _, origin := range c.Serving.Origins() {
+		for at := range c.Serving.Sources(origin) {
+			if int(at.Source.Input) == in.From && c.Serving.Keeps(at) {
+				c.addUnreadable(&l, in.Source, at)
+			}
+		}
+	}
+	if whole := switching.ThroughStages(c.Job, l.until); whole > c.Start {
+		l.sufficiency = max(l.sufficiency, c.Suffices(whole+c.Job.SessionGap()))
+	}
+	return l, nil
+}
+
+// deletedUntil returns a time after every deleted event that a replay would miss in a partition.
+func (c Change) deletedUntil(in *plan.Input, start LogStart) int64 {
+	read, known, had := int64(crdt.MaxTime), false, false
+	for at := range c.Serving.Sources(start.Log.Region) {
+		if registry.LogOf(at.Source) != start.Log {
+			continue
+		}
+		known, had = true, had || at.First == nil || at.First.Offset < start.Offset
+		if at.Point.Offset >= start.Offset {
+			read = min(read, c.Serving.AfterEvents(at))
+		}
+	}
+	switch {
+	case in.Table && had:
+		return registry.NeverWhole
+	case in.Table, known && !had && c.Start >= c.State.Registry().Generation(c.Serving.ID).Start:
+		return crdt.MinTime // the job has never had them
+	case in.Startup.Mode == plan.FromTimestamp && in.Startup.Timestamp > start.Timestamp, in.Startup.Transient() && !known:
+		return crdt.MinTime
+	}
+	return switching.LostUntil(in, read, start.Timestamp)
+}
+
+// addUnreadable adds the records of a source that its own region can't read again.
+func (c Change) addUnreadable(l *loss, in *plan.Input, at *shard.SourceState) {
+	origin, until := at.Source.Region, min(c.Serving.AfterEvents(at), registry.NeverWhole)
+	if in.Table {
+		until = registry.NeverWhole
+	}
+	missed, sealed := c.State.Missed(origin), c.State.Seals().Sealed(registry.LogOf(at.Source))
+	switch {
+	case missed && c.NoCopy != "" && c.Mirrored(origin):
+		return
+	case !missed && !sealed && !slices.Contains(c.Silent, origin):
+		return
+	case slices.Contains(c.Dropped, origin):
+	case sealed:
+		l.region = origin
+		l.add(until, "the partition %s was sealed", at.Source)
+	case c.State.Regions().Removed(origin), missed && slices.Contains(c.Without, origin):
+		l.region = origin
+		l.add(until, "region %s can't read its records again", origin)
+	}
+	l.sufficiency = Acceptable
+	l.unreadable = l.unreadable || missed
+}

@@ -1,0 +1,70 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/plan"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/ways"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+const (
+	// logStartsWithin bounds the wait for a region that asks its Kafka.
+	logStartsWithin = 5 * time.Second
+	// maxAskedTopics is more than a job can read.
+	maxAskedTopics = 4096
+)
+
+// LogStarts implements the service.
+func (s peerService) LogStarts(ctx context.Context, in *peerv1.LogStartsRequest) (*peerv1.LogStartsResponse, error) {
+	if err := s.o.Peers.Check(in.GetHello()); err != nil {
+		return nil, err
+	}
+	if len(in.GetTopics()) > maxAskedTopics {
+		return nil, status.Errorf(codes.InvalidArgument, "the request names %d topics; expected at most %d", len(in.GetTopics()), maxAskedTopics)
+	}
+	return s.o.Coordinator.LogStarts(ctx, in.GetTopics())
+}
+
+// logStarts asks the regions that run a job which records of its topics were deleted. silent lists those that do not tell.
+func (s *Server) logStarts(ctx context.Context, j *plan.Plan, without []crdt.RegionID) (starts []ways.LogStart, silent []crdt.RegionID) {
+	ctx, cancel := context.WithTimeout(ctx, logStartsWithin)
+	defer cancel()
+	st := s.o.Router.State(0)
+	regions := lists.Filter(st.Members(s.o.Router.Replica(0).Config()), j.Scope.RunsIn)
+	in := &peerv1.LogStartsRequest{Hello: workflow.HelloOf(s.o.Config, s.o.Region), Topics: lists.Map(j.Sources(), func(in plan.Input) string { return in.Topic })}
+	for i, answer := range workflow.Each(regions, workflow.All, func(region crdt.RegionID) (out *peerv1.LogStartsResponse, err error) {
+		if st.Missed(region) || slices.Contains(without, region) {
+			return nil, nil
+		}
+		err = s.AtRegion(ctx, string(region), func(ctx context.Context, there grpc.ClientConnInterface) error {
+			if there == nil {
+				out, err = s.o.Coordinator.LogStarts(ctx, in.GetTopics())
+			} else {
+				out, err = peerv1.NewPeerServiceClient(there).LogStarts(ctx, in)
+			}
+			return err
+		})
+		return out, err
+	}) {
+		if answer.Value == nil {
+			silent = append(silent, regions[i])
+		}
+		for _, x := range answer.Value.GetStarts() {
+			log := crdt.Source{Region: regions[i], Topic: x.GetTopic(), Partition: x.GetPartition()}
+			log.Incarnation = st.Registry().Current(log)
+			starts = append(starts, ways.LogStart{LogOffset: registry.LogOffset{Log: log, Offset: x.GetOffset()}, Timestamp: x.GetTimestampMs()})
+		}
+	}
+	return starts, silent
+}
