@@ -155,8 +155,7 @@ func problems(j *plan.Plan, known map[string]log.Topic, remote map[string]bool, 
 		case t.Refused != nil && t.Partitions == 0:
 			tell("topic %s can't be looked at in %s (%s): no window closes until this region may describe and read it", in.Topic, region, t.Refused)
 		case t.Refused != nil:
-			tell("not all is known of topic %s in %s (%s): if it is compacted, or its producers' timestamps have no bound, that goes unseen",
-				in.Topic, region, t.Refused)
+			tell("%s", unknownSettings(in.Topic, t, region, "its compaction, its retention and its limits on timestamps are not checked"))
 		case !ok || t.Partitions == 0:
 			tell("topic %s does not exist in %s: no window closes until it does", cmp.Or(missingOriginal(&in, known), in.Topic), region)
 		case t.Compacted:
