@@ -269,7 +269,6 @@ type dbCursor struct {
 	prefix []byte
 	lower  []byte // the iterator's bound
 	seeked []byte
-	gap    []byte // empty, or a key from which on there is no slot before the iterator's
 	value  []byte // of the slot taken last
 
 	ok    bool
@@ -285,23 +284,16 @@ func (c *dbCursor) first() {
 	}
 }
 
-// seek does not cross the same gap twice in a row. A gap may be full of slots that are newer than the view, and the database steps over each.
 func (c *dbCursor) seek(time int64, tail []byte) {
-	if c.iter == nil {
-		return
+	if c.iter != nil {
+		c.seeked = append(appendTime(append(c.seeked[:0], c.prefix...), time), tail...)
+		c.readKey(c.iter.SeekGE(c.seeked))
 	}
-	c.seeked = append(appendTime(append(c.seeked[:0], c.prefix...), time), tail...)
-	if len(c.gap) > 0 && bytes.Compare(c.gap, c.seeked) <= 0 && (!c.ok || bytes.Compare(c.seeked, c.iter.Key()) <= 0) {
-		c.taken = false
-		return
-	}
-	c.readKey(c.iter.SeekGE(c.seeked))
-	c.gap = append(c.gap[:0], c.seeked...)
 }
 
 // readKey reads the key that the iterator has moved to.
 func (c *dbCursor) readKey(ok bool) {
-	c.ok, c.taken, c.gap = false, false, c.gap[:0]
+	c.ok, c.taken = false, false
 	if !ok {
 		c.err = errors.Join(c.err, c.iter.Error())
 		return

@@ -88,12 +88,11 @@ func TestADividedStoreKeepsThePartsWithTheirSlots(t *testing.T) {
 	}
 }
 
-// oldView returns an empty view, and the slots that were written to the database after it.
-func oldView(t *testing.T) (*View, []crdt.Delta) {
+func TestASeekInAnOldViewStepsOverNoNewerSlotAfterItsEnd(t *testing.T) {
 	s := must[*Store](t)(Open(testOptions(t, vfs.NewMem())))
-	t.Cleanup(func() { check(t, s.Close()) })
+	defer func() { check(t, s.Close()) }()
 	old := must[*View](t)(s.View())
-	t.Cleanup(func() { check(t, old.Close()) })
+	defer func() { check(t, old.Close()) }()
 	var deltas []crdt.Delta
 	for i := range 1000 {
 		deltas = append(deltas, crdt.Delta{Slot: crdt.Slot{Key: fmt.Appendf(nil, "%03d", i)}, Cell: cellOf(1)})
@@ -103,25 +102,6 @@ func oldView(t *testing.T) (*View, []crdt.Delta) {
 	check(t, s.Apply(w))
 	must[uint64](t)(s.awaitWritten())
 	check(t, dbOf(s.mu.engine).Compact(t.Context(), []byte{0}, []byte{0xff}, false))
-	return old, deltas
-}
-
-func TestSeeksInAnOldViewStepOverEachNewerSlotOnce(t *testing.T) {
-	old, deltas := oldView(t)
-	it := must[*Iter](t)(old.Iter(partedCopy, 0, 0))
-	for i := range deltas {
-		if it.SeekGE(deltas[i*389%len(deltas)].Slot) {
-			t.Fatalf("the old view has %+v", it.Slot())
-		}
-	}
-	if stepped := it.db.iter.(*pebble.Iterator).Stats().InternalStats.PointCount; stepped > uint64(len(deltas)) {
-		t.Errorf("the seeks have stepped over %d slots", stepped)
-	}
-	check(t, it.Close())
-}
-
-func TestASeekInAnOldViewStepsOverNoNewerSlotAfterItsEnd(t *testing.T) {
-	old, deltas := oldView(t)
 	it := must[*Iter](t)(old.Iter(partedCopy, 0, 0))
 	it.EndAfter(deltas[9].Slot.Key)
 	if it.SeekGE(deltas[0].Slot) {
