@@ -90,7 +90,7 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 // was applied already is a duplicate. It costs the shard as much as the first time, so each try may take longer than the one
 // before.
 func (t *task) advance(ctx context.Context, shard int, a *crdt.Advance) reply {
-	for within := t.f.w.config.ParkAfter; ; within = min(2*within, maxTry) {
+	for within := t.f.w.config.ParkAfter + timeForLargest(a); ; within = min(2*within, maxTry) {
 		trying, cancel := context.WithTimeout(ctx, within)
 		r, misfits, err := t.f.w.region.Advance(trying, shard, a)
 		cancel()
@@ -110,6 +110,16 @@ func (t *task) advance(ctx context.Context, shard int, a *crdt.Advance) reply {
 			return reply{shard: shard, err: errors.Join(errParked, err)}
 		}
 	}
+}
+
+// timeForLargest returns how much longer the first try of an Advance may take for its largest row, which no smaller batch would avoid.
+func timeForLargest(a *crdt.Advance) time.Duration {
+	const perMiB = 500 * time.Millisecond
+	largest := 0
+	for i := range a.Deltas {
+		largest = max(largest, len(a.Deltas[i].Cell))
+	}
+	return time.Duration(largest>>20) * perMiB
 }
 
 func sourcesOf(a *crdt.Advance) (out []crdt.Source) {

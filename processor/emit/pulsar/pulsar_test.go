@@ -3,6 +3,7 @@
 package pulsar
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -76,13 +77,15 @@ func specOf(t *testing.T) emit.Spec {
 	return emit.Spec{Stage: j.Stage(), Epoch: 1, Sinks: j.Emit.Sinks}
 }
 
-func send(t *testing.T, o *Opener, note string) error {
+func send(t *testing.T, o *Opener, note string) error { return sendKeyed(t, o, "k", note) }
+
+func sendKeyed(t *testing.T, o *Opener, key, note string) error {
 	out, err := o.Open(t.Context(), specOf(t))
 	if err != nil {
 		return err
 	}
 	defer out.Close()
-	k := crdt.Text("k")
+	k := crdt.Text(key)
 	if err := out.Write(t.Context(), []job.Row{{End: 60_000, Key: k.AppendKey(nil), KeyValues: []crdt.Value{k},
 		Values: []crdt.Value{crdt.Int(1), crdt.Text(note)}, Complete: true}}); err != nil {
 		return err
@@ -113,8 +116,8 @@ func TestARowThatTheBrokerRefusesFailsTheCommit(t *testing.T) {
 	for n := uint64(1); note.Len() < 8<<20; n *= 6364136223846793005 { // compression gains nothing
 		fmt.Fprintf(&note, "%x", n)
 	}
-	if err := send(t, opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace)}), note.String()); err == nil {
-		t.Error("a row above the size of a message counts as sent")
+	if err := sendKeyed(t, opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace)}), note.String(), ""); err == nil {
+		t.Error("a row with a key above the size of a message counts as sent")
 	}
 }
 
@@ -149,5 +152,21 @@ func TestUnconfirmedMessagesCountAsMemoryAndAreFlushedWithoutRoom(t *testing.T) 
 		}
 		out.Close()
 		memory.WantReleased(t, 1<<20)
+	}
+}
+
+func TestARowBeyondTheBrokersLimitIsWrittenInChunks(t *testing.T) {
+	b := realpulsar.Shared(t)
+	namespace := b.Namespace(t)
+	b.Do(t, http.MethodPut, "persistent/"+namespace+"/rows/partitions", "1")
+	var note strings.Builder
+	for note.Len() < 6<<20 {
+		note.WriteString(rand.Text())
+	}
+	if err := send(t, opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace)}), note.String()); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.Messages(t, namespace+"/rows"); len(got) != 1 || !strings.Contains(string(got[0].Payload()), note.String()) {
+		t.Errorf("the topic has %d messages, and not the row", len(got))
 	}
 }

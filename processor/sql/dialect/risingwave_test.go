@@ -57,7 +57,7 @@ func TestAValueThatOnlyRisingWaveHasIsNotTakenForNull(t *testing.T) {
 		"length(b) / n": "nested JSON",
 		"s::double":     "NaN",
 		"s::numeric":    "NaN",
-		"length(repeat(s, n * 100000))::bigint + 1": "1 MiB",
+		"length(repeat(s, n * 1000000))::bigint + 1": "10 MiB",
 	} {
 		rows, leftOut := runOn(t, probeRecord, probeSource+"SELECT "+e+" AS x FROM (SELECT n, doc ->> 'b' AS b, doc ->> 's' AS s FROM t)")
 		if rows != "" || !strings.Contains(leftOut, why) {

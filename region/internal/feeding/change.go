@@ -105,7 +105,8 @@ func (c change) middle() (place crdt.Slot, ok bool) {
 const oneRowShare = 4
 
 // chunks cuts the change into at least one piece of about that size. A row's slots stay together, unless a command could not hold them.
-func (c change) chunks(size int) (pieces []change, err error) {
+// records says that each slot keeps one record.
+func (c change) chunks(size int, records bool) (pieces []change, err error) {
 	if c.size() <= size {
 		return []change{c}, nil
 	}
@@ -116,19 +117,36 @@ func (c change) chunks(size int) (pieces []change, err error) {
 		}
 	}
 	if !ok {
+		if records && c.size() > oneRowShare*size && c.setsOneSlot() {
+			return []change{c.asReplacement()}, nil
+		}
 		return c.splitCells(oneRowShare * size)
 	}
 	low, high := c.cut(place)
-	if pieces, err = low.chunks(size); err != nil {
+	if pieces, err = low.chunks(size, records); err != nil {
 		return nil, err
 	}
-	rest, err := high.chunks(size)
+	rest, err := high.chunks(size, records)
 	return append(pieces, rest...), err
+}
+
+// setsOneSlot reports whether the change adds to one slot, and subtracts from no other.
+func (c change) setsOneSlot() bool {
+	return len(c.deltas) == 1 && lists.All(c.subtract, func(d crdt.Delta) bool { return crdt.CompareSlots(d.Slot, c.deltas[0].Slot) == 0 })
+}
+
+// asReplacement returns the change of one record without its old version. A command may not hold both, and between two commands the row
+// would be gone.
+func (c change) asReplacement() change {
+	if len(c.subtract) > 0 {
+		c.replace, c.subtract = union(append(slices.Clone(c.replace), spanOfKey(placeOf(c.deltas[0].Slot)))), nil
+	}
+	return c
 }
 
 // splitCells is chunks for a single row. If that is too large, it is first emptied or subtracted from, and then added to piece by piece.
 func (c change) splitCells(size int) ([]change, error) {
-	if sizeOf(c.deltas) <= size {
+	if sizeOf(c.deltas) <= size && c.size() <= size+size/2 {
 		return []change{c}, nil
 	}
 	pieces := []change{{replace: c.replace, subtract: c.subtract, torn: c.torn}}

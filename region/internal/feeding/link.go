@@ -14,12 +14,13 @@ type link struct {
 	anyTime  bool  // the rows are a global stage's, and may be placed at any time
 	byStart  bool  // a row is placed at its window's start
 	sorted   int   // how many of the first members of a row's key begin the next key too, if a window's rows feed one slot time
+	records  bool  // each slot of the fed stage keeps one record
 	stays    bool  // both keys are the same, so a shard's rows feed no other shard
 }
 
 func newLink(p *plan.Plan, e plan.Edge) link {
 	from, to := p.StageAt(e.From), p.StageAt(e.To)
-	l, reads, next := link{from: from.Window, to: to.Window}, from, to
+	l, reads, next := link{from: from.Window, to: to.Window, records: to.Keys().Named}, from, to
 	if reads.Keys().Named && !next.Inherits { // a row may have the time of its record
 		l.lag = from.Window.Period() + e.Lag
 	}

@@ -329,7 +329,7 @@ func (r *round) await() error {
 
 // deliver sends a change to a shard, in as many Feeds as it takes. last says that nothing follows in this round.
 func (r *round) deliver(ctx context.Context, id keyspace.ShardID, c change, last bool) error {
-	chunks, err := c.chunks(r.limits.chunk)
+	chunks, err := c.chunks(r.limits.chunk, r.link.records)
 	if err != nil {
 		return fmt.Errorf("cut a Feed: %w", err)
 	}
