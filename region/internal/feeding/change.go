@@ -149,16 +149,17 @@ func (c change) splitCells(size int) ([]change, error) {
 	if sizeOf(c.deltas) <= size && c.size() <= size+size/2 {
 		return []change{c}, nil
 	}
-	pieces := []change{{replace: c.replace, subtract: c.subtract, torn: c.torn}}
+	pieces := []change{{replace: c.replace, subtract: c.subtract, torn: true}}
 	for _, d := range c.deltas {
 		err := crdt.SplitCell(d.Cell, size, func(piece []byte) bool {
-			pieces = append(pieces, change{deltas: []crdt.Delta{{Slot: d.Slot, Cell: bytes.Clone(piece)}}})
+			pieces = append(pieces, change{deltas: []crdt.Delta{{Slot: d.Slot, Cell: bytes.Clone(piece)}}, torn: true})
 			return true
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
+	pieces[len(pieces)-1].torn = c.torn
 	return pieces, nil
 }
 

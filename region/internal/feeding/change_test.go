@@ -22,9 +22,9 @@ func TestTheUpdateOfALargeRowFitsInOneCommand(t *testing.T) {
 			if err != nil || (records && (len(chunks) != 1 || !covers(chunks[0].replace, slot))) {
 				t.Fatalf("a record of %d bytes is not replaced at once, but in %d chunks: %v", size, len(chunks), err)
 			}
-			for _, c := range chunks {
-				if c.size() > maxCommand {
-					t.Errorf("a chunk has %d bytes", c.size())
+			for i, c := range chunks {
+				if c.size() > maxCommand || c.torn != (i < len(chunks)-1) {
+					t.Errorf("chunk %d of %d has %d bytes, and torn is %t", i+1, len(chunks), c.size(), c.torn)
 				}
 			}
 		}

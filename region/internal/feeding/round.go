@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
@@ -337,7 +338,7 @@ func (r *round) deliver(ctx context.Context, id keyspace.ShardID, c change, last
 		feed, chunk := r.feed, chunks[0]
 		feed.After, feed.Back, feed.More = t.at, t.at.Index > feed.Cursor.Index, !last || len(chunks) > 1
 		feed.Replace, feed.Deltas, feed.Subtract = chunk.ranges(), chunk.deltas, chunk.subtract
-		feed.Torn = chunk.torn
+		feed.Torn = chunk.torn && r.snap.Format >= format.Repair
 		if r.retrace(id, feed) {
 			chunks = chunks[1:]
 			continue
