@@ -3,7 +3,6 @@ package processor
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -114,13 +113,11 @@ func (h *history) unlikely(evidence bool) bool {
 		return false
 	}
 	// The chance of the run, by Laplace's rule of succession.
-	logChance := logFactorial(bad+h.run) - logFactorial(bad) + logFactorial(h.good+bad+1) - logFactorial(h.good+bad+h.run+1)
-	return logChance < math.Log(atMost)
-}
-
-func logFactorial(n uint64) float64 {
-	x, _ := math.Lgamma(float64(n + 1))
-	return x
+	chance, fewer, more := 1.0, min(h.run, h.good+1), max(h.run, h.good+1)
+	for i := uint64(1); i <= fewer && chance >= atMost; i++ {
+		chance *= float64(bad+i) / float64(bad+more+i)
+	}
+	return chance < atMost
 }
 
 // watch notes the fields of a record.

@@ -137,7 +137,8 @@ func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (go
 		v.read(region, logs[i]...).rewind()
 		left := &versions{t: t, job: j}
 		for c := rows.Trimmed(stage.Plan, horizon, v); c.Next(); {
-			if left.deltas = append(left.deltas, crdt.Delta{Slot: c.Slot(), Cell: c.Cell()}); c.Slot().Time == rows.VersionsTime {
+			left.deltas = append(left.deltas, crdt.Delta{Slot: c.Slot(), Cell: c.Cell()})
+			if c.Slot().Time == rows.VersionsTime {
 				kept++
 			}
 		}

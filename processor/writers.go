@@ -103,7 +103,8 @@ func (k *looker) writer() *writer {
 		decoder = c.Decoder
 	}
 	of := decode.WriterOf(decoder)
-	if key.t = of.Type; key.t == nil {
+	key.t = of.Type
+	if key.t == nil {
 		return nil
 	}
 	if w := k.writers[key]; w != nil {

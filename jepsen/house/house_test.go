@@ -199,7 +199,7 @@ var may = map[string][]string{
 	"region/link": {"crdt/wire", "processor/plan", "region/internal/state/registry", "crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
 	"cmd/watershed/internal/rollout": {"processor/job", "proto", "region/config", "region/residency"},
-	"cmd/watershed/internal/parts": {"cmd/watershed/internal/rollout", "proto/client", "processor/plan", "log/archive", "processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
+	"cmd/watershed/internal/parts": {"processor/deadletter", "cmd/watershed/internal/rollout", "proto/client", "processor/plan", "log/archive", "processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
 		"proto", "region/carrier", "region/config", "region/coordinator", "region/router", "region/link", "internal/secure", "internal/objects", "internal/sinks", "region/access", "region/backup"},
 
 	"cmd/watershed-iceberg":                 {"cmd/watershed-iceberg/...", "log"},

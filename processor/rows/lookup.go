@@ -75,7 +75,8 @@ func (r *JoinReader) versionAsOf(time int64) int64 {
 		based = based || slot.Class&Override == 0
 		copy(r.sought, slot.Key)
 	}
-	if r.current = r.version.Cell(); r.current != nil && !Deletes(r.current) {
+	r.current = r.version.Cell()
+	if r.current != nil && !Deletes(r.current) {
 		r.fillFromOlder(&slots)
 		r.fail(r.patchers[r.body.Join.Table].resolveIn(&r.span, r.end, r.current))
 	}

@@ -49,7 +49,8 @@ func (f *feeder) reportChangesLocked(s crdt.Source, changes []processor.SchemaCh
 		}
 	}
 	f.w.metrics.schemaChanges.WithLabelValues(f.job.Name, s.Topic).Add(float64(more))
-	if f.mu.changes[s] = after; len(after) == 0 {
+	f.mu.changes[s] = after
+	if len(after) == 0 {
 		delete(f.mu.changes, s)
 	}
 	return warnings
