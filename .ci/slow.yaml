@@ -56,8 +56,8 @@ steps:
     paths: [processor/sql, processor/sqljob, processor/rows, region/internal/pgwire]
   - name: e2e-jobs
     seconds: 110
-    e2e: [compacted, devjobs, expired, graph, history, replace, residency, someregions, stall, start, windows]
-    paths: [processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
+    e2e: [compacted, devjobs, expired, graph, history, largecopy, replace, residency, someregions, stall, start, windows]
+    paths: [processor/inherit, region/internal/ways, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
     seconds: 100
     e2e: [chained, compaction, cutover, flat, once, openwindows, outage, sharedsinks, sinktargets, stagedsinks, targets, valkey]

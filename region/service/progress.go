@@ -37,7 +37,7 @@ func (s *Server) progress(ctx context.Context, l registry.Lineage, g registry.Ge
 	if serving := l.Serving(); g.ID != serving.ID && !s.o.Router.State(0).Generation(g.ID).Dormant() {
 		out = s.watch(ctx, serving, g)
 		for _, c := range l.InheritanceOf(g.ID).Copiers {
-			if !c.Done && !slices.Contains(out.Behind, string(c.By)) {
+			if !c.Done && !s.o.Router.State(0).Regions().Removed(c.By) && !slices.Contains(out.Behind, string(c.By)) {
 				out.CaughtUp, out.Behind = false, append(out.Behind, string(c.By))
 			}
 		}
