@@ -57,7 +57,8 @@ func (f *Batcher) newPredecessor(s *fed) (*predecessor, error) {
 func (r Reader) readBeforeCutover(rec *log.Record) (v Decision, err error) {
 	s := r.fed
 	if s.predecessor == nil {
-		if s.predecessor, err = r.feed.newPredecessor(s); err != nil {
+		s.predecessor, err = r.feed.newPredecessor(s)
+		if err != nil {
 			return v, err
 		}
 	}

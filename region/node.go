@@ -327,11 +327,16 @@ func (n *Node) wire() (err error) {
 	n.scrubber = integrity.NewScrubber(n.metrics.Now, n.host, n.o.ScrubEvery)
 	n.exportBounds()
 	n.sqlServer = n.newSQL()
+	n.leadCatalog(first, leads)
+	return errors.Join(n.openPages(), n.server.Auditor.Clean())
+}
+
+// leadCatalog gives the leader of shard 0 the tasks that complete changes of the catalog.
+func (n *Node) leadCatalog(first *replica.Replica, leads *coordinator.Coordinator) {
 	first.Lead(n.server.Workflows.KeepFormat)
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepLineages(ctx, first.Changed) })
 	first.Lead(func(ctx context.Context) { n.server.RecordCutovers(ctx, first.Changed) })
-	return errors.Join(n.openPages(), n.server.Auditor.Clean())
 }
 
 // newCoordinator returns the coordinator, which runs while this node leads shard 0 of a region that holds data.

@@ -112,7 +112,10 @@ func InOrder(deltas []crdt.Delta) (merged []crdt.Delta, err error) {
 		last := len(merged) - 1
 		if last < 0 || crdt.CompareSlots(merged[last].Slot, d.Slot) != 0 {
 			merged = append(merged, d)
-		} else if merged[last].Cell, err = crdt.MergeCells(nil, merged[last].Cell, d.Cell); err != nil {
+			continue
+		}
+		merged[last].Cell, err = crdt.MergeCells(nil, merged[last].Cell, d.Cell)
+		if err != nil {
 			return nil, err
 		}
 	}

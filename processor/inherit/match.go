@@ -113,7 +113,8 @@ func (m *Match) takesWholeCells(all []*Match) bool {
 
 func match(old, changed *plan.Plan, from, to int) *Match {
 	m := &Match{From: from, Fit: None, old: sideOf(old, from), new: sideOf(changed, to)}
-	if m.Why = cmp.Or(m.compareSlots(), m.compareReading()); m.Why != "" {
+	m.Why = cmp.Or(m.compareSlots(), m.compareReading())
+	if m.Why != "" {
 		return m
 	}
 	m.compareFields()

@@ -115,7 +115,8 @@ func (s *slotRecords) convertEvent(name []byte, cell record.Cell) error {
 		return err
 	}
 	var counts bool
-	if cell.Values, counts = s.evaluate(stored{s.key, items}); !counts {
+	cell.Values, counts = s.evaluate(stored{s.key, items})
+	if !counts {
 		return nil
 	}
 	source.Input = uint16(s.new.index)

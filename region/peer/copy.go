@@ -59,7 +59,8 @@ func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID, origin c
 	original := snap.Original(g, origin)
 	cells, horizon := &chunker{chunk: crdt.Advance{Generation: id, Origin: origin}}, original.Horizon
 	if h := snap.Inheritance(g); h.Inputs != nil {
-		if cells.conversion, err = inherit.NewConversion(snap.Started(original), snap.Started(g), h.From(g.Plan)); err != nil {
+		cells.conversion, err = inherit.NewConversion(snap.Started(original), snap.Started(g), h.From(g.Plan))
+		if err != nil {
 			return err
 		}
 		horizon = cells.conversion.Horizon(horizon)

@@ -103,7 +103,8 @@ type versionWalk struct {
 func (w *versionWalk) next() {
 	for w.key = nil; w.it.Next(); {
 		slot, ofStage := w.it.Slot(), false
-		if slot.Key, ofStage = bytes.CutPrefix(slot.Key, []byte(w.stage.Prefix)); !ofStage {
+		slot.Key, ofStage = bytes.CutPrefix(slot.Key, []byte(w.stage.Prefix))
+		if !ofStage {
 			return
 		}
 		if inherit.InputOf(w.stage, slot) == w.input {

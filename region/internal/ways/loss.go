@@ -48,7 +48,8 @@ func (c Change) lossOf(in Input) (loss, error) {
 		if err != nil {
 			return l, err
 		}
-		if l.what = fmt.Sprintf("Kafka has deleted the records of %d of the table's rows", needed); needed == 0 {
+		l.what = fmt.Sprintf("Kafka has deleted the records of %d of the table's rows", needed)
+		if needed == 0 {
 			l.until, l.what = crdt.MinTime, ""
 		}
 	}

@@ -92,7 +92,8 @@ func (c Change) choose() (inputs []Input, err error) {
 	for i, m := range c.matches() {
 		in := Input{Match: m, Source: &c.Job.Sources()[i]}
 		if m.Fit > inherit.Exact || m.Caveat != "" || c.Reread || m.SharesCells(m) {
-			if in.loss, err = c.lossOf(in); err != nil {
+			in.loss, err = c.lossOf(in)
+			if err != nil {
 				return nil, err
 			}
 		}

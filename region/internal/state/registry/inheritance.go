@@ -146,7 +146,8 @@ func (a Ancestor) Cutover() map[crdt.Source]int64 {
 	cutover := map[crdt.Source]int64{}
 	for input := range a.Successor.Inputs {
 		for _, at := range a.Successor.Cutover {
-			if at.Log.Input = uint16(input); a.Successor.Converts(input) {
+			at.Log.Input = uint16(input)
+			if a.Successor.Converts(input) {
 				cutover[at.Log] = at.Offset
 			}
 		}
