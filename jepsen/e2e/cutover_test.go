@@ -80,7 +80,7 @@ func TestAChangedProjectionEmitsEachRecordOnceWhateverItsTime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	united := fmt.Sprintf(source, "b") + script("SELECT n, 2 AS v FROM b UNION ALL SELECT n, 2 FROM a")
+	united := fmt.Sprintf(source, "b") + script("SELECT n, 2 AS v FROM a UNION ALL SELECT n, 2 FROM b")
 	c.until(west, "job", "apply", c.file(t, united), "--replace", "--keep", "0s")
 	c.produce(east, "a", 3, 3*time.Hour)
 	c.produce(west, "b", 4, 10*time.Minute)
@@ -98,6 +98,8 @@ func TestAChangedProjectionEmitsEachRecordOnceWhateverItsTime(t *testing.T) {
 	c.until(west, "job", "switch", "results", "--to", "results-v2")
 	c.produce(west, "a", 7, 0)
 	c.has("[[1 1] [2 1] [3 2] [4 2] [5 1] [6 2] [7 2]]", east)
+	c.has("[[1 1] [2 1] [3 2] [4 2] [5 1] [6 1] [7 2]]", west)
+	c.until(west, "job", "repair", "results") // which outlasts the repair that the switch has begun
 	c.has("[[1 1] [2 1] [3 2] [4 2] [5 1] [6 1] [7 2]]", west)
 	rows := must(t, append([]string{"query", "results", "--output", "jsonl"}, c.endpoint(west)...)...)
 	if strings.Count(string(rows), `"v":1`) != 3 || strings.Count(string(rows), `"v":2`) != 4 {

@@ -96,8 +96,10 @@ func (w *Runner) switchesByOffset(ctx context.Context, l registry.Lineage, to cr
 // boundaryOf returns the boundary of the switch between two Lineages, and whether there was one.
 func boundaryOf(before, next registry.Lineage, h registry.Hold) (after int64, changed bool) {
 	after, changed = before.Assignment().Outline().FirstChange(next.Assignment().Outline())
-	if !changed { // only rows within divided windows may have changed hands
-		after = next.Assignment().Outline().Last().After
+	if last := len(next.Cutovers) - 1; last >= 0 && (!changed || (h.ByOffset && h.After == registry.NextWindow)) {
+		after = next.Cutovers[last].Until
+	} else if !changed {
+		after = next.Timeline.Last().After
 	}
 	return after, changed || (h.ByOffset && !before.Assignment().Equal(next.Assignment()))
 }

@@ -68,8 +68,12 @@ func (v View) undoTo(old *Generation) registry.Segment {
 
 func cutoverWarnings(old, to *Generation, h registry.Hold) (list []string) {
 	if len(h.Without) > 0 {
-		list = append(list, fmt.Sprintf("%s may serve %s until it is back; its append topics keep the rows that they get meanwhile, and other sinks are corrected then",
-			strings.Join(lists.Strings(h.Without), ", "), old.Label()))
+		appends := "keep the rows that they get meanwhile"
+		if !namesAlike(old.Job, to.Job) {
+			appends = "may then get those records a second time, since the change affects the rows' ids"
+		}
+		list = append(list, fmt.Sprintf("%s may serve %s until it is back. Its append topics %s; other sinks are corrected",
+			strings.Join(lists.Strings(h.Without), ", "), old.Label(), appends))
 	}
 	if old.Rate == 0 && to.KeepUntil != 0 && h.After == registry.NextWindow {
 		list = append(list, fmt.Sprintf("%s is paused, and may have yet to read records from before the cutover: watershed job resume %[1]s", old.Label()))
@@ -83,6 +87,17 @@ func cutoverWarnings(old, to *Generation, h registry.Hold) (list []string) {
 			to.Label(), timeText(to.Start)))
 	}
 	return list
+}
+
+// namesAlike reports whether the keys and sources of two generations give a record's row the same name.
+func namesAlike(old, next *plan.Plan) bool {
+	now := next.Provenance()
+	for route, topic := range old.Provenance() {
+		if now.Has(topic) && now[route] != topic {
+			return false
+		}
+	}
+	return slices.Equal(old.Last().Key, next.Last().Key)
 }
 
 // renumbered returns two topics whose rows are named alike in two generations, or nothing.
