@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -100,9 +99,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 			box.Revise()  // what changed meanwhile was not marked
 			box.Until = 0 // or for another owner
 		}
-		if a.st.Format >= format.Cutovers && box.Emits && sinks.KeyRetyped(j.Emit.SinksOf(box.Outlet), before.Emit.SinksOf(box.Outlet)) {
-			box.Revise() // the sink may now take rows that it has rejected
-		}
+		box.FollowKeyTypes(before.Emit.SinksOf(box.Outlet))
 	}
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")

@@ -16,9 +16,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/router"
@@ -88,9 +86,8 @@ func (w *Runner) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (Swi
 
 // switchesByOffset reports whether a switch to a generation can make a cutover.
 func (w *Runner) switchesByOffset(ctx context.Context, l registry.Lineage, to crdt.GenerationID) bool {
-	files := sharing.In(w.Router.State(0), l)
-	old, next := files.Of(l.Serving().ID), files.Of(to)
-	return old != nil && next != nil && plan.SwitchesByOffset(old, next) && w.CommonFormat(ctx) >= format.Cutovers
+	v, err := w.emptyView(l) // the forecast reports an error
+	return err == nil && v.SwitchesByOffset(to) && w.CommonFormat(ctx) >= format.Cutovers
 }
 
 // boundaryOf returns the boundary of the switch between two Lineages, and whether there was one.

@@ -131,6 +131,17 @@ func (f Files) Sharers(id crdt.GenerationID, outlet string) (stages []*plan.Stag
 	return stages
 }
 
+// SharesAppends reports whether a generation with a file shares a sink that can take no row back.
+func SharesAppends(l registry.Lineage, id crdt.GenerationID, j *plan.Plan) bool {
+	return slices.ContainsFunc(j.Emit.Sinks, func(s job.Sink) bool {
+		_, shared := l.Sink(id, job.OutletOf(s))
+		return shared && sinks.Appends(s)
+	})
+}
+
+// OnlyAppends reports whether no sink of a file replaces rows.
+func OnlyAppends(j *plan.Plan) bool { return lists.All(j.Emit.Sinks, sinks.Appends) }
+
 // Misfits says why a generation's file does not fit the sinks that it shares. A correction asks for more.
 func (f Files) Misfits(id crdt.GenerationID, j *plan.Plan, correction bool) (list []string) {
 	for _, outlet := range j.Emit.Outlets() {

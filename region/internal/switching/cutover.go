@@ -9,10 +9,15 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/sharing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
+
+// SwitchesByOffset reports whether the files of a generation and of the serving one allow a cutover.
+func (v View) SwitchesByOffset(to crdt.GenerationID) bool {
+	return plan.SwitchesByOffset(v.serving().Job, v.generation(to).Job)
+}
 
 func namesNoTime(h registry.Hold) bool {
 	return h.After == registry.NextWindow || h.After == registry.LastCutover
@@ -56,11 +61,7 @@ func (v View) cutoverTo(to *Generation) registry.Cutover {
 
 // undoTo returns the switch that goes back to a generation. If a sink can't take back the rows that it gets meanwhile, that is another cutover.
 func (v View) undoTo(old *Generation) registry.Segment {
-	sharesAppends := slices.ContainsFunc(old.Job.Emit.Sinks, func(s sinks.Sink) bool {
-		_, shared := v.Lineage.Sink(old.ID, sinks.OutletOf(s))
-		return shared && sinks.Appends(s)
-	})
-	if sharesAppends || v.fits(old, true) != nil {
+	if sharing.SharesAppends(v.Lineage, old.ID, old.Job) || v.fits(old, true) != nil {
 		return registry.Segment{After: registry.NextWindow, Generation: old.ID}
 	}
 	return registry.Segment{After: registry.LastCutover, Generation: old.ID}
@@ -78,7 +79,7 @@ func cutoverWarnings(old, to *Generation, h registry.Hold) (list []string) {
 	if old.Rate == 0 && to.KeepUntil != 0 && h.After == registry.NextWindow {
 		list = append(list, fmt.Sprintf("%s is paused, and may have yet to read records from before the cutover: watershed job resume %[1]s", old.Label()))
 	}
-	if was, is := renumbered(old.Job, to.Job); was != "" && !lists.All(to.Job.Emit.Sinks, sinks.Appends) {
+	if was, is := renumbered(old.Job, to.Job); was != "" && !sharing.OnlyAppends(to.Job) {
 		list = append(list, fmt.Sprintf("topic %s takes the place of %s among the job's sources: a record with the partition, offset and event time of an earlier one "+
 			"gets the same row id, and replaces that row in a sink. To avoid that, list new topics last", is, was))
 	}

@@ -156,6 +156,13 @@ func (s *Step) Revise() {
 	}
 }
 
+// FollowKeyTypes revises a sink whose key had other types before, since it may now take rows that it has rejected.
+func (s *Step) FollowKeyTypes(before []sinks.Sink) {
+	if s.Format >= format.Cutovers && s.Emits && sinks.KeyRetyped(s.Stage.Plan.Emit.SinksOf(s.Outlet), before) {
+		s.Revise()
+	}
+}
+
 // LoseRegion notes that another region was removed.
 func (s *Step) LoseRegion() {
 	if s.compares() {
