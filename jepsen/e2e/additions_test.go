@@ -49,7 +49,7 @@ var additions = []addition{
 	{}, // a command whose slots are those of format 13
 	{trials: []func(*upgradeRun) upgradeJob{foreignTrial}}, // and largeSetTrial has entries that go to segments
 	{trials: []func(*upgradeRun) upgradeJob{startupTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{editionTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{editionTrial, inheritedTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -317,6 +317,13 @@ func summaryTrial(u *upgradeRun) upgradeJob {
 func replacedTrial(u *upgradeRun) upgradeJob {
 	const source = "format: json, time: {field: n, unit: ms}, key: [who], aggregates: "
 	return comparedJob{name: "replaced", replaces: source + "{events: count()}", source: source + "{total: sum(n)}", more: "start: 1970-01-01T00:00:00.050Z\n",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
+}
+
+// inheritedTrial has a generation that began with the converted state of another.
+func inheritedTrial(u *upgradeRun) upgradeJob {
+	const source = "format: json, time: {field: n, unit: ms}, key: [who], aggregates: "
+	return comparedJob{name: "inherited", replaces: source + "{mean: avg(n)}", source: source + "{total: sum(n), events: count()}",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
 }
 

@@ -39,7 +39,7 @@ func newWorkedShard(t *testing.T, file string) *workedShard {
 	t.Cleanup(func() { closeMachine(t, w.m) })
 	j, err := job.LoadJob("test", []byte(file))
 	w.must(err)
-	w.apply(&Raise{Format: format.Lossless})
+	w.apply(&Raise{Format: format.Newest})
 	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	for _, region := range cfg.Regions {
 		w.feeds[region] = processor.NewBatcher(j, w.id, region, cfg.Shards)
