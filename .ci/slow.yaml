@@ -98,6 +98,10 @@ steps:
     seconds: 100
     e2e: [helm, kubernetes, machines, production]
     paths: [deploy, cmd/watershed/internal/setup, region/config, jepsen/kube, docs/operations]
+  - name: e2e-billing
+    seconds: 240
+    e2e: [billing]
+    paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/coordinator, region/service, region/internal/switching, region/peer]
   - name: e2e-upgrade
     seconds: 110
     e2e: [builds, oldcheckpoint, released, upgrade]

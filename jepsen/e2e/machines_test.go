@@ -105,6 +105,17 @@ func (m *machines) start(unit string) error {
 	return err
 }
 
+// crash kills the services of a machine.
+func (m *machines) crash(host string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for unit, p := range m.services {
+		if strings.HasPrefix(unit, m.root(host)+"/") {
+			p.Kill()
+		}
+	}
+}
+
 func (m *machines) restarts() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()

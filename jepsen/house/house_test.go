@@ -263,6 +263,7 @@ var may = map[string][]string{
 	"jepsen/browser":         {},
 	"jepsen/port":            {"jepsen/internal/kernel"},
 	"jepsen/internal/kernel": {},
+	"jepsen/debezium":        {"jepsen/child", "jepsen/port", "jepsen/postgres"},
 	"jepsen/flink":           {"jepsen/child"},
 	"jepsen/kafka":           {"jepsen/child", "jepsen/port"},
 	"jepsen/pulsar":          {"internal/secure", "jepsen/child", "jepsen/port"},

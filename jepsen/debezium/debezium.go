@@ -1,0 +1,87 @@
+// Package debezium runs Debezium's connector for PostgreSQL in a standalone Kafka Connect worker, for tests. Maven fetches both.
+package debezium
+
+import (
+	_ "embed"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/port"
+	"github.com/watershed-db/watershed/jepsen/postgres"
+)
+
+//go:embed pom.xml
+var pom string
+
+// Whatever shapes a change event has its default.
+const (
+	workerSettings = `bootstrap.servers=%s
+listeners=http://%s
+key.converter=org.apache.kafka.connect.json.JsonConverter
+value.converter=org.apache.kafka.connect.json.JsonConverter
+offset.storage.file.filename=offsets
+plugin.discovery=service_load
+`
+	connectorSettings = `name=cdc
+connector.class=io.debezium.connector.postgresql.PostgresConnector
+plugin.name=pgoutput
+publication.autocreate.mode=filtered
+database.hostname=%s
+database.port=%s
+database.user=postgres
+database.password=%s
+database.dbname=postgres
+topic.prefix=%s
+table.include.list=%s
+`
+)
+
+// Serve writes a snapshot of some tables, and then their changes, to the topics PREFIX.SCHEMA.TABLE until the test ends. tables has
+// their qualified names, with commas between them. It restarts the database, to turn on logical decoding.
+func Serve(t testing.TB, db *postgres.Server, broker, prefix, tables string) {
+	t.Helper()
+	db.Query(t, "ALTER SYSTEM SET wal_level = logical")
+	db.Kill()
+	if err := db.Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	rest, err := port.Reserve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	host, dbPort, _ := net.SplitHostPort(db.Addr())
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"pom.xml":              pom,
+		"worker.properties":    fmt.Sprintf(workerSettings, broker, port.Address(rest)),
+		"connector.properties": fmt.Sprintf(connectorSettings, host, dbPort, postgres.Password, prefix, tables),
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	fetch := exec.CommandContext(t.Context(), "mvn", "-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory=libs")
+	fetch.Dir = dir
+	if out, err := fetch.CombinedOutput(); err != nil {
+		t.Fatalf("fetch Debezium: %v: %s", err, out)
+	}
+	cmd := exec.Command("java", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", "libs/*",
+		"org.apache.kafka.connect.cli.ConnectStandalone", "worker.properties", "connector.properties")
+	output := new(child.Tail)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, output, output
+	process, err := child.Start(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		process.Kill()
+		if t.Failed() {
+			t.Logf("Kafka Connect said:\n%s", output)
+		}
+	})
+}
