@@ -101,7 +101,7 @@ steps:
   - name: e2e-billing
     seconds: 240
     e2e: [billing]
-    paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/coordinator, region/service, region/internal/switching, region/peer]
+    paths: [examples/billing, jepsen/e2e/billingshop_test.go, region/coordinator, region/internal/switching, region/service/replayplan.go, region/peer/copy.go]
   - name: e2e-upgrade
     seconds: 110
     e2e: [builds, oldcheckpoint, released, upgrade]

@@ -19,20 +19,6 @@ import (
 // A topic is remote if it exists only in other regions, as that of a database's one connector does. The region reads a job's other topics
 // without it. DESIGN.md says what counts as proof.
 
-// RegionTopics is what a region's log says about some topics.
-type RegionTopics struct {
-	Region   crdt.RegionID
-	Topics   map[string]log.Topic // without those that do not exist
-	Archived bool                 // the region has an archive
-	Err      error                // why the log has not answered
-}
-
-// Topics describes topics of this region. Any node can answer.
-func (c *Coordinator) Topics(ctx context.Context, names []string) RegionTopics {
-	known, err := c.o.Logs.Describe(ctx, names...)
-	return RegionTopics{Region: c.o.Region, Topics: known, Archived: c.o.Archived, Err: err}
-}
-
 // notFound reports whether a log has answered that a topic does not exist. One that denies access has not.
 func notFound(t log.Topic) bool { return t.Partitions == 0 && t.Refused == nil }
 
@@ -193,8 +179,8 @@ func (c *Coordinator) ReadsNothing(id crdt.GenerationID) (warning string, causes
 }
 
 // regionNotes tells a job's author which of its topics only some regions have, and what keeps the other regions from reading the job.
-// all begins with this region. It is a pure function.
-func regionNotes(j *plan.Plan, all []RegionTopics, remote map[string]bool) (notes []string) {
+// all begins with this region. told has the topics of the running job, whose author knows where they are. It is a pure function.
+func regionNotes(j *plan.Plan, all []RegionTopics, remote map[string]bool, told []string) (notes []string) {
 	tell := func(format string, args ...any) {
 		if s := fmt.Sprintf(format, args...); !slices.Contains(notes, s) {
 			notes = append(notes, s)
@@ -221,6 +207,7 @@ func regionNotes(j *plan.Plan, all []RegionTopics, remote map[string]bool) (note
 			case !notFound(t):
 			case j.Scope.Regional:
 				tell("topic %s does not exist in %s: that region reads nothing until it does", name, r.Region)
+			case slices.Contains(told, name):
 			case len(having) > 0 || remote[in.Topic]:
 				tell("topic %s exists only in %s: %s %s, and will read this topic if it is created there",
 					name, cmp.Or(strings.Join(having, ", "), "other regions"), r.Region, reads)

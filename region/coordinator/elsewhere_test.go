@@ -43,7 +43,10 @@ func twoRegions(t *testing.T, here, there topicsByName) *fixture {
 	f.c.told = make([]told, f.shards.Shards())
 	f.c.level = make([]upToDate, f.shards.Shards())
 	if there != nil {
-		f.c.o.Elsewhere = func(context.Context, []string) []RegionTopics { return []RegionTopics{{Region: "b", Topics: there}} }
+		b := New(Options{Region: "b", Logs: &fakeLogs{topics: there}})
+		f.c.o.Elsewhere = func(ctx context.Context, topics []string) []RegionTopics {
+			return []RegionTopics{DecodeTopics("b", b.Topics(ctx, topics))}
+		}
 	}
 	return f
 }
@@ -150,6 +153,12 @@ func TestCheckTellsOfTheTopicsOfAllRegions(t *testing.T) {
 		if err != nil || !strings.Contains(got, want) || strings.Contains(got, "no window closes") != strings.Contains(want, "does not exist") {
 			t.Errorf("got %q and %v, want %q", got, err, want)
 		}
+	}
+	f := twoRegions(t, events, both)
+	f.enter(lookupJob(t, "", ""))
+	f.look(2)
+	if warnings, err := f.c.Check(t.Context(), lookupJob(t, "", "")); err != nil || len(warnings) > 0 {
+		t.Errorf("a running job gets %q and %v", warnings, err)
 	}
 }
 

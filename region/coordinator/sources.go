@@ -354,8 +354,13 @@ func (c *Coordinator) topicWarnings(ctx context.Context, j *plan.Plan, known map
 	others := lists.Filter(c.o.Elsewhere(ctx, topicsOf(j)), func(r RegionTopics) bool { return j.Scope.RunsIn(r.Region) })
 	remote := c.remoteTopics([]*plan.Plan{j}, known, func([]string) []RegionTopics { return others })
 	all := append([]RegionTopics{{Region: c.o.Region, Topics: known, Archived: c.o.Archived}}, others...)
-	warnings := slices.Concat(problems(j, withCopies(j, known), remote, nil, c.o.Region), regionNotes(j, all, remote))
-	if _, runs := c.registry().Serving(j.Name); !runs {
+	serving, runs := c.registry().Serving(j.Name)
+	var told []string
+	if g := c.o.Shards.State(0).Generation(serving.Generation); g != nil {
+		told = topicsOf(g.Plan)
+	}
+	warnings := slices.Concat(problems(j, withCopies(j, known), remote, nil, c.o.Region), regionNotes(j, all, remote, told))
+	if !runs {
 		warnings = append(warnings, retentionNote(j, all)...)
 	}
 	return warnings

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -10,13 +9,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
-	"github.com/watershed-db/watershed/region/internal/summary"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -36,19 +33,7 @@ func (s peerService) Topics(ctx context.Context, in *peerv1.TopicsRequest) (*pee
 	}
 	ctx, cancel := answer.WithHalfTimeout(ctx, topicsWithin)
 	defer cancel()
-	own := s.o.Coordinator.Topics(ctx, in.GetNames())
-	if own.Err != nil {
-		return &peerv1.TopicsResponse{Error: summary.Clip(own.Err.Error())}, nil
-	}
-	out := &peerv1.TopicsResponse{Archived: own.Archived}
-	for name, t := range own.Topics {
-		m := &peerv1.TopicState{Name: name, Partitions: t.Partitions, Compacted: t.Compacted, RetentionMs: t.Retention}
-		if t.Refused != nil {
-			m.Refused = summary.Clip(t.Refused.Error())
-		}
-		out.Topics = append(out.Topics, m)
-	}
-	return out, nil
+	return s.o.Coordinator.Topics(ctx, in.GetNames()), nil
 }
 
 // TopicsElsewhere implements coordinator.Options.Elsewhere.
@@ -68,23 +53,8 @@ func (s *Server) TopicsElsewhere(ctx context.Context, names []string) (all []coo
 		return out, err
 	}) {
 		if a.Err == nil {
-			all = append(all, regionTopics(crdt.RegionID(others[i].Name), a.Value))
+			all = append(all, coordinator.DecodeTopics(crdt.RegionID(others[i].Name), a.Value))
 		}
 	}
 	return all
-}
-
-func regionTopics(region crdt.RegionID, m *peerv1.TopicsResponse) coordinator.RegionTopics {
-	out := coordinator.RegionTopics{Region: region, Topics: map[string]log.Topic{}, Archived: m.GetArchived()}
-	if m.GetError() != "" {
-		out.Err = errors.New(m.GetError())
-	}
-	for _, x := range m.GetTopics() {
-		t := log.Topic{Name: x.GetName(), Partitions: x.GetPartitions(), Compacted: x.GetCompacted(), Retention: x.GetRetentionMs()}
-		if x.GetRefused() != "" {
-			t.Refused = errors.New(x.GetRefused())
-		}
-		out.Topics[t.Name] = t
-	}
-	return out
 }
