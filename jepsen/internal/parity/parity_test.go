@@ -6,20 +6,18 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/jepsen/internal/devcluster"
 	"github.com/watershed-db/watershed/jepsen/internal/scenario"
+	"github.com/watershed-db/watershed/jepsen/internal/seeds"
 )
 
 var (
-	seeds    = flag.String("seeds", fmt.Sprintf("1-%d", scenario.Kinds()), "the seeds to play, such as 1-100 or 7,35; by default the sample in testdata")
+	seedList = flag.String("seeds", fmt.Sprintf("1-%d", scenario.Kinds()), "the seeds to play, such as 1-100 or 7,35; by default the sample in testdata")
 	record   = flag.Bool("record", false, "run Flink again, also for the seeds that are recorded")
 	patience = flag.Duration("patience", 20*time.Second, "how long all sinks may be silent while a record is due")
 	brief    = flag.Bool("brief", false, "leave out the scripts and the input of the seeds that differ, and most differences")
@@ -38,7 +36,10 @@ func TestSinksGetTheSameRecordsAsInFlink(t *testing.T) {
 		maps.Copy(want, output)
 	}
 
-	binary := watershedBinary(t)
+	binary, err := devcluster.Binary(t.Context(), t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i, name := range []string{"one_region", "two_regions"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -65,24 +66,12 @@ func TestTheSampleIsRecorded(t *testing.T) {
 }
 
 func selectedScenarios(t *testing.T) []*scenario.Scenario {
-	var selected []int
-	for part := range strings.SplitSeq(*seeds, ",") {
-		from, to, isRange := strings.Cut(part, "-")
-		if !isRange {
-			to = from
-		}
-		first, firstErr := strconv.Atoi(from)
-		last, lastErr := strconv.Atoi(to)
-		if firstErr != nil || lastErr != nil || first < 1 || last < first {
-			t.Fatalf("-seeds: %q is neither a positive number nor a range", part)
-		}
-		for seed := first; seed <= last; seed++ {
-			selected = append(selected, seed)
-		}
+	selected, err := seeds.Parse(*seedList)
+	if err != nil {
+		t.Fatal(err)
 	}
-	slices.Sort(selected)
 	var scenarios []*scenario.Scenario
-	for _, seed := range slices.Compact(selected) {
+	for _, seed := range selected {
 		scenarios = append(scenarios, scenario.Draw(seed))
 	}
 	return scenarios
@@ -130,20 +119,4 @@ func recordWhatIsMissing(t *testing.T, scenarios []*scenario.Scenario) {
 	if t.Failed() {
 		t.FailNow()
 	}
-}
-
-// watershedBinary returns the binary that WATERSHED_BINARY names, or else builds one.
-func watershedBinary(t *testing.T) string {
-	if path := os.Getenv("WATERSHED_BINARY"); path != "" {
-		absolute, err := filepath.Abs(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return absolute
-	}
-	path := filepath.Join(t.TempDir(), "watershed")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", path, "../../../cmd/watershed").CombinedOutput(); err != nil {
-		t.Fatalf("build watershed: %v: %s", err, out)
-	}
-	return path
 }

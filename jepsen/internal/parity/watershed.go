@@ -60,11 +60,11 @@ func PlayInWatershed(ctx context.Context, options Options, scenarios []*scenario
 	if err != nil {
 		return nil, err
 	}
-	defer d.stop()
+	defer d.Stop()
 
 	result, started := applyAll(ctx, d, scenarios)
 	if err := run.play(ctx, started); err != nil {
-		return nil, fmt.Errorf("%w: %s", err, &d.log)
+		return nil, fmt.Errorf("%w: %s", err, &d.Log)
 	}
 	result.Outputs, _, err = run.observe()
 	if err != nil {

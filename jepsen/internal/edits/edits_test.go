@@ -1,0 +1,73 @@
+package edits
+
+import (
+	"flag"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/jepsen/internal/devcluster"
+	"github.com/watershed-db/watershed/jepsen/internal/seeds"
+)
+
+var (
+	seedList    = flag.String("seeds", fmt.Sprintf("1-%d", 2*len(kinds)), "the seeds to play, such as 1-200 or 7,35; by default two for each kind of job")
+	shards      = flag.Int("shards", 4, "the number of shards")
+	atOnce      = flag.Int("jobs", 8, "how many seeds are played at once")
+	transcripts = flag.Bool("transcripts", false, "also print the SQL and the ways of the seeds that pass")
+)
+
+func TestChangedJobsHaveTheRightRows(t *testing.T) {
+	long.Test(t, "it runs a deployment")
+	selected, err := seeds.Parse(*seedList)
+	if err != nil {
+		t.Fatal(err)
+	}
+	binary, err := devcluster.Binary(t.Context(), t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := Start(t.Context(), binary, t.TempDir(), *shards)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Stop()
+
+	outcomes, slots := make([]Outcome, len(selected)), make(chan struct{}, *atOnce)
+	var playing sync.WaitGroup
+	for i, seed := range selected {
+		slots <- struct{}{}
+		playing.Go(func() {
+			defer func() { <-slots }()
+			outcome, err := d.Play(t.Context(), seed)
+			if err != nil {
+				t.Errorf("seed %d fails: %v\n%s", seed, err, outcome.Transcript)
+			} else if *transcripts {
+				t.Logf("seed %d passes with %d rows: %s", seed, outcome.Rows, outcome.Transcript)
+			}
+			outcomes[i] = outcome
+		})
+	}
+	playing.Wait()
+	report(t, outcomes)
+}
+
+func report(t *testing.T, outcomes []Outcome) {
+	counts, rows := map[Way]int{}, 0
+	for _, outcome := range outcomes {
+		rows += outcome.Rows
+		for _, way := range outcome.Ways {
+			counts[way]++
+		}
+	}
+	empty := lists.Count(outcomes, func(o Outcome) bool { return o.Rows == 0 })
+	t.Logf("%d jobs ended with %d rows, and %d of them with none. Their changes:", len(outcomes), rows, empty)
+	for _, way := range AllWays {
+		t.Logf("%5d %s", counts[way], way)
+	}
+	if !t.Failed() && empty > 1+len(outcomes)/10 {
+		t.Error("too many jobs have no rows to compare")
+	}
+}

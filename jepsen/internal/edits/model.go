@@ -1,0 +1,148 @@
+package edits
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// result returns the rows that a query has with a state.
+func (s state) result(q query, records []*record) []row {
+	var rows []row
+	if q.from == accounts {
+		for account := range allAccounts {
+			if items := s.account(records, float64(account), endOfTime); items != nil {
+				rows = append(rows, items)
+			}
+		}
+	} else {
+		rows = s.joined(q, records)
+	}
+	rows = project(rows, q.groupKeys(), q.columns)
+	if q.regroup {
+		rows = project(rows, q.resultKeys(), q.maxima())
+	}
+	return rows
+}
+
+// account returns the items of an account at a time, or nil.
+func (s state) account(records []*record, account any, at time.Time) row {
+	for _, r := range slices.Backward(records) {
+		if r.input == accounts && r.fields["account"] == account && !r.time.After(at) {
+			return s[r]
+		}
+	}
+	return nil
+}
+
+// events returns those that pass the filter, the deduplication and the ranking.
+func (s state) events(q query, records []*record) []*record {
+	counted := lists.Filter(records, func(r *record) bool { return r.input == events && s[r] != nil })
+	if q.unique {
+		counted = firstOfEach(counted, "id", 1)
+	}
+	if q.top == 0 {
+		return counted
+	}
+	slices.SortFunc(counted, func(a, b *record) int { return a.time.Compare(b.time) }) // ids rise with time
+	if strings.HasSuffix(q.order, "DESC") {
+		slices.Reverse(counted)
+	}
+	return firstOfEach(counted, "k", q.top)
+}
+
+func firstOfEach(records []*record, field string, limit int) []*record {
+	seen := map[any]int{}
+	return lists.Filter(records, func(r *record) bool {
+		seen[r.fields[field]]++
+		return seen[r.fields[field]] <= limit
+	})
+}
+
+// joined returns the events with their accounts and windows.
+func (s state) joined(q query, records []*record) (rows []row) {
+	for _, event := range s.events(q, records) {
+		items, at := s[event], endOfTime
+		if q.join == temporalJoin {
+			at = event.time
+		}
+		if q.join != noJoin {
+			account := s.account(records, items["k"], at)
+			if account == nil && q.join != leftJoin {
+				continue
+			}
+			items = items.with(account)
+		}
+		if size := time.Duration(q.window) * time.Second; size > 0 {
+			items = items.with(row{windowEnd: event.time.Truncate(size).Add(size)})
+		}
+		rows = append(rows, items)
+	}
+	return rows
+}
+
+// project returns a row for each key. Without aggregates, each key has one row already.
+func project(rows []row, keys []string, columns []column) (result []row) {
+	groups := map[string][]row{}
+	for _, r := range rows {
+		groups[r.text(keys)] = append(groups[r.text(keys)], r)
+	}
+	for _, group := range groups {
+		out := row{}
+		for _, key := range keys {
+			out[key] = group[0][key]
+		}
+		for _, c := range columns {
+			out[c.name] = aggregate(c.function, lists.Map(group, c.argument))
+		}
+		result = append(result, out)
+	}
+	return result
+}
+
+func (c column) argument(r row) any {
+	if c.formula == "*" {
+		return true
+	}
+	value, stored := r[c.expression()]
+	if !stored {
+		value, _ = r.evaluate(c.formula)
+	}
+	return value
+}
+
+func aggregate(function string, values []any) any {
+	values = lists.Filter(values, func(v any) bool { return v != nil })
+	if function == "count" {
+		return float64(len(values))
+	}
+	slices.SortFunc(values, compareValues)
+	switch {
+	case function == "distinct":
+		return float64(len(slices.Compact(values)))
+	case len(values) == 0:
+		return nil
+	case function == "", function == "min":
+		return values[0]
+	case function == "max":
+		return values[len(values)-1]
+	}
+	sum := 0.0
+	for _, v := range values {
+		sum += v.(float64)
+	}
+	if function == "avg" {
+		return sum / float64(len(values))
+	}
+	return sum
+}
+
+func compareValues(a, b any) int {
+	if text, ok := a.(string); ok {
+		return cmp.Compare(text, b.(string))
+	}
+	return cmp.Compare(a.(float64), b.(float64))
+}
