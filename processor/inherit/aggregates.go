@@ -49,7 +49,7 @@ func (m *Match) planColumns() {
 			m.Dropped = append(m.Dropped, label(a))
 		}
 	}
-	m.Why = m.mixedAverage()
+	m.Why = m.mixedAverage(nil)
 }
 
 func (m *Match) columnFor(a plan.Aggregate) column {
@@ -100,19 +100,29 @@ func keepsEnough(old, a plan.Aggregate) bool {
 }
 
 // mixedAverage returns why a column would be wrong, or "": it divides a sum by its count, and only one of the two has the earlier records.
-func (m *Match) mixedAverage() string {
+// since is as in AfterAdditions.
+func (m *Match) mixedAverage(since map[int]int64) string {
+	const why = "column %s needs both the sum and the count of a value, and the job has stored only one of them"
+	for i, c := range m.columns {
+		if len(c.from) == 2 && since[c.from[0]] != since[c.from[1]] {
+			return fmt.Sprintf(why, m.new.aggregates()[i].Name)
+		}
+	}
 	for _, d := range m.new.stage.Aggregation().Derived {
-		carried := map[string]bool{} // by argument
+		starts := map[string]int64{} // by argument
 		for i, a := range m.new.aggregates() {
 			used := expr.Tree(d.Program).Has(func(n *expr.Node) bool { return n.Op == expr.Field && n.Name == a.Name })
 			if !used || (a.Op != crdt.OpSum && a.Op != crdt.OpCount) || a.Where != nil {
 				continue
 			}
-			argument, carries := m.new.fingerprint(expr.Tree(a.Arg)), m.columns[i].from != nil
-			if other, seen := carried[argument]; seen && other != carries {
-				return fmt.Sprintf("column %s needs both the sum and the count of a value, and the job has stored only one of them", d.Name)
+			argument, start := m.new.fingerprint(expr.Tree(a.Arg)), int64(crdt.MaxTime)
+			if from := m.columns[i].from; from != nil {
+				start = since[from[0]]
 			}
-			carried[argument] = carries
+			if other, seen := starts[argument]; seen && other != start {
+				return fmt.Sprintf(why, d.Name)
+			}
+			starts[argument] = start
 		}
 	}
 	return ""

@@ -217,6 +217,27 @@ func TestWhatDoesNotFollowFromTheStateIsNamed(t *testing.T) {
 	}
 }
 
+func TestAnEarlierAdditionIsNotTakenForTheWholeHistory(t *testing.T) {
+	parts, fields := totals("aggregates: {a: sum(n), b: count(n)}"), rowsOf("", "a: city, b: n")
+	second, both := map[int]int64{1: 7}, map[int]int64{0: 7, 1: 7}
+	for _, c := range []struct {
+		files [2]string
+		since map[int]int64
+		want  inherit.Fit
+	}{
+		{[2]string{parts, totals("aggregates: {c: avg(n)}")}, second, inherit.None},
+		{[2]string{parts, totals("aggregates: {c: avg(n)}")}, both, inherit.Exact},
+		{[2]string{parts, parts + "\nderive: {c: a / b}"}, second, inherit.None},
+		{[2]string{fields, rowsOf(", where: n > 4", "a: city")}, second, inherit.Partial},
+		{[2]string{fields, rowsOf(", where: city > 'c1'", "b: n")}, second, inherit.Exact},
+	} {
+		_, _, matches := load(t, c.files)
+		if matches[0].AfterAdditions(c.since); matches[0].Fit != c.want {
+			t.Errorf("%s\nhas the fit %d after the additions %v; want %d", c.files[1], matches[0].Fit, c.since, c.want)
+		}
+	}
+}
+
 func after(old, changed *plan.Plan, inputs []int, cutover int64) *plan.Plan {
 	p := &plan.Predecessor{Plan: old, Inputs: inputs, Cutover: map[crdt.Source]int64{}}
 	for _, in := range changed.Sources() {

@@ -141,6 +141,25 @@ func match(old, changed *plan.Plan, from, to int) *Match {
 	return m
 }
 
+// AfterAdditions lowers the Fit if the new input needs more of an earlier change's additions than the old one has. since has the time of
+// the cutover for each such item. The conversion stays the same.
+func (m *Match) AfterAdditions(since map[int]int64) {
+	if m.Fit == None {
+		return
+	}
+	if m.filter != nil && slices.ContainsFunc(m.filter.reads, func(item int) bool { return since[item] != 0 }) {
+		m.Fit = Partial
+		m.add(NoItem, "the filter on a value that an earlier change added")
+		m.Dropped = append(m.Dropped, "the records that fail the filter for lack of that value")
+	}
+	if m.old.storesRecords() {
+		return
+	}
+	if m.Why = m.mixedAverage(since); m.Why != "" {
+		m.Fit = None
+	}
+}
+
 func (m *Match) add(item int, what string) {
 	m.differs = true
 	if a := (Addition{what, item}); !slices.Contains(m.Additions, a) {

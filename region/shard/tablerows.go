@@ -18,7 +18,8 @@ import (
 type OldRows struct {
 	Current uint64
 	// Needed also counts the rows that need an earlier record for another reason: a temporal join still reads an old version, an old
-	// delete hides the row, or an update has left an old value unchanged.
+	// delete hides the row, or an update has left an old value unchanged. A row that the filter rejects counts too, since another filter
+	// may pass it.
 	Needed uint64
 }
 
@@ -51,7 +52,7 @@ func (s *Snapshot) OldRows(g *Generation, source int, before registry.Offsets) (
 			count.Current++
 		}
 		revives := slices.ContainsFunc(versions, func(v version) bool { return !v.old && !rows.Deletes(&v.Cell) })
-		if (winner.old || winner.keepsOld) && (!rows.Deletes(&winner.Cell) || revives) && !bytes.Equal(key, lastNeeded) {
+		if (winner.old || winner.keepsOld) && (!rows.Deletes(&winner.Cell) || winner.filtered || revives) && !bytes.Equal(key, lastNeeded) {
 			count.Needed++
 			lastNeeded = key
 		}
@@ -81,6 +82,7 @@ type version struct {
 	record.Cell
 	old      bool
 	keepsOld bool // it leaves a value unchanged that an old version has
+	filtered bool // it is a delete only because the filter rejects it; see plan.Patching.KeepsFiltered
 }
 
 func compareVersions(a, b version) int {
@@ -153,6 +155,7 @@ func (w *versionWalk) appendVersion(versions []version) ([]version, error) {
 	if err := v.ReadPatch(&patch); err != nil {
 		return nil, err
 	}
+	v.filtered = w.stage.Inputs[w.input].Envelope == plan.Debezium && rows.Deletes(&v.Cell) && len(patch.Items) > 0
 	v.keepsOld = slices.ContainsFunc(patch.Gaps, func(g crdt.Gap) bool { return g.Filled && rows.OffsetOf(&record.Cell{Offset: g.Offset}) < before })
 	return append(versions, v), nil
 }

@@ -58,6 +58,17 @@ func (in Input) additions(index int, before registry.Inheritance) (all []registr
 	return all
 }
 
+// addedSince returns since when an input has each item that a change has added.
+func addedSince(h registry.Inheritance, input int) map[int]int64 {
+	since := map[int]int64{}
+	for _, a := range h.DatedAdditions() {
+		if a.Input == input {
+			since[a.Item] = max(since[a.Item], a.Since)
+		}
+	}
+	return since
+}
+
 // copiers lets each region convert its own state, and the deciding one that of the regions which are away or removed.
 func (c Change) copiers(h registry.Inheritance, self crdt.RegionID, regions []crdt.RegionID) (all []registry.Copier) {
 	origins := slices.Concat(regions, c.Serving.Origins())

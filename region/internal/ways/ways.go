@@ -139,6 +139,7 @@ func (c Change) matches() []*inherit.Match {
 	all := inherit.Matches(c.Serving.Plan.From(start), c.Job.From(start))
 	for i, m := range all {
 		in := &c.Job.Sources()[i]
+		m.AfterAdditions(addedSince(reg.Inheritance(c.Serving.ID), m.From))
 		stopped := slices.ContainsFunc(reg.Stopped(c.Serving.ID), func(s registry.Stopped) bool {
 			return int(s.Source.Input) == m.From && reg.Seal(registry.LogOf(s.Source)) == nil
 		})
