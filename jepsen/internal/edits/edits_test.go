@@ -15,7 +15,7 @@ import (
 var (
 	seedList    = flag.String("seeds", fmt.Sprintf("1-%d", 2*len(kinds)), "the seeds to play, such as 1-200 or 7,35; by default two for each kind of job")
 	shards      = flag.Int("shards", 4, "the number of shards")
-	atOnce      = flag.Int("jobs", 8, "how many seeds are played at once")
+	atOnce      = flag.Int("jobs", 6, "how many seeds are played at once")
 	transcripts = flag.Bool("transcripts", false, "also print the SQL and the ways of the seeds that pass")
 )
 

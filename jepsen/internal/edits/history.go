@@ -111,10 +111,10 @@ func (h *history) change(account int, op string) {
 	h.add(record{partition: all[account%len(all)], op: op, fields: fields})
 }
 
-// snapshot writes every account again.
-func (h *history) snapshot() {
+// snapshot writes the accounts again that pass a query's filter.
+func (h *history) snapshot(q query) {
 	for account, fields := range h.current {
-		if fields != nil {
+		if fields != nil && q.passes(fields, q.filtered(accounts)) {
 			h.change(account, "r")
 		}
 	}

@@ -45,15 +45,24 @@ func (d decision) way() Way {
 	return AllWays[last]
 }
 
+// rewriteAccounts sometimes writes the table's rows again: all of them, or only those that the job shows.
+func (t *trial) rewriteAccounts(ctx context.Context) error {
+	switch {
+	case !slices.Contains(t.serving.inputs(), accounts), t.oneIn(2):
+		return nil
+	case t.oneIn(2):
+		t.note("a snapshot of the accounts that pass the filter")
+		t.snapshot(t.serving)
+	default:
+		t.note("a snapshot of all accounts")
+		t.snapshot(query{})
+		t.snapshotted = true
+	}
+	return t.awaitRead(ctx)
+}
+
 // edit changes the job as a user would, who adds --keep-state only after a rejection.
 func (t *trial) edit(ctx context.Context) error {
-	if slices.Contains(t.serving.inputs(), accounts) && t.oneIn(2) {
-		t.note("a snapshot of the table")
-		t.snapshot()
-		if err := t.awaitRead(ctx); err != nil {
-			return err
-		}
-	}
 	next, names := t.edited(t.serving)
 	t.note("%s:\n%s", strings.Join(names, ", and "), next.sql(t.job))
 	file, err := t.prepare(ctx, next)
@@ -112,6 +121,8 @@ func (t *trial) checkWays(next query, d decision, keepState bool) error {
 		switch c := (conversion{in, t.serving, next}); {
 		case way == continued && !keepState:
 			return fmt.Errorf("%s: %s without --keep-state", in, way)
+		case in == accounts && t.snapshotted && t.serving.join != temporalJoin && next.join != temporalJoin && way == rejected:
+			return fmt.Errorf("%s: %s, although the topic has every row", in, way)
 		case t.inexact[in]: // the new query may need more of an earlier addition than the job has
 		case c.exact() && (way == continued || way == rejected):
 			return fmt.Errorf("%s: %s, although the new state follows from the old", in, way)

@@ -32,10 +32,11 @@ type trial struct {
 	*Deployment
 	history
 	Outcome
-	job      string
-	endpoint string
-	written  int                 // how many of the records are in Kafka
-	starts   map[partition]int64 // Kafka has deleted the records before these
+	job         string
+	endpoint    string
+	written     int                 // how many of the records are in Kafka
+	starts      map[partition]int64 // Kafka has deleted the records before these
+	snapshotted bool                // every account was written again since then
 
 	serving  query
 	state    state
@@ -62,9 +63,9 @@ func (d *Deployment) Play(ctx context.Context, seed int) (Outcome, error) {
 }
 
 func (t *trial) play(ctx context.Context) error {
-	steps := []func(context.Context) error{t.begin, t.awaitRead, t.trim, t.edit}
+	steps := []func(context.Context) error{t.begin, t.awaitRead, t.trim, t.rewriteAccounts, t.edit}
 	if t.oneIn(3) {
-		steps = append(steps, t.awaitRead, t.edit)
+		steps = append(steps, t.awaitRead, t.rewriteAccounts, t.edit)
 	}
 	for _, step := range append(steps, t.checkSinks) {
 		if err := step(ctx); err != nil {
