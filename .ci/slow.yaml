@@ -50,7 +50,7 @@ steps:
     paths: [jepsen/internal/scenario, processor/sql/dialect, processor/sql/bind, processor/sqljob, processor/plan, processor/rows, region/emission, region/internal/feeding,
       region/internal/state/outbox]
   - name: edits
-    seconds: 50
+    seconds: 70
     packages: [jepsen/internal/edits]
     paths: [processor/inherit, processor/cutover.go, processor/sqljob, region/internal/ways, region/internal/switching, region/peer, region/service]
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -42,7 +41,7 @@ func (c replayCall) chooseWays(ctx context.Context, a replayAsk, l registry.Line
 	if refusal := change.Refusal(inputs); refusal != "" && c.in.GetThenSwitch() != nil {
 		return status.Error(codes.FailedPrecondition, refusal)
 	} else if refusal != "" {
-		c.out.Warnings = append(c.out.Warnings, "a switch to it would be refused now: "+strings.Join(strings.Fields(refusal), " "))
+		c.out.Warnings = append(c.out.Warnings, "a switch to it would be refused now: "+refusal)
 	}
 	for i, in := range inputs {
 		c.out.Inputs = append(c.out.Inputs, inputWay(a.job, i, in.Way, in.Reason()))

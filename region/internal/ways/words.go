@@ -72,11 +72,11 @@ func (c Change) Refusal(inputs []Input) string {
 	if len(rejected) == 0 {
 		return ""
 	}
-	lines := []string{fmt.Sprintf("the new query of job %s needs history that neither its state nor its topics have", c.Job.Name)}
+	sentences := []string{fmt.Sprintf("the new query of job %s needs history that neither its state nor its topics have", c.Job.Name)}
 	for _, in := range inputs {
-		lines = append(lines, fmt.Sprintf("  topic %s: %s (%s)", in.Source.Topic, in.Way, in.Reason()))
+		sentences = append(sentences, fmt.Sprintf("For topic %s: %s (%s)", in.Source.Topic, in.Way, in.Reason()))
 	}
-	return strings.Join(lines, "\n") + "\nYou can:\n  - " + strings.Join(c.choices(rejected), "\n  - ")
+	return strings.Join(sentences, ". ") + ". You can " + strings.Join(c.choices(rejected), ". Or ")
 }
 
 func (c Change) choices(rejected []Input) (all []string) {
