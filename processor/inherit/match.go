@@ -155,7 +155,8 @@ func (m *Match) AfterAdditions(since map[int]int64) {
 	if m.old.storesRecords() {
 		return
 	}
-	if m.Why = m.mixedAverage(since); m.Why != "" {
+	m.Why = m.mixedAverage(since)
+	if m.Why != "" {
 		m.Fit = None
 	}
 }

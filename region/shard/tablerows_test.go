@@ -15,7 +15,7 @@ func TestAReplayNeedsTheRowsThatAFilterRejectsButNotDeletedOnes(t *testing.T) {
 		name: j, retention: forever, join: {type: inner}, window: {global: true}, select: {l: l.v, r: r.v}, sources: [
 		{as: l, topic: l, format: json, time: {field: ts, unit: ms}, key: [k]},
 		{as: r, topic: r, format: json, time: {field: ts, unit: ms}, key: [k], table: true, envelope: debezium, where: v > 5}]}`))
-	defer r.m.Close()
+	t.Cleanup(func() { closeMachine(t, r.m) })
 	passing, filtered := joinRecord{key: 1, time: 1, v: 9}, joinRecord{key: 2, time: 1, v: 1}
 	r.write(table, passing, filtered, joinRecord{key: 3, time: 1, v: 1, deleted: true})
 	start := registry.Offsets{{Log: registry.LogOf(joinSource(table)), Offset: 3}}

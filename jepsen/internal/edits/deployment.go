@@ -46,17 +46,20 @@ func (d *Deployment) start(ctx context.Context, binary, dir string, shards int) 
 	flags := []string{"--regions", strings.Join(regions, ","), "--nodes", "1", "--shards", strconv.Itoa(shards)}
 	for _, name := range regions {
 		r := &region{}
-		if r.kafka, err = embedded.Start(embedded.Config{}); err != nil {
+		r.kafka, err = embedded.Start(embedded.Config{})
+		if err != nil {
 			return err
 		}
-		if r.client, err = r.connect(kgo.RecordPartitioner(kgo.ManualPartitioner())); err != nil {
+		r.client, err = r.connect(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		if err != nil {
 			r.kafka.Close()
 			return err
 		}
 		d.regions[name] = r
 		flags = append(flags, "--kafka", name+"="+r.kafka.Addrs()[0])
 	}
-	if d.cluster, err = devcluster.Start(ctx, binary, dir, flags...); err != nil {
+	d.cluster, err = devcluster.Start(ctx, binary, dir, flags...)
+	if err != nil {
 		return err
 	}
 	for name, r := range d.regions {

@@ -46,7 +46,8 @@ func parseRows(lines string) (rows []row, err error) {
 			r = row(key).with(r)
 		}
 		if end, ok := r[windowEnd].(string); ok {
-			if r[windowEnd], err = time.Parse(time.RFC3339, end); err != nil {
+			r[windowEnd], err = time.Parse(time.RFC3339, end)
+			if err != nil {
 				return nil, err
 			}
 		}
