@@ -35,6 +35,9 @@ type Choices struct {
 // The bounds of a small schedule.
 const smallJobs, smallShards = 2, 2
 
+// changesEvery is how many small schedules in a row have one with the workload of changed jobs.
+const changesEvery = 10
+
 // offeredBy returns which of the faults' needs some workloads meet.
 func offeredBy(workloads []string) map[nemesis.Need]bool {
 	return map[nemesis.Need]bool{
@@ -57,9 +60,11 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	if len(s.Topology.Regions()) > 1 {
 		s.Latency = []time.Duration{0, 0, 10 * time.Millisecond, 40 * time.Millisecond}[random(3).IntN(4)]
 	}
-	switch {
+	switch needsJobs := c.allFaults(func(k nemesis.Kind) bool { return k.Needs == nemesis.Jobs }); {
 	case len(s.Workloads) > 0:
-	case c.Small && random(9).IntN(10) > 0, c.allFaults(func(k nemesis.Kind) bool { return k.Needs == nemesis.Jobs }):
+	case c.Small && seed%changesEvery == changesEvery-1 && !needsJobs && !c.needElastic():
+		s.Workloads = []string{workload.Changes}
+	case c.Small && random(9).IntN(10) > 0, needsJobs:
 		s.Workloads = []string{workload.Random}
 	default:
 		s.Workloads = c.drawWorkloads(random(4), random(8).IntN(5) == 0)
@@ -94,11 +99,16 @@ func (c Choices) allFaults(match func(nemesis.Kind) bool) bool {
 	return len(c.Faults) > 0 && lists.All(c.Faults, match)
 }
 
+// needElastic reports whether only elastic workloads can follow the named servers or faults.
+func (c Choices) needElastic() bool {
+	mirrors := c.AllServers && (slices.Contains(c.Servers, schedule.Mirror) || slices.Contains(c.Servers, schedule.Archive))
+	return mirrors || c.allFaults(func(k nemesis.Kind) bool { return k.Reshapes || k.Needs == nemesis.Archives })
+}
+
 // drawWorkloads chooses two or three, or one for a small schedule. They are elastic if that is wished, or if the named servers or faults need it.
 func (c Choices) drawWorkloads(r *rand.Rand, elastic bool) []string {
 	all := workload.Fitting(c.Servers)
-	mirrors := c.AllServers && (slices.Contains(c.Servers, schedule.Mirror) || slices.Contains(c.Servers, schedule.Archive))
-	if elastic || mirrors || c.allFaults(func(k nemesis.Kind) bool { return k.Reshapes || k.Needs == nemesis.Archives }) {
+	if elastic || c.needElastic() {
 		all = lists.Filter(workload.Elastic(), func(name string) bool { return slices.Contains(all, name) })
 	}
 	count := 2 + r.IntN(2)

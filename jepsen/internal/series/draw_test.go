@@ -19,7 +19,7 @@ func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 		if c.AllServers {
 			c.Servers = schedule.Servers
 		}
-		c.Small = seed%10 == 2
+		c.Small = seed%10 == 2 || seed%100 == 9
 		s := c.Draw(seed)
 		read, err := schedule.Parse([]byte(s.String()))
 		if err == nil {
@@ -43,7 +43,7 @@ func TestSeedsGivePlayableSchedulesThatCoverEverything(t *testing.T) {
 			drawn[step.Fault] = true
 		}
 	}
-	if want := len(nemesis.Kinds) + len(workload.Names()) + len(schedule.Servers) + len(schedule.Topologies); len(drawn) != want {
+	if want := len(nemesis.Kinds) + len(append(workload.Names(), workload.Changes)) + len(schedule.Servers) + len(schedule.Topologies); len(drawn) != want {
 		t.Errorf("%d of %d faults, workloads, servers and topologies are drawn: %v", len(drawn), want, drawn)
 	}
 }

@@ -33,7 +33,7 @@ type Kind struct {
 	OffersJobs bool
 	// RealOnly says that it needs a program which is not simulated.
 	RealOnly bool
-	// OnRequest says that no seed chooses it.
+	// OnRequest says that it is not among those that seeds combine.
 	OnRequest bool
 	// Functions are what its jobs call. The command itself is the processor that offers them.
 	Functions []processor.Function

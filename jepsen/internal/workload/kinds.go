@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/aggregates"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/auctions"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/changes"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/crdts"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/folds"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/functions"
@@ -29,10 +30,13 @@ import (
 
 // Kinds lists all workloads.
 var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, stages.Chains, stages.Star, auctions.Kind,
-	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind, residency.Kind, random.Kind, random.Slow}
+	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind, residency.Kind, random.Kind, random.Slow, changes.Kind}
 
 // Random is the name of the workload of random jobs.
 var Random = random.Kind.Name
+
+// Changes is the name of the workload that changes jobs on trimmed topics.
+var Changes = changes.Kind.Name
 
 // Find returns a workload by its name.
 func Find(name string) (stage.Kind, error) {
