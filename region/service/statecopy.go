@@ -3,12 +3,13 @@ package service
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -25,14 +26,17 @@ const (
 // copyStatus returns how far a shard is with the copy that a generation begins as.
 func copyStatus(st *shard.State, g *shard.Generation) *regionv1.CopyStatus {
 	out := &regionv1.CopyStatus{}
+	var copied registry.Offsets
 	for _, origin := range g.Origins() {
 		if st.Original(g, origin) != nil {
 			_, chunks, _ := g.Staged(origin)
 			out.Copying, out.Chunks = true, out.Chunks+uint64(chunks)
 		} else if g.Declared(origin) {
 			out.Done = append(out.Done, string(origin))
+			copied = copied.Max(g.CopiedAt(origin))
 		}
 	}
+	out.Offsets = copied.AppendTo(nil)
 	return out
 }
 
@@ -88,26 +92,20 @@ func (s *Server) recordCutovers(ctx context.Context, reg *registry.Registry) (du
 	return due
 }
 
-// recordCutover enters the greatest offsets that any shard has copied. No worker reads the origin before that, so they stand still.
+// recordCutover enters the greatest offsets that any shard has copied.
 func (s *Server) recordCutover(ctx context.Context, job string, id crdt.GenerationID, origin crdt.RegionID) error {
 	ctx, cancel := context.WithTimeout(ctx, cutoverWithin)
 	defer cancel()
-	shards := keyspace.Shards(s.o.Router.Shards())
-	stands, _ := s.atLeaders(ctx, id, shards, true)
-	if slices.ContainsFunc(shards, func(id keyspace.ShardID) bool {
-		return !slices.Contains(stands[id].GetCopy().GetDone(), string(origin))
-	}) {
-		return nil
-	}
-	var cutover registry.Offsets
-	for _, shardID := range shards {
+	for _, shardID := range keyspace.Shards(s.o.Router.Shards()) {
 		at, err := s.o.Router.Points(ctx, shardID, id)
 		// After a restore, another region may still have a later copy, which the shard is about to take.
 		if err != nil || !at.Known || slices.ContainsFunc(at.Ahead, func(source crdt.Source) bool { return source.Region == origin }) {
 			return err
 		}
-		maps.DeleteFunc(at.Points, func(source crdt.Source, _ crdt.Point) bool { return source.Region != origin })
-		cutover = cutover.Max(registry.OffsetsOf(at.Points))
+	}
+	cutover, done := s.copiedOffsets(ctx, id, origin)
+	if !done {
+		return nil
 	}
 	_, err := s.Workflows.EditLineage(ctx, job, func(l *registry.Lineage, _ *registry.Generation) error {
 		if l.Hold != nil || !l.CutOverCopy(id, origin, cutover, time.Now().UnixMilli()) {
@@ -116,4 +114,19 @@ func (s *Server) recordCutover(ctx context.Context, job string, id crdt.Generati
 		return nil
 	})
 	return err
+}
+
+// copiedOffsets returns the greatest offsets at which the shards have copied an origin, and whether all have.
+func (s *Server) copiedOffsets(ctx context.Context, id crdt.GenerationID, origin crdt.RegionID) (greatest registry.Offsets, done bool) {
+	shards := keyspace.Shards(s.o.Router.Shards())
+	stands, _ := s.atLeaders(ctx, id, shards, true)
+	for _, shardID := range shards {
+		copied := stands[shardID].GetCopy()
+		r := registry.Reader{Reader: wire.Reader{B: copied.GetOffsets()}}
+		greatest = greatest.Max(r.Offsets())
+		if r.Done() != nil || !slices.Contains(copied.GetDone(), string(origin)) {
+			return nil, false
+		}
+	}
+	return lists.Filter(greatest, func(at registry.LogOffset) bool { return at.Log.Region == origin }), true
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // stagedOrigin returns the generation and origin of a staging command, for editing. It returns nil if it has ended the
@@ -156,6 +157,9 @@ func (a *applier) install(c *Install) {
 	}
 	a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: c.Origin, Copy: origin.copy, UpTo: crdt.MaxTime})
 	origin.copy, origin.staged, origin.declared = c.Copy, nil, true
+	if !a.st.Inheritance(g).CopierOf(c.Origin).Done {
+		origin.copiedAt = registry.OffsetsOf(c.To)
+	}
 	for _, sp := range sortedPoints(c.To) {
 		a.move(g, sp.Source, sp.Point)
 	}

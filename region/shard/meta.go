@@ -147,11 +147,12 @@ func (origin *originState) appendHead(b []byte) []byte {
 	if origin.staged != nil {
 		b = appendUvarint(appendUvarint(b, uint64(origin.staged.copy)), uint64(origin.staged.chunks))
 	}
-	if origin.eras.Kept > 0 || origin.beganEmpty {
+	converted := origin.beganEmpty || len(origin.copiedAt) > 0
+	if origin.eras.Kept > 0 || converted {
 		b = wire.AppendList(wire.AppendNumbers(b, origin.eras.Kept, origin.inEra), origin.eras.Pins, Pin.append)
 	}
-	if origin.beganEmpty { // since format.Inheritance
-		b = wire.AppendBool(b, true)
+	if converted { // since format.Inheritance
+		b = origin.copiedAt.AppendTo(wire.AppendBool(b, origin.beganEmpty))
 	}
 	return b
 }
@@ -166,7 +167,7 @@ func (origin *originState) readHead(r *registry.Reader) {
 		origin.eras.Kept, origin.inEra, origin.eras.Pins = r.Uvarint(), r.Uvarint(), readPins(r)
 	}
 	if r.Err == nil && len(r.B) > 0 {
-		origin.beganEmpty = r.Bool()
+		origin.beganEmpty, origin.copiedAt = r.Bool(), r.Offsets()
 	}
 }
 

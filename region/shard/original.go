@@ -79,6 +79,15 @@ func (s *State) beginsEmpty(g *Generation, origin crdt.RegionID) bool {
 	return len(s.Inheritance(g).Copiers) > 0 && (original == nil || !s.hasStateFor(g, original, origin))
 }
 
+// CopiedAt returns the offsets at which the shard has got an origin's converted state. They stay as they are while workers read on, so a
+// cutover that a takeover drops from the catalog is recorded again at the same place.
+func (g *Generation) CopiedAt(origin crdt.RegionID) registry.Offsets {
+	if o := g.origins[origin]; o != nil && (o.beganEmpty || len(o.copiedAt) > 0) {
+		return o.copiedAt
+	}
+	return registry.OffsetsOf(g.OriginPoints(origin))
+}
+
 // AwaitingCopy yields the generations and origins that have an Original, and that are this region's to copy.
 func (s *State) AwaitingCopy(self crdt.RegionID) iter.Seq2[crdt.GenerationID, crdt.RegionID] {
 	return func(yield func(crdt.GenerationID, crdt.RegionID) bool) {

@@ -81,7 +81,8 @@ type originState struct {
 	inEra    uint64  // how many marks the latest era has after its first row
 	moved    markRow // by the running command
 
-	beganEmpty bool // see beginsEmpty
+	beganEmpty bool             // see beginsEmpty
+	copiedAt   registry.Offsets // see CopiedAt
 }
 
 // staged is a copy that is being filled.

@@ -1622,6 +1622,7 @@ type CopyStatus struct {
 	Done          []string               `protobuf:"bytes,1,rep,name=done,proto3" json:"done,omitempty"`        // origins of which it has all that it is to get
 	Copying       bool                   `protobuf:"varint,2,opt,name=copying,proto3" json:"copying,omitempty"` // it waits for that of another
 	Chunks        uint64                 `protobuf:"varint,3,opt,name=chunks,proto3" json:"chunks,omitempty"`   // that it has of those
+	Offsets       []byte                 `protobuf:"bytes,4,opt,name=offsets,proto3" json:"offsets,omitempty"`  // registry.Offsets at which it has copied those that are done
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1675,6 +1676,13 @@ func (x *CopyStatus) GetChunks() uint64 {
 		return x.Chunks
 	}
 	return 0
+}
+
+func (x *CopyStatus) GetOffsets() []byte {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
 }
 
 type StandRequest struct {
@@ -4006,12 +4014,13 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06before\x18\x05 \x01(\fR\x06before\"C\n" +
 	"\x0fOldRowsResponse\x12\x18\n" +
 	"\acurrent\x18\x01 \x01(\x04R\acurrent\x12\x16\n" +
-	"\x06needed\x18\x02 \x01(\x04R\x06needed\"R\n" +
+	"\x06needed\x18\x02 \x01(\x04R\x06needed\"l\n" +
 	"\n" +
 	"CopyStatus\x12\x12\n" +
 	"\x04done\x18\x01 \x03(\tR\x04done\x12\x18\n" +
 	"\acopying\x18\x02 \x01(\bR\acopying\x12\x16\n" +
-	"\x06chunks\x18\x03 \x01(\x04R\x06chunks\"\xbb\x01\n" +
+	"\x06chunks\x18\x03 \x01(\x04R\x06chunks\x12\x18\n" +
+	"\aoffsets\x18\x04 \x01(\fR\aoffsets\"\xbb\x01\n" +
 	"\fStandRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
