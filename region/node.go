@@ -349,6 +349,7 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 		Witnesses: c.Witnesses(),
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers.KafkaClusters,
+		Reported:  n.peers.Reported,
 		Archived:  c.Archive.URL != "",
 		Elsewhere: func(ctx context.Context, topics []string) []coordinator.RegionTopics {
 			return n.server.TopicsElsewhere(ctx, topics)

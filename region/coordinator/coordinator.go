@@ -45,6 +45,8 @@ type Options struct {
 	Clusters func(ctx context.Context) map[crdt.RegionID]string
 	// Elsewhere asks the other regions about topics, and leaves out regions that don't tell. Default: none does.
 	Elsewhere func(ctx context.Context, topics []string) []RegionTopics
+	// Reported lists the sources that other regions have of a generation, once that is known. Default: none.
+	Reported func(crdt.GenerationID) (sources []crdt.Source, ok bool)
 	// Archived says that the region has an archive of its topics.
 	Archived bool
 	// Dead reports whether a node can't be heard any more. The sources of its worker then move as soon as its session ends,
@@ -114,6 +116,9 @@ func New(o Options) *Coordinator {
 	}
 	if o.Elsewhere == nil {
 		o.Elsewhere = func(context.Context, []string) []RegionTopics { return nil }
+	}
+	if o.Reported == nil {
+		o.Reported = func(crdt.GenerationID) ([]crdt.Source, bool) { return nil, true }
 	}
 	if o.Unreadable == nil {
 		o.Unreadable = func(crdt.Source) bool { return false }

@@ -214,7 +214,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 	}
 	missing = slices.DeleteFunc(missing, func(s crdt.Source) bool { return !whole && sealBefore(reg, id, s) == nil })
 	missing = c.decideBorrowed(ctx, reg, g, known, missing)
-	copied, missing, err := c.decideCopy(ctx, reg, g, missing)
+	copied, missing, err := c.decideCopy(ctx, reg, g, known, missing)
 	if err != nil {
 		return err
 	}

@@ -120,6 +120,25 @@ func (p *Peers) Ahead(id keyspace.ShardID, generation crdt.GenerationID) []crdt.
 	return s.Ahead(generation, time.Since(p.began) >= p.o.Config.Peers.UnreachableAfter.D())
 }
 
+// Reported lists the sources of a generation that other regions have in shard 0, which this node leads. It is not ok while there are
+// such regions, and none has reported on the generation.
+func (p *Peers) Reported(generation crdt.GenerationID) (sources []crdt.Source, ok bool) {
+	s := p.shards[0].Load()
+	if s == nil {
+		return nil, false
+	}
+	reports := s.Reports()
+	for _, report := range reports {
+		if told := report.Told[generation]; told != nil {
+			ok = true
+			for source := range told.Points.All() {
+				sources = append(sources, source)
+			}
+		}
+	}
+	return sources, ok || len(reports) == 0
+}
+
 // Actor returns the actor that numbers what this region writes to tables on a shard that this node leads; see peer.Shard.
 func (p *Peers) Actor(id keyspace.ShardID) (table.Actor, error) {
 	s := p.shards[id].Load()
