@@ -67,7 +67,8 @@ func (j *job) setUp(ctx context.Context) error {
 		return err
 	}
 	j.input = &input{Topic: topic, shape: j.shape, stage: s, random: s.Random(topic.Name)}
-	if j.sink, err = stream.NewTopic(ctx, s, j.shape.sinkTopic(), sinkPartitions); err != nil {
+	j.sink, err = stream.NewTopic(ctx, s, j.shape.sinkTopic(), sinkPartitions)
+	if err != nil {
 		return err
 	}
 	if _, err := j.callers[0].ApplyJob(ctx, j.shape.job()+".sql", j.shape.file(firstVersion)); err != nil {

@@ -80,7 +80,8 @@ func (j *job) readModel(ctx context.Context, c *client.Client) (map[string]model
 	for _, at := range shown.GetLineage().GetCutovers() {
 		next := successor{from: cutoverOf(at.GetOffsets())}
 		if at.GetGeneration() != "" { // one that was deleted must have had no records
-			if _, next.version, err = j.show(ctx, c, at.GetGeneration()); err != nil {
+			_, next.version, err = j.show(ctx, c, at.GetGeneration())
+			if err != nil {
 				return nil, err
 			}
 		}

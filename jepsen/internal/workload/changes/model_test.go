@@ -15,7 +15,8 @@ func partition(text string) (records []stream.Record) {
 		if !keyed {
 			key, value = "", word
 		}
-		if r.Key = []byte(key); value != "" {
+		r.Key = []byte(key)
+		if value != "" {
 			r.Value = []byte(value)
 		}
 		records = append(records, r)
