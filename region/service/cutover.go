@@ -37,8 +37,29 @@ func addOffsets(x *switching.Extent, r *replica.Replica, st *shard.State, g *sha
 		x.Newest = g.Result().NewestEnd()
 	}
 	if l := st.Lineage(g); l != nil {
-		x.Short = g.ShortOf(l.Assignment().Limit(g.ID), st.Members(r.Config())) > 0
+		x.Short = g.ShortOf(l.Assignment().Limit(g.ID), st.Members(r.Config())) > 0 || isPredecessor(st, l, g.ID)
 	}
+}
+
+// isPredecessor reports whether another generation has yet to read records before its cutover, which it evaluates by this one's plan.
+// A removed region's records are never read.
+func isPredecessor(st *shard.State, l *registry.Lineage, id crdt.GenerationID) bool {
+	for _, part := range l.Generations {
+		g := st.Generation(part.ID)
+		for ok := true; ok && part.CopyOf != id; { // finds the one among its ancestors that has converted the state
+			part, ok = l.Generation(part.CopyOf)
+		}
+		if g == nil || part.CopyOf != id {
+			continue
+		}
+		cutover := l.InheritanceOf(part.ID).Cutover
+		for source, at := range g.Points() {
+			if offset, _ := cutover.Of(source); at.Offset < offset && !st.Regions().Removed(source.Region) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // toCutovers converts a job's cutovers for clients.

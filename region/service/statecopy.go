@@ -108,7 +108,10 @@ func (s *Server) recordCutover(ctx context.Context, job string, id crdt.Generati
 		return nil
 	}
 	_, err := s.Workflows.EditLineage(ctx, job, func(l *registry.Lineage, _ *registry.Generation) error {
-		if l.Hold != nil || !l.CutOverCopy(id, origin, cutover, time.Now().UnixMilli()) {
+		// A restored original may be behind its own cutover, before which its additions must not count.
+		part, _ := l.Generation(id)
+		earlier := lists.Filter(l.InheritanceOf(part.CopyOf).Cutover, func(at registry.LogOffset) bool { return at.Log.Region == origin })
+		if l.Hold != nil || !l.CutOverCopy(id, origin, cutover.Max(earlier), time.Now().UnixMilli()) {
 			return errNoEdit
 		}
 		return nil
