@@ -122,7 +122,11 @@ func (q query) sql(job string) string {
 	if q.regroup {
 		result = selection(q.resultKeys(), q.maxima(), "("+result+")", true)
 	}
-	statements = append(statements, fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (retention = 'forever') AS %s", job, result))
+	view := job
+	if q.sink > 0 && q.from == accounts && !q.grouped { // an upsert sink does not take its key from the table
+		view += " (PRIMARY KEY (account))"
+	}
+	statements = append(statements, fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (retention = 'forever') AS %s", view, result))
 	if q.sink > 0 {
 		statements = append(statements, fmt.Sprintf("CREATE SINK FROM %s WITH (kafka.topic = '%s', kafka.form = 'upsert')", job, q.sinkTopic(job)))
 	}
