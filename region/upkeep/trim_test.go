@@ -32,7 +32,7 @@ func TestVersionsAreTrimmedOnceNoLookupCanReadThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	j.Add.Pinned = job.BuiltinsOf(parsed)
-	a.Must(&shard.Raise{Format: format.Lossless}, j.Add,
+	a.Must(&shard.Raise{Format: format.Newest}, j.Add,
 		&shard.AddSources{Generation: j.ID, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 
 	const many = shard.TrimSlots + 10
