@@ -144,13 +144,14 @@ func (m *Match) derive(p *expr.Program, known facts) recipe {
 	return r
 }
 
-// result covers a value that is kept as it is, or each member of a row. It gives null for those that it can't.
+// result covers a value that is kept as it is, or each member of a row or a coalesce. It gives null for those that it can't, so a
+// field's old name stands in for its new one.
 func (d *derivation) result(n *expr.Node) (missing []string) {
 	if f, ok := d.known[d.fingerprint(n)]; ok {
 		d.give(n, f)
 		return nil
 	}
-	if n.Op == expr.Row {
+	if n.Op == expr.Row || n.Op == expr.Coalesce {
 		return slices.Concat(lists.Map(n.Args, d.result)...)
 	}
 	if missing = d.operand(n); len(missing) > 0 {
