@@ -43,7 +43,7 @@ steps:
   - name: harness
     seconds: 60
     packages: [jepsen, jepsen/browser, jepsen/internal/outlet, jepsen/internal/play, jepsen/internal/sandbox, jepsen/internal/series,
-      jepsen/internal/workload/folds, jepsen/internal/workload/random, jepsen/internal/workload/sinks, jepsen/internal/workload/stages, jepsen/internal/workload/switches]
+      jepsen/internal/workload/changes, jepsen/internal/workload/folds, jepsen/internal/workload/random, jepsen/internal/workload/sinks, jepsen/internal/workload/stages, jepsen/internal/workload/switches]
   - name: parity
     seconds: 50
     packages: [jepsen/internal/parity]
@@ -60,7 +60,7 @@ steps:
     paths: [processor/sql, processor/sqljob, processor/rows, region/internal/pgwire]
   - name: e2e-jobs
     seconds: 110
-    e2e: [compacted, devjobs, expired, graph, history, largecopy, replace, residency, someregions, stall, start, windows]
+    e2e: [compacted, devjobs, expired, graph, history, largecopy, renamedfield, replace, residency, someregions, stall, start, windows]
     paths: [processor/inherit, region/internal/ways, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
     seconds: 100

@@ -38,7 +38,7 @@ func expiringIn(t *testing.T, w *peertest.World, file string) *expiring {
 	x.must(err)
 	x.job.Add.Pinned = job.BuiltinsOf(p)
 	for _, r := range x.Regions {
-		r.Must(&shard.Raise{Format: format.Lossless})
+		r.Must(&shard.Raise{Format: format.Newest})
 	}
 	for _, r := range x.Regions {
 		name := string(r.Name)
