@@ -58,18 +58,25 @@ func TestAChangedJobKeepsARemovedRegionsRecordsOrIsRefused(t *testing.T) {
 	}
 	says("keep records of "+west+": totals", "region", "remove", west, "--force", "--yes", "--output", "table")
 
-	says("totals-v2", "job", "apply", "--replace", file("n: count()", "")) // it reads the mirror's copy
+	says("totals-v2", "job", "apply", "--replace", file("n: max(amount)", "")) // it reads the mirror's copy
 	total(1001)
 
 	d.order("kill", west+"-to-"+east)
 	_, err := kadm.NewClient(newTraffic(t, d.deployment, nil).clients[east]).DeleteTopic(t.Context(), mirror.Topic(west, "orders"))
 	noError(t, err)
-	says("totals-v3", "job", "apply", "--replace", file("n: count()", "n: sum(n)")) // it copies the cells
+	says("totals-v3", "job", "apply", "--replace", file("n: max(amount)", "n: sum(n)")) // it copies the cells
 	total(1001)
 
-	if r := run("job", "apply", "--replace", file("", "")); r.status != 1 || !strings.Contains(string(r.stderr), "--drop-history "+west) {
-		t.Fatalf("a replay without the records of %s: status %d, %s", west, r.status, r.stderr)
+	refused := func(args ...string) {
+		t.Helper()
+		await(t, settleWithin, "a refusal to lose the records of "+west, func() (bool, string) {
+			r := run(args...)
+			return r.status == 1 && strings.Contains(string(r.stderr), "--drop-history "+west), string(r.stderr)
+		})
 	}
+	refused("job", "apply", "--replace", file("n: min(amount)", ""))
+	says("totals-v4", "job", "replay", "totals", "--job", file("n: min(amount)", ""))
+	refused("job", "switch", "totals", "--to", "totals-v4")
 	total(1001)
 	says("no longer count", "job", "switch", "totals", "--to", "totals-v4", "--drop-history", west)
 	total(1)
