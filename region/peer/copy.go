@@ -45,6 +45,14 @@ func (s *Shard) copyOriginals(ctx context.Context) {
 }
 
 func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID, origin crdt.RegionID) (err error) {
+	if s.o.Copying != nil {
+		select {
+		case s.o.Copying <- struct{}{}:
+			defer func() { <-s.o.Copying }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	s.joining.Lock()
 	defer s.joining.Unlock()
 	snap, err := s.o.Replica.Snapshot()

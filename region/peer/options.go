@@ -84,6 +84,8 @@ type Options struct {
 	// Vouched means that the shard reports to peers only while Vouch allows it, because its idle flags may date from before
 	// its region was away.
 	Vouched bool
+	// Copying bounds how many shards of a node copy a generation's state at once: each puts a value into it meanwhile. It may be nil.
+	Copying chan struct{}
 	// LeaderUptime returns for how long the shard has had leaders without a break. Default: it begins with this one.
 	LeaderUptime func() time.Duration
 	Memory       budget.Memory // if set, it is charged for pulled entries that wait, and for handovers

@@ -52,7 +52,12 @@ type Peers struct {
 	shards []atomic.Pointer[peer.Shard] // of the replicas that are here
 	prove  peer.Prover
 	began  time.Time
+
+	copying chan struct{} // see peer.Options
 }
+
+// copiesAtOnce is how many shards of a node may copy a changed job's state. All together would take the cores from the serving job.
+const copiesAtOnce = 2
 
 // New returns Peers without replicas.
 func New(o Options) *Peers {
@@ -62,7 +67,7 @@ func New(o Options) *Peers {
 	for _, r := range c.Regions {
 		id.Members = append(id.Members, peer.Member{Region: crdt.RegionID(r.Name), Number: r.Member, Addresses: r.GRPC, Witness: r.Witness})
 	}
-	p := &Peers{o: o, id: id, links: peer.NewLinks().Secure(o.Guard.DialOptions), logger: o.Logger.Named("peer"),
+	p := &Peers{copying: make(chan struct{}, copiesAtOnce), o: o, id: id, links: peer.NewLinks().Secure(o.Guard.DialOptions), logger: o.Logger.Named("peer"),
 		prove: peer.InTurns(o.Prove), began: time.Now()}
 	p.Directory = peer.NewDirectory(id)
 	p.shards = make([]atomic.Pointer[peer.Shard], c.Shards)
@@ -79,7 +84,7 @@ func New(o Options) *Peers {
 func (p *Peers) Attach(r *replica.Replica) *peer.Shard {
 	s := peer.New(peer.Options{
 		Identity: p.id, Replica: r, Links: p.links, Logger: p.logger, Addresses: p.Directory.Addresses, Prove: p.prove, Vouched: true,
-		LeaderUptime: r.LeaderUptime, Memory: p.o.Memory,
+		LeaderUptime: r.LeaderUptime, Memory: p.o.Memory, Copying: p.copying,
 		Watched: func(ctx context.Context, id crdt.GenerationID) {
 			p.o.Router.FollowForPeer(ctx, r.Shard(), id)
 		},
