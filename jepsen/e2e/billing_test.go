@@ -58,10 +58,11 @@ func TestBillingEqualsPostgreSQLThroughChangesAndALostRegion(t *testing.T) {
 	if months := b.shop.db.Query(t, "SELECT count(DISTINCT month) >= 2 FROM invoices"); months != "t" {
 		t.Fatal("the invoices lack the closed or the open month")
 	}
-	if got := b.x.run("curl --silent --fail --cacert billing/ca.crt -H \"Authorization: Bearer $(cat billing/prometheus/token)\" https://" +
-		b.hosts[east] + ":7404/metrics"); !strings.Contains(got, "usage") || strings.Contains(got, "shop.public") {
-		t.Errorf("the mirror of us-east is to copy only what eu-west has:\n%s", got)
-	}
+	await(t, settleWithin, "the mirror of us-east to copy only what eu-west has", func() (bool, string) {
+		got := b.x.run("curl --silent --fail --cacert billing/ca.crt -H \"Authorization: Bearer $(cat billing/prometheus/token)\" https://" +
+			b.hosts[east] + ":7404/metrics")
+		return strings.Contains(got, "usage") && !strings.Contains(got, "shop.public"), got
+	})
 
 	b.shop.trim()
 	b.step("a new aggregate", func() {
