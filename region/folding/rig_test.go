@@ -118,7 +118,9 @@ func newRigOf(t *testing.T, file string) *rig {
 	fatal := func(err error) { t.Errorf("fatal: %v", err) }
 	r := &rig{t: t, id: registry.GenerationOf(1, 1), operators: map[crdt.RegionID]*processor.Operator{}}
 	r.why.Store("")
-	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), MaxAge: time.Hour, Fatal: fatal})
+	cache := keyspace.NewCache(256 << 20) // long keys overflow the default, and each miss is slow under the race detector
+	t.Cleanup(cache.Release)
+	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Cache: cache, MaxAge: time.Hour, Fatal: fatal})
 	r.check(err)
 	r.store = store
 	r.Machine, err = shard.Open(shard.Options{Store: store, Fatal: fatal, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a", "b"}, Shards: 1, Owner: true}})
