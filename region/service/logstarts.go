@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -18,20 +16,13 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-const (
-	// logStartsWithin bounds the wait for a region that asks its Kafka.
-	logStartsWithin = 5 * time.Second
-	// maxAskedTopics is more than a job can read.
-	maxAskedTopics = 4096
-)
+// logStartsWithin bounds the wait for a region that asks its Kafka.
+const logStartsWithin = 5 * time.Second
 
 // LogStarts implements the service.
 func (s peerService) LogStarts(ctx context.Context, in *peerv1.LogStartsRequest) (*peerv1.LogStartsResponse, error) {
-	if err := s.o.Peers.Check(in.GetHello()); err != nil {
+	if err := s.checkTopicsRequest(in.GetHello(), in.GetTopics()); err != nil {
 		return nil, err
-	}
-	if len(in.GetTopics()) > maxAskedTopics {
-		return nil, status.Errorf(codes.InvalidArgument, "the request names %d topics; expected at most %d", len(in.GetTopics()), maxAskedTopics)
 	}
 	return s.o.Coordinator.LogStarts(ctx, in.GetTopics())
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -20,12 +22,23 @@ import (
 // topicsWithin bounds the wait for the topics of other regions.
 const topicsWithin = 3 * time.Second
 
+// maxAskedTopics is more than a job can read.
+const maxAskedTopics = 4096
+
+// checkTopicsRequest returns why this region does not ask its log about some topics for another.
+func (s peerService) checkTopicsRequest(hello *peerv1.Hello, topics []string) error {
+	if err := s.o.Peers.Check(hello); err != nil {
+		return err
+	}
+	if len(topics) > maxAskedTopics {
+		return status.Errorf(codes.InvalidArgument, "the request names %d topics; expected at most %d", len(topics), maxAskedTopics)
+	}
+	return s.refuseWitness()
+}
+
 // Topics implements the service.
 func (s peerService) Topics(ctx context.Context, in *peerv1.TopicsRequest) (*peerv1.TopicsResponse, error) {
-	if err := s.o.Peers.Check(in.GetHello()); err != nil {
-		return nil, err
-	}
-	if err := s.refuseWitness(); err != nil {
+	if err := s.checkTopicsRequest(in.GetHello(), in.GetNames()); err != nil {
 		return nil, err
 	}
 	if s.o.LogWatch.Of(s.o.RegionID()).Downtime(time.Now()) >= logwatch.Noticed {
