@@ -141,10 +141,7 @@ func (r *runner) awaitsPredecessors(st *shard.State, g *shard.OutletView) bool {
 
 // hasUnsent reports whether a replaced generation has rows that it can send now.
 func hasUnsent(old *shard.OutletView) bool {
-	last := int64(crdt.MinTime)
-	for _, upTo := range old.Outbox.Share.Assignment(old.ID).Stretches(old.ID) {
-		last = max(last, upTo)
-	}
+	last := old.Outbox.Share.Assignment(old.ID).LastWindow(old.ID)
 	return old.Outbox.Pending > 0 || (old.Delivery.ByRow && old.Outbox.Full < min(last, old.NewestEnd()))
 }
 

@@ -47,11 +47,7 @@ func (r *recordRanges) lastWindow(end int64) int64 {
 	if r == nil {
 		return end
 	}
-	last := int64(crdt.MinTime)
-	for _, upTo := range r.Stretches(r.of) {
-		last = max(last, upTo)
-	}
-	return min(end, last)
+	return min(end, r.LastWindow(r.of))
 }
 
 // overlappingStretches is stretches for a job with cutovers, in which a window may have rows of several generations.

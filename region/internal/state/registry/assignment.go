@@ -129,6 +129,15 @@ func (a Assignment) Stretches(id crdt.GenerationID) iter.Seq2[int64, int64] {
 	}
 }
 
+// LastWindow returns the end of a generation's last stretch, or crdt.MinTime if it has none.
+func (a Assignment) LastWindow(id crdt.GenerationID) int64 {
+	last := int64(crdt.MinTime)
+	for _, upTo := range a.Stretches(id) {
+		last = max(last, upTo)
+	}
+	return last
+}
+
 // WindowsOf returns a timeline that gives a generation every window in which it may serve a row. It does not rely on Until, since a
 // record below the horizon is carried into a later window.
 func (a Assignment) WindowsOf(id crdt.GenerationID) Timeline {
