@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -148,7 +147,9 @@ func (k *looker) keepFiltered(l *look) {
 	if k.patcher == nil || !k.patcher.KeepsFiltered {
 		return
 	}
-	copy(l.args, lists.Map(k.keeper.kept, k.valueOrNull))
+	for i, p := range k.keeper.kept {
+		l.args[i] = k.valueOrNull(p)
+	}
 	l.version.filtered = k.checkSize(l.args) == "" && k.addPatch(l) == ""
 }
 
