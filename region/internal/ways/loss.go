@@ -24,6 +24,7 @@ type loss struct {
 	until       int64            // a time after the events that it lacks
 	region      crdt.RegionID    // whose records can't be read at all, if any
 	unreadable  bool             // some region's can't be read now
+	unchecked   bool             // it may lack rows of a table that the old filter rejects
 	starts      registry.Offsets // of its partitions that have lost records
 }
 
@@ -51,6 +52,7 @@ func (c Change) lossOf(in Input) (loss, error) {
 		l.what = fmt.Sprintf("Kafka has deleted the records of %d of the table's rows", needed)
 		if needed == 0 {
 			l.until, l.what = crdt.MinTime, ""
+			l.unchecked = forgetsFiltered(c.Serving.Plan, in.From)
 		}
 	}
 	for _, origin := range c.Serving.Origins() {
@@ -64,6 +66,13 @@ func (c Change) lossOf(in Input) (loss, error) {
 		l.sufficiency = max(l.sufficiency, c.Suffices(whole+c.Job.SessionGap()))
 	}
 	return l, nil
+}
+
+// forgetsFiltered reports whether a table's state can't tell the rows that its filter rejects from deleted ones.
+func forgetsFiltered(p *plan.Plan, source int) bool {
+	stage, input := p.ReaderOf(source)
+	patching := stage.Patching(input)
+	return stage.Inputs[input].Where != nil && (patching == nil || !patching.KeepsFiltered)
 }
 
 // deletedUntil returns a time after every deleted event that a replay would miss in a partition.

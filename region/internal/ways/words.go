@@ -20,6 +20,8 @@ func (in Input) Reason() string {
 		parts = []string{"its new state follows from the stored state", in.Caveat}
 	case in.Way == Continue:
 		parts = []string{"the stored state carries on" + in.fromNowOn(), in.discarded(), in.Caveat}
+	case in.loss.what == "" && in.loss.unchecked:
+		parts = []string{in.whyNoCopy(), "the topic still has every row that the old filter passes, but may have lost others: before you widen the filter, write all rows again"}
 	case in.loss.what == "" && in.Source.Table && in.From != plan.NoInput && len(in.loss.starts) > 0:
 		parts = []string{in.whyNoCopy(), "the topic still has every row"}
 	case in.Way == Replay && in.loss.sufficiency == Enough:
