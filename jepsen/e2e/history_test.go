@@ -67,16 +67,17 @@ func TestAChangedJobKeepsARemovedRegionsRecordsOrIsRefused(t *testing.T) {
 	says("totals-v3", "job", "apply", "--replace", file("n: max(amount)", "n: sum(n)")) // it copies the cells
 	total(1001)
 
-	refused := func(args ...string) {
-		t.Helper()
-		await(t, settleWithin, "a refusal to lose the records of "+west, func() (bool, string) {
-			r := run(args...)
-			return r.status == 1 && strings.Contains(string(r.stderr), "--drop-history "+west), string(r.stderr)
-		})
+	refused := func(args ...string) (bool, string) {
+		r := run(args...)
+		return r.status == 1 && strings.Contains(string(r.stderr), "--drop-history "+west), string(r.stderr)
 	}
-	refused("job", "apply", "--replace", file("n: min(amount)", ""))
+	if ok, said := refused("job", "apply", "--replace", file("n: min(amount)", "")); !ok {
+		t.Fatalf("a replay without the records of %s: %s", west, said)
+	}
 	says("totals-v4", "job", "replay", "totals", "--job", file("n: min(amount)", ""))
-	refused("job", "switch", "totals", "--to", "totals-v4")
+	await(t, settleWithin, "a refusal to lose the records of "+west, func() (bool, string) {
+		return refused("job", "switch", "totals", "--to", "totals-v4")
+	})
 	total(1001)
 	says("no longer count", "job", "switch", "totals", "--to", "totals-v4", "--drop-history", west)
 	total(1)

@@ -28,7 +28,7 @@ const accountTotals = `
 CREATE SOURCE usage (account BIGINT, units BIGINT, credits BIGINT) WITH (format = 'json');
 CREATE MATERIALIZED VIEW totals AS SELECT account, sum(units) AS units %s FROM usage GROUP BY account;`
 
-// A run with -copy.keys 1000000 -v also shows the copy's progress, and how long the serving job takes for each record meanwhile.
+// Only a run with -copy.keys 1000000 checks that the job serves new records while the copy shows its progress. A small copy ends too soon.
 func TestALargeCopyStaysWithinMemoryWhileTheJobServes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -74,6 +74,7 @@ func TestALargeCopyStaysWithinMemoryWhileTheJobServes(t *testing.T) {
 	defer node.Close()
 	began := time.Now()
 	says(`"continue"`, "job", "replay", "totals", "--job", file(", sum(credits) AS credits"), "--keep-state")
+	servedMeanwhile := false
 	for round, caughtUp := 2, false; !caughtUp; round++ {
 		write(100)
 		asked := time.Now()
@@ -83,6 +84,10 @@ func TestALargeCopyStaysWithinMemoryWhileTheJobServes(t *testing.T) {
 		noError(t, err)
 		t.Logf("after %v: served in %v; %s", time.Since(began), served, jobview.Describe(shown.GetJob().GetProgress()))
 		caughtUp = shown.GetJob().GetProgress().GetCaughtUp()
+		servedMeanwhile = servedMeanwhile || (round > 2 && shown.GetJob().GetProgress().GetCopy() != nil) // the first round may precede the copy
+	}
+	if *copyKeys >= 1_000_000 && !servedMeanwhile {
+		t.Error("the job has served no new record while the copy showed its progress")
 	}
 	says("totals-v2", "job", "switch", "totals", "--to", "totals-v2")
 	write(100)
