@@ -122,7 +122,7 @@ func newJobReplay() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replay NAME",
 		Short: "Recompute a job from its topics, alongside the running generation",
-		Long: "Start a job's next generation (a version with its own state), with a changed file or the same one. It reads the topics\n" +
+		Long: "Start a job's next generation (a version with its own state), with a changed file or the same one. It builds that state\n" +
 			"alongside the running generation, which continues to serve queries and to write to the sinks that both files name. The\n" +
 			"command returns immediately: job show prints the progress, job diff compares the rows, and job switch puts the new\n" +
 			"generation into service. A job has one replay at a time. Requesting the same replay again changes only its rate limit.",

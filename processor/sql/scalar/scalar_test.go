@@ -96,7 +96,7 @@ func TestTranslationsStayAsTheyAre(t *testing.T) {
 	})
 }
 
-// translation returns what a version writes for an expression or an aggregate, with its type; or why it refuses it.
+// inVersion returns what a version writes for an expression or an aggregate, with its type; or why it refuses it.
 func inVersion(t *testing.T, v Version, text string, aggregate bool) string {
 	e, err := sql.ParseExpr(text)
 	if err != nil {
