@@ -40,20 +40,20 @@ type Batcher struct {
 	sources    []*fed       // in CompareSources order
 	bytes      int          // of all batches, as of the last record
 	waiting    waiting
-	lent       []*Looked // of records that wait
+	lent       []*Evaluated // of records that wait
 }
 
 type fed struct {
-	source  crdt.Source
-	stage   *plan.Stage // that reads it
-	batch   int         // that stage's, in a shardBatch
-	layout  decode.Layout
-	op      *Operator
-	shards  []shardPoints // by shard
-	expired []uint64      // by shard: records in its batch
-	high    int64         // the greatest offset of a `taken`: from there on no shard needs a look
-	scout   *Scout        // for ReadAll
-	looked  Looked
+	source       crdt.Source
+	stage        *plan.Stage // that reads it
+	batch        int         // that stage's, in a shardBatch
+	layout       decode.Layout
+	op           *Operator
+	shards       []shardPoints // by shard
+	expired      []uint64      // by shard: records in its batch
+	high         int64         // the greatest offset of a `taken`: from there on no shard needs a look
+	preEvaluator *PreEvaluator // for ReadAll
+	evaluated    Evaluated
 
 	cutover     int64        // earlier records are the predecessor's
 	predecessor *predecessor // nil until one of them is read
@@ -216,19 +216,19 @@ func (f *Batcher) Reader(source crdt.Source) (Reader, error) {
 
 // Read takes the source's next record: judges it, and folds it for its key's shard unless that has it already. After
 // ErrMismatch, ErrAnswers or ErrOrder the source must be removed: nothing of the record was folded. Records of a source
-// with a function must go through a Scout.
+// with a function must go through a PreEvaluator.
 func (r Reader) Read(rec *log.Record) (Decision, error) {
 	if rec.Offset < r.fed.cutover {
 		return r.readBeforeCutover(rec)
 	}
 	o := r.fed.op
-	o.lookAlone(rec)
+	o.evaluateAlone(rec)
 	defer r.feed.foldWaiting()
 	return r.take(rec.Offset, &o.own)
 }
 
 // take judges a record, and leaves what it adds waiting.
-func (r Reader) take(offset int64, l *look) (Decision, error) {
+func (r Reader) take(offset int64, l *evaluation) (Decision, error) {
 	s := r.fed
 	v, err := r.settle(offset, l)
 	if err != nil {
@@ -273,7 +273,7 @@ func (r Reader) fold(offset int64, first bool) (expired bool) {
 }
 
 // settle judges a record, and checks the step over it where a shard's point may lie within.
-func (r Reader) settle(offset int64, l *look) (Decision, error) {
+func (r Reader) settle(offset int64, l *evaluation) (Decision, error) {
 	s := r.fed
 	if s.op.point.Offset >= s.high {
 		return s.op.settle(offset, l)

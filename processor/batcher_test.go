@@ -162,7 +162,7 @@ func (w *world) add(src crdt.Source) {
 	w.must(err)
 }
 
-// read takes up to n records of a source, one by one or all that a scout has looked at.
+// read takes up to n records of a source, one by one or all that a pre-evaluator has evaluated.
 func (w *world) read(src crdt.Source, n int) {
 	r, err := w.feed.Reader(src)
 	w.must(err)

@@ -35,22 +35,22 @@ type madeRow struct {
 	rank int // among the function's rows, or the elements of the array
 }
 
-// caller is a looker's extra state if its input has a function.
+// caller is an evaluator's extra state if its input has a function.
 type caller struct {
-	looker              // over what key and aggregates read: fields of the function and of the record
-	takes  []crdt.Value // of the record that was looked at last
+	evaluator              // over what key and aggregates read: fields of the function and of the record
+	takes     []crdt.Value // of the record that was evaluated last
 }
 
-func newCaller(k *looker) *caller {
+func newCaller(k *evaluator) *caller {
 	in := *k.input
 	in.Fields = in.Process.Fields
 	return &caller{takes: make([]crdt.Value, len(in.Process.Takes)),
-		looker: looker{input: &in, maxKey: k.maxKey, ops: k.ops, takes: k.takes, programs: k.programs, composed: k.composed, event: k.event, keeper: k.keeper,
+		evaluator: evaluator{input: &in, maxKey: k.maxKey, ops: k.ops, takes: k.takes, programs: k.programs, composed: k.composed, event: k.event, keeper: k.keeper,
 			row: decode.NewRow(len(in.Fields))}}
 }
 
 // ask evaluates what the function takes. It returns why the record is invalid, or nothing.
-func (k *looker) ask() (reason string) {
+func (k *evaluator) ask() (reason string) {
 	for i, t := range k.input.Process.Takes {
 		v, err := t.Program.Eval(k.row.Values)
 		if err != nil {
@@ -61,12 +61,12 @@ func (k *looker) ask() (reason string) {
 	return ""
 }
 
-// asked are the records of a Looked that wait for the function's answer.
+// asked are the records of an Evaluated that wait for the function's answer.
 type asked struct {
-	sheet  *sheet.Sheet
-	looks  []int32        // by row of the sheet: the record's number
-	values []crdt.Value   // of each, those that key and aggregates read besides
-	states []decode.State // of these
+	sheet       *sheet.Sheet
+	evaluations []int32        // by row of the sheet: the record's number
+	values      []crdt.Value   // of each, those that key and aggregates read besides
+	states      []decode.State // of these
 }
 
 // reset empties it for the next records. Its memory is used again: each garbage collection holds up a call.
@@ -75,7 +75,7 @@ func (a *asked) reset(takes []sheet.Field, records int) {
 		a.sheet = sheet.NewFor(takes, records)
 	}
 	a.sheet.Reset()
-	a.looks, a.values, a.states = a.looks[:0], a.values[:0], a.states[:0]
+	a.evaluations, a.values, a.states = a.evaluations[:0], a.values[:0], a.states[:0]
 }
 
 // SheetFields returns the fields of a function's arguments, and of its output.
@@ -94,14 +94,14 @@ var sheetTypes = [...]sheet.Type{plan.Text: sheet.Text, plan.Integer: sheet.Int,
 // Passed is the reason given for a record that a verdict has made invalid.
 const Passed = "it ends its processor, so the regions have agreed to pass it over"
 
-// PassOver names the records of the next Look that a verdict has skipped, in ascending order. The function is not called
+// PassOver names the records of the next Evaluate that a verdict has skipped, in ascending order. The function is not called
 // for them.
-func (l *Looked) PassOver(numbers []int) { l.passed = numbers }
+func (l *Evaluated) PassOver(numbers []int) { l.passed = numbers }
 
-// wait notes that the record looked at last waits for its answer.
-func (s *Scout) wait(to *Looked, number int) {
+// wait notes that the record evaluated last waits for its answer.
+func (s *PreEvaluator) wait(to *Evaluated, number int) {
 	if _, passed := slices.BinarySearch(to.passed, number); passed {
-		l := &to.looks[number]
+		l := &to.evaluations[number]
 		l.made, l.decision.Outcome, l.decision.Reason = &made{passed: true}, crdt.Invalid, Passed
 		return
 	}
@@ -110,14 +110,14 @@ func (s *Scout) wait(to *Looked, number int) {
 		s.call.takes[i] = own(to, v)
 	}
 	a.sheet.Append(s.call.takes)
-	a.looks = append(a.looks, int32(number))
+	a.evaluations = append(a.evaluations, int32(number))
 	for _, f := range s.input.Process.Record {
 		a.values, a.states = append(a.values, own(to, s.row.Values[f])), append(a.states, s.row.States[f])
 	}
 }
 
 // own returns a value whose bytes are shared only with to.
-func own(to *Looked, v crdt.Value) crdt.Value {
+func own(to *Evaluated, v crdt.Value) crdt.Value {
 	if v.Kind() != crdt.KindText {
 		return v.Clone()
 	}
@@ -125,9 +125,9 @@ func own(to *Looked, v crdt.Value) crdt.Value {
 	return crdt.Text(unsafe.String(unsafe.SliceData(kept), len(kept)))
 }
 
-// Asked returns the batch to pass to the source's function for the records that were looked at, or nil if there is none. If
+// Asked returns the batch to pass to the source's function for the records that were evaluated, or nil if there is none. If
 // there is one, call Answer before taking the records.
-func (l *Looked) Asked() *sheet.Sheet {
+func (l *Evaluated) Asked() *sheet.Sheet {
 	if l.asked.sheet == nil || l.asked.sheet.Rows == 0 {
 		return nil
 	}
@@ -135,17 +135,17 @@ func (l *Looked) Asked() *sheet.Sheet {
 }
 
 // Record returns the number of the record that is row number i of Asked.
-func (l *Looked) Record(i int) int { return int(l.asked.looks[i]) }
+func (l *Evaluated) Record(i int) int { return int(l.asked.evaluations[i]) }
 
-// Answer completes Look's work with the function's answer to the whole of Asked. Every row gets its key and arguments; a
-// row for which that fails makes its record invalid. The Scout takes Asked back.
-func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
+// Answer completes Evaluate's work with the function's answer to the whole of Asked. Every row gets its key and arguments; a
+// row for which that fails makes its record invalid. The PreEvaluator takes Asked back.
+func (s *PreEvaluator) Answer(to *Evaluated, answer *sheet.Answer) {
 	var scratch []byte
 	kept := len(s.input.Process.Record)
 	gives := len(s.input.Process.Gives)
 	s.call.lists = to.lists
-	for i, number := range to.asked.looks {
-		l := &to.looks[number]
+	for i, number := range to.asked.evaluations {
+		l := &to.evaluations[number]
 		l.made = new(made)
 		l.made.hash, scratch = answer.Hash(i, scratch)
 		copy(s.call.row.Values[gives:], to.asked.values[i*kept:(i+1)*kept])
@@ -158,7 +158,7 @@ func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 }
 
 // answer decides about one record.
-func (s *Scout) answer(to *Looked, m *made, answer *sheet.Answer, record int) (crdt.Outcome, string) {
+func (s *PreEvaluator) answer(to *Evaluated, m *made, answer *sheet.Answer, record int) (crdt.Outcome, string) {
 	if reason := answer.Refused(record); reason != "" {
 		return crdt.Invalid, reason
 	}
@@ -166,14 +166,14 @@ func (s *Scout) answer(to *Looked, m *made, answer *sheet.Answer, record int) (c
 	if from == end {
 		return crdt.Filtered, ""
 	}
-	k := &s.call.looker
+	k := &s.call.evaluator
 	m.rows = make([]madeRow, 0, end-from)
 	kept := 0
 	for row := from; row < end; row++ {
 		for i := range s.input.Process.Gives {
 			k.row.Values[i], k.row.States[i] = answer.Value(row, i), decode.Present
 		}
-		l := look{key: s.key, args: make([]crdt.Value, k.width())}
+		l := evaluation{key: s.key, args: make([]crdt.Value, k.width())}
 		k.rowNumber = len(m.rows)
 		reason := k.key(&l)
 		s.key = l.key

@@ -111,19 +111,19 @@ func takeAll(t *testing.T, file string, records []log.Record, batch int) ([]crdt
 	if err != nil {
 		t.Fatal(err)
 	}
-	scout, err := reader.Scout()
+	preEvaluator, err := reader.PreEvaluator()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var looked Looked
+	var evaluated Evaluated
 	for len(records) > 0 {
 		n := min(batch, len(records))
-		scout.Look(records[:n], &looked)
-		if asked := looked.Asked(); asked != nil {
-			scout.Answer(&looked, split(t, asked))
+		preEvaluator.Evaluate(records[:n], &evaluated)
+		if asked := evaluated.Asked(); asked != nil {
+			preEvaluator.Answer(&evaluated, split(t, asked))
 		}
 		for i := range records[:n] {
-			if _, err := reader.Take(records[i].Offset, &looked, i); err != nil {
+			if _, err := reader.Take(records[i].Offset, &evaluated, i); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -142,19 +142,19 @@ func TestOneRowWithoutAKeyMakesItsWholeRecordInvalid(t *testing.T) {
 		t.Fatal(err)
 	}
 	reader, _ := f.Reader(rides)
-	scout, err := reader.Scout()
+	preEvaluator, err := reader.PreEvaluator()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var looked Looked
-	scout.Look([]log.Record{{Timestamp: log.NoTimestamp, Value: []byte(`{"ts":1,"n":2,"city":"a"}`)}}, &looked)
+	var evaluated Evaluated
+	preEvaluator.Evaluate([]log.Record{{Timestamp: log.NoTimestamp, Value: []byte(`{"ts":1,"n":2,"city":"a"}`)}}, &evaluated)
 	sizes := []sheet.Column{{Texts: []string{"5", "b"}}, {Floats: []float64{1, 2}}}
 	answer, err := sheet.NewAnswer([]sheet.Field{{Name: "part", Type: sheet.Text}, {Name: "size", Type: sheet.Float}}, 1, sizes, []uint32{2}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	scout.Answer(&looked, answer)
-	v, err := reader.Take(0, &looked, 0)
+	preEvaluator.Answer(&evaluated, answer)
+	v, err := reader.Take(0, &evaluated, 0)
 	if err != nil || v.Outcome != crdt.Invalid || !strings.Contains(v.Reason, "int of a text that is no number") || v.Time != 1 || f.BatchLen(0) != 0 {
 		t.Errorf("%+v, %v, with %d slots", v, err, f.BatchLen(0))
 	}

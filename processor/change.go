@@ -69,8 +69,8 @@ func allBare(programs []*expr.Program) bool {
 	return !slices.ContainsFunc(programs, func(p *expr.Program) bool { _, bare := p.Bare(); return !bare })
 }
 
-// doubtChange says in the looker's row what the job may get wrong about the change that it has just read.
-func (k *looker) doubtChange(value []byte) {
+// doubtChange says in the evaluator's row what the job may get wrong about the change that it has just read.
+func (k *evaluator) doubtChange(value []byte) {
 	why := cmp.Or(k.doubtTexts(), k.doubtUnits())
 	switch op := k.view.op; {
 	case why != "", k.input.Table:
@@ -85,7 +85,7 @@ func (k *looker) doubtChange(value []byte) {
 }
 
 // doubtUnits finds a time whose number can be read in two ways. Nothing in the record tells which is right.
-func (k *looker) doubtUnits() string {
+func (k *evaluator) doubtUnits() string {
 	for _, f := range k.input.GuessedUnits {
 		if v := k.row.Values[f]; v.Kind() == crdt.KindInt && k.row.States[f] == decode.Present && times.FitsCoarser(v.Int()) {
 			return k.input.Fields[f].Name + " is read as days or milliseconds, and could be microseconds near 1970: " +
@@ -96,7 +96,7 @@ func (k *looker) doubtUnits() string {
 }
 
 // doubtTexts finds texts that stand for something else.
-func (k *looker) doubtTexts() string {
+func (k *evaluator) doubtTexts() string {
 	for i := range k.input.Fields {
 		switch f, s := &k.input.Fields[i], k.row.Values[i].Text(); {
 		case s == "":
@@ -121,7 +121,7 @@ func likeDecimalBytes(s string) bool {
 }
 
 // doubtDelete finds a delete that seems to have only its primary key.
-func (k *looker) doubtDelete() string {
+func (k *evaluator) doubtDelete() string {
 	reads, has := false, false
 	for i, f := range k.input.Fields {
 		null := k.row.Values[i].IsNull()
@@ -138,7 +138,7 @@ func (k *looker) doubtDelete() string {
 	return ""
 }
 
-func (k *looker) doubtUpdate(old *oldRow, value []byte) string {
+func (k *evaluator) doubtUpdate(old *oldRow, value []byte) string {
 	if old.decoder != nil && old.decoder.Decode(value, old.row) != nil {
 		return ""
 	}

@@ -18,8 +18,8 @@ type composed struct {
 	condition uint64
 }
 
-// addComposed adds the aggregate that comes next among the looker's.
-func (k *looker) addComposed(a plan.Aggregate) {
+// addComposed adds the aggregate that comes next among the evaluator's.
+func (k *evaluator) addComposed(a plan.Aggregate) {
 	c := composed{Aggregate: a, takes: a.Op.Spec().Takes, arg: len(k.ops), condition: 1 << len(k.composed)}
 	for _, earlier := range k.composed {
 		if a.Where != nil && earlier.Where != nil && a.Where.String() == earlier.Where.String() {
@@ -34,7 +34,7 @@ func isComposed(a plan.Aggregate) bool {
 }
 
 // compose evaluates the arguments of the composed aggregates. It returns why the record is invalid, or nothing.
-func (k *looker) compose(l *look) (reason string) {
+func (k *evaluator) compose(l *evaluation) (reason string) {
 	var tested, held uint64
 	for i := range k.composed {
 		a := &k.composed[i]
@@ -58,8 +58,8 @@ func (k *looker) compose(l *look) (reason string) {
 	return ""
 }
 
-// argument returns what an aggregate takes of the looker's row, or null. The bytes of a list are appended to k.lists.
-func (k *looker) argument(a *composed) (v crdt.Value, err error) {
+// argument returns what an aggregate takes of the evaluator's row, or null. The bytes of a list are appended to k.lists.
+func (k *evaluator) argument(a *composed) (v crdt.Value, err error) {
 	if a.takes.Ranks() {
 		return k.entry(a)
 	}
@@ -79,7 +79,7 @@ func checked(op crdt.Op, p *expr.Program, v crdt.Value) (crdt.Value, error) {
 }
 
 // entry returns the list that an aggregate which ranks takes, or null.
-func (k *looker) entry(a *composed) (crdt.Value, error) {
+func (k *evaluator) entry(a *composed) (crdt.Value, error) {
 	items := make([]crdt.Value, 0, 3)
 	for _, p := range [...]*expr.Program{a.By, a.Arg} {
 		if p == nil {
@@ -101,7 +101,7 @@ func (k *looker) entry(a *composed) (crdt.Value, error) {
 	return list, nil
 }
 
-func (k *looker) eval(p *expr.Program) (v crdt.Value, err error) {
+func (k *evaluator) eval(p *expr.Program) (v crdt.Value, err error) {
 	v, k.lists, err = expr.EvalInto(k.lists, p, k.row.Values)
 	return v, err
 }

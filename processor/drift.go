@@ -121,7 +121,7 @@ func (h *history) unlikely(evidence bool) bool {
 }
 
 // watch notes the fields of a record.
-func (s *Sight) watch(offset int64, l *look) {
+func (s *FieldStats) watch(offset int64, l *evaluation) {
 	d := &s.drift
 	d.curious = false
 	invalid := l.decision.Outcome == crdt.Invalid
@@ -161,13 +161,13 @@ func (s *Sight) watch(offset int64, l *look) {
 }
 
 // misfits reports whether the type of a field has cost the record its value, or made it invalid.
-func (l *look) misfits(field int) bool {
+func (l *evaluation) misfits(field int) bool {
 	return l.states[field] == decode.Misfit || (l.states[field] == decode.Unusable && l.decision.Outcome == crdt.Invalid)
 }
 
 const unreadable = "can no longer be read"
 
-func (d *drift) noteInvalid(offset int64, l *look) {
+func (d *drift) noteInvalid(offset int64, l *evaluation) {
 	d.invalid.fail(offset)
 	d.invalid.clue = l.decision.Reason[:min(len(l.decision.Reason), maxReason)]
 	if _, ok := errors.AsType[decode.SchemaError](l.cause); ok {
@@ -176,7 +176,7 @@ func (d *drift) noteInvalid(offset int64, l *look) {
 }
 
 // watchWritten is watch for a record with a schema.
-func (s *Sight) watchWritten(offset int64, l *look) {
+func (s *FieldStats) watchWritten(offset int64, l *evaluation) {
 	d, w := &s.drift, l.writer
 	if w != d.last && d.ageOf(w) < 0 {
 		d.writers = append(slices.Clip(d.writers[len(d.writers)/maxWriters:]), w)
@@ -213,9 +213,9 @@ func (d *drift) ageOf(w *writer) int {
 
 // provesDrop reports whether a schema without a field shows that the field is gone. It does not if the field is yet to be added. A topic
 // of events may also have several types of records, and producers that still write an older schema.
-func (s *Sight) provesDrop(h *fieldHistory, w *writer) bool {
+func (s *FieldStats) provesDrop(h *fieldHistory, w *writer) bool {
 	d, oneProducer := &s.drift, s.input.Envelope != plan.NoEnvelope
-	if h.had == nil { // it may have gone before the first record that the Sight has seen
+	if h.had == nil { // it may have gone before the first record that the FieldStats has seen
 		return !s.Whole && h.member == nil && (oneProducer || (h.run >= namedRecords && len(d.writers) == 1))
 	}
 	return oneProducer || (h.had.name == w.name && d.ageOf(w) > d.ageOf(h.had))
@@ -248,14 +248,14 @@ func (d *drift) change(h *history, what string, evidence bool) SchemaChange {
 }
 
 // isSucceeded reports whether the job follows a field that has disappeared at an offset under a new name.
-func (s *Sight) isSucceeded(h *fieldHistory, at int64) bool {
+func (s *FieldStats) isSucceeded(h *fieldHistory, at int64) bool {
 	return h.fault != mistyped && slices.ContainsFunc(s.drift.fields, func(o fieldHistory) bool {
 		return o.name != h.name && o.good > 0 && (h.good == 0 || o.began >= at) && plan.AreAlternatives(s.input, h.field, o.field)
 	})
 }
 
 // SchemaChanges returns those that go on, and those that a writer's schema has ever proved.
-func (s *Sight) SchemaChanges() (all []SchemaChange) {
+func (s *FieldStats) SchemaChanges() (all []SchemaChange) {
 	d := &s.drift
 	for i := range d.fields {
 		h := &d.fields[i]

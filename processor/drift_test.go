@@ -14,9 +14,9 @@ import (
 // watched reads one source of a job that selects n.
 type watched struct {
 	versions
-	reader Reader
-	sight  *Sight
-	next   int64
+	reader     Reader
+	fieldStats *FieldStats
+	next       int64
 }
 
 func newWatched(t *testing.T, members string, avro ...string) *watched {
@@ -30,7 +30,7 @@ func newWatched(t *testing.T, members string, avro ...string) *watched {
 	w.check(err)
 	w.reader, err = feed.Reader(source)
 	w.check(err)
-	w.sight = w.reader.Observe()
+	w.fieldStats = w.reader.Observe()
 	return w
 }
 
@@ -41,7 +41,7 @@ func (w *watched) get(times int, id int32, value string) *watched {
 		records[i] = log.Record{Offset: w.next, Timestamp: 1, Value: w.written(id, value)}
 		w.next++
 	}
-	w.check(w.reader.ReadAll(records, func(r *log.Record, _ Decision) { w.sight.Sample(r) }))
+	w.check(w.reader.ReadAll(records, func(r *log.Record, _ Decision) { w.fieldStats.Sample(r) }))
 	return w
 }
 
@@ -49,7 +49,7 @@ func (w *watched) get(times int, id int32, value string) *watched {
 func (w *watched) says(want string) *watched {
 	w.t.Helper()
 	var got string
-	for _, c := range w.sight.SchemaChanges() {
+	for _, c := range w.fieldStats.SchemaChanges() {
 		got += c.What + c.Explain(fmt.Sprint(c.First))
 	}
 	if !strings.HasPrefix(got, want) || (want == "" && got != "") {
@@ -99,7 +99,7 @@ func TestOneRecordWithASchemaProvesAChange(t *testing.T) {
 	with, without := connectChange("u", "n", `"int32"`, "1"), connectChange("u", "m", `"int32"`, "1")
 	newWatched(t, table).get(50, 0, without).says("").get(1, 0, with).get(50, 0, connectChange("d", "n", `"int32"`, "1")).says("").get(1, 0, without).says(gone + "101")
 	restarted := newWatched(t, table)
-	restarted.sight.Whole = false
+	restarted.fieldStats.Whole = false
 	restarted.get(1, 0, without).says(gone + "0")
 
 	text := connectChange("u", "n", `"string"`, `"x"`)

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
-// duplicates is what a looker needs to count a row once although every region's topic has it. DESIGN.md has the two ways.
+// duplicates is what an evaluator needs to count a row once although every region's topic has it. DESIGN.md has the two ways.
 type duplicates struct {
 	address []byte // of the source's topic; nil if the input takes duplicates too
 
@@ -44,7 +44,7 @@ const completeRank = maxRevision + 1
 
 // skipsDuplicate reports whether a record is left to the home region of its row. An input with UniqueRows notes the row's identity
 // instead, if the record has one.
-func (k *looker) skipsDuplicate(r *log.Record, l *look) bool {
+func (k *evaluator) skipsDuplicate(r *log.Record, l *evaluation) bool {
 	d := &k.duplicates
 	if k.input.UniqueRows {
 		l.flatRow = d.identify(r.Headers)

@@ -14,7 +14,7 @@ const maxExploded = 4 << 20
 
 // explode makes a row of each element of the record's array that passes where. The record has one outcome: if an element
 // has no key or arguments, none counts.
-func (k *looker) explode(l *look) (crdt.Outcome, string) {
+func (k *evaluator) explode(l *evaluation) (crdt.Outcome, string) {
 	from := k.view.last
 	count, items, unfit := k.elements()
 	if unfit != "" {
@@ -23,7 +23,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 	var rows []madeRow
 	limit := max(maxExploded, expr.MaxValue(k.input.LargeRows))
 	size, kept, lists := 0, 0, len(k.lists)
-	one := look{key: l.key, args: make([]crdt.Value, k.width())}
+	one := evaluation{key: l.key, args: make([]crdt.Value, k.width())}
 	for i := range count {
 		if items != nil {
 			k.row.Values[0] = items[i]
@@ -50,7 +50,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, limit)
 		}
 	}
-	for f, slot := range from.slots { // a Sight is to hear of the fields that any element had
+	for f, slot := range from.slots { // a FieldStats is to hear of the fields that any element had
 		if k.input.Fields[f].Item && k.row.States[f] == decode.Absent && from.row.Items.Had(slot) {
 			k.row.States[f] = decode.Present
 		}
@@ -64,7 +64,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 }
 
 // elements returns how many elements the record's array has, or why the record is invalid. If an expression gives them, it returns them too.
-func (k *looker) elements() (count int, computed []crdt.Value, reason string) {
+func (k *evaluator) elements() (count int, computed []crdt.Value, reason string) {
 	of := k.input.Reading.Items
 	switch {
 	case of != nil:
@@ -91,8 +91,8 @@ func (k *looker) elements() (count int, computed []crdt.Value, reason string) {
 	return len(computed), computed, ""
 }
 
-// loadItem puts the fields of an element that was decoded into the looker's row.
-func (k *looker) loadItem(i int) {
+// loadItem puts the fields of an element that was decoded into the evaluator's row.
+func (k *evaluator) loadItem(i int) {
 	from := k.view.last
 	from.row.LoadItem(i)
 	for f, slot := range from.slots {
@@ -104,8 +104,8 @@ func (k *looker) loadItem(i int) {
 	k.view.ofItem.apply(k.row)
 }
 
-// element evaluates where, key and arguments of the element in the looker's row.
-func (k *looker) element(l *look) (passes bool, reason string) {
+// element evaluates where, key and arguments of the element in the evaluator's row.
+func (k *evaluator) element(l *evaluation) (passes bool, reason string) {
 	switch passes, err := k.where(); {
 	case err != nil:
 		return false, k.because(err)

@@ -11,15 +11,15 @@ import (
 // Filter takes the records of a source in a topic of JSON or CSV through decode and where, as an Operator does. It is not safe for
 // concurrent use.
 type Filter struct {
-	k looker
-	l look
-	// Sight has what Watch has noticed.
-	Sight *Sight
+	k evaluator
+	l evaluation
+	// FieldStats has what Watch has noticed.
+	FieldStats *FieldStats
 }
 
 // NewFilter returns the Filter of a source of an input.
 func NewFilter(in *plan.Input, source crdt.Source) (*Filter, error) {
-	f := &Filter{k: looker{input: in, row: decode.NewRow(len(in.Fields))}, Sight: newSight(in)}
+	f := &Filter{k: evaluator{input: in, row: decode.NewRow(len(in.Fields))}, FieldStats: newFieldStats(in)}
 	return f, f.k.openDecoder(source, DeclaredLayout(in))
 }
 
@@ -46,15 +46,15 @@ func (f *Filter) Pass(r *log.Record) (*decode.Row, error) {
 	return f.k.row, nil
 }
 
-// Watch shows the Sight the record of the last Pass. invalid is nil, or says why the record is.
+// Watch shows the FieldStats the record of the last Pass. invalid is nil, or says why the record is.
 func (f *Filter) Watch(r *log.Record, invalid error) {
 	f.l.decision = Decision{}
 	if invalid != nil {
 		f.l.decision = Decision{Outcome: crdt.Invalid, Reason: invalid.Error()}
 	}
-	f.Sight.Records++
-	f.Sight.watch(r.Offset, &f.l)
-	f.Sight.Sample(r)
+	f.FieldStats.Records++
+	f.FieldStats.watch(r.Offset, &f.l)
+	f.FieldStats.Sample(r)
 }
 
 // Value evaluates a value of a select over the record that passed last, as a job's row would have it. It is valid as long as the row

@@ -49,7 +49,7 @@ func newKeyFields(in *plan.Input, layout decode.Layout) (*keyFields, error) {
 }
 
 // read puts the fields into a row.
-func (k *keyFields) read(key []byte, to *decode.Row, l *look) error {
+func (k *keyFields) read(key []byte, to *decode.Row, l *evaluation) error {
 	if key == nil {
 		return nil
 	}
@@ -94,7 +94,7 @@ func headersOf(r *log.Record) crdt.Value {
 }
 
 // complete adds to a row the fields of the record's key, and then its computed time.
-func (v *view) complete(r *log.Record, row *decode.Row, l *look) error {
+func (v *view) complete(r *log.Record, row *decode.Row, l *evaluation) error {
 	if v.keys != nil {
 		if err := v.keys.read(r.Key, row, l); err != nil {
 			return err

@@ -78,7 +78,7 @@ func moneyField(a plan.Aggregate) string {
 }
 
 // doubt looks at a counted record. It returns what to say of it, and the watch for the next one, which is nil at the end.
-func (w *moneyWatch) doubt(l *look) (why string, next *moneyWatch) {
+func (w *moneyWatch) doubt(l *evaluation) (why string, next *moneyWatch) {
 	args := l.args
 	if l.made != nil {
 		if len(l.made.rows) == 0 {

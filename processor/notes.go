@@ -63,7 +63,7 @@ func (n *notes) schema(in *plan.Input, text []byte) notedSchema {
 }
 
 // judgeNoted is judge for a record with notes, of an input that they concern. A job that has not pinned them only raises a doubt.
-func (k *looker) judgeNoted(r *log.Record, l *look) Decision {
+func (k *evaluator) judgeNoted(r *log.Record, l *evaluation) Decision {
 	in, n, meant := k.input, &k.view.notes, r.Meant()
 	if meant.Deletes && in.Envelope != plan.NoEnvelope {
 		meant.Value = nil

@@ -65,12 +65,12 @@ func TooLarge(r *log.Record, d Decision) bool {
 // where, key, arguments, late. Its only state is its point, so an operator that starts at any point of a source judges the
 // rest exactly like one that started at the beginning. It is not safe for concurrent use.
 type Operator struct {
-	looker
-	window keyspace.Placer
-	source *crdt.Source
-	point  crdt.Point
-	sight  *Sight // nil if nobody asks for it
-	units  unitWatch
+	evaluator
+	window     keyspace.Placer
+	source     *crdt.Source
+	point      crdt.Point
+	fieldStats *FieldStats // nil if nobody asks for it
+	units      unitWatch
 
 	// What the last counted record folds into. Key and arguments are valid until the next one.
 	slot crdt.Slot
@@ -82,19 +82,19 @@ type Operator struct {
 	rank    int // see madeRow
 	version version
 	flatRow flatRow
-	own     look // of a record that nobody has looked at before
+	own     evaluation // of a record that nobody has evaluated before
 }
 
 // NewOperator returns the operator of a source of a stage, starting at a point. layout describes a CSV source (detected in a
 // file, or declared); other formats ignore it. It fails with decode.ErrColumns if the job reads a column that the layout
 // lacks.
 func NewOperator(stage *plan.Stage, source crdt.Source, layout decode.Layout, at crdt.Point) (*Operator, error) {
-	k, err := newLooker(stage, source, layout)
+	k, err := newEvaluator(stage, source, layout)
 	if err != nil {
 		return nil, err
 	}
 	cells := stage.Cells()
-	o := &Operator{looker: k, window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
+	o := &Operator{evaluator: k, window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
 	o.own.args = make([]crdt.Value, k.width())
 	return o, nil
 }
@@ -108,19 +108,19 @@ func (o *Operator) Source() crdt.Source { return *o.source }
 // Judge takes the next record and advances the point past it. It does not retain the record beyond the next call. It fails
 // with ErrOrder, and then leaves the point unchanged.
 func (o *Operator) Judge(r *log.Record) (Decision, error) {
-	o.lookAlone(r)
+	o.evaluateAlone(r)
 	return o.settle(r.Offset, &o.own)
 }
 
-// lookAlone looks at a record in the place of the one before.
-func (o *Operator) lookAlone(r *log.Record) {
+// evaluateAlone evaluates a record in the place of the one before.
+func (o *Operator) evaluateAlone(r *log.Record) {
 	o.lists = borrowed.Release(o.lists)
-	o.look(r, &o.own)
+	o.evaluate(r, &o.own)
 }
 
-// settle finishes judging a record that was looked at. It does the part that depends on earlier records: it advances the
+// settle finishes judging a record that was evaluated. It does the part that depends on earlier records: it advances the
 // watermark, decides whether the record is late, and moves the point.
-func (o *Operator) settle(offset int64, l *look) (Decision, error) {
+func (o *Operator) settle(offset int64, l *evaluation) (Decision, error) {
 	if offset < o.point.Offset {
 		return Decision{}, fmt.Errorf("%w: partition %s returned offset %d; expected %d or higher", ErrOrder, o.source, offset, o.point.Offset)
 	}
@@ -132,9 +132,9 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 			return Decision{}, err
 		}
 	}
-	if o.sight != nil {
-		o.sight.take(l, o.takes)
-		o.sight.watch(offset, l)
+	if o.fieldStats != nil {
+		o.fieldStats.take(l, o.takes)
+		o.fieldStats.watch(offset, l)
 	}
 	before := o.point.Watermark
 	v, watermark := l.decision, before

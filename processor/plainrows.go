@@ -24,7 +24,7 @@ func withKeyMembers(in *plan.Input, read []plan.Field) (members []oldField, _ []
 
 // completeRow fills in what another job's row lacks: fields that are members of its key, and the revision of a line that `run` has
 // printed. A fold's rows have no revision either, but they have a key in their topic.
-func (k *looker) completeRow(r *log.Record) {
+func (k *evaluator) completeRow(r *log.Record) {
 	row := k.row
 	for _, m := range k.table.inKey {
 		if row.States[m.field] == decode.Absent {

@@ -59,7 +59,7 @@ func (p *Projector) give(of *rows.Row, rank int) {
 	if of.Hidden {
 		clear(row.Values)
 	} else {
-		copy(row.Values, r.look.args)
+		copy(row.Values, r.evaluation.args)
 	}
 	for i := 0; i < len(row.Values) && len(r.lists) > 0; i++ { // the next row takes that memory
 		row.Values[i] = row.Values[i].Clone()

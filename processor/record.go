@@ -16,7 +16,7 @@ import (
 // A value counts as valueBytes and its text.
 const maxKeptRows, valueBytes = 8 << 20, 10
 
-// keeper is a looker's extra state if the records of its input are kept whole.
+// keeper is an evaluator's extra state if the records of its input are kept whole.
 type keeper struct {
 	kept     []*expr.Program // what a select keeps; with aggregates, their arguments are kept
 	late     lateRule
@@ -64,8 +64,8 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 	return k
 }
 
-// idSize returns how many bytes at the end of a look's key are the record's id.
-func (k *looker) idSize() int {
+// idSize returns how many bytes at the end of an evaluation's key are the record's id.
+func (k *evaluator) idSize() int {
 	if k.input.Unique == nil {
 		return 0
 	}
@@ -73,7 +73,7 @@ func (k *looker) idSize() int {
 }
 
 // identify appends the hash of the record's `unique` to its key. It returns why the record is invalid, or nothing.
-func (k *looker) identify(l *look) (reason string) {
+func (k *evaluator) identify(l *evaluation) (reason string) {
 	if len(l.key) > record.MaxUserKey {
 		k.oversized = true
 		return fmt.Sprintf("the key takes more than %d bytes", record.MaxUserKey)
@@ -95,8 +95,8 @@ func (k *looker) identify(l *look) (reason string) {
 	return ""
 }
 
-// value evaluates an expression over the looker's row, to a value that a cell can keep.
-func (k *looker) value(p *expr.Program) (crdt.Value, error) {
+// value evaluates an expression over the evaluator's row, to a value that a cell can keep.
+func (k *evaluator) value(p *expr.Program) (crdt.Value, error) {
 	if f, ok := p.Bare(); ok {
 		if v := k.row.Values[f]; v.Kind() != crdt.KindRaw && v.Kind() != crdt.KindBig {
 			return v, nil
@@ -113,7 +113,7 @@ func (k *looker) value(p *expr.Program) (crdt.Value, error) {
 }
 
 // keep evaluates what a record's slot keeps. It returns why the record is invalid, or nothing.
-func (k *looker) keep(l *look) (reason string) {
+func (k *evaluator) keep(l *evaluation) (reason string) {
 	if reason = k.aggregated(l); reason != "" {
 		return reason
 	}
@@ -140,7 +140,7 @@ func sizeOf(values []crdt.Value) (size int) {
 }
 
 // checkSize returns why a slot can't keep some values, or nothing.
-func (k *looker) checkSize(values []crdt.Value) (reason string) {
+func (k *evaluator) checkSize(values []crdt.Value) (reason string) {
 	if limit := expr.MaxValue(k.input.LargeRows); sizeOf(values) > limit {
 		k.oversized = true
 		return fmt.Sprintf("the values that the job keeps of it take more than %d bytes", limit)
@@ -149,7 +149,7 @@ func (k *looker) checkSize(values []crdt.Value) (reason string) {
 }
 
 // weigh adds a row to the size of its record's slots. It returns why the record is invalid, or nothing. k is nil if rows share their slots.
-func (k *keeper) weigh(size *int, row *look) (reason string) {
+func (k *keeper) weigh(size *int, row *evaluation) (reason string) {
 	if k == nil {
 		return ""
 	}

@@ -136,12 +136,12 @@ func TestARecordWhoseRowsWouldNotFitInAnAdvanceIsInvalid(t *testing.T) {
 		repeated = append(repeated, fmt.Sprintf("v%d: text", i))
 	}
 	j := parseJob(t, keeping("process: {call: parts.split, version: 1, takes: {n: int}, gives: {part: text}}", "select: {"+strings.Join(repeated, ", ")+"}"))
-	scout, err := readerOf(t, j, "east", 1).Scout()
+	preEvaluator, err := readerOf(t, j, "east", 1).PreEvaluator()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var looked Looked
-	scout.Look(logOf(`{"ts":1,"n":1,"text":"`+strings.Repeat("x", 1000)+`"}`), &looked)
+	var evaluated Evaluated
+	preEvaluator.Evaluate(logOf(`{"ts":1,"n":1,"text":"`+strings.Repeat("x", 1000)+`"}`), &evaluated)
 	gives := sheet.New([]sheet.Field{{Name: "part", Type: sheet.Text}})
 	for range 200 {
 		gives.Append([]crdt.Value{crdt.Text("p")})
@@ -150,8 +150,8 @@ func TestARecordWhoseRowsWouldNotFitInAnAdvanceIsInvalid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	scout.Answer(&looked, answer)
-	if d := looked.looks[0].decision; d.Outcome != crdt.Invalid || !strings.HasPrefix(d.Reason, "the values that the job keeps of its rows") {
+	preEvaluator.Answer(&evaluated, answer)
+	if d := evaluated.evaluations[0].decision; d.Outcome != crdt.Invalid || !strings.HasPrefix(d.Reason, "the values that the job keeps of its rows") {
 		t.Errorf("of a function: %s, %q", d.Outcome, d.Reason)
 	}
 }

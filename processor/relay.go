@@ -33,7 +33,7 @@ type Relay struct {
 	// MaxSession is the job's, or 0. Longer sessions are left out: retention may cut them while the next stage has their window.
 	MaxSession int64
 
-	looker
+	evaluator
 	fields   []relayField
 	window   keyspace.Placer
 	inherits bool
@@ -61,7 +61,7 @@ type Relay struct {
 	added, withdrawn batches
 	old              oldRows
 
-	look       look
+	evaluation evaluation
 	given      contribution // of the present row
 	start, end int64        // of the window whose bounds the fields hold
 	made       int          // bytes of the keys and texts that the items of the present row have given
@@ -100,13 +100,13 @@ const (
 func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int) *Relay {
 	from, to, source := p.StageAt(e.From), p.StageAt(e.To), relayed
 	source.Input = uint16(e.Input)
-	k, err := newLooker(to, source, decode.Layout{})
+	k, err := newEvaluator(to, source, decode.Layout{})
 	if err != nil {
 		panic(fmt.Sprintf("processor: a relay to a stage that reads no stage: %v", err))
 	}
 	cells := to.Cells()
-	r := &Relay{looker: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: from.PassesNamesTo(k.input),
-		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), look: look{args: make([]crdt.Value, k.width())}}
+	r := &Relay{evaluator: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: from.PassesNamesTo(k.input),
+		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), evaluation: evaluation{args: make([]crdt.Value, k.width())}}
 	r.timed = to.Over() != nil || k.input.ByEventTime
 	r.meets = len(to.Inputs) > 1 || to.Over() != nil
 	r.bySource = to.BySource
@@ -261,7 +261,7 @@ func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
 	if r.input.ByEvent {
 		r.loadEvent(row, rank)
 	}
-	passes, why := r.element(&r.look)
+	passes, why := r.element(&r.evaluation)
 	if passes {
 		why = r.weigh()
 	}
@@ -308,15 +308,15 @@ func (r *Relay) loadEvent(row *rows.Row, rank int) {
 
 // weigh counts the bytes that the fields give, and returns why no slot can hold them, or nothing.
 func (r *Relay) weigh() (why string) {
-	r.made += len(r.look.key)
-	if len(r.look.key) > record.MaxUserKey {
+	r.made += len(r.evaluation.key)
+	if len(r.evaluation.key) > record.MaxUserKey {
 		return fmt.Sprintf("the key takes more than %d bytes", record.MaxUserKey)
 	}
 	room := maxListDepth
 	if r.keeper != nil { // it keeps the values as one list
 		room--
 	}
-	for _, v := range r.look.args {
+	for _, v := range r.evaluation.args {
 		r.made += len(v.Text())
 		if v.Kind() == crdt.KindList && v.DeeperThan(room) {
 			return fmt.Sprintf("lists would nest more than %d deep", maxListDepth)
@@ -327,7 +327,7 @@ func (r *Relay) weigh() (why string) {
 
 // place sets the slot and the values that the fields give, and returns the slot's shard.
 func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
-	key, at := r.look.key, row.Time
+	key, at := r.evaluation.key, row.Time
 	shardKey := len(key)
 	if r.keeper != nil {
 		key = record.Close(record.AppendRank(r.appendName(record.Open(key), row), rank))
@@ -337,9 +337,9 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 	}
 	r.forms = r.forms[:0]
 	for _, i := range r.sums {
-		r.forms = append(r.forms, formOf(r.look.args[i]))
+		r.forms = append(r.forms, formOf(r.evaluation.args[i]))
 	}
-	r.look.key = keyspace.AppendPart(key, r.from, r.forms...)
+	r.evaluation.key = keyspace.AppendPart(key, r.from, r.forms...)
 	if r.inherits {
 		at = row.End - 1
 	}
@@ -348,7 +348,7 @@ func (r *Relay) place(row *rows.Row, rank int) keyspace.ShardID {
 	}
 	c := &r.given
 	c.slot.Time, c.slot.Class, _ = r.window.Place(at, crdt.MinTime)
-	c.slot.Key, c.values = r.look.key, r.look.args
+	c.slot.Key, c.values = r.evaluation.key, r.evaluation.args
 	if r.bySource {
 		return keyspace.ShardOf(r.keeper.keys.ShardKey(c.slot.Key), len(r.added.of))
 	}

@@ -7,7 +7,7 @@ import (
 
 // keepOrder makes first and last go by the order of a record's rows. A cell knows only the place of the record, so among the rows of
 // one key only that one keeps its argument that the aggregate is to take.
-func (k *looker) keepOrder(rows []madeRow) {
+func (k *evaluator) keepOrder(rows []madeRow) {
 	if !k.input.OrdersRows || len(rows) < 2 {
 		return
 	}

@@ -20,8 +20,8 @@ type Suspicion struct {
 	Proved bool
 }
 
-// Suspicions returns all that the Sight has.
-func (s *Sight) Suspicions() (all []Suspicion) {
+// Suspicions returns all that the FieldStats has.
+func (s *FieldStats) Suspicions() (all []Suspicion) {
 	if unit := s.WrongUnit(); unit != "" {
 		all = append(all, Suspicion{What: s.input.Topic + ": " + unit, Proved: true})
 	}
@@ -34,7 +34,7 @@ func (s *Sight) Suspicions() (all []Suspicion) {
 var coarser = map[string]string{"ms": "seconds", "us": "milliseconds", "ns": "microseconds"}
 
 // WrongUnit asks about the unit of event times if it looks wrong, and otherwise returns "".
-func (s *Sight) WrongUnit() string {
+func (s *FieldStats) WrongUnit() string {
 	t := s.input.Time
 	if coarser[t.Unit] == "" || s.timed == 0 || s.in1970 < s.timed {
 		return ""
@@ -43,15 +43,15 @@ func (s *Sight) WrongUnit() string {
 }
 
 // MixedWarning returns what to say if one of Mixed has both numbers and texts.
-func (s *Sight) MixedWarning() string {
+func (s *FieldStats) MixedWarning() string {
 	return fmt.Sprintf("a min or max of %s compares numbers with texts, which come behind all numbers", s.input.Topic)
 }
 
 // Readable reports whether a record had any field. If not, none could be read, which says nothing about fields.
-func (s *Sight) Readable() bool { return slices.Contains(s.Fields, true) }
+func (s *FieldStats) Readable() bool { return slices.Contains(s.Fields, true) }
 
 // Absent tells of the fields that no record has.
-func (s *Sight) Absent() (all []Suspicion) {
+func (s *FieldStats) Absent() (all []Suspicion) {
 	if !s.Readable() {
 		return nil
 	}
@@ -73,15 +73,15 @@ type sample struct{ value, key []string }
 // Bounds of a sample.
 const maxSampleBytes, maxSampleNames, maxSampleDepth = 1 << 20, 500, 8
 
-// Sample shows the Sight the record that it has taken last. It keeps the names in the first one, if a field is absent so far, and
+// Sample shows the FieldStats the record that it has taken last. It keeps the names in the first one, if a field is absent so far, and
 // looks for new names when a field disappears.
-func (s *Sight) Sample(r *log.Record) {
+func (s *FieldStats) Sample(r *log.Record) {
 	if s.drift.curious || (s.sample == nil && s.absent > 0) {
 		s.readNames(r)
 	}
 }
 
-func (s *Sight) readNames(r *log.Record) {
+func (s *FieldStats) readNames(r *log.Record) {
 	if r.Value == nil || len(r.Key)+len(r.Value) > maxSampleBytes {
 		return
 	}

@@ -20,10 +20,10 @@ import (
 	"github.com/watershed-db/watershed/processor/times"
 )
 
-// table is a looker's extra state for an input with `table: true`. Each of its records is a version of one row: its values, or its delete.
+// table is an evaluator's extra state for an input with `table: true`. Each of its records is a version of one row: its values, or its delete.
 type table struct {
 	join *plan.Join // nil for a single table
-	// Where the envelope's own fields lie in the looker's row, behind those of the input.
+	// Where the envelope's own fields lie in the evaluator's row, behind those of the input.
 	oldKey     []oldField // of Debezium: the key's fields before an update
 	ranked     int        // of another job's rows: the first of rowMembers
 	keys       *keyReader // nil if the record's key tells nothing
@@ -56,8 +56,8 @@ type version struct {
 // oldKeyRank is the rank of the delete that an update of the primary key makes beside its own version.
 const oldKeyRank = -1
 
-// openTable makes the looker read the versions of a table.
-func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.Layout) (err error) {
+// openTable makes the evaluator read the versions of a table.
+func (k *evaluator) openTable(body *plan.Select, source crdt.Source, layout decode.Layout) (err error) {
 	t := &table{join: body.Join, ownTimes: plan.HasOwnTimes(k.input)}
 	if t.ownTimes {
 		t.class = rows.VersionClass(&source)
@@ -103,7 +103,7 @@ func (k *looker) openTable(body *plan.Select, source crdt.Source, layout decode.
 }
 
 // judgeVersion is judge for a table. A job's start does not apply: a row counts however long ago it was written.
-func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
+func (k *evaluator) judgeVersion(r *log.Record, l *evaluation) Decision {
 	l.version.sweeping, l.version.patch, l.version.filtered = sweeping{}, nil, false
 	k.patcher.reset()
 	deletes, err := k.seeVersion(r, l)
@@ -147,7 +147,7 @@ func (k *looker) judgeVersion(r *log.Record, l *look) Decision {
 }
 
 // leaveOut is the decision on a record of a plain table that where does not pass. Like an event, it moves the watermark if it has a time.
-func (k *looker) leaveOut(r *log.Record, l *look) Decision {
+func (k *evaluator) leaveOut(r *log.Record, l *evaluation) Decision {
 	v := k.versionTime(r, true)
 	l.moves = v.Time != crdt.MinTime
 	v.Outcome = crdt.Filtered
@@ -159,8 +159,8 @@ var documentAsText = regexp.MustCompile(`"after"\s*:\s*"`)
 
 const mongoReason = "after is a text, as Debezium writes it for MongoDB: flatten it with ExtractNewDocumentState, and read that with "
 
-// rejects reports whether where is false of the looker's row. Such an update is a delete, which needs nothing but its key.
-func (k *looker) rejects() bool {
+// rejects reports whether where is false of the evaluator's row. Such an update is a delete, which needs nothing but its key.
+func (k *evaluator) rejects() bool {
 	if k.input.Where == nil || k.patcher.defersWhere() {
 		return false
 	}
@@ -170,7 +170,7 @@ func (k *looker) rejects() bool {
 
 // nulls reports whether an expression that has failed counts as null, and then raises a doubt. So it is in a table's update, whose row
 // would otherwise keep its old values. A field that can't be read still makes its record invalid.
-func (k *looker) nulls(p *expr.Program, failure error, l *look) bool {
+func (k *evaluator) nulls(p *expr.Program, failure error, l *evaluation) bool {
 	unreadable := func(f *expr.Node) bool { return k.row.Values[f.Slot].IsUnusable() }
 	if _, bare := p.Bare(); k.input.TableRules < 2 || bare || slices.ContainsFunc(expr.Tree(p).Fields(), unreadable) {
 		return false
@@ -182,8 +182,8 @@ func (k *looker) nulls(p *expr.Program, failure error, l *look) bool {
 
 var errTruncate = errors.New("the source table was truncated, but the job does not apply TRUNCATE, so it still has the old rows. To remove them, send a delete event for each, or replay the job from a new topic")
 
-// seeVersion decodes a record into the looker's row, and reports whether it deletes its row.
-func (k *looker) seeVersion(r *log.Record, l *look) (deletes bool, err error) {
+// seeVersion decodes a record into the evaluator's row, and reports whether it deletes its row.
+func (k *evaluator) seeVersion(r *log.Record, l *evaluation) (deletes bool, err error) {
 	in, keys := k.input, k.table.keys
 	tombstone := !r.Oversized && (r.Value == nil || in.SpelledTombstones && isTombstone(r.Value))
 	if tombstone {
@@ -220,7 +220,7 @@ func (v *view) blank(r *log.Record, row *decode.Row) {
 
 // versionTime returns a version's own time. It is crdt.MinTime for a delete without a usable one, and where the time is that of a log that
 // has none.
-func (k *looker) versionTime(r *log.Record, deletes bool) Decision {
+func (k *evaluator) versionTime(r *log.Record, deletes bool) Decision {
 	timeless := Decision{Outcome: crdt.Counted, Time: crdt.MinTime}
 	f := k.input.Time.Field
 	if k.row.Values[f].IsNull() && (deletes || k.input.Fields[f].Own == plan.OwnTimestamp) {
@@ -243,8 +243,8 @@ func (k *looker) versionTime(r *log.Record, deletes bool) Decision {
 	return Decision{Outcome: crdt.Counted, Time: et}
 }
 
-// evaluateVersion evaluates the key and the values of the looker's row. It returns why the record is invalid, or nothing.
-func (k *looker) evaluateVersion(l *look, deletes, rejected bool) (reason string) {
+// evaluateVersion evaluates the key and the values of the evaluator's row. It returns why the record is invalid, or nothing.
+func (k *evaluator) evaluateVersion(l *evaluation, deletes, rejected bool) (reason string) {
 	if !deletes && !rejected {
 		if err := k.checkNotNull(); err != nil {
 			return k.because(err)
@@ -275,7 +275,7 @@ func (k *looker) evaluateVersion(l *look, deletes, rejected bool) (reason string
 }
 
 // primaryKey encodes the key of a version. That of another job's row is followed by the hash of its identity.
-func (k *looker) primaryKey(l *look) (reason string) {
+func (k *evaluator) primaryKey(l *evaluation) (reason string) {
 	for _, f := range k.table.oldKey {
 		if k.row.Values[f.field].IsNull() {
 			return k.input.Fields[f.field].Name + " is null or absent, and key must name the table's primary key"
@@ -291,7 +291,7 @@ func (k *looker) primaryKey(l *look) (reason string) {
 }
 
 // nullInKey returns why a record is invalid if a member of its primary key is null, or nothing.
-func (k *looker) nullInKey() (reason string) {
+func (k *evaluator) nullInKey() (reason string) {
 	for _, p := range k.input.Key {
 		if v, err := k.value(p); err == nil && v.IsNull() {
 			return fmt.Sprintf("the primary key %.*s is null or absent: it must be in the record's key or value, spelt as in the job", expr.MaxBytes, p)
@@ -301,7 +301,7 @@ func (k *looker) nullInKey() (reason string) {
 }
 
 // deleteOldKey makes an update that changes the primary key delete the row that had the old one.
-func (k *looker) deleteOldKey(l *look) {
+func (k *evaluator) deleteOldKey(l *evaluation) {
 	values, moves := k.row.Values, false
 	for _, f := range k.table.oldKey {
 		if values[f.slot].IsNull() {
@@ -315,7 +315,7 @@ func (k *looker) deleteOldKey(l *look) {
 	for _, f := range k.table.oldKey {
 		values[f.field] = values[f.slot]
 	}
-	var old look
+	var old evaluation
 	if k.primaryKey(&old) == "" && !bytes.Equal(old.key, l.key) {
 		moved := madeRow{key: bytes.Clone(l.key), args: lists.Map(l.args, crdt.Value.Clone)}
 		l.made = &made{exploded: true, rows: []madeRow{{key: old.key, rank: oldKeyRank}, moved}}
@@ -324,7 +324,7 @@ func (k *looker) deleteOldKey(l *look) {
 
 // placeVersion takes a counted version. before is the source's watermark before it. Within its source a version is ranked by
 // the greatest time so far and its offset, so none is late, and a clock that steps back undoes no update.
-func (o *Operator) placeVersion(offset int64, l *look, before int64) {
+func (o *Operator) placeVersion(offset int64, l *evaluation, before int64) {
 	o.slot, o.args, o.rank, o.version = crdt.Slot{Time: rows.VersionsTime, Key: l.key}, l.args, 0, l.version
 	if o.input.Envelope == plan.JobRows {
 		return

@@ -16,12 +16,12 @@ import (
 
 // keyReader reads the fields of a table's primary key from the key of a record.
 type keyReader struct {
-	looker       // of the key's fields; in JSON then of the same within Kafka Connect's payload
-	fields []int // the input's, in the same order
+	evaluator       // of the key's fields; in JSON then of the same within Kafka Connect's payload
+	fields    []int // the input's, in the same order
 	// twins has by field the one of the same name in the record's value, or -1. It gets the key's value if the value lacks it.
 	twins  []int
 	record log.Record // whose value is the key
-	seen   look
+	seen   evaluation
 }
 
 // openKeys gives a table the readers of its records' keys. Debezium's may be in JSON whatever the format of its values is.
@@ -40,7 +40,7 @@ func (t *table) openKeys(in *plan.Input, layout decode.Layout) (err error) {
 
 // readTombstone reads which row a tombstone of Debezium deletes: compaction may have removed the delete before it. If its key does not
 // tell, it fails with errNoRow.
-func (t *table) readTombstone(key []byte, to *decode.Row, l *look) error {
+func (t *table) readTombstone(key []byte, to *decode.Row, l *evaluation) error {
 	keys := t.keys
 	if _, framed := schema.IDOf(key); t.framedKeys != nil && (framed || t.framedKeys.view.notes.writer != nil) {
 		keys = t.framedKeys
@@ -91,7 +91,7 @@ func (kr *keyReader) open(key, of *plan.Input, layout decode.Layout) (err error)
 }
 
 // read puts the fields of a record's key into a row. kr may be nil.
-func (kr *keyReader) read(key []byte, to *decode.Row, l *look) error {
+func (kr *keyReader) read(key []byte, to *decode.Row, l *evaluation) error {
 	if kr == nil || key == nil {
 		return nil
 	}

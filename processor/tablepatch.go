@@ -19,10 +19,10 @@ const (
 	unchanged            // Debezium has written its placeholder
 )
 
-// patcher is a looker's extra state for a table with Patches.
+// patcher is an evaluator's extra state for a table with Patches.
 type patcher struct {
 	*plan.Patching
-	omitted []omission // by field, of the looker's row
+	omitted []omission // by field, of the evaluator's row
 	any     bool       // one of them is
 	nested  bool       // a column may be an array
 	patch   crdt.Patch
@@ -56,8 +56,8 @@ func (p *patcher) omits(fields ...int) (why omission) {
 // defersWhere reports whether only a reader can tell if the row passes the input's Where. p may be nil.
 func (p *patcher) defersWhere() bool { return p != nil && p.omits(p.WhereReads...) != given }
 
-// omit notes that the looker's row has no value for a field, in any of the forms in which the job reads it.
-func (k *looker) omit(field int, why omission) {
+// omit notes that the evaluator's row has no value for a field, in any of the forms in which the job reads it.
+func (k *evaluator) omit(field int, why omission) {
 	for i, f := range k.input.Fields {
 		if !k.patcher.Omissible[i] || f.Column() != k.input.Fields[field].Name {
 			continue
@@ -71,7 +71,7 @@ func (k *looker) omit(field int, why omission) {
 
 // findPlaceholders omits the fields of the columns that Debezium has left unchanged. It looks at the record as it is written, since a
 // placeholder need not fit its column, and the job may read only a member of that.
-func (k *looker) findPlaceholders(value []byte) {
+func (k *evaluator) findPlaceholders(value []byte) {
 	if op := k.view.op; op == "d" || op == "r" || (!k.patcher.nested && !decode.MayHavePlaceholder(value)) {
 		return
 	}
@@ -98,7 +98,7 @@ func (k *looker) findPlaceholders(value []byte) {
 const keyChanged = "a new row has Debezium's placeholder, as after a change of its primary key, so that value is null: the table needs REPLICA IDENTITY FULL"
 
 // findMissing omits the fields that the record's schema can't give, unless the job takes another one in their place.
-func (k *looker) findMissing(w *writer) {
+func (k *evaluator) findMissing(w *writer) {
 	for i := 0; w != nil && i < len(w.fields); i++ {
 		f := &w.fields[i]
 		nulled := k.row.States[f.field] == decode.Misfit && k.row.Values[f.field].IsNull()
@@ -109,7 +109,7 @@ func (k *looker) findMissing(w *writer) {
 }
 
 // addPatch gives a version whose values are kept its operands and gaps. It returns why the record is invalid, or nothing.
-func (k *looker) addPatch(l *look) (reason string) {
+func (k *evaluator) addPatch(l *evaluation) (reason string) {
 	of := k.patcher
 	if of == nil || (!of.any && of.Operands == nil) {
 		return ""
@@ -143,7 +143,7 @@ func (k *looker) addPatch(l *look) (reason string) {
 }
 
 // keepFiltered makes a version that Where rejects keep its values. The job has not asked for them, so nothing that fails is reported.
-func (k *looker) keepFiltered(l *look) {
+func (k *evaluator) keepFiltered(l *evaluation) {
 	if k.patcher == nil || !k.patcher.KeepsFiltered {
 		return
 	}
@@ -153,7 +153,7 @@ func (k *looker) keepFiltered(l *look) {
 	l.version.filtered = k.checkSize(l.args) == "" && k.addPatch(l) == ""
 }
 
-func (k *looker) valueOrNull(p *expr.Program) crdt.Value {
+func (k *evaluator) valueOrNull(p *expr.Program) crdt.Value {
 	v, err := k.value(p)
 	if err != nil {
 		return crdt.Null()

@@ -42,7 +42,7 @@ var (
 )
 
 // seeRank finds the identity and the rank of another job's row, and reports whether it is retracted.
-func (k *looker) seeRank(r *log.Record, l *look) (retracted bool, err error) {
+func (k *evaluator) seeRank(r *log.Record, l *evaluation) (retracted bool, err error) {
 	k.completeRow(r)
 	m := k.row.Values[k.table.ranked:]
 	revision := m[rowRevision]
@@ -88,7 +88,7 @@ func epochOf(r *log.Record, member crdt.Value) (epoch int64, err error) {
 }
 
 // identifyRow sets the table's identity to the window and the key of a row. A record's key is the row's, but may lack its RowMember.
-func (k *looker) identifyRow(r *log.Record, members []crdt.Value) error {
+func (k *evaluator) identifyRow(r *log.Record, members []crdt.Value) error {
 	key := r.Key
 	if key == nil && k.input.Format == recordformat.JSON { // as in a file
 		var row struct{ Key json.RawMessage }

@@ -23,7 +23,7 @@ var errBadSweep = errors.New("the record is malformed, so no rows are retracted.
 var _, globalEnd = (&rows.Row{End: crdt.MaxTime}).Bounds()
 
 // seeSweeping finds what sweeps know a row by. It gives a sweep the key of its slot.
-func (k *looker) seeSweeping(members []crdt.Value, sweeps bool, l *look) error {
+func (k *evaluator) seeSweeping(members []crdt.Value, sweeps bool, l *evaluation) error {
 	s := &l.version.sweeping
 	s.sweeps = sweeps
 	named := false

@@ -33,7 +33,7 @@ func datesChanges(in *plan.Input) bool {
 }
 
 // dateVersion says from when a version holds. own is its own time, or crdt.MinTime. A delete is never backdated.
-func (k *looker) dateVersion(r *log.Record, v *version, own int64, deletes, rejected bool) {
+func (k *evaluator) dateVersion(r *log.Record, v *version, own int64, deletes, rejected bool) {
 	v.since = max(own, times.Min)
 	v.logged = false
 	var doubt string
@@ -53,8 +53,8 @@ func (k *looker) dateVersion(r *log.Record, v *version, own int64, deletes, reje
 	}
 }
 
-// flagsDelete reports whether the looker's row is a delete that Debezium has flattened.
-func (k *looker) flagsDelete() bool {
+// flagsDelete reports whether the evaluator's row is a delete that Debezium has flattened.
+func (k *evaluator) flagsDelete() bool {
 	for i := range k.input.Fields {
 		switch v := k.row.Values[i]; k.input.Fields[i].Name {
 		case plan.FlattenedPrefix + "deleted":
@@ -67,7 +67,7 @@ func (k *looker) flagsDelete() bool {
 }
 
 // writtenAt returns when a change was made, by its envelope or else by its log. Where neither tells, it is made now: after all events.
-func (k *looker) writtenAt(r *log.Record) int64 {
+func (k *evaluator) writtenAt(r *log.Record) int64 {
 	if first := k.table.dated; first > 0 {
 		for _, v := range k.row.Values[first:][:len(changeTimes)] {
 			if v.Kind() == crdt.KindInt && v.Int() > 0 && times.InRange(v.Int()) && k.implausible(v.Int(), r.Timestamp) == "" {

@@ -72,7 +72,7 @@ var (
 )
 
 // undecoded returns the outcome of a record that produces no row.
-func (k *looker) undecoded(err error) Decision {
+func (k *evaluator) undecoded(err error) Decision {
 	if errors.Is(err, errNoRow) {
 		return Decision{Outcome: crdt.Filtered, Time: crdt.MinTime}
 	}
@@ -81,7 +81,7 @@ func (k *looker) undecoded(err error) Decision {
 
 // settleSchema records in the point which schema a record was read with, so that comparing points detects a node whose
 // registry differs. It fails, deciding nothing, for a record whose schema is unknown.
-func (o *Operator) settleSchema(offset int64, l *look) error {
+func (o *Operator) settleSchema(offset int64, l *evaluation) error {
 	if l.decision.unasked {
 		return fmt.Errorf("%w: %s: offset %d", decode.ErrNotLookedUp, o.source, offset)
 	}
@@ -213,8 +213,8 @@ func (s *side) remarked() *decode.Remark {
 	return s.remark.byField
 }
 
-// see decodes a record into the looker's row, and notes which schema it was read with.
-func (k *looker) see(r *log.Record, l *look) error {
+// see decodes a record into the evaluator's row, and notes which schema it was read with.
+func (k *evaluator) see(r *log.Record, l *evaluation) error {
 	v := k.view
 	l.written = (crdt.Hash{})
 	if r.Oversized {

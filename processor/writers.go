@@ -84,7 +84,7 @@ func kindOfType(t *schema.Type) string {
 	return "a number"
 }
 
-// maxWriters bounds the schemas that a looker or a Sight keeps of an input.
+// maxWriters bounds the schemas that an evaluator or a FieldStats keeps of an input.
 const maxWriters = 64
 
 // writerKey is a schema with the side that reads it, which is nil without a view.
@@ -94,7 +94,7 @@ type writerKey struct {
 }
 
 // writer returns that of the record which was decoded last, or nil if it has no schema.
-func (k *looker) writer() *writer {
+func (k *evaluator) writer() *writer {
 	var key writerKey
 	decoder := k.decoder
 	if k.view != nil {
@@ -129,8 +129,8 @@ func (k *looker) writer() *writer {
 	return w
 }
 
-// showFields tells a look about the fields of the record that was decoded last.
-func (k *looker) showFields(l *look, deletes bool) {
+// showFields tells an evaluation about the fields of the record that was decoded last.
+func (k *evaluator) showFields(l *evaluation, deletes bool) {
 	l.states, l.deletes = k.row.States[:len(k.input.Fields)], deletes
 	if !deletes && (k.input.Connect || k.input.Encoding != nil) {
 		l.writer = k.writer()

@@ -83,7 +83,7 @@ func (n *Node) attach(r *replica.Replica) {
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	n.watchAbsence(r, peers, owned)
 	n.watchStalls(r, rows, feeders, folds, peers)
-	sends := &sender{n, r, owned, func() []stall.Sight { return append(rows.Due(), folds.Due()...) }}
+	sends := &sender{n, r, owned, func() []stall.Observation { return append(rows.Due(), folds.Due()...) }}
 	r.Lead(func(ctx context.Context) { n.sinkWatch.Follow(ctx, sends) })
 	if !n.o.Config.Witness() {
 		r.Lead(feeders.Run)

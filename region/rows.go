@@ -121,9 +121,9 @@ func (s taggingOpener) complete(ctx context.Context, spec *emit.Spec) error {
 		began, _ := r.Tag(sink.Began) // its entry precedes that of id
 		spec.Began, spec.BeganTag = sink.Began, began.Suffix()
 	}
-	spec.Sharers = func() []*plan.Stage {
+	spec.Siblings = func() []*plan.Stage {
 		st := s.n.env.Router.State(0)
-		return sharing.In(st, st.Registry().LineageOf(registry.Entry{Generation: id})).Sharers(id, outlet)
+		return sharing.In(st, st.Registry().LineageOf(registry.Entry{Generation: id})).SinkSiblings(id, outlet)
 	}
 	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()+spec.Tag
 	spec.Memory = s.n.bufferMemory

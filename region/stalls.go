@@ -30,7 +30,7 @@ func (n *Node) openStalls(first *replica.Replica, leads *coordinator.Coordinator
 	if !n.o.Config.Witness() {
 		n.metrics.Now.MustRegister(n.stalls)
 		first.Lead(func(ctx context.Context) {
-			n.stalls.WatchRegion(ctx, func() []stall.Sight { return leads.Due(ctx) })
+			n.stalls.WatchRegion(ctx, func() []stall.Observation { return leads.Due(ctx) })
 		})
 	}
 	return n.stalls
@@ -42,7 +42,7 @@ func (n *Node) watchStalls(r *replica.Replica, rows *emission.Emission, feeders 
 		return
 	}
 	r.Lead(func(ctx context.Context) {
-		n.stalls.WatchShard(ctx, uint32(r.Shard()), func() []stall.Sight {
+		n.stalls.WatchShard(ctx, uint32(r.Shard()), func() []stall.Observation {
 			behind := coordinator.Behind(n.env.Router.State(0), r.State(), n.o.Config.RegionID())
 			return slices.Concat(rows.Due(), feeders.Due(), folds.Due(), peers.Due(), behind, holds(r.State(), n.env.Router.State(0)))
 		})
@@ -50,14 +50,14 @@ func (n *Node) watchStalls(r *replica.Replica, rows *emission.Emission, feeders 
 }
 
 // holds lists the generations in which a shard closes no window until it hears the outcome of a switch. first is shard 0's state.
-func holds(st, first *shard.State) (list []stall.Sight) {
+func holds(st, first *shard.State) (list []stall.Observation) {
 	for _, g := range st.Generations() {
 		if !st.Held(g) || g.Dormant() {
 			continue
 		}
 		l := st.Lineage(g)
 		to, _ := l.Generation(l.Hold.To)
-		s := stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Hold, Subject: to.Label()}, Number: binary.BigEndian.Uint64(l.At[8:])},
+		s := stall.Observation{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Hold, Subject: to.Label()}, Number: binary.BigEndian.Uint64(l.At[8:])},
 			Due: 1, What: "no window closes until the switch is decided or given up"}
 		if owner, _ := first.Owner(); slices.Contains(first.Unreachable, owner) {
 			s.Cause = fmt.Sprintf("region %s, which owns the registry and decides, can't be reached", owner)

@@ -48,7 +48,7 @@ type sender struct {
 	node    *Node
 	replica *replica.Replica
 	owned   *owner.Shard
-	due     func() []stall.Sight
+	due     func() []stall.Observation
 }
 
 // watchSinks hands shards over whose rows this node can't write, until ctx ends.

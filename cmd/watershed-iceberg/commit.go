@@ -127,7 +127,7 @@ func (o *commitFlags) run(ctx context.Context, stderr io.Writer) error {
 	if o.archive != "" {
 		c.Source = source.Archive{Options: options, Topics: o.topics}
 	}
-	warnings := clock.Seldom{Every: time.Hour}
+	warnings := clock.LogLimiter{Every: time.Hour}
 	c.Warn = func(text string, args ...any) {
 		if warnings.Due(text) {
 			logger.Warn(text, args...)

@@ -29,7 +29,7 @@ type loop struct {
 // run commits until ctx ends.
 func (l *loop) run(ctx context.Context, every time.Duration) {
 	retry := clock.Backoff{First: min(time.Second, every), Last: every}
-	var seldom clock.Seldom
+	var logged clock.LogLimiter
 	for failing, pause := false, time.Duration(0); clock.Sleep(ctx, pause); {
 		err := l.drain(ctx)
 		if ctx.Err() != nil {
@@ -41,7 +41,7 @@ func (l *loop) run(ctx context.Context, every time.Duration) {
 		}
 		if failing, pause = err != nil, every; !failing {
 			retry.Reset()
-		} else if pause = retry.Next(); seldom.Due(err.Error()) {
+		} else if pause = retry.Next(); logged.Due(err.Error()) {
 			l.logger.Error("files wait; retrying", "error", err)
 		}
 	}

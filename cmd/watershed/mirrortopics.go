@@ -75,7 +75,7 @@ type originTopics struct {
 	origin    string
 	logger    hclog.Logger
 	residency *config.Residency // as the origin has last told it; nil before that
-	warned    clock.Seldom
+	warned    clock.LogLimiter
 }
 
 // toCopy leaves out the topics of regional jobs, and those that must stay in the origin. Until that has said which must, a job counts

@@ -17,9 +17,9 @@ func TestBackoffDoublesUpToItsBound(t *testing.T) {
 	}
 }
 
-func TestSeldomLetsEachLineThroughOnceInAWhile(t *testing.T) {
+func TestLogLimiterLetsEachLineThroughOnceInAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := Seldom{Lines: 2}
+		s := LogLimiter{Lines: 2}
 		got := []bool{s.Due("a"), s.Due("a"), s.Due("b"), s.Due("c")}
 		Sleep(t.Context(), time.Minute)
 		if got = append(got, s.Due("c"), s.Due("a")); !slices.Equal(got, []bool{true, false, true, false, true, true}) {

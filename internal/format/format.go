@@ -47,7 +47,7 @@ const (
 	LongExprs   = 17 // an expression may have more than 4,096 bytes
 	Hiding      = 17 // expired events leave the rows while the horizon waits for a region
 	Chains      = 17 // a job counts each row of another job's topic once, from whichever region it comes
-	Takeover    = 17 // a sink keeps the keys, partitions and table names of the engine that wrote it before
+	AdoptedSink = 17 // a sink keeps the keys, partitions and table names of the engine that wrote it before
 	Layouts     = 17 // a sink keeps the layout that its target already has
 	Delivery    = 17 // a row goes to later stages at once, and to sinks as soon as it is final
 	Completion  = 17 // a half-applied file completes or rolls back by itself

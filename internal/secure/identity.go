@@ -35,9 +35,9 @@ type Options struct {
 type Identity struct {
 	o        Options
 	keys     *Watched[keys]
-	refusals clock.Seldom
-	hourly   clock.Seldom // of the own files
-	ended    clock.Seldom // of others' certificates
+	refusals clock.LogLimiter
+	hourly   clock.LogLimiter // of the own files
+	ended    clock.LogLimiter // of others' certificates
 
 	mu    sync.Mutex
 	conns map[*conn]struct{} // on which a certificate was shown

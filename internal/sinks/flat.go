@@ -42,7 +42,7 @@ type Flat struct {
 	inherits           bool     // the job pins kafkaInherits
 }
 
-// InheritsKeys reports whether keys get the bytes and partitions that their topic already has. Builds before format.Takeover would
+// InheritsKeys reports whether keys get the bytes and partitions that their topic already has. Builds before format.AdoptedSink would
 // write others beside them.
 func (f *Flat) InheritsKeys() bool { return f.inherits || f.hasEncoding() }
 

@@ -31,9 +31,9 @@ var (
 	kafkaFormat      = Pin{Name: PinPrefix + "kafka.format", Version: 1, Format: 5}
 	kafkaPartitionBy = Pin{Name: PinPrefix + "kafka.partition_by", Version: 1, Format: 7}
 	kafkaForm        = Pin{Name: PinPrefix + "kafka.form", Version: 1, Format: 14}
-	kafkaInherits    = Pin{Name: kafkaForm.Name, Version: 2, Format: format.Takeover}
-	kafkaEncoding    = Pin{Name: PinPrefix + "kafka.encoding", Version: 1, Format: format.Takeover}
-	kafkaTimestamp   = Pin{Name: PinPrefix + "kafka.timestamp", Version: 1, Format: format.Takeover}
+	kafkaInherits    = Pin{Name: kafkaForm.Name, Version: 2, Format: format.AdoptedSink}
+	kafkaEncoding    = Pin{Name: PinPrefix + "kafka.encoding", Version: 1, Format: format.AdoptedSink}
+	kafkaTimestamp   = Pin{Name: PinPrefix + "kafka.timestamp", Version: 1, Format: format.AdoptedSink}
 )
 
 // KafkaSink is a topic in the Kafka cluster of the region that sends.

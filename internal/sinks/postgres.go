@@ -25,7 +25,7 @@ var postgres = &Kind{
 
 var (
 	postgresForm   = Pin{Name: PinPrefix + "postgres.form", Version: 1, Format: 14}
-	postgresLookup = Pin{Name: PinPrefix + "postgres.lookup", Version: 1, Format: format.Takeover}
+	postgresLookup = Pin{Name: PinPrefix + "postgres.lookup", Version: 1, Format: format.AdoptedSink}
 )
 
 // PostgresSink is a table of a PostgreSQL database. Exactly one of Database and DSN is set.

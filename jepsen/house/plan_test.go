@@ -31,7 +31,7 @@ func TestPlansKnowNoYAML(t *testing.T) {
 // dispatches lists the files that may look at the type of a body, each with what it chooses.
 var dispatches = map[string]string{
 	"processor/worker/feeder.go": "what reads the sources",
-	"processor/look.go":          "what a record gives to its cell",
+	"processor/evaluator.go":     "what a record gives to its cell",
 	"processor/rows/join.go":     "the kind of a join",
 	"processor/rows/seam.go":     "the slices of a join",
 	"processor/jobview/stage.go": "the words for a stage",

@@ -16,11 +16,11 @@ const repeatAfter = 10 * time.Second
 // clientLogger passes on the client library's warnings, each at most once in repeatAfter.
 type clientLogger struct {
 	logger hclog.Logger
-	warned clock.Seldom
+	warned clock.LogLimiter
 }
 
 func newClientLogger(l hclog.Logger) *clientLogger {
-	return &clientLogger{logger: l, warned: clock.Seldom{Every: repeatAfter}}
+	return &clientLogger{logger: l, warned: clock.LogLimiter{Every: repeatAfter}}
 }
 
 // Level implements kgo.Logger.

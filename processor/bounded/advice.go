@@ -27,12 +27,12 @@ func (a *diagnostics) advice(v processor.Decision, record []byte) string {
 	case v.Outcome != crdt.Invalid:
 		return ""
 	}
-	if e, ok := errors.AsType[*decode.SyntaxError](a.sight.Cause); ok {
+	if e, ok := errors.AsType[*decode.SyntaxError](a.fieldStats.Cause); ok {
 		return a.syntaxAdvice(e, record)
 	}
 	csv := a.input.Format == job.CSV
 	cast := a.input.SourceMap.Either("float(x)", "CAST(x AS DOUBLE)") + ", where the text spells a number"
-	switch e := a.sight.Cause.(type) {
+	switch e := a.fieldStats.Cause.(type) {
 	case *processor.TimeError:
 		return a.timeAdvice(e)
 	case *expr.ArgumentError:

@@ -53,25 +53,25 @@ const maxReasons = 20
 
 // diagnostics records, for one source of a file, what is missing from the rows and what looks wrong in them.
 type diagnostics struct {
-	input  *job.Input
-	file   string
-	left   []*LeftOut
-	sight  *processor.Sight
-	counts struct{ timed uint64 }
-	latest int64 // event time
-	behind int64 // how far the latest late event is behind the latest event before it
-	mixed  []string
-	doubts []doubtCount
-	nulled bool     // see processor.Decision
-	last   struct { // what was left out last, and the index of its reason in left: consecutive events often share one
+	input      *job.Input
+	file       string
+	left       []*LeftOut
+	fieldStats *processor.FieldStats
+	counts     struct{ timed uint64 }
+	latest     int64 // event time
+	behind     int64 // how far the latest late event is behind the latest event before it
+	mixed      []string
+	doubts     []doubtCount
+	nulled     bool     // see processor.Decision
+	last       struct { // what was left out last, and the index of its reason in left: consecutive events often share one
 		outcome crdt.Outcome
 		reason  string
 		index   int
 	}
 }
 
-func newDiagnostics(in *job.Input, name string, sight *processor.Sight) *diagnostics {
-	return &diagnostics{input: in, file: name, sight: sight, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
+func newDiagnostics(in *job.Input, name string, fieldStats *processor.FieldStats) *diagnostics {
+	return &diagnostics{input: in, file: name, fieldStats: fieldStats, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
 }
 
 // take records the decision about a record. It calls lines only when it reports the place.
@@ -84,9 +84,9 @@ func (a *diagnostics) take(rec *log.Record, v processor.Decision, lines func() f
 			a.latest = max(a.latest, v.Time)
 		}
 	}
-	a.sight.Sample(rec)
-	if a.sight.News {
-		a.sight.News = false
+	a.fieldStats.Sample(rec)
+	if a.fieldStats.News {
+		a.fieldStats.News = false
 		a.noteMixed(lines())
 	}
 	if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered {
@@ -101,7 +101,7 @@ func (a *diagnostics) take(rec *log.Record, v processor.Decision, lines func() f
 		return
 	}
 	kind := v.Outcome.String() + " " + kindOf(v.Reason)
-	if e, ok := a.sight.Cause.(*job.EvalError); ok && v.Outcome == crdt.Invalid {
+	if e, ok := a.fieldStats.Cause.(*job.EvalError); ok && v.Outcome == crdt.Invalid {
 		kind += e.Place // places differ only in their numbers
 	}
 	i := slices.IndexFunc(a.left, func(l *LeftOut) bool { return l.kind == kind })
@@ -145,7 +145,7 @@ func (a *diagnostics) doubt(rec *log.Record, why string, lines func() file.Lines
 
 // noteMixed notes where a min or max first compares a text with numbers.
 func (a *diagnostics) noteMixed(at file.Lines) {
-	for i, m := range a.sight.Mixed {
+	for i, m := range a.fieldStats.Mixed {
 		if m.Texts && a.mixed[i] == "" {
 			a.mixed[i] = fmt.Sprintf("%s line %d: %q", a.file, at.First, strict.Shorten(m.Text))
 		}
@@ -196,7 +196,7 @@ func roundUp(ms int64) int64 {
 // warnings returns what looks wrong although the records were accepted.
 func (a *diagnostics) warnings(known bool) []string {
 	var out []string
-	if unit := a.sight.WrongUnit(); unit != "" {
+	if unit := a.fieldStats.WrongUnit(); unit != "" {
 		out = append(out, a.file+": "+unit)
 	}
 	for _, d := range a.doubts {
@@ -206,15 +206,15 @@ func (a *diagnostics) warnings(known bool) []string {
 		out = append(out, d.first+": "+d.why)
 	}
 	for i, at := range a.mixed {
-		if at != "" && a.sight.Mixed[i].Numbers {
-			out = append(out, a.sight.MixedWarning()+": "+at)
+		if at != "" && a.fieldStats.Mixed[i].Numbers {
+			out = append(out, a.fieldStats.MixedWarning()+": "+at)
 		}
 	}
-	for _, c := range a.sight.SchemaChanges() {
+	for _, c := range a.fieldStats.SchemaChanges() {
 		out = append(out, c.What+c.Explain(fmt.Sprintf("%s record %d", a.file, c.First+1)))
 	}
 	if known {
-		for _, s := range a.sight.Absent() {
+		for _, s := range a.fieldStats.Absent() {
 			out = append(out, s.What+s.Hint)
 		}
 	}

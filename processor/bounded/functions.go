@@ -22,13 +22,13 @@ func checkFunctions(cfg *Config) error {
 }
 
 // evaluate looks at the chunk's records for one reader, and asks the function of its source.
-func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *partitionFolder, reader int, s *processor.Scout) error {
+func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *partitionFolder, reader int, s *processor.PreEvaluator) error {
 	if err := t.lookUp(ctx, &t.run.sources[t.part.sources[reader].Input], l.records); err != nil {
 		return err
 	}
-	looked := &l.looked[reader]
-	s.Look(l.records, looked)
-	asked := looked.Asked()
+	evaluated := &l.evaluated[reader]
+	s.Evaluate(l.records, evaluated)
+	asked := evaluated.Asked()
 	if asked == nil {
 		return nil
 	}
@@ -37,13 +37,13 @@ func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *
 	if err != nil {
 		if fault, ok := errors.AsType[*sheet.Fault](err); ok {
 			place := LeftOut{File: t.part.File}
-			if i := looked.Record(fault.Record); i < len(l.lines) {
+			if i := evaluated.Record(fault.Record); i < len(l.lines) {
 				place.Line, place.LastLine = l.lines[i].First, l.lines[i].Last
 			}
 			return fmt.Errorf("%s: %w", place.Place(), err)
 		}
 		return fmt.Errorf("%s: %w", t.part.File, err)
 	}
-	s.Answer(looked, answer)
+	s.Answer(evaluated, answer)
 	return nil
 }

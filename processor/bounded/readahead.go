@@ -15,12 +15,12 @@ import (
 
 // chunk is a stretch of a file's records.
 type chunk struct {
-	number  int // in its file
-	records []log.Record
-	lines   []file.Lines
-	bytes   []byte             // of the records
-	looked  []processor.Looked // by reader
-	err     error              // why the records can't be looked at, or the file's error after them
+	number    int // in its file
+	records   []log.Record
+	lines     []file.Lines
+	bytes     []byte                // of the records
+	evaluated []processor.Evaluated // by reader
+	err       error                 // why the records can't be looked at, or the file's error after them
 }
 
 // chunkSize bounds a chunk.
@@ -36,9 +36,9 @@ var (
 const (
 	// chunksEach is the number of chunks for each goroutine of a pool.
 	chunksEach = 3
-	// maxCrew bounds the goroutines of one file: reading and taking are done by one goroutine at a time, so more would only
+	// maxReaders bounds the goroutines of one file: reading and taking are done by one goroutine at a time, so more would only
 	// wait.
-	maxCrew = 16
+	maxReaders = 16
 )
 
 // bufferKeeper is a file that can hand over the memory of its last records: see file.Reader.Keep.
@@ -99,20 +99,20 @@ type readerPool struct {
 	}
 	taking struct {
 		sync.Mutex
-		looked map[int]*chunk // by number
-		next   int
-		busy   bool
-		err    error // the first in the file's order, or errEnd
+		evaluated map[int]*chunk // by number
+		next      int
+		busy      bool
+		err       error // the first in the file's order, or errEnd
 	}
 }
 
 // readAll reads a file to its end. The caller's goroutine gets help from least-1 others, and from one more for each spare
 // core.
 func (t *partitionFolder) readAll(ctx context.Context, f File, least int, size chunkSize, decimals *decode.Decimals) error {
-	c := &readerPool{partitionFolder: t, file: f, size: size, decimals: decimals, free: make(chan *chunk, maxCrew*chunksEach)}
+	c := &readerPool{partitionFolder: t, file: f, size: size, decimals: decimals, free: make(chan *chunk, maxReaders*chunksEach)}
 	ctx, c.stop = context.WithCancel(ctx)
 	defer c.stop()
-	c.taking.looked = make(map[int]*chunk)
+	c.taking.evaluated = make(map[int]*chunk)
 	c.reading.members = least
 	for range least - 1 {
 		c.helpers.Go(func() { c.work(ctx) })
@@ -133,14 +133,14 @@ var errEnd = errors.New("end of the input file")
 
 // work is one goroutine of the pool.
 func (c *readerPool) work(ctx context.Context) {
-	var scouts []*processor.Scout
+	var preEvaluators []*processor.PreEvaluator
 	for l := c.next(ctx, true); l != nil; l = c.next(ctx, false) {
 		var err error
-		if scouts == nil {
-			scouts, err = c.scouts()
+		if preEvaluators == nil {
+			preEvaluators, err = c.preEvaluators()
 		}
-		for i := 0; err == nil && i < len(scouts) && len(l.records) > 0; i++ {
-			err = l.evaluate(ctx, c.run.cfg.Functions, c.partitionFolder, i, scouts[i])
+		for i := 0; err == nil && i < len(preEvaluators) && len(l.records) > 0; i++ {
+			err = l.evaluate(ctx, c.run.cfg.Functions, c.partitionFolder, i, preEvaluators[i])
 		}
 		if err != nil {
 			l.records, l.err = l.records[:0], err
@@ -149,10 +149,10 @@ func (c *readerPool) work(ctx context.Context) {
 	}
 }
 
-// scouts returns a Scout for each reader.
-func (c *readerPool) scouts() (all []*processor.Scout, err error) {
+// pre-evaluators returns a PreEvaluator for each reader.
+func (c *readerPool) preEvaluators() (all []*processor.PreEvaluator, err error) {
 	for _, r := range c.readers {
-		s, err := r.Scout()
+		s, err := r.PreEvaluator()
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.part.File, err)
 		}
@@ -167,7 +167,7 @@ func (c *readerPool) scouts() (all []*processor.Scout, err error) {
 // next reads a chunk, and returns nil when there is no more to do. A goroutine's first call adds its share of chunks.
 func (c *readerPool) next(ctx context.Context, first bool) (l *chunk) {
 	for i := 0; first && i < chunksEach; i++ {
-		c.free <- &chunk{looked: make([]processor.Looked, len(c.readers))}
+		c.free <- &chunk{evaluated: make([]processor.Evaluated, len(c.readers))}
 	}
 	select {
 	case l = <-c.free:
@@ -189,7 +189,7 @@ func (c *readerPool) next(ctx context.Context, first bool) (l *chunk) {
 	}
 	l.number, r.ended = r.next, l.err != nil
 	r.next++
-	if !r.ended && r.members < maxCrew {
+	if !r.ended && r.members < maxReaders {
 		select {
 		case <-c.run.spare:
 			r.members++
@@ -208,13 +208,13 @@ func (c *readerPool) submit(l *chunk) {
 	t := &c.taking
 	t.Lock()
 	defer t.Unlock()
-	t.looked[l.number] = l
+	t.evaluated[l.number] = l
 	if t.busy {
 		return
 	}
 	t.busy = true
-	for l = t.looked[t.next]; l != nil && t.err == nil; l = t.looked[t.next] {
-		delete(t.looked, t.next)
+	for l = t.evaluated[t.next]; l != nil && t.err == nil; l = t.evaluated[t.next] {
+		delete(t.evaluated, t.next)
 		t.next++
 		t.Unlock()
 		err := c.foldChunk(l)
@@ -234,9 +234,9 @@ func (c *readerPool) foldChunk(l *chunk) error {
 		return l.err
 	}
 	for i, r := range c.readers {
-		r.Heard(&l.looked[i])
+		r.Heard(&l.evaluated[i])
 	}
-	err := c.take(l.records, l.lines, l.looked)
+	err := c.take(l.records, l.lines, l.evaluated)
 	if err == nil {
 		err = c.decimals.Err(false)
 	}

@@ -50,13 +50,13 @@ func TestLookingAheadChangesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			var want string
-			for _, scouts := range []int{1, 2, 5} {
+			for _, preEvaluators := range []int{1, 2, 5} {
 				cfg := Config{Job: parse(t, c.job), Inputs: []Input{{Region: DefaultRegion, Topic: c.topic, File: name}}, RecordTime: log.NoTimestamp}
 				r, err := New(cfg)
 				if err != nil {
 					t.Fatal(err)
 				}
-				r.processors = scouts
+				r.processors = preEvaluators
 				stats, err := r.Read(t.Context())
 				if err != nil {
 					t.Fatal(err)
@@ -73,7 +73,7 @@ func TestLookingAheadChangesNothing(t *testing.T) {
 					want = got
 				}
 				if got != want {
-					t.Fatalf("with %d goroutines that look ahead:\n%.2000s\nwith one:\n%.2000s", scouts, got, want)
+					t.Fatalf("with %d goroutines that look ahead:\n%.2000s\nwith one:\n%.2000s", preEvaluators, got, want)
 				}
 			}
 			if stats := strings.SplitN(want, "\n", 2)[0]; strings.Contains(stats, "Invalid:0") {

@@ -238,10 +238,10 @@ func (r *Run) Warnings() []string {
 	for _, a := range r.allDiagnostics() {
 		all := seen[uint16(a.input.Index)]
 		if all == nil {
-			all = make([]bool, len(a.sight.Fields))
+			all = make([]bool, len(a.fieldStats.Fields))
 			seen[uint16(a.input.Index)] = all
 		}
-		for f, has := range a.sight.Fields {
+		for f, has := range a.fieldStats.Fields {
 			all[f] = all[f] || has
 		}
 	}
@@ -249,7 +249,7 @@ func (r *Run) Warnings() []string {
 	about := make(map[string]bool) // what warnings say before their first colon: one example of each is enough
 	for _, a := range r.allDiagnostics() {
 		all, first := seen[uint16(a.input.Index)]
-		copy(a.sight.Fields, all)
+		copy(a.fieldStats.Fields, all)
 		for _, w := range a.warnings(first) {
 			if what, _, _ := strings.Cut(w, ": "); !about[what] {
 				about[what] = true
@@ -375,7 +375,7 @@ func (t *partitionFolder) add(source crdt.Source, shape *decode.Shape) error {
 }
 
 // take folds records, and flushes as often as the bounds require. looked holds the records' decoded fields for each reader.
-func (t *partitionFolder) take(records []log.Record, lines []file.Lines, looked []processor.Looked) error {
+func (t *partitionFolder) take(records []log.Record, lines []file.Lines, evaluated []processor.Evaluated) error {
 	cfg := &t.run.cfg
 	for i := range records {
 		rec := &records[i]
@@ -386,7 +386,7 @@ func (t *partitionFolder) take(records []log.Record, lines []file.Lines, looked 
 			return l
 		}
 		for k, reader := range t.readers {
-			v, err := reader.Take(rec.Offset, &looked[k], i)
+			v, err := reader.Take(rec.Offset, &evaluated[k], i)
 			if err != nil {
 				return err
 			}

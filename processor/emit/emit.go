@@ -36,10 +36,10 @@ type Spec struct {
 	// it first. Otherwise Began is zero, and rows name Generation. Cursors and fences are always Generation's.
 	Began    crdt.GenerationID
 	BeganTag string
-	// Sharers, if set, returns the job's other generations that write to the sink now. They come and go while the outlet is open.
-	Sharers func() []*plan.Stage
-	Shard   uint32
-	Shards  int // of the deployment; only rows of a later stage name it
+	// Siblings, if set, returns the job's other generations that write to the sink now. They come and go while the outlet is open.
+	Siblings func() []*plan.Stage
+	Shard    uint32
+	Shards   int // of the deployment; only rows of a later stage name it
 	// Epoch is the one that rows are sent under. With 0 the outlet writes no rows: it only ends the region's earlier outlet and reads
 	// the cursor, whichever region owns the shard now. A Watched one can also commit that cursor again.
 	Epoch uint64

@@ -12,7 +12,7 @@ type Rejects struct {
 	*prometheus.CounterVec
 	logger hclog.Logger
 
-	logged clock.Seldom
+	logged clock.LogLimiter
 }
 
 // NewRejects returns the count of a node.

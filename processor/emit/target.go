@@ -25,7 +25,7 @@ type Locator interface {
 
 // Fitter is an Opener whose targets take the rows of some jobs only.
 type Fitter interface {
-	// Fit fails with ErrShape if a shared sink can't take the rows of the spec's job beside those of its Sharers, or can't take a
+	// Fit fails with ErrShape if a shared sink can't take the rows of the spec's job beside those of its Siblings, or can't take a
 	// correction. It may ask the target, and changes nothing there. The spec names no generation, shard or epoch.
 	Fit(ctx context.Context, spec Spec) error
 }
@@ -36,12 +36,12 @@ const Correction = sinks.Correction
 // Shared reports whether the sink follows the job's timeline, so that it may hold rows of other generations.
 func (s Spec) Shared() bool { return s.Began != crdt.GenerationID{} || len(s.Others()) > 0 }
 
-// Others returns what Sharers does, or nothing.
+// Others returns what Siblings does, or nothing.
 func (s Spec) Others() []*plan.Stage {
-	if s.Sharers == nil {
+	if s.Siblings == nil {
 		return nil
 	}
-	return s.Sharers()
+	return s.Siblings()
 }
 
 // Named returns the generation that rows name, with its tag.

@@ -86,12 +86,12 @@ func (k *key) fire(upto int64) bool {
 
 // sdk keeps the contract, stops early when it likes, and loses calls.
 type sdk struct {
-	rng    *rand.Rand
-	lost   bool
-	kills  int64  // an event of this value never gets an answer
-	deadly string // nor does a timer of this name
-	court  fold.Court
-	taken  int
+	rng      *rand.Rand
+	lost     bool
+	kills    int64  // an event of this value never gets an answer
+	deadly   string // nor does a timer of this name
+	isolator fold.CrashIsolator
+	taken    int
 }
 
 func (s *sdk) CallFold(_ context.Context, j *plan.Plan, parts []fold.Part) (replies []fold.Reply, err error) {
@@ -146,7 +146,7 @@ func (s *sdk) CallFold(_ context.Context, j *plan.Plan, parts []fold.Part) (repl
 	return replies, nil
 }
 
-// Try implements fold.Court.
+// Try implements fold.CrashIsolator.
 func (s *sdk) Try(ctx context.Context, j *plan.Plan, c fold.Case) (replies []fold.Reply, err error) {
 	for range 2 { // it never loses two calls in a row
 		if replies, err = s.CallFold(ctx, j, []fold.Part{c.Suspect}); err == nil {
@@ -278,7 +278,7 @@ func (s *shard) step(end int64) error {
 	for _, w := range work {
 		w.Held = read(string(w.Key))
 	}
-	if err := (&fold.Folder{Job: s.job, Functions: s.sdk, Court: s.sdk.court}).Fold(context.Background(), work, end); err != nil {
+	if err := (&fold.Folder{Job: s.job, Functions: s.sdk, CrashIsolator: s.sdk.isolator}).Fold(context.Background(), work, end); err != nil {
 		return err
 	}
 	for _, w := range work {
@@ -373,7 +373,7 @@ func TestOnlyWhatEndsTheProcessorIsPassedOver(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		all, s := logs(rng), newShard(t, rng)
-		s.sdk.kills, s.sdk.court = 13, s.sdk
+		s.sdk.kills, s.sdk.isolator = 13, s.sdk
 		if seed%2 == 1 {
 			s.sdk.deadly = "far"
 		}

@@ -36,9 +36,9 @@ type Work struct {
 type Folder struct {
 	Job       *plan.Plan
 	Functions Caller
-	// Court, if set, puts an unanswered event on trial; the event is refused if it is proved to crash the processor.
-	// Without a Court, Fold fails at that event.
-	Court Court
+	// CrashIsolator, if set, puts an unanswered event on trial; the event is refused if it is proved to crash the processor.
+	// Without a CrashIsolator, Fold fails at that event.
+	CrashIsolator CrashIsolator
 	// MaxBytes bounds the rows that one Fold gathers; 0 for no bound.
 	MaxBytes int
 	// Unanswered, if set, is called for each unanswered call. Finding its cause can take many deadlines.
@@ -81,7 +81,7 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 			if s.narrow(of[0], &parts[0], events); !narrow || s.failed < tries {
 				continue
 			}
-			if f.Court != nil {
+			if f.CrashIsolator != nil {
 				replies, err = f.try(ctx, work, Case{Suspect: parts[0], Failed: err}, end)
 			}
 			if err != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Court finds out whether an event is what crashes a processor.
-type Court interface {
+// CrashIsolator finds out whether an event is what crashes a processor.
+type CrashIsolator interface {
 	// Try asks fresh processes about a witness and then about the suspect, and returns the reply to the suspect if one
 	// comes. It fails with ErrProved if the suspect crashes all of them.
 	Try(ctx context.Context, j *plan.Plan, c Case) ([]Reply, error)
@@ -31,7 +31,7 @@ var (
 // maxOthers bounds Case.Others.
 const maxOthers = 3
 
-// try has the Court try the first piece of the work, and returns a reply: the function's, or one that refuses the suspect.
+// try has the CrashIsolator try the first piece of the work, and returns a reply: the function's, or one that refuses the suspect.
 // Unlike with a job's function, nobody else has to agree: a fold's output counts only once it is logged.
 func (f *Folder) try(ctx context.Context, work []*Work, c Case, end int64) ([]Reply, error) {
 	for _, w := range work[1:] {
@@ -42,7 +42,7 @@ func (f *Folder) try(ctx context.Context, work []*Work, c Case, end int64) ([]Re
 			}
 		}
 	}
-	replies, err := f.Court.Try(ctx, f.Job, c)
+	replies, err := f.CrashIsolator.Try(ctx, f.Job, c)
 	if err == nil {
 		return replies, f.checkReplies([]Part{c.Suspect}, replies)
 	}

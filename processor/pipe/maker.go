@@ -83,12 +83,12 @@ func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 	return m, nil
 }
 
-// Sight returns what the Maker has noticed about the fields of its records. A copy reads none, and has no Sight.
-func (m *Maker) Sight() *processor.Sight {
+// FieldStats returns what the Maker has noticed about the fields of its records. A copy reads none, and has no FieldStats.
+func (m *Maker) FieldStats() *processor.FieldStats {
 	if m.filter == nil {
 		return nil
 	}
-	return m.filter.Sight
+	return m.filter.FieldStats
 }
 
 // Calls reports whether the pipe has a function.

@@ -11,7 +11,7 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// Try implements fold.Court.
+// Try implements fold.CrashIsolator.
 func (p *Processor) Try(ctx context.Context, j *plan.Plan, c fold.Case) (replies []fold.Reply, _ error) {
 	if p.cfg.Socket != "" || isTransient(c.Failed) {
 		return nil, c.Failed

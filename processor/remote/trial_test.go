@@ -81,7 +81,7 @@ func TestOnlyAnEventThatCrashesHealthyProcessesIsSkipped(t *testing.T) {
 					Events: []crdt.Event{{Order: crdt.Order{Source: &crdt.Source{}}, Values: string(crdt.AppendValues(nil, crdt.Text(what)))}}})
 			}
 			p, refused := start(t, Config{}), 0
-			err := (&fold.Folder{Job: j, Functions: p, Court: p}).Fold(t.Context(), work, 1)
+			err := (&fold.Folder{Job: j, Functions: p, CrashIsolator: p}).Fold(t.Context(), work, 1)
 			for _, w := range work {
 				refused += len(w.Refusals)
 			}

@@ -59,7 +59,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 		p, _ := t.feed.Point(s.ID)
 		x := &source{Source: s, reader: r, watch: t.f.job.Milestone(p.Watermark)}
 		if t.only < 0 {
-			x.sight = t.f.observe(s.ID, r.Observe())
+			x.fieldStats = t.f.observe(s.ID, r.Observe())
 		}
 		x.after = time.Duration(t.f.job.Sources()[s.ID.Input].IdleAfter) * time.Millisecond
 		x.end = log.End{Committed: -1, Written: log.UnknownEnd}

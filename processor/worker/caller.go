@@ -36,17 +36,17 @@ var errNoFunctions = errors.New("the job calls a UDF, but this node has no UDF s
 // caller asks an input's function about the records of each poll, before the task takes them. What waits for an answer was not taken: its
 // sources are not idle, and no point moves.
 type caller struct {
-	functions processor.Functions // nil: none
-	process   *job.Process        // nil if only schemas are asked for
-	schemas   *schemas            // nil if records name none
-	scout     *processor.Scout
-	passed    map[log.Partition][]int64 // offsets of records that it is not asked about
-	logger    hclog.Logger
-	metrics   *Metrics
-	work      *meter.Task
-	until     time.Time                           // it is not called before this time
-	limit     int                                 // of records in the next poll
-	answered  func(p log.Partition, offset int64) // nil, or hears how far the function has come within a poll
+	functions    processor.Functions // nil: none
+	process      *job.Process        // nil if only schemas are asked for
+	schemas      *schemas            // nil if records name none
+	preEvaluator *processor.PreEvaluator
+	passed       map[log.Partition][]int64 // offsets of records that it is not asked about
+	logger       hclog.Logger
+	metrics      *Metrics
+	work         *meter.Task
+	until        time.Time                           // it is not called before this time
+	limit        int                                 // of records in the next poll
+	answered     func(p log.Partition, offset int64) // nil, or hears how far the function has come within a poll
 	callTimer
 	held    callMemory
 	failure atomic.Pointer[string] // why there is no answer, nil while there are answers
@@ -73,11 +73,11 @@ func (t *task) newCaller(s *source) (*caller, error) {
 	if in.Process == nil && schemas == nil {
 		return nil, nil
 	}
-	scout, err := s.reader.Scout()
+	preEvaluator, err := s.reader.PreEvaluator()
 	if err != nil {
 		return nil, err
 	}
-	a := &caller{functions: t.f.w.config.Functions, process: in.Process, schemas: schemas, scout: scout, metrics: t.f.w.metrics, limit: pollLimit,
+	a := &caller{functions: t.f.w.config.Functions, process: in.Process, schemas: schemas, preEvaluator: preEvaluator, metrics: t.f.w.metrics, limit: pollLimit,
 		passed: t.f.passedOf(s.ID.Input), logger: t.logger}
 	a.held.Reservation = budget.In(t.f.w.config.Buffers)
 	a.answered = func(p log.Partition, offset int64) { t.f.answeredUpTo(s.ID.Input, p, offset) }
@@ -105,26 +105,26 @@ func (a *caller) awaitResume(ctx context.Context) bool {
 
 // prepare looks at the records of a poll, and asks until the function has answered. It fails when ctx ends, or with a suspect. Without a function it
 // only looks up their schemas, and returns nil.
-func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*processor.Looked, error) {
+func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*processor.Evaluated, error) {
 	if err := a.lookUp(ctx, batches); err != nil || a.process == nil {
 		return nil, err
 	}
 	var records []log.Record
-	a.scout.Partitions = nil
+	a.preEvaluator.Partitions = nil
 	for _, b := range batches {
 		records = append(records, b.Records...)
-		a.scout.Partitions = append(a.scout.Partitions, slices.Repeat([]int32{b.Index}, len(b.Records))...)
+		a.preEvaluator.Partitions = append(a.preEvaluator.Partitions, slices.Repeat([]int32{b.Index}, len(b.Records))...)
 	}
-	looked := new(processor.Looked)
-	looked.PassOver(passedIn(batches, a.passed))
-	a.scout.Look(records, looked)
-	asked := looked.Asked()
+	evaluated := new(processor.Evaluated)
+	evaluated.PassOver(passedIn(batches, a.passed))
+	a.preEvaluator.Evaluate(records, evaluated)
+	asked := evaluated.Asked()
 	if asked == nil {
-		return looked, nil
+		return evaluated, nil
 	}
 	a.held.asking(asked)
 	asked.Answered = func(rows int) {
-		if p, offset, ok := recordAt(batches, looked.Record(rows-1)); ok && a.answered != nil {
+		if p, offset, ok := recordAt(batches, evaluated.Record(rows-1)); ok && a.answered != nil {
 			a.answered(p, offset+1)
 		}
 	}
@@ -136,13 +136,13 @@ func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*processor.L
 			a.failure.Store(nil)
 			a.held.answered(asked, answer)
 			a.adjustPollSize(answer)
-			a.scout.Answer(looked, answer)
-			return looked, nil
+			a.preEvaluator.Answer(evaluated, answer)
+			return evaluated, nil
 		}
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if x := suspectOf(err, looked, batches); x != nil {
+		if x := suspectOf(err, evaluated, batches); x != nil {
 			x.took = time.Since(began)
 			return nil, x
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// feeder works the sources of one region in one generation. It runs a crew of main tasks, and one task for each shard that was left
+// feeder works the sources of one region in one generation. It runs a task group of main tasks, and one task for each shard that was left
 // behind.
 type feeder struct {
 	w      *Worker
@@ -36,27 +36,27 @@ type feeder struct {
 	rejoined chan struct{}
 	sides    atomic.Pointer[Sides] // as last assigned
 	// omissions limits the log's lines about records that are left out.
-	omissions clock.Seldom
+	omissions clock.LogLimiter
 	limiter   limiter // of all its tasks
 
 	mu struct {
 		sync.Mutex
-		sources   map[crdt.Source]Source
-		changed   chan struct{} // closed when the tasks have to begin again
-		parked    map[int]bool
-		at        map[crdt.Source]sourceProgress // the main tasks' progress in each source
-		read      map[crdt.Source]EmptyRange     // how far others have read the logs
-		reads     map[crdt.Source]bool           // sources whose logs are being read
-		stopped   map[crdt.Source]error          // why a source is stopped: its log does not fit, or no shard takes its records
-		batch     int                            // bytes that a shard's batch may grow to
-		stop      bool
-		deferrals deferrals
-		suspended map[uint16]suspension // by input
-		expired   map[crdt.Source]expiry
-		omitted   map[omissionKind]Omission
-		sights    map[crdt.Source]*processor.Sight
-		changes   map[crdt.Source]map[string]noticedChange // by What
-		answered  map[key]int64                            // see Report
+		sources    map[crdt.Source]Source
+		changed    chan struct{} // closed when the tasks have to begin again
+		parked     map[int]bool
+		at         map[crdt.Source]sourceProgress // the main tasks' progress in each source
+		read       map[crdt.Source]EmptyRange     // how far others have read the logs
+		reads      map[crdt.Source]bool           // sources whose logs are being read
+		stopped    map[crdt.Source]error          // why a source is stopped: its log does not fit, or no shard takes its records
+		batch      int                            // bytes that a shard's batch may grow to
+		stop       bool
+		deferrals  deferrals
+		suspended  map[uint16]suspension // by input
+		expired    map[crdt.Source]expiry
+		omitted    map[omissionKind]Omission
+		fieldStats map[crdt.Source]*processor.FieldStats
+		changes    map[crdt.Source]map[string]noticedChange // by What
+		answered   map[key]int64                            // see Report
 
 		upstream map[crdt.Source][]Upstream // see Assigned
 		passed   map[crdt.Source][]int64    // see Assigned
@@ -104,7 +104,7 @@ func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
-	f.mu.sights = make(map[crdt.Source]*processor.Sight)
+	f.mu.fieldStats = make(map[crdt.Source]*processor.FieldStats)
 	f.mu.changes = make(map[crdt.Source]map[string]noticedChange)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]sourceProgress), make(map[crdt.Source]bool), make(map[crdt.Source]error)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
@@ -206,7 +206,7 @@ func (f *feeder) run(ctx context.Context) {
 		f.runPipe(ctx)
 		return
 	}
-	f.runCrews(ctx)
+	f.runTaskGroups(ctx)
 }
 
 func (f *feeder) stop() {
@@ -353,7 +353,7 @@ func (f *feeder) shrink() bool {
 func (f *feeder) report(out []Report) []Report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.forgetSightsLocked()
+	f.forgetFieldStatsLocked()
 	for s := range f.mu.sources {
 		r := Report{Generation: f.id, Source: s, LogEnd: -1, Reads: f.mu.reads[s],
 			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s), Answered: f.mu.answered[key{int(s.Input), partition(s)}]}
@@ -364,7 +364,7 @@ func (f *feeder) report(out []Report) []Report {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
 			r.Unanswered, r.Fails = at.unanswered, at.fails || at.unanswered
 		}
-		r.Sight = f.sightLocked(s)
+		r.FieldStats = f.fieldStatsLocked(s)
 		f.reportSuspectLocked(&r)
 		out = append(out, r)
 	}

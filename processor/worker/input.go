@@ -15,11 +15,11 @@ const pollLimit = 1024
 
 // fetched is one poll of one input. Its records are valid until ack is closed.
 type fetched struct {
-	input   int
-	batches []log.Batch
-	ack     chan struct{}
-	looked  *processor.Looked // by the caller of an input with a function, else nil
-	next    int               // the number in looked of the next record
+	input     int
+	batches   []log.Batch
+	ack       chan struct{}
+	evaluated *processor.Evaluated // by the caller of an input with a function, else nil
+	next      int                  // the number in looked of the next record
 }
 
 func recordsIn(batches []log.Batch) (n int) {
@@ -53,7 +53,7 @@ func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, ra
 		f := fetched{input: input, batches: batches, ack: make(chan struct{})}
 		if calls != nil {
 			calls.work.Set(preparation(calls.process))
-			f.looked, err = calls.prepare(ctx, batches)
+			f.evaluated, err = calls.prepare(ctx, batches)
 			calls.work.Set(meter.Idle)
 			if ctx.Err() != nil {
 				return nil

@@ -67,7 +67,7 @@ func TestARenamedFieldIsReportedUntilItIsBack(t *testing.T) {
 			defer b.stop()
 			reported := func(partitions int) func() bool {
 				return func() bool {
-					warns := slices.ContainsFunc(b.region.reports, func(r Report) bool { return strings.Contains(fmt.Sprint(r.Sight), "k of events has disappeared") })
+					warns := slices.ContainsFunc(b.region.reports, func(r Report) bool { return strings.Contains(fmt.Sprint(r.FieldStats), "k of events has disappeared") })
 					var m dto.Metric
 					err := b.worker.metrics.schemaChanges.WithLabelValues(name, "events").Write(&m)
 					return err == nil && warns == (partitions > 0) && m.GetGauge().GetValue() == float64(partitions)

@@ -67,7 +67,7 @@ func (t *task) abandonSlowFlushes(now time.Time) {
 	}
 }
 
-// followParking leaves behind the shards that another task of the crew has left behind: their catch-up tasks feed them with all sources.
+// followParking leaves behind the shards that another task of the task group has left behind: their catch-up tasks feed them with all sources.
 func (t *task) followParking() {
 	for _, to := range t.targets {
 		switch {

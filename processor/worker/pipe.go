@@ -143,9 +143,9 @@ func (p *pipeTask) work(ctx context.Context) error {
 	maps.DeleteFunc(p.passed, func(offset int64, _ string) bool { return offset < w.Point().Offset })
 	maker.ForwardDuplicates(p.f.w.config.Deployment)
 	maker.Passed = p.passed
-	if sight := maker.Sight(); sight != nil {
-		sight.Whole = w.Point() == p.First
-		p.f.observe(p.ID, sight)
+	if fieldStats := maker.FieldStats(); fieldStats != nil {
+		fieldStats.Whole = w.Point() == p.First
+		p.f.observe(p.ID, fieldStats)
 	}
 	maker.Invalid = func(offset int64, reason string) { p.f.omit(p.ID, offset, crdt.Invalid, reason) }
 	r, err := p.f.log.Open(p.logger)
@@ -281,7 +281,7 @@ func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, 
 			return fmt.Errorf("the pipe can't write its output rows: %w", err)
 		}
 		p.calling.Release()
-		p.f.keepSight(p.ID, maker.Sight())
+		p.f.keepFieldStats(p.ID, maker.FieldStats())
 		age := time.Since(p.written)
 		if behind && broken == nil && age < catchUpFor && !maker.Calls() {
 			continue

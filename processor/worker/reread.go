@@ -73,11 +73,11 @@ func (r Rereading) Run(ctx context.Context, from crdt.Point, stops []int64, take
 	if err != nil {
 		return err
 	}
-	scout, err := x.reader.Scout()
+	preEvaluator, err := x.reader.PreEvaluator()
 	if err != nil {
 		return err
 	}
-	x.calls = &caller{functions: r.Functions, process: in.Process, scout: scout, logger: r.Logger, metrics: NewMetrics(nil),
+	x.calls = &caller{functions: r.Functions, process: in.Process, preEvaluator: preEvaluator, logger: r.Logger, metrics: NewMetrics(nil),
 		schemas: schemasOf(in, s.Region, r.Catalogs), passed: map[log.Partition][]int64{partition(s): r.Passed}}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -124,11 +124,11 @@ func (x *rereader) read(ctx context.Context, b log.Batch) error {
 			n = len(rest)
 		}
 		b.Records, rest = rest[:n], rest[n:]
-		looked, err := x.calls.prepare(ctx, []log.Batch{b})
-		if ignore := func(*log.Record, processor.Decision) {}; err == nil && looked == nil {
+		evaluated, err := x.calls.prepare(ctx, []log.Batch{b})
+		if ignore := func(*log.Record, processor.Decision) {}; err == nil && evaluated == nil {
 			err = x.reader.ReadAll(b.Records, ignore)
 		} else if err == nil {
-			err = x.reader.TakeAll(b.Records, looked, 0, ignore)
+			err = x.reader.TakeAll(b.Records, evaluated, 0, ignore)
 		}
 		if err != nil {
 			return err

@@ -60,7 +60,7 @@ func (f *feeder) reportChangesLocked(s crdt.Source, changes []processor.SchemaCh
 func (f *feeder) forgetChanges() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	clear(f.mu.sights)
+	clear(f.mu.fieldStats)
 	for s := range f.mu.changes {
 		f.reportChangesLocked(s, nil, time.Time{})
 	}

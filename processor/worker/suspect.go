@@ -36,12 +36,12 @@ func (s *suspect) Error() string {
 }
 
 // suspectOf returns the record of a poll that an error is about, or nil.
-func suspectOf(err error, looked *processor.Looked, batches []log.Batch) *suspect {
+func suspectOf(err error, evaluated *processor.Evaluated, batches []log.Batch) *suspect {
 	fault, ok := errors.AsType[*sheet.Fault](err)
 	if !ok {
 		return nil
 	}
-	p, offset, ok := recordAt(batches, looked.Record(fault.Record))
+	p, offset, ok := recordAt(batches, evaluated.Record(fault.Record))
 	if !ok {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	// errDone ends a task for good: the next crew takes over its work.
+	// errDone ends a task for good: the next task group takes over its work.
 	errDone = errors.New("done")
 	// errRestart makes a task begin again at the shards' points.
 	errRestart = errors.New("begin again")
@@ -32,12 +32,12 @@ const tickInterval = time.Second
 // task reads sources and feeds shards: a main task feeds all that are not parked, with its part of the sources. A catch-up task
 // feeds a single parked shard, with all sources. It runs in one goroutine.
 type task struct {
-	f      *feeder
-	only   int   // the parked shard that this task catches up; -1 for a main task
-	crew   *crew // of a main task
-	number int   // in its crew
-	logger hclog.Logger
-	meters inputMeters
+	f         *feeder
+	only      int        // the parked shard that this task catches up; -1 for a main task
+	taskGroup *taskGroup // of a main task
+	number    int        // in its task group
+	logger    hclog.Logger
+	meters    inputMeters
 
 	feed        *processor.Batcher
 	sources     []*source
@@ -87,13 +87,13 @@ type key struct {
 // source is what the task knows of one source.
 type source struct {
 	Source
-	reader    processor.Reader
-	sight     *processor.Sight // nil in a catch-up task
-	furthest  crdt.Point       // of any shard, when the task began
-	open      bool             // its log is being read
-	openError string           // why its log can't be opened
-	readError string           // why its log could not be read on, until records come again
-	watch     int64            // the last milestone that its watermark has passed
+	reader     processor.Reader
+	fieldStats *processor.FieldStats // nil in a catch-up task
+	furthest   crdt.Point            // of any shard, when the task began
+	open       bool                  // its log is being read
+	openError  string                // why its log can't be opened
+	readError  string                // why its log could not be read on, until records come again
+	watch      int64                 // the last milestone that its watermark has passed
 	idleDetector
 	state activity // as of task.judged
 }
@@ -141,7 +141,7 @@ func (t *task) run(ctx context.Context) error {
 	list, changed := t.f.work()
 	var ended <-chan struct{}
 	if t.only < 0 {
-		list, ended = t.crew.part(list, t.number), t.crew.ended
+		list, ended = t.taskGroup.part(list, t.number), t.taskGroup.ended
 	}
 	if len(list) == 0 {
 		select {
@@ -370,8 +370,8 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)
 		}
-		if s.sight != nil {
-			s.sight.Sample(r)
+		if s.fieldStats != nil {
+			s.fieldStats.Sample(r)
 		}
 		t.side.add(t.feed, s.ID, r, v)
 	}
@@ -379,10 +379,10 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		done = tracer.Reading(t.f.id, t.f.job.Name, s.ID, records, done)
 	}
 	var err error
-	if f.looked == nil {
+	if f.evaluated == nil {
 		err = s.reader.ReadAll(records, done)
 	} else {
-		err = s.reader.TakeAll(records, f.looked, f.next, done)
+		err = s.reader.TakeAll(records, f.evaluated, f.next, done)
 		f.next += len(records)
 	}
 	switch {
@@ -405,7 +405,7 @@ func (t *task) moved(s *source, now time.Time) {
 	s.heard, s.state = now, awake
 	s.watch = t.f.job.Milestone(p.Watermark)
 	s.take(p.Offset)
-	t.f.keepSight(s.ID, s.sight)
+	t.f.keepFieldStats(s.ID, s.fieldStats)
 	for _, to := range t.targets {
 		if _, flagged := to.flags[s.ID]; flagged {
 			delete(to.flags, s.ID) // the next Advance removes the flag. Until then time goes on without the source.
@@ -420,8 +420,8 @@ func (t *task) took(n int, now time.Time) {
 		return
 	}
 	t.earned += n
-	if t.crew != nil {
-		t.crew.busy.Add(int64(time.Since(now)))
+	if t.taskGroup != nil {
+		t.taskGroup.busy.Add(int64(time.Since(now)))
 	}
 	for _, to := range t.targets {
 		to.moved = true

@@ -49,11 +49,11 @@ func VerifyMarkAndAnswers(ctx context.Context, deployment string, from log.Reada
 	if err != nil {
 		return false, err
 	}
-	scout, err := reader.Scout()
+	preEvaluator, err := reader.PreEvaluator()
 	if err != nil {
 		return false, err
 	}
-	calls := &caller{functions: functions, process: j.Sources()[s.Input].Process, scout: scout, logger: logger, metrics: NewMetrics(nil),
+	calls := &caller{functions: functions, process: j.Sources()[s.Input].Process, preEvaluator: preEvaluator, logger: logger, metrics: NewMetrics(nil),
 		schemas: schemasOf(&j.Sources()[s.Input], s.Region, catalogs), passed: map[log.Partition][]int64{partition(s): passed}}
 	at := start
 	err = follow(ctx, from, s, start, logger, func(batches []log.Batch) (bool, error) {
@@ -63,16 +63,16 @@ func VerifyMarkAndAnswers(ctx context.Context, deployment string, from log.Reada
 				batches[i].Records, beyond = batches[i].Records[:n], true
 			}
 		}
-		looked, err := calls.prepare(ctx, batches)
+		evaluated, err := calls.prepare(ctx, batches)
 		if err != nil {
 			return false, err
 		}
 		next := 0
 		for _, b := range batches {
-			if ignore := func(*log.Record, processor.Decision) {}; looked == nil {
+			if ignore := func(*log.Record, processor.Decision) {}; evaluated == nil {
 				err = reader.ReadAll(b.Records, ignore)
 			} else {
-				err = reader.TakeAll(b.Records, looked, next, ignore)
+				err = reader.TakeAll(b.Records, evaluated, next, ignore)
 			}
 			if err != nil {
 				return false, err

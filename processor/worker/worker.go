@@ -152,8 +152,8 @@ type Report struct {
 	Unanswered bool      // it waits for its function
 	Suspect    *int64    // the offset of a record that is proved to end the processor; nil for none
 	// Omitted has the latest record of the source's input with each outcome that leaves it out, if that record is of this source.
-	Omitted []Omission
-	Sight   Sight
+	Omitted    []Omission
+	FieldStats FieldStats
 }
 
 // Config describes a worker. Zero fields get the defaults that their comments name.

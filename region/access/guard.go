@@ -43,9 +43,9 @@ type Guard struct {
 	seen     sightings
 	told     map[match]bool // what Hear has reported
 	counts   counts
-	refusals clock.Seldom
-	plain    clock.Seldom
-	files    clock.Seldom
+	refusals clock.LogLimiter
+	plain    clock.LogLimiter
+	files    clock.LogLimiter
 	close    func()
 
 	mu      sync.Mutex

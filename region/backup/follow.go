@@ -52,7 +52,7 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 }
 
 func follow(ctx context.Context, f *checkpoint.Follower, every time.Duration, logger hclog.Logger, told func(id uint64)) error {
-	var logged clock.Seldom
+	var logged clock.LogLimiter
 	last := uint64(0)
 	for range clock.Rounds(ctx, every) {
 		cut, err := f.Step(ctx)

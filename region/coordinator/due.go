@@ -14,7 +14,7 @@ import (
 
 // Due lists the sources whose logs have more than shard 0 holds. It asks the logs itself, since a source may have no worker, or
 // one that hangs.
-func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
+func (c *Coordinator) Due(ctx context.Context) (list []stall.Observation) {
 	if !takesRecords(c.o.Shards.State(0), c.o.Region) {
 		return nil
 	}
@@ -59,7 +59,7 @@ func takesRecords(state *shard.State, self crdt.RegionID) bool {
 
 // dueSource compares a source's point with its log's end. A log that does not tell its end may have more, unless the worker has
 // found it idle. It is a pure function.
-func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, reach Reach, told bool) (s stall.Sight, due bool) {
+func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, reach Reach, told bool) (s stall.Observation, due bool) {
 	done, end := reach.Read(at.Point.Offset), reach.End
 	if work.Offset <= at.Point.Offset { // only transaction markers follow the point
 		done = max(done, work.Read)
@@ -70,7 +70,7 @@ func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, rea
 	if done >= end {
 		return s, false
 	}
-	s = sourceSight(g, at.Source, done, end)
+	s = observeSource(g, at.Source, done, end)
 	if work.Offset <= at.Point.Offset { // else answers only add to what is not flushed
 		s.Steps += work.Answered
 	}
@@ -88,20 +88,20 @@ func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, rea
 	return s, true
 }
 
-// sourceSight returns a source that is due in a shard. Its workers pause while its origin's state comes from another region.
-func sourceSight(g *shard.Generation, s crdt.Source, done, due int64) stall.Sight {
+// observeSource returns a source that is due in a shard. Its workers pause while its origin's state comes from another region.
+func observeSource(g *shard.Generation, s crdt.Source, done, due int64) stall.Observation {
 	_, chunks, _ := g.Staged(s.Region)
-	return stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: s.Topic}, Source: s},
+	return stall.Observation{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: s.Topic}, Source: s},
 		Done: done, Due: due, Steps: int64(chunks)}
 }
 
 // undescribed returns the topics of a job without sources as due, if that is because the log does not answer.
-func (n *warningLog) undescribed(g *shard.Generation) (list []stall.Sight) {
+func (n *warningLog) undescribed(g *shard.Generation) (list []stall.Observation) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i, in := range g.Plan.Sources() {
 		if n.describeError != "" {
-			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: in.Topic}, Number: uint64(i)},
+			list = append(list, stall.Observation{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: in.Topic}, Number: uint64(i)},
 				Due: stall.Endless, What: "its partitions are not known", Cause: n.describeError})
 		}
 	}
@@ -110,7 +110,7 @@ func (n *warningLog) undescribed(g *shard.Generation) (list []stall.Sight) {
 
 // Behind lists the region's sources in which a shard is behind shard 0, whose state is first. Workers go on without a shard that
 // takes no writes, so Due does not see those. It is a pure function.
-func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Sight) {
+func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Observation) {
 	if !takesRecords(first, self) {
 		return nil
 	}
@@ -122,7 +122,7 @@ func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Sight) 
 		own := g.Cursor()
 		for there := range ahead.Sources(self) {
 			if here, _ := own.Point(there.Source); here.Offset < there.Point.Offset && first.Registry().Seal(registry.LogOf(there.Source)) == nil {
-				s := sourceSight(g, there.Source, here.Offset, there.Point.Offset)
+				s := observeSource(g, there.Source, here.Offset, there.Point.Offset)
 				s.Queue = string(g.ID[:])
 				list = append(list, s)
 			}

@@ -20,13 +20,13 @@ func (c *Coordinator) mayRead(g *shard.Generation) bool {
 }
 
 // forbidden returns a generation's topics as due if the region refuses to read them, so that every region shows why it waits.
-func (c *Coordinator) forbidden(g *shard.Generation) []stall.Sight {
+func (c *Coordinator) forbidden(g *shard.Generation) []stall.Observation {
 	err := g.Plan.CheckResidency(c.o.Region, c.o.Resident)
 	if err == nil {
 		return nil
 	}
 	work := stall.Work{Generation: g.ID, Kind: stall.Source, Subject: g.Plan.Sources()[0].Topic}
-	return []stall.Sight{{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it is not read", Cause: err.Error(), Fails: true}}
+	return []stall.Observation{{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it is not read", Cause: err.Error(), Fails: true}}
 }
 
 // assignable reports whether workers get an entry's sources. They go by the entry, so it must have the scope that the shards go by.

@@ -20,7 +20,7 @@ type warningLog struct {
 	of            map[crdt.GenerationID][]string
 	shared        []string // warnings for all jobs: see Coordinator.shared
 	describeError string   // why the log tells nothing about topics; "" if it does
-	logged        *clock.Seldom
+	logged        *clock.LogLimiter
 
 	undecided map[crdt.GenerationID][]string // about records that crash their processors
 }
@@ -28,7 +28,7 @@ type warningLog struct {
 func (n *warningLog) clear() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.of, n.shared, n.describeError, n.logged = map[crdt.GenerationID][]string{}, nil, "", &clock.Seldom{Lines: math.MaxInt}
+	n.of, n.shared, n.describeError, n.logged = map[crdt.GenerationID][]string{}, nil, "", &clock.LogLimiter{Lines: math.MaxInt}
 	n.undecided = nil
 }
 

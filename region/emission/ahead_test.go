@@ -109,7 +109,7 @@ func TestAJoiningRegionKeepsItsRowsUntilItHasAnEpoch(t *testing.T) {
 	})
 }
 
-func TestABacklogBehindTheCursorRepeatsNoAppendedRow(t *testing.T) {
+func TestABacklogBelowTheCursorRepeatsNoAppendedRow(t *testing.T) {
 	long.Test(t, "it needs much data")
 	withAndWithoutDelivery(t, appendsFile, func(t *testing.T, b *stagedBench) {
 		b.must(newWorker(t, b.id, b.j, "a")(9000, 0, 0, 1))

@@ -6,7 +6,7 @@ import (
 )
 
 // One source is read to its end first, which takes the cursor past the other's backlog. Allocations stand for the work: most are for iterators.
-func TestABacklogBehindTheCursorIsReleasedAsCheaplyAsWholeWindows(t *testing.T) {
+func TestABacklogBelowTheCursorIsReleasedAsCheaplyAsWholeWindows(t *testing.T) {
 	const records, step = 300, 100
 	for name, c := range map[string]struct {
 		join string

@@ -61,10 +61,10 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.OutletVie
 	switch {
 	case st.Format >= format.Repair:
 		return r.resumeRepairing(ctx, st, g, found, c, begin)
-	case c.Behind && c.Staged: // all rows come again, under higher revisions
-		c.Behind, err = false, r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: c.Shown})
-	case c.Behind && r.contents == nil:
-		c.Behind, err = r.readBack(ctx, st, g, last)
+	case c.SinkAhead && c.Staged: // all rows come again, under higher revisions
+		c.SinkAhead, err = false, r.propose(ctx, &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritNothing, Shown: c.Shown})
+	case c.SinkAhead && r.contents == nil:
+		c.SinkAhead, err = r.readBack(ctx, st, g, last)
 	}
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.OutletVie
 	if begin {
 		return r.write(ctx, c)
 	}
-	if c.Epoch == r.stored.Epoch && c.N < r.stored.N && !c.Behind {
+	if c.Epoch == r.stored.Epoch && c.N < r.stored.N && !c.SinkAhead {
 		r.logger.Error(lostBatches, "job", g.Name, "last batch there", c.N, "last one committed", r.stored.N)
 		r.stored = c
 	}

@@ -81,7 +81,7 @@ func TestAnOldCopySendsNothingTwice(t *testing.T) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		c, err := parseCursor(s.cursors[0])
-		return err == nil && !c.Behind
+		return err == nil && !c.SinkAhead
 	})
 }
 

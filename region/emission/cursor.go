@@ -25,8 +25,8 @@ var (
 	ErrCursorLost = errors.New("the sink has lost its cursor (its last committed position), so it is not known whether the last batch was written. To resume writing, reset the offset of the sink's consumer group: see docs/reference/sinks.md#why-rows-wait. The batch is then sent again, which may duplicate its rows")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
-	// ErrStranger: a writer that is not a leader of this shard uses this outlet's name.
-	ErrStranger = errors.New("another writer keeps fencing this region's sink writer, so rows are delayed. Check whether another deployment of this " +
+	// ErrForeignWriter: a writer that is not a leader of this shard uses this outlet's name.
+	ErrForeignWriter = errors.New("another writer keeps fencing this region's sink writer, so rows are delayed. Check whether another deployment of this " +
 		"name uses the sink's Kafka cluster. If so, stop one of the two writers, then run `watershed job repair`")
 	// errNoQuorum: the region owns the shard, and too few others have heard of it.
 	errNoQuorum = errors.New("no quorum of the regions has heard that this one owns the shard, so this region does not write the shard's rows to the sink yet. Writing starts once enough regions have confirmed this region as the shard's writer. If this persists, check the connections between the regions")
@@ -44,8 +44,8 @@ type cursor struct {
 	Bounded bool
 	End     int64
 	Key     [8]byte
-	// Behind says that the sink has batches that the state does not know of, since the region was started from an old copy of its disks.
-	Behind bool
+	// SinkAhead says that the sink has batches that the state does not know of, since the region was started from an old copy of its disks.
+	SinkAhead bool
 
 	// Staged says that the rows are a later stage's, and that the cursor has the next two fields. Base is added to their revisions, which
 	// are indexes that a region may count again. Shown is the window end up to which the sink may have rows.
@@ -98,8 +98,8 @@ func (c *cursor) tell(g *shard.OutletView, end int64) {
 // stagedMark stands before the fields of a cursor that is Staged.
 const stagedMark = " + "
 
-// behind stands before the index of a cursor that is Behind. Builds that do not know of it read the same index.
-const behind = "0"
+// sinkAheadPrefix stands before the index of a cursor that is SinkAhead. Builds that do not know of it read the same index.
+const sinkAheadPrefix = "0"
 
 func hashKey(key []byte) (h [8]byte) {
 	sum := sha256.Sum256(key)
@@ -110,8 +110,8 @@ func hashKey(key []byte) (h [8]byte) {
 // String returns the cursor as a sink keeps it.
 func (c cursor) String() string {
 	index := strconv.FormatUint(c.Index, 10)
-	if c.Behind {
-		index = behind + index
+	if c.SinkAhead {
+		index = sinkAheadPrefix + index
 	}
 	s := fmt.Sprintf("%d %d %d %d %s", CursorVersion, c.Epoch, c.Member, c.N, index)
 	if c.Bounded {
@@ -170,7 +170,7 @@ func parseCursor(s string) (c cursor, err error) {
 		}
 	}
 	c.Epoch, c.Member, c.N, c.Index = n[0], election.MemberID(n[1]), n[2], n[3]
-	c.Behind = len(f[4]) > 1 && strings.HasPrefix(f[4], behind)
+	c.SinkAhead = len(f[4]) > 1 && strings.HasPrefix(f[4], sinkAheadPrefix)
 	c.Staged = staged != ""
 	if c.Staged {
 		if _, err := fmt.Sscanf(staged, "%d %d", &c.Base, &c.Shown); err != nil {
@@ -205,15 +205,15 @@ func (c cursor) above(o cursor) bool {
 	return c.Base+c.Index > o.Base+o.Index
 }
 
-// countOn makes c the cursor of a later stage that follows last, which may be nil. It is Behind whenever the outbox does not know all that
+// countOn makes c the cursor of a later stage that follows last, which may be nil. It is SinkAhead whenever the outbox does not know all that
 // the sink has: also in a restored region, and if the sink was removed from the job and added again.
 func (c *cursor) countOn(last *cursor, shown int64) {
 	c.Staged, c.Shown = true, shown
 	if last == nil {
 		return
 	}
-	recounts := c.Behind || last.Member != c.Member
-	c.Behind = recounts || last.Shown > shown
+	recounts := c.SinkAhead || last.Member != c.Member
+	c.SinkAhead = recounts || last.Shown > shown
 	c.Shown = max(shown, last.Shown)
 	if last.Epoch < c.Epoch { // its rows rank lower anyway
 		return
@@ -268,7 +268,7 @@ func resumePoint(st *shard.State, g *shard.OutletView, found []string) (c cursor
 		next.Unaccounted, next.Vanished = last.Unaccounted, last.Vanished
 	}
 	forgotten := last != nil && last.Member == mine && (last.N > o.Last || last.Index > st.Index)
-	next.Behind = forgotten || last != nil && last.Member == mine && last.Behind
+	next.SinkAhead = forgotten || last != nil && last.Member == mine && last.SinkAhead
 	if outbox.Sweeps(g.Spec) {
 		next.countOn(last, o.MayHaveShown())
 	}
@@ -279,7 +279,7 @@ func resumePoint(st *shard.State, g *shard.OutletView, found []string) (c cursor
 		return next, true, nil
 	case last.Epoch > next.Epoch:
 		return *last, false, fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, election.Epoch(last.Epoch), st.Epoch())
-	case forgotten || next.Staged && next.Behind:
+	case forgotten || next.Staged && next.SinkAhead:
 		return next, true, nil
 	case last.Member == mine && o.Open != nil && last.N == o.Last:
 		return *last, false, nil // the open batch is there, whoever sent it

@@ -11,7 +11,7 @@ import (
 
 func TestACursorParsesFromItsTextAndANewerVersionIsRefused(t *testing.T) {
 	for _, c := range []cursor{{}, {Epoch: 1<<40 + 3, Member: 3, N: 5, Index: 1 << 50}, {N: 1, Bounded: true, End: -20, Key: hashKey([]byte("k"))},
-		{N: 2, Behind: true}} {
+		{N: 2, SinkAhead: true}} {
 		got, err := parseCursor(c.String())
 		if err != nil || got != c {
 			t.Errorf("%q is read as %+v, %v", c, got, err)
@@ -22,9 +22,9 @@ func TestACursorParsesFromItsTextAndANewerVersionIsRefused(t *testing.T) {
 	}
 }
 
-// A cursor that is Behind means the same but for that to builds that do not know of it: they parse the index as a number.
-func TestOlderBuildsReadACursorThatIsBehind(t *testing.T) {
-	if s := (cursor{Epoch: 65537, Member: 1, N: 4, Index: 99, Behind: true}).String(); s != "1 65537 1 4 099" {
+// A cursor that is SinkAhead means the same but for that to builds that do not know of it: they parse the index as a number.
+func TestOlderBuildsReadACursorWhoseSinkIsAhead(t *testing.T) {
+	if s := (cursor{Epoch: 65537, Member: 1, N: 4, Index: 99, SinkAhead: true}).String(); s != "1 65537 1 4 099" {
 		t.Error(s)
 	}
 }
@@ -86,7 +86,7 @@ func TestALeaderResumesOrStopsByTheSinksCursorAndItsOutbox(t *testing.T) {
 			if (err == nil || c.begin) && (got.N != c.n || begin != c.begin) {
 				t.Errorf("it goes on from %+v, begins: %v", got, begin)
 			}
-			if got.Behind != strings.HasPrefix(name, "a state that is behind") {
+			if got.SinkAhead != strings.HasPrefix(name, "a state that is behind") {
 				t.Errorf("it goes on from %+v", got)
 			}
 		})

@@ -28,9 +28,9 @@ var errEarlierRows = errors.New("rows wait for those of earlier records")
 type takingOver struct {
 	predecessors approach // to the last cutover
 	reported     bool     // errEarlierRows is the reason for which the outlet waits
-	catchingUp   approach // to what the sharers have sent
-	sharersRead  registry.Offsets
-	sharersTime  int64 // their watermark then
+	catchingUp   approach // to what the siblings have sent
+	siblingsRead registry.Offsets
+	siblingsTime int64 // their watermark then
 }
 
 // approach follows a distance that is expected to shrink.
@@ -74,17 +74,17 @@ func (r *runner) awaitsSwitch(st *shard.State, g *shard.OutletView) bool {
 	return awaitsCutover(st, g) || awaitsLastBatch(st, g) || r.catchesUp(st, g)
 }
 
-// awaitsLastBatch reports whether a sharer may still commit rows that this outlet's repair has to find. A sharer that follows a cutover
+// awaitsLastBatch reports whether a sibling may still commit rows that this outlet's repair has to find. A sibling that follows a cutover
 // does not cancel its batch, which may have rows that remain its own.
 func awaitsLastBatch(st *shard.State, g *shard.OutletView) bool {
 	pending := &g.Outbox.PendingRepair
-	return pending.Causes.Has(outbox.Corrected) && g.Outbox.Open == nil && slices.ContainsFunc(st.Sharers(g), func(sharer *shard.OutletView) bool {
-		open := sharer.Outbox.Open
-		return open != nil && open.Index < pending.Asked && st.Emits(sharer.Generation)
+	return pending.Causes.Has(outbox.Corrected) && g.Outbox.Open == nil && slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
+		open := sibling.Outbox.Open
+		return open != nil && open.Index < pending.Asked && st.Emits(sibling.Generation)
 	})
 }
 
-// catchesUp reports whether the generation has yet to make rows that a sharer has appended. If they came after the repair, they would be
+// catchesUp reports whether the generation has yet to make rows that a sibling has appended. If they came after the repair, they would be
 // appended again.
 func (r *runner) catchesUp(st *shard.State, g *shard.OutletView) bool {
 	pending, wait := &g.Outbox.PendingRepair, &r.catchingUp
@@ -93,17 +93,17 @@ func (r *runner) catchesUp(st *shard.State, g *shard.OutletView) bool {
 	}
 	if wait.of != pending.Asked {
 		*wait = approach{of: pending.Asked}
-		r.sharersRead, r.sharersTime = nil, crdt.MinTime
-		for _, sharer := range st.Sharers(g) {
-			r.sharersRead = r.sharersRead.Max(registry.OffsetsOf(sharer.Points()))
-			r.sharersTime = max(r.sharersTime, sharer.Partial)
+		r.siblingsRead, r.siblingsTime = nil, crdt.MinTime
+		for _, sibling := range st.SinkSiblings(g) {
+			r.siblingsRead = r.siblingsRead.Max(registry.OffsetsOf(sibling.Points()))
+			r.siblingsTime = max(r.siblingsTime, sibling.Partial)
 		}
 	}
 	if wait.over {
 		return false
 	}
-	left := g.ShortOf(r.sharersRead, r.reachable(st))
-	if g.Delivery.Holds && g.Partial < r.sharersTime {
+	left := g.ShortOf(r.siblingsRead, r.reachable(st))
+	if g.Delivery.Holds && g.Partial < r.siblingsTime {
 		left++
 	}
 	wait.over = !wait.goesOn(left, feedGrace(g), r.e.now())
@@ -122,7 +122,7 @@ func (r *runner) awaitsPredecessors(st *shard.State, g *shard.OutletView) bool {
 	}
 	var left int64
 	var grace time.Duration
-	for _, old := range st.Sharers(g) {
+	for _, old := range st.SinkSiblings(g) {
 		if !old.Spec.BySource || !old.Outbox.Serves() || !st.Emits(old.Generation) {
 			continue
 		}
@@ -161,7 +161,7 @@ func (r *runner) reachable(st *shard.State) []crdt.RegionID {
 
 // spares reports whether a repair leaves a row as the sink has it, since another generation may have sent it. A region that has missed
 // a cutover has appended rows beyond it, and to correct those would repeat them.
-func (s *survey) spares(n *repair.Name, v repair.Verdict) bool {
+func (s *sinkDiff) spares(n *repair.Name, v repair.Verdict) bool {
 	share := s.g.Outbox.Share
 	switch {
 	case v == repair.Missing || !share.ByOffset():
@@ -172,7 +172,7 @@ func (s *survey) spares(n *repair.Name, v repair.Verdict) bool {
 	return v == repair.Extra && !share.MayRetract(n.End, n.Key)
 }
 
-// spares reports whether a sharer's row may be on the sharer's side of a cutover.
+// spares reports whether a sibling's row may be on the sibling's side of a cutover.
 func (w *writer) spares(row *job.Row) bool {
 	share := w.g.Outbox.Share
 	return share.ByOffset() && !share.MayRetract(row.End, row.Key)

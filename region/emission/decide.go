@@ -23,7 +23,7 @@ const (
 	wait          verb = iota // for a change, or for some time
 	inherit                   // the former owner's handover
 	awaitQuorum               // until the region has an epoch to send under
-	fenceOnly                 // end earlier writers for the sake of a sharer
+	fenceOnly                 // end earlier writers for the sake of a sibling
 	claim                     // open the outlet, and read its cursor
 	release                   // close the outlet, so that the next claim checks the sink again
 	renewCursor               // write the cursor again
@@ -37,14 +37,14 @@ const (
 	beginPass                 // begin to compare the sink with the shard
 	settlePass                // act on what a pass has found or written
 	retractHidden             // without a repair: retract what a lost owner may have shown
-	askRescan                 // without a repair: look for sharers' rows that a lost owner has left
+	askRescan                 // without a repair: look for siblings' rows that a lost owner has left
 )
 
 // action is a runner's next step.
 type action struct {
 	verb   verb
 	pause  time.Duration // how long to wait at most, or before closeBatch
-	plan   *outbox.Plan  // of openBatch
+	plan   *outbox.Batch // of openBatch
 	causes outbox.Causes // of askRepair
 }
 
@@ -59,14 +59,14 @@ type situation struct {
 	ahead  int64         // the window end up to which the outlet may go ahead of the watermark
 	behind time.Duration // how much longer a backlog keeps it from that
 
-	open         bool          // the outlet is
-	lostRows     bool          // the open outlet has seen its sink lose some
-	minInterval  time.Duration // between the batches of the open outlet; 0 if it names none
-	renewEvery   time.Duration // how long the sink's cursor may go without being written
-	mustFence    bool          // see runner.mustFence
-	awaitsSharer bool          // see runner.awaitsSharer
-	mustRead     bool          // see runner.mustReadTopics
-	mustCompare  bool          // see runner.mustReadUpserts
+	open          bool          // the outlet is
+	lostRows      bool          // the open outlet has seen its sink lose some
+	minInterval   time.Duration // between the batches of the open outlet; 0 if it names none
+	renewEvery    time.Duration // how long the sink's cursor may go without being written
+	mustFence     bool          // see runner.mustFence
+	awaitsSibling bool          // see runner.awaitsSibling
+	mustRead      bool          // see runner.mustReadTopics
+	mustCompare   bool          // see runner.mustReadUpserts
 
 	othersSentMore bool // another region has told of rows that the outbox does not know
 	mayRetract     bool // the dirty rows have room for retractHidden
@@ -108,13 +108,13 @@ func (s *situation) decide() action {
 		return action{verb: renewCursor}
 	case s.written(s.g):
 		return action{verb: closeBatch, pause: s.doneIn()}
-	case !o.Void && s.awaitsSharer:
+	case !o.Void && s.awaitsSibling:
 		return action{verb: wait, pause: handoverPause}
 	case s.mustRead && !o.Void:
 		return action{verb: readTopics}
 	case s.mustCompare && !o.Void:
 		return action{verb: readUpserts}
-	case o.Open != nil && (o.Void || s.g.Fed()): // a cancelled batch needs no rows, and sharers wait for its end
+	case o.Open != nil && (o.Void || s.g.Fed()): // a cancelled batch needs no rows, and siblings wait for its end
 		return action{verb: sendBatch}
 	case o.Open == nil && repair.verb != wait:
 		return repair
@@ -179,7 +179,7 @@ func probed(st *shard.State, g *shard.OutletView) bool {
 }
 
 // duePlan returns the plan that is due, or else for how long none will be unless the shard changes.
-func (s *situation) duePlan() (*outbox.Plan, time.Duration) {
+func (s *situation) duePlan() (*outbox.Batch, time.Duration) {
 	o := &s.g.Outbox
 	pause := min(cmp.Or(s.behind, checkEvery), s.renewEvery)
 	if left := s.committed.Add(s.renewEvery).Sub(s.now); left > 0 {
@@ -194,7 +194,7 @@ func (s *situation) duePlan() (*outbox.Plan, time.Duration) {
 	}
 	switch paging := s.pass == writing && !begun && s.g.Fed(); {
 	case paging && plan == nil:
-		return &outbox.Plan{Generation: s.g.ID, N: o.Last + 1, To: o.Full, Release: releaseOf(s.g)}, pause
+		return &outbox.Batch{Generation: s.g.ID, N: o.Last + 1, To: o.Full, Release: releaseOf(s.g)}, pause
 	case paging || plan == nil:
 		return plan, pause
 	}
@@ -206,7 +206,7 @@ func (s *situation) duePlan() (*outbox.Plan, time.Duration) {
 
 // reorder lets new windows overtake a long row of partial ones that are being completed. In a sink that keeps time order, it makes them
 // wait for a repair instead, and may return nil.
-func (s *situation) reorder(plan *outbox.Plan) *outbox.Plan {
+func (s *situation) reorder(plan *outbox.Batch) *outbox.Batch {
 	o := &s.g.Outbox
 	if o.PendingRepair.Lacks() && (o.PassDue() || o.Partial < o.PendingRepair.Skip) && keepsOrder(s.g) {
 		plan.To = min(plan.To, begin(s.g, plan.Partial))
@@ -281,7 +281,7 @@ func (s *situation) doneIn() time.Duration {
 }
 
 // lingerLeft returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
-func (s *situation) lingerLeft(plan *outbox.Plan) time.Duration {
+func (s *situation) lingerLeft(plan *outbox.Batch) time.Duration {
 	switch {
 	case s.hurries() || skipsOnly(s.g, plan):
 		return 0
@@ -301,6 +301,6 @@ func (s *situation) followsBeat() bool {
 }
 
 // skipsOnly reports whether all of a plan's windows are left to a repair.
-func skipsOnly(g *shard.OutletView, plan *outbox.Plan) bool {
+func skipsOnly(g *shard.OutletView, plan *outbox.Batch) bool {
 	return plan.To > cursorFor(&g.Outbox, plan.Partial) && plan.To <= g.Outbox.PendingRepair.Skipped()
 }

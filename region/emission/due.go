@@ -11,7 +11,7 @@ import (
 )
 
 // Due lists the outlets that have rows to send. Only the shard's state decides that, whether or not their runners run.
-func (e *Emission) Due() (list []stall.Sight) {
+func (e *Emission) Due() (list []stall.Observation) {
 	st := e.c.Replica.State()
 	owner, _ := st.Owner()
 	ownerless := !st.Owns() && !st.Removed() && (owner == "" || owner == e.c.Replica.Config().Self)
@@ -38,13 +38,13 @@ func (e *Emission) Due() (list []stall.Sight) {
 }
 
 // dueRows returns what an outlet has to send, if anything. Opening a batch is progress, and so is closing it.
-func dueRows(g *shard.OutletView, outlet string) (s stall.Sight, due bool) {
+func dueRows(g *shard.OutletView, outlet string) (s stall.Observation, due bool) {
 	plan, open := next(g)
 	if plan == nil && !open {
 		return s, false
 	}
 	o := &g.Outbox
-	s = stall.Sight{Done: 2 * int64(o.Last), Due: stall.Endless}
+	s = stall.Observation{Done: 2 * int64(o.Last), Due: stall.Endless}
 	s.Work = stall.Work{Generation: g.ID, Kind: stall.Rows, Subject: outlet}
 	switch {
 	case o.From != "":

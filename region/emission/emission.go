@@ -96,10 +96,10 @@ const (
 	// Pauses between tries of a sink that fails, or of a command that was not accepted.
 	firstPause = 50 * time.Millisecond
 	maxPause   = 5 * time.Second
-	// strangerAfter is how often a leader loses the right to write, without losing the shard, before it reports ErrStranger, and
-	// strangerFor how long it reports that after the last time.
-	strangerAfter = 3
-	strangerFor   = 10 * time.Minute
+	// foreignWriterAfter is how often a leader loses the right to write, without losing the shard, before it reports ErrForeignWriter, and
+	// foreignWriterFor how long it reports that after the last time.
+	foreignWriterAfter = 3
+	foreignWriterFor   = 10 * time.Minute
 	// warnEvery bounds how often a sink that fails is logged.
 	warnEvery = time.Minute
 )
@@ -117,7 +117,7 @@ type Emission struct {
 	// These are the constants of their names, but in tests.
 	pageWithin               time.Duration
 	firstChunk, partialSlots int
-	// A simulation has its own clock, and runs surveys when it likes.
+	// A simulation has its own clock, and runs sink diffs when it likes.
 	now    func() time.Time
 	beside func(context.Context, func(context.Context)) (stop func())
 }

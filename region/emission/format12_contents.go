@@ -30,7 +30,7 @@ var errNoReader = errors.New("the sink may get duplicate rows, because this regi
 var errTooMany = errors.New("the sink may get duplicate rows, because this region runs on an old copy of its state: the sink has too many rows for this node to remember which ones are already written")
 
 // sinkContents is what a generation's first sink holds. A region whose state is an old copy needs it, because it does not know
-// what it has sent since. Nil holds nothing. While it exists the sink's cursor is Behind, so the shard's next leader reads
+// what it has sent since. Nil holds nothing. While it exists the sink's cursor is SinkAhead, so the shard's next leader reads
 // the sink too.
 type sinkContents struct {
 	rows map[rowID]rank

@@ -17,7 +17,7 @@ import (
 // maxNames bounds a nameSet. A name that finds no room costs a repeated row, or another read of a topic.
 const maxNames = 1 << 19
 
-// nameSet holds hashes of rows, such as those that batches have sent since a survey began. It is safe for concurrent use.
+// nameSet holds hashes of rows, such as those that batches have sent since a sink diff began. It is safe for concurrent use.
 type nameSet struct {
 	partial int64 // the cursor at that time
 
@@ -90,7 +90,7 @@ func (s *nameSet) addDirty(snap *shard.Snapshot, g *shard.OutletView) error {
 	})
 }
 
-// watchers are the nameSets of an outlet's surveys. It is safe for concurrent use.
+// watchers are the nameSets of an outlet's sink diffs. It is safe for concurrent use.
 type watchers struct {
 	mu   sync.Mutex
 	sets []*nameSet
@@ -110,7 +110,7 @@ func (w *watchers) remove(s *nameSet) {
 	w.sets = slices.DeleteFunc(w.sets, func(other *nameSet) bool { return other == s })
 }
 
-// note takes rows that a batch sends. Those of new windows need no room, since a survey leaves them to the batches anyway.
+// note takes rows that a batch sends. Those of new windows need no room, since a sink diff leaves them to the batches anyway.
 func (w *watchers) note(g *shard.OutletView, rows []job.Row) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -116,7 +116,7 @@ func (r *runner) dryRun(ctx context.Context, x *order) Report {
 	if g == nil {
 		return Report{State: Failed, Detail: "the sink was removed"}
 	}
-	s := r.newSurvey(st, g, x.Without)
+	s := r.newSinkDiff(st, g, x.Without)
 	defer s.close()
 	s.dry = true
 	r.orders.set(x, Report{State: Running, of: s})

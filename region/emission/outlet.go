@@ -57,4 +57,4 @@ func (m *memory) stale(st *shard.State, epoch election.Epoch, g *shard.OutletVie
 }
 
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
-func closes(g *shard.OutletView, plan *outbox.Plan) bool { return plan.To > begin(g, plan.Partial) }
+func closes(g *shard.OutletView, plan *outbox.Batch) bool { return plan.To > begin(g, plan.Partial) }

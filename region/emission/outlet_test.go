@@ -11,7 +11,7 @@ import (
 func TestAWindowThatClosesDoesNotWaitForChanges(t *testing.T) {
 	now, g := time.Now(), &shard.OutletView{StageView: new(shard.StageView), Outbox: outbox.New()}
 	g.Outbox.Full = 10
-	window, changes := &outbox.Plan{To: 20}, &outbox.Plan{To: 10}
+	window, changes := &outbox.Batch{To: 20}, &outbox.Batch{To: 10}
 	r := &situation{memory: &memory{planned: now, closed: now.Add(-time.Second)}, g: g, now: now}
 	if w, c := r.lingerLeft(window), r.lingerLeft(changes); w > 0 || c != linger {
 		t.Errorf("after a batch of changes a window waits %v, and more changes wait %v", w, c)

@@ -25,7 +25,7 @@ const (
 	maxReturns = 20
 	// maxRaises bounds how often one repair raises the rank of rows. One is enough, unless somebody else writes to the target.
 	maxRaises = 3
-	// restShare is how many times the length of a survey the next one waits, unless rows are missing.
+	// restShare is how many times the length of a sink diff the next one waits, unless rows are missing.
 	restShare = 10
 )
 
@@ -33,21 +33,21 @@ const (
 type phase uint8
 
 const (
-	noPass    phase = iota
-	surveying       // beside the runner
-	writing         // batches take its differences
-	settling        // the shard has to hear of it
+	noPass   phase = iota
+	diffing        // beside the runner
+	writing        // batches take its differences
+	settling       // the shard has to hear of it
 )
 
-// pass is one try to complete a pending repair: a survey, and the pages that write its differences. It lives in one leader, and the next one begins anew.
+// pass is one try to complete a pending repair: a sink diff, and the pages that write its differences. It lives in one leader, and the next one begins anew.
 type pass struct {
-	*survey
-	cancel   context.CancelFunc
-	surveyed chan struct{} // closed when the next two and the survey's results are set
-	err      error
-	took     time.Duration
+	*sinkDiff
+	cancel context.CancelFunc
+	diffed chan struct{} // closed when the next two and the sink diff's results are set
+	err    error
+	took   time.Duration
 
-	left *repair.Run // the differences that no page has taken; nil until the survey is settled
+	left *repair.Run // the differences that no page has taken; nil until the sink diff is settled
 	page page        // of the last batch, until the sink is known to have it
 	// The sink has all differences up to the window end reached, and the shard has heard of those up to recorded.
 	reached, recorded int64
@@ -58,8 +58,8 @@ func (p *pass) phase() phase {
 	switch {
 	case p == nil:
 		return noPass
-	case !clock.Closed(p.surveyed):
-		return surveying
+	case !clock.Closed(p.diffed):
+		return diffing
 	case p.left == nil || p.reached == crdt.MaxTime || (p.unread && p.recorded < p.reached):
 		return settling
 	}
@@ -147,7 +147,7 @@ func (r *runner) dropPass() {
 	}
 }
 
-// beginPass starts a survey. No batch is open, so the sink is to have all that the cursors have passed, except the dirty rows.
+// beginPass starts a sink diff. No batch is open, so the sink is to have all that the cursors have passed, except the dirty rows.
 func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	o := &g.Outbox
 	a := &r.attempts
@@ -160,7 +160,7 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Outlet
 	if _, err := r.otherCursors(ctx); err != nil {
 		return err
 	}
-	s := r.newSurvey(st, g, slices.Collect(maps.Keys(a.without)))
+	s := r.newSinkDiff(st, g, slices.Collect(maps.Keys(a.without)))
 	s.leftOut = r.orders.without()
 	s.base = r.cursor.Base
 	if clocked(st, g) {
@@ -172,7 +172,7 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Outlet
 	if !s.bySessions() {
 		s.after = max(s.after, o.PendingRepair.After)
 	}
-	p := &pass{survey: s, surveyed: make(chan struct{}), reached: s.after, recorded: s.after}
+	p := &pass{sinkDiff: s, diffed: make(chan struct{}), reached: s.after, recorded: s.after}
 	if a.first != nil { // both are reported as one
 		p.written = a.first.written
 		p.tally = a.first.tally
@@ -184,7 +184,7 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Outlet
 		began := r.e.now()
 		p.err = s.run(ctx)
 		p.took = r.e.now().Sub(began)
-		close(p.surveyed)
+		close(p.diffed)
 		clock.Wake(r.wake)
 	})
 	return nil
@@ -206,13 +206,13 @@ func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletVi
 	return nil
 }
 
-// settlePass acts on the end of a survey, or of a page.
+// settlePass acts on the end of a sink diff, or of a page.
 func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	p := r.pass
 	switch {
 	case p.err != nil:
 		r.dropPass()
-		return r.surveyFailed(ctx, g, p.err)
+		return r.diffFailed(ctx, g, p.err)
 	case p.corrections > g.Outbox.Count && r.raises < maxRaises: // the sink may also have ignored rows since the read, so it begins anew
 		r.raises++
 		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairRaise, Count: p.corrections})
@@ -236,8 +236,8 @@ func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.Outle
 	return r.endPass(ctx, st, g, &outbox.Repair{Full: was.Full, Partial: was.Partial, UpTo: p.ahead, Whole: !p.blind})
 }
 
-// surveyFailed decides whether the next pass tries a target again, or leaves it out.
-func (r *runner) surveyFailed(ctx context.Context, g *shard.OutletView, err error) error {
+// diffFailed decides whether the next pass tries a target again, or leaves it out.
+func (r *runner) diffFailed(ctx context.Context, g *shard.OutletView, err error) error {
 	if errors.Is(err, errUnfed) { // no target is to blame
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 
 // next decides what to send: the plan to propose, or that something is to be done before there can be one. It is a pure function of
 // the state.
-func next(g *shard.OutletView) (plan *outbox.Plan, open bool) {
+func next(g *shard.OutletView) (plan *outbox.Batch, open bool) {
 	o := &g.Outbox
 	if o.Open != nil || o.From != "" || o.PendingRepair.Unsure {
 		return nil, true
@@ -23,7 +23,7 @@ func next(g *shard.OutletView) (plan *outbox.Plan, open bool) {
 	if !g.Fed() {
 		return nil, false
 	}
-	plan = &outbox.Plan{Generation: g.ID, N: o.Last + 1, Release: releaseOf(g)}
+	plan = &outbox.Batch{Generation: g.ID, N: o.Last + 1, Release: releaseOf(g)}
 	full, partial := o.Share.Clip(outbox.LastEnd(g.Spec, g.Watermark)), o.Share.Clip(outbox.LastEnd(g.Spec, g.Partial))
 	if g.Delivery.ByRow { // the Release says which rows are complete
 		full = partial
@@ -49,7 +49,7 @@ const (
 )
 
 // pace returns the least time between the last plan and this one that the job's window asks for.
-func (s *situation) pace(plan *outbox.Plan) time.Duration {
+func (s *situation) pace(plan *outbox.Batch) time.Duration {
 	g := s.g
 	stage, from := g.Spec, begin(g, plan.Partial)
 	switch {
@@ -84,12 +84,12 @@ func (r *runner) slots(g *shard.OutletView) int {
 }
 
 // divisible reports whether a plan has more than one window.
-func divisible(g *shard.OutletView, plan *outbox.Plan) bool {
+func divisible(g *shard.OutletView, plan *outbox.Batch) bool {
 	return g.Spec.Window.Kind != keyspace.Global && g.Spec.Window.NextEnd(begin(g, plan.Partial)) < plan.To
 }
 
 // cut removes windows from the end of a plan until about slots slots, or a single window, are left.
-func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Plan, slots int) error {
+func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Batch, slots int) error {
 	w, span := g.Spec.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
 	from, to := rows.SlotTimes(g.Spec.Window, span)
 	if w.Kind == keyspace.Session {

@@ -75,7 +75,7 @@ func reasonOf(err error) string {
 	switch newer := new(emit.EpochError); {
 	case err == nil:
 		return ""
-	case errors.Is(err, ErrStranger):
+	case errors.Is(err, ErrForeignWriter):
 		return "stranger"
 	case errors.Is(err, ErrNewerEpoch), errors.As(err, &newer):
 		return "newer_epoch"

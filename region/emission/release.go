@@ -41,9 +41,9 @@ func (r *runner) lookAhead(st *shard.State, g *shard.OutletView, now time.Time) 
 }
 
 // goAhead adds to the plan of the closed windows, which may be nil, what an outlet gets ahead of the watermark.
-func (s *situation) goAhead(plan *outbox.Plan) *outbox.Plan {
+func (s *situation) goAhead(plan *outbox.Batch) *outbox.Batch {
 	o, d := &s.g.Outbox, s.g.Delivery
-	ahead := &outbox.Plan{Generation: s.g.ID, N: o.Last + 1, To: max(s.ahead, o.Full), Release: releaseOf(s.g)}
+	ahead := &outbox.Batch{Generation: s.g.ID, N: o.Last + 1, To: max(s.ahead, o.Full), Release: releaseOf(s.g)}
 	switch {
 	case d.Early && s.ahead > o.Partial && (plan == nil || plan.Partial || plan.To == o.Full):
 		ahead.Partial = true

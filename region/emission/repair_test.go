@@ -35,7 +35,7 @@ func (s simScript) drain(r *simRegion, until func() bool) {
 		r.send(s.v1)
 		r.send(s.v2)
 		r.send(s.versions[len(s.versions)-1])
-		r.survey()
+		r.sinkDiff()
 	}
 }
 
@@ -248,7 +248,7 @@ func TestAnOwnerFromOldDisksSendsNothingTwiceWhileItIsCutOff(t *testing.T) {
 		s.a.request(s.v1) // so that it opens the sink
 		s.drain(s.a, func() bool { return s.a.runners[s.v1.id].attempts.replaced })
 		s.setCut(false)
-		s.read(s.v1) // before any survey
+		s.read(s.v1) // before any sink diff
 		s.settle()
 		s.check()
 		for _, x := range s.sent()[before:] {

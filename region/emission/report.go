@@ -31,10 +31,10 @@ type Report struct {
 	Read, Equal, Missing, Different, Extra, Rejected, Written uint64
 	Examples                                                  []string
 
-	of *survey // which goes on reading, or nil
+	of *sinkDiff // which goes on reading, or nil
 }
 
-// current returns the report with the latest count of its survey.
+// current returns the report with the latest count of its sink diff.
 func (r Report) current() Report {
 	if r.of != nil {
 		r.Read = r.of.read.Load()
@@ -42,8 +42,8 @@ func (r Report) current() Report {
 	return r
 }
 
-// take adds the results of a survey that has ended.
-func (r *Report) take(s *survey) {
+// take adds the results of a sink diff that has ended.
+func (r *Report) take(s *sinkDiff) {
 	r.Read = s.read.Load()
 	r.Equal = s.tally[repair.Equal]
 	r.Missing = s.tally[repair.Missing]
@@ -81,12 +81,12 @@ func (r *runner) describeRepair(g *shard.OutletView) Report {
 	}
 	switch p := r.pass; {
 	case p == nil:
-	case p.phase() == surveying:
-		report.of = p.survey
+	case p.phase() == diffing:
+		report.of = p.sinkDiff
 	case p.unread: // it knows of no row whether it differs
 		report.Written = p.written
 	default:
-		report.take(p.survey)
+		report.take(p.sinkDiff)
 		report.Written = p.written
 	}
 	return report

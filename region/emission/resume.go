@@ -122,7 +122,7 @@ func (e *evidence) forgotten(st *shard.State, o *outbox.State) bool {
 		return false
 	}
 	addedAgain := !e.last.Tells && e.last.N < o.Last && o.MayHaveShown() == crdt.MinTime
-	return addedAgain || e.last.Behind || e.last.Member != st.Ownership().Incarnation || e.last.N > o.Last || e.last.Index > st.Index
+	return addedAgain || e.last.SinkAhead || e.last.Member != st.Ownership().Incarnation || e.last.N > o.Last || e.last.Index > st.Index
 }
 
 // resumeRepairing is resume from format.Repair on. The pending repair is recorded before the cursor is written, so a crash between the two asks again.
@@ -157,7 +157,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 		r.last = lastBatch{}
 		begin = true
 	}
-	c.Behind = false
+	c.SinkAhead = false
 	_, isWatched := r.outlet.Sink().(emit.Watched)
 	if !begin {
 		r.continueFrom(c)

@@ -220,7 +220,7 @@ func (r *runner) run(ctx context.Context) {
 		}
 		if err == nil {
 			if g.Outbox.Open == nil || r.written(g) { // a sink that opens may still refuse the batch
-				r.setWaitReason(r.stranger(nil))
+				r.setWaitReason(r.foreignWriter(nil))
 				backoff.Reset()
 			}
 			continue
@@ -234,7 +234,7 @@ func (r *runner) run(ctx context.Context) {
 			if errors.Is(err, emit.ErrFenced) && r.e.c.Replica.Linearizable(ctx) == nil {
 				r.fenced, r.fencedAt = r.fenced+1, time.Now()
 			}
-			err = r.stranger(err)
+			err = r.foreignWriter(err)
 			r.setWaitReason(err)
 			r.warn(err)
 		}
@@ -246,7 +246,7 @@ func (r *runner) run(ctx context.Context) {
 
 // note brings what the runner remembers up to date with a state in which the region emits.
 func (r *runner) note(st *shard.State, g *shard.OutletView) {
-	if r.fenced > 0 && time.Since(r.fencedAt) > strangerFor {
+	if r.fenced > 0 && time.Since(r.fencedAt) > foreignWriterFor {
 		r.fenced = 0
 		r.setWaitReason(nil)
 	}
@@ -255,7 +255,7 @@ func (r *runner) note(st *shard.State, g *shard.OutletView) {
 		r.own = sent{now, g.Outbox.Sent(), g.Points()}
 	}
 	if r.contents.obsolete(g) {
-		r.contents, r.cursor.Behind = nil, false
+		r.contents, r.cursor.SinkAhead = nil, false
 		r.committed = r.committed.Add(-r.e.renew) // so that the sink is told
 	}
 }
@@ -268,7 +268,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 	now := r.e.now()
 	s := &situation{
 		memory: &r.memory, st: st, g: g, now: now, epoch: r.epoch(st, g),
-		open: r.outlet.IsOpen(), renewEvery: r.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsSharer: r.awaitsSharer(st, g),
+		open: r.outlet.IsOpen(), renewEvery: r.renewEvery(st, g), mustFence: r.mustFence(st, g), awaitsSibling: r.awaitsSibling(st, g),
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
@@ -284,16 +284,16 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 	return s
 }
 
-// stranger adds ErrStranger to the error of a step, or to none, if another writer uses this outlet's name. The two keep
+// foreignWriter adds ErrForeignWriter to the error of a step, or to none, if another writer uses this outlet's name. The two keep
 // fencing each other, so each seems to make progress now and then.
-func (r *runner) stranger(err error) error {
+func (r *runner) foreignWriter(err error) error {
 	switch {
-	case r.fenced < strangerAfter:
+	case r.fenced < foreignWriterAfter:
 		return err
 	case err == nil:
-		return ErrStranger
+		return ErrForeignWriter
 	}
-	return fmt.Errorf("%w: %w", ErrStranger, err)
+	return fmt.Errorf("%w: %w", ErrForeignWriter, err)
 }
 
 // end releases the outlet of a generation that this region no longer emits. First it makes sure that no other node of the region can
@@ -419,7 +419,7 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView,
 }
 
 // openBatch proposes a plan, and remembers what paces the next one.
-func (r *runner) openBatch(ctx context.Context, g *shard.OutletView, plan *outbox.Plan) error {
+func (r *runner) openBatch(ctx context.Context, g *shard.OutletView, plan *outbox.Batch) error {
 	if !skipsOnly(g, plan) {
 		r.planned = r.e.now()
 	}

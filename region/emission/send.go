@@ -35,7 +35,7 @@ func (r *runner) withSnapshot(do func(snap *shard.Snapshot, g *shard.OutletView)
 }
 
 // plan proposes a plan, cut to what fits into one transaction.
-func (r *runner) plan(ctx context.Context, g *shard.OutletView, plan *outbox.Plan) (err error) {
+func (r *runner) plan(ctx context.Context, g *shard.OutletView, plan *outbox.Batch) (err error) {
 	if divisible(g, plan) {
 		err = r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error { return cut(snap, g, plan, r.slots(g)) })
 	}
@@ -391,7 +391,7 @@ func (w *writer) put(row job.Row, retracted bool) error {
 		return nil
 	}
 	row.Hidden = retracted
-	if retracted && w.retracted != nil && row.Revision > 0 { // else it is a sharer's
+	if retracted && w.retracted != nil && row.Revision > 0 { // else it is a sibling's
 		w.retracted.add(idOf(w.g.Spec, &row), rank{revision: row.Revision})
 	}
 	row.Revision += w.g.Outbox.Count * outbox.RevisionStep

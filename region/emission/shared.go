@@ -13,13 +13,13 @@ import (
 )
 
 // mustFence reports whether the outlet has to be opened under the region's epoch, also if it has nothing to send. A sink fences each
-// generation's writers apart, and an earlier writer of this one could else commit rows after a sharer has corrected them.
+// generation's writers apart, and an earlier writer of this one could else commit rows after a sibling has corrected them.
 func (r *runner) mustFence(st *shard.State, g *shard.OutletView) bool {
 	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(r.epoch(st, g)) {
 		return false
 	}
-	return slices.ContainsFunc(st.Sharers(g), func(sharer *shard.OutletView) bool {
-		return g.Outbox.Shown > crdt.MinTime || sharer.Outbox.PendingRepair.Causes.Has(outbox.NewOwner)
+	return slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
+		return g.Outbox.Shown > crdt.MinTime || sibling.Outbox.PendingRepair.Causes.Has(outbox.NewOwner)
 	})
 }
 
@@ -39,11 +39,11 @@ func fences(err error) bool {
 	return err == nil || errors.Is(err, emit.ErrShape) || errors.As(err, &newer)
 }
 
-// awaitsSharer reports whether the outlet must not send yet, because of another generation that writes to its sink.
-func (r *runner) awaitsSharer(st *shard.State, g *shard.OutletView) bool {
-	return r.awaitsSwitch(st, g) || st.AwaitsSharer(g) || slices.ContainsFunc(st.Sharers(g), func(sharer *shard.OutletView) bool {
-		other, runs := r.e.runners.Runner(outletID{sharer.ID, r.sink})
-		return st.Emits(sharer.Generation) && (!runs || other.mustFence(st, sharer))
+// awaitsSibling reports whether the outlet must not send yet, because of another generation that writes to its sink.
+func (r *runner) awaitsSibling(st *shard.State, g *shard.OutletView) bool {
+	return r.awaitsSwitch(st, g) || st.AwaitsSibling(g) || slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
+		other, runs := r.e.runners.Runner(outletID{sibling.ID, r.sink})
+		return st.Emits(sibling.Generation) && (!runs || other.mustFence(st, sibling))
 	})
 }
 
@@ -56,12 +56,12 @@ type lostOwners struct {
 // doubted lists the generations of which a lost owner may have left rows that this region can't name.
 func doubted(st *shard.State, g *shard.OutletView) []*shard.OutletView {
 	if outbox.Sweeps(g.Spec) {
-		return append(st.Sharers(g), g)
+		return append(st.SinkSiblings(g), g)
 	}
-	return st.Sharers(g)
+	return st.SinkSiblings(g)
 }
 
-// returned reports whether the shard has every key of which a lost owner may have sent a sharer's row. Other regions' points keep
+// returned reports whether the shard has every key of which a lost owner may have sent a sibling's row. Other regions' points keep
 // moving, so it holds on to the first ones. It tries the latest too, since a seal can take points back.
 func (r *runner) returned(st *shard.State, g *shard.OutletView) bool {
 	doubt := g.Outbox.Doubt
@@ -69,12 +69,12 @@ func (r *runner) returned(st *shard.State, g *shard.OutletView) bool {
 		return false
 	}
 	now := lostOwners{doubt, map[crdt.GenerationID]crdt.Frontier{}}
-	for _, sharer := range doubted(st, g) {
-		at, ok := r.peers().Yielded(sharer.ID, doubt)
+	for _, sibling := range doubted(st, g) {
+		at, ok := r.peers().Yielded(sibling.ID, doubt)
 		if !ok {
 			return false
 		}
-		now.at[sharer.ID] = at
+		now.at[sibling.ID] = at
 	}
 	if r.lost.epoch != doubt {
 		r.lost = now
@@ -91,12 +91,12 @@ func (l lostOwners) reached(st *shard.State) bool {
 	return true
 }
 
-// askRescan has the sharers' rows searched again, as far as any region may have sent them. For a later stage it says where sweeps can end.
+// askRescan has the siblings' rows searched again, as far as any region may have sent them. For a later stage it says where sweeps can end.
 func (r *runner) askRescan(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritReturned, Shown: crdt.MinTime}
 	c.Corrections.Doubt = g.Outbox.Doubt
-	for _, sharer := range doubted(st, g) {
-		c.Shown = max(c.Shown, sharer.Outbox.Shown, r.peers().Shown(sharer.Generation))
+	for _, sibling := range doubted(st, g) {
+		c.Shown = max(c.Shown, sibling.Outbox.Shown, r.peers().Shown(sibling.Generation))
 	}
 	if err := r.propose(ctx, c); err != nil {
 		return fmt.Errorf("start checking which rows a failed owner region wrote to the sink: %w", err)

@@ -26,12 +26,12 @@ type simRegion struct {
 	fs      *vfs.MemFS
 	lineage registry.Lineage // as its copy of the registry has it
 
-	e        *Emission
-	runners  map[crdt.GenerationID]*runner
-	surveys  []func()                         // that have begun, and have not read yet
-	readUpTo int                              // how many commits the running one sees; 0 for all
-	opened   map[crdt.GenerationID]uint64     // under which epoch
-	flying   map[crdt.GenerationID]*simOutlet // transactions that may still be committed
+	e         *Emission
+	runners   map[crdt.GenerationID]*runner
+	sinkDiffs []func()                         // that have begun, and have not read yet
+	readUpTo  int                              // how many commits the running one sees; 0 for all
+	opened    map[crdt.GenerationID]uint64     // under which epoch
+	flying    map[crdt.GenerationID]*simOutlet // transactions that may still be committed
 }
 
 // open starts the node on what its store holds.
@@ -80,7 +80,7 @@ func (r *simRegion) lead() {
 	r.e.pageWithin, r.e.firstChunk, r.e.partialSlots = 0, 3, 4
 	r.e.now = func() time.Time { return r.w.now }
 	r.e.beside = r.later
-	r.surveys = nil
+	r.sinkDiffs = nil
 	for _, v := range r.w.versions {
 		n := outletID{v.id, r.w.outlet}
 		r.runners[v.id] = r.e.newRunner(n, "counts")

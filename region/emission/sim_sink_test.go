@@ -213,7 +213,7 @@ type simTarget struct {
 func (t simTarget) History() bool { return t.r.w.sink != oneTable }
 func (t simTarget) Close()        {}
 
-// Scan may miss what was committed after the survey began, as a long read does.
+// Scan may miss what was committed after the sink diff began, as a long read does.
 func (t simTarget) Scan(_ context.Context, _ int64, see func(*emit.Held) error) (err error) {
 	then := *t.r.w
 	if t.r.readUpTo > 0 {
@@ -236,11 +236,11 @@ func (t simTarget) Expect(_ context.Context, rows []job.Row) ([]emit.Expected, e
 	return lists.Map(rows, func(row job.Row) emit.Expected { return emit.Expected{Sum: simSum(t.spec, &row), Kept: true} }), nil
 }
 
-// later keeps a survey until the simulation runs it.
+// later keeps a sink diff until the simulation runs it.
 func (r *simRegion) later(_ context.Context, run func(context.Context)) (stop func()) {
 	stopped := false
 	began := len(r.w.commits)
-	r.surveys = append(r.surveys, func() {
+	r.sinkDiffs = append(r.sinkDiffs, func() {
 		if !stopped {
 			r.readUpTo = began + r.w.rng.IntN(4)
 			run(context.Background())
@@ -250,13 +250,13 @@ func (r *simRegion) later(_ context.Context, run func(context.Context)) (stop fu
 	return func() { stopped = true }
 }
 
-// survey runs the oldest survey, and reports whether there was one.
-func (r *simRegion) survey() bool {
-	if len(r.surveys) == 0 {
+// sinkDiff runs the oldest sink diff, and reports whether there was one.
+func (r *simRegion) sinkDiff() bool {
+	if len(r.sinkDiffs) == 0 {
 		return false
 	}
-	r.surveys[0]()
-	r.surveys = r.surveys[1:]
+	r.sinkDiffs[0]()
+	r.sinkDiffs = r.sinkDiffs[1:]
 	return true
 }
 

@@ -307,7 +307,7 @@ func (w *simWorld) run() {
 		moves = append(moves, simMove{1, func(r *simRegion, _ *simVersion) { r.restart() }})
 	}
 	if w.sink != oldTopics {
-		moves = append(moves, simMove{12, func(r *simRegion, _ *simVersion) { r.survey() }})
+		moves = append(moves, simMove{12, func(r *simRegion, _ *simVersion) { r.sinkDiff() }})
 	}
 	if w.sink.readable() && w.day == takeovers {
 		moves = append(moves, simMove{.2, (*simRegion).request})
@@ -504,7 +504,7 @@ func (w *simWorld) settle() {
 				busy = r.take(v, r.other) || busy
 				busy = r.feed(v.id) || busy
 				busy = r.send(v) || busy
-				busy = r.survey() || busy
+				busy = r.sinkDiff() || busy
 			}
 		}
 	}

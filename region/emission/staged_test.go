@@ -59,7 +59,7 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 		return false
 	}
 	before := m.State().Generation(id).Result()
-	plan := &outbox.Plan{Generation: id, N: g.Outbox.Last + 1, To: g.Spec.Window.LastEnd(g.Partial)}
+	plan := &outbox.Batch{Generation: id, N: g.Outbox.Last + 1, To: g.Spec.Window.LastEnd(g.Partial)}
 	global := g.Spec.Window.Kind == keyspace.Global
 	if global {
 		plan.To = outbox.GlobalEnd

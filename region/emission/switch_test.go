@@ -125,7 +125,7 @@ func TestACorrectionRetractsAGlobalRowThatIsBelowItsCount(t *testing.T) {
 		key+`z "revision":1000000000000,"retracted":true`)
 }
 
-func TestASessionOutlivesTheRetractionOfASharerAroundIt(t *testing.T) {
+func TestASessionOutlivesTheRetractionOfASiblingAroundIt(t *testing.T) {
 	t.Parallel()
 	r := newReplayed(t, withWindow("{session: 10ms}", "true"))
 	r.count(r.v1, "x", 101, 101)

@@ -17,13 +17,13 @@ import (
 
 // Due lists the folds that have a step to make, and their outlets that have rows to send. Only the shard's state decides that,
 // whether or not their runners run.
-func (f *Folding) Due() (list []stall.Sight) {
+func (f *Folding) Due() (list []stall.Observation) {
 	st := f.c.Replica.State()
 	for _, g := range st.Generations() {
 		if !g.Plan.Needs().Owner || !st.Owns() {
 			continue
 		}
-		var due []stall.Sight
+		var due []stall.Observation
 		err := f.withSnapshot(func(snap *shard.Snapshot) error {
 			v, err := snap.Fold(g.ID, logEnd)
 			if err == nil {
@@ -32,7 +32,7 @@ func (f *Folding) Due() (list []stall.Sight) {
 			return err
 		})
 		if err != nil {
-			due = []stall.Sight{{Part: stepsOf(g), Due: stall.Endless, What: "its state can't be read", Cause: err.Error()}}
+			due = []stall.Observation{{Part: stepsOf(g), Due: stall.Endless, What: "its state can't be read", Cause: err.Error()}}
 		}
 		if r, runs := f.runners.Runner(g.ID); runs {
 			r.explain(due)
@@ -47,9 +47,9 @@ func stepsOf(g *shard.Generation) stall.Part {
 }
 
 // dueOf returns what is due of one fold. Each entry of a step is progress.
-func dueOf(g *shard.Generation, v *foldlog.View) (list []stall.Sight, err error) {
+func dueOf(g *shard.Generation, v *foldlog.View) (list []stall.Observation, err error) {
 	if end := min(g.Partial, fold.LastTime+1); v.Open != nil || end > v.Done.End || v.Done.Lags(g.Points()) {
-		list = append(list, stall.Sight{Part: stepsOf(g), Done: int64(v.Expect.Version.Position), Due: stall.Endless,
+		list = append(list, stall.Observation{Part: stepsOf(g), Done: int64(v.Expect.Version.Position), Due: stall.Endless,
 			Pace: time.Duration(g.Plan.Fold.Every) * time.Millisecond,
 			What: "events before " + time.UnixMilli(end).UTC().Format(time.RFC3339Nano) + " are not all folded"})
 	}
@@ -59,7 +59,7 @@ func dueOf(g *shard.Generation, v *foldlog.View) (list []stall.Sight, err error)
 	}
 	for _, outlet := range g.Plan.FoldOutlets() {
 		if at := sent.Of(outlet); at.Chunks < v.Written.Chunks {
-			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Rows, Subject: outlet}},
+			list = append(list, stall.Observation{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Rows, Subject: outlet}},
 				Done: int64(at.Chunks), Due: int64(v.Written.Chunks), Pace: time.Duration(g.Plan.Emit.Every(outlet)) * time.Millisecond,
 				What: fmt.Sprintf("rows of the fold are not sent (%d)", v.Written.Rows-at.Rows)})
 		}
@@ -68,7 +68,7 @@ func dueOf(g *shard.Generation, v *foldlog.View) (list []stall.Sight, err error)
 }
 
 // explain adds what the runner knows of due work: its small steps, and why it waits.
-func (r *runner) explain(due []stall.Sight) {
+func (r *runner) explain(due []stall.Observation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i := range due {

@@ -45,7 +45,7 @@ func TestAStepAndItsRowsAreDueWhileTheyHangAndEachAnswerIsProgress(t *testing.T)
 	due := func(want ...string) {
 		t.Helper()
 		r.await(fmt.Sprintf("%q to be due", want), func() bool {
-			return slices.Equal(want, lists.Map(f.Due(), func(s stall.Sight) string { return fmt.Sprint(s.Kind, " ", s.Subject, " ", s.Steps, s.Cause) }))
+			return slices.Equal(want, lists.Map(f.Due(), func(s stall.Observation) string { return fmt.Sprint(s.Kind, " ", s.Subject, " ", s.Steps, s.Cause) }))
 		})
 	}
 	due("fold p.chain 0")

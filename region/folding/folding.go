@@ -47,10 +47,10 @@ type Owner interface {
 
 // Config describes a Folding.
 type Config struct {
-	Replica   Replica
-	Functions fold.Caller
-	Court     fold.Court
-	Sinks     emit.Opener // completes the specs with Deployment and Tag
+	Replica       Replica
+	Functions     fold.Caller
+	CrashIsolator fold.CrashIsolator
+	Sinks         emit.Opener // completes the specs with Deployment and Tag
 	// Told returns the points that other regions have reported for a generation.
 	Told func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier
 	// Gone reports whether the registry has ended a generation of a job.

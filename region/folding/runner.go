@@ -45,7 +45,7 @@ type runner struct {
 	stopStepping context.CancelFunc // ends all but the senders
 	tasks        sync.WaitGroup
 	senders      []*sender
-	logLimit     clock.Seldom
+	logLimit     clock.LogLimiter
 	finishing    chan struct{}           // closed when senders must stop as soon as they know what their sinks have
 	steps        map[string]*stall.Steps // by task; only start changes the map
 

@@ -303,7 +303,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		return nil, err
 	}
 	s.steps[stepping].Begin(uint64(expect.Version.Position))
-	folder := &fold.Folder{Job: s.job, Functions: countingFunctions{s.c.Functions, s.steps[stepping], s.work}, Court: s.c.Court, MaxBytes: s.maxRows, Warn: s.warn,
+	folder := &fold.Folder{Job: s.job, Functions: countingFunctions{s.c.Functions, s.steps[stepping], s.work}, CrashIsolator: s.c.CrashIsolator, MaxBytes: s.maxRows, Warn: s.warn,
 		Unanswered: func(err error) { s.setWaitReason(stepping, err) }}
 	for pause := time.Duration(0); ; {
 		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {

@@ -12,12 +12,12 @@ import (
 // minute.
 type quietLogger struct {
 	hclog.Logger
-	seen  *clock.Seldom
+	seen  *clock.LogLimiter
 	muted *atomic.Bool // while the group stops, all is Debug: its peers' connections break as they should
 }
 
 func newQuietLogger(logger hclog.Logger) *quietLogger {
-	return &quietLogger{Logger: logger, seen: new(clock.Seldom), muted: new(atomic.Bool)}
+	return &quietLogger{Logger: logger, seen: new(clock.LogLimiter), muted: new(atomic.Bool)}
 }
 
 func (l *quietLogger) mute() { l.muted.Store(true) }

@@ -280,7 +280,7 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 		m.Sources = append(m.Sources, &regionv1.SourceReport{Generation: r.Generation[:],
 			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: strings.ToValidUTF8(r.Waits, ""),
 			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered, Answered: r.Answered,
-			Fails: r.Fails, LeftOut: lists.Map(r.Omitted, leftOut), Sight: sight(r.Sight),
+			Fails: r.Fails, LeftOut: lists.Map(r.Omitted, leftOut), Sight: fieldStats(r.FieldStats),
 			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], ""), StopCause: string(r.Cause)})
 	}
 	return m
@@ -289,7 +289,7 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 // maxSuspicions bounds those of one source, so that a report of thousands stays small.
 const maxSuspicions = 8
 
-func sight(s worker.Sight) *regionv1.Sight {
+func fieldStats(s worker.FieldStats) *regionv1.Sight {
 	if s.Records == 0 {
 		return nil
 	}

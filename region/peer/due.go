@@ -14,7 +14,7 @@ import (
 
 // Due lists what other regions have reported and the shard lacks. Only their reports and the shard's state decide that. A region
 // that reports nothing may hold anything, so its report is due.
-func (s *Shard) Due() (list []stall.Sight) {
+func (s *Shard) Due() (list []stall.Observation) {
 	st := s.o.Replica.State()
 	for _, p := range s.pullers {
 		if !st.Removed() && s.isMember(p.peer.Region) {
@@ -25,7 +25,7 @@ func (s *Shard) Due() (list []stall.Sight) {
 }
 
 // due appends what is due from the peer.
-func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall.Sight {
+func (p *puller) due(list []stall.Observation, st *shard.State, now time.Time) []stall.Observation {
 	p.lockUpToDate()
 	told, tips, failed := maps.Clone(p.in.reported.told), p.in.reported.tips, maps.Clone(p.in.failed)
 	silent, ended := !p.in.connected || now.Sub(p.in.heard) > p.timing.Silence, p.in.ended
@@ -34,7 +34,7 @@ func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall
 	for _, g := range st.Generations() {
 		work := stall.Work{Generation: g.ID, Kind: stall.Peer, Subject: region}
 		if silent && !g.Regional() {
-			list = append(list, stall.Sight{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it does not report what it holds", Cause: ended})
+			list = append(list, stall.Observation{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it does not report what it holds", Cause: ended})
 		}
 		if told[g.ID] == nil {
 			continue
@@ -46,7 +46,7 @@ func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall
 				continue
 			}
 			_, chunks, _ := g.Staged(src.Region)
-			s := stall.Sight{Part: stall.Part{Work: work, Source: src}, Done: here.Offset, Due: there.Offset, Steps: int64(chunks), Queue: region}
+			s := stall.Observation{Part: stall.Part{Work: work, Source: src}, Done: here.Offset, Due: there.Offset, Steps: int64(chunks), Queue: region}
 			if err := failed[originKey{g.ID, src.Region}]; err != nil {
 				s.Cause = "its state was not taken: " + err.Error()
 			}
@@ -63,14 +63,14 @@ func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall
 }
 
 // dueTables appends the histories of tables of which a region has reported more than the shard holds.
-func dueTables(list []stall.Sight, t *tables.State, tips table.Tips, region string) []stall.Sight {
+func dueTables(list []stall.Observation, t *tables.State, tips table.Tips, region string) []stall.Observation {
 	chunks := int64(0)
 	if t.Staged != nil {
 		chunks = int64(t.Staged.Chunks)
 	}
 	for actor, there := range tips {
 		if here := t.Tips[actor].Position; !t.Tips.Holds(actor, there, t.Floor) {
-			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Kind: stall.Peer, Subject: region}, Number: uint64(actor)},
+			list = append(list, stall.Observation{Part: stall.Part{Work: stall.Work{Kind: stall.Peer, Subject: region}, Number: uint64(actor)},
 				Done: int64(here), Due: int64(there.Position), Steps: chunks, Queue: region,
 				What: fmt.Sprintf("a history of the tables is at entry %d of %d", here, there.Position)})
 		}

@@ -13,10 +13,10 @@ func TestWhatAPeerHoldsIsDueUntilTheShardHasIt(t *testing.T) {
 	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j, source, b := begin(t, w), peertest.Source("a", 0), w.Region("b")
-	isDue := func(what string, match func(stall.Sight) bool) {
+	isDue := func(what string, match func(stall.Observation) bool) {
 		t.Helper()
 		w.Await(what, func() bool {
-			return slices.ContainsFunc(b.Shard.Due(), func(s stall.Sight) bool {
+			return slices.ContainsFunc(b.Shard.Due(), func(s stall.Observation) bool {
 				return s.Work == stall.Work{Generation: j.ID, Kind: stall.Peer, Subject: "a"} && match(s)
 			})
 		})
@@ -26,7 +26,7 @@ func TestWhatAPeerHoldsIsDueUntilTheShardHasIt(t *testing.T) {
 	w.Await("nothing is due", func() bool { return len(b.Shard.Due()) == 0 })
 
 	w.Between("a", "b", (*peertest.Proxy).Silence)
-	isDue("the report of a silent peer is due", func(s stall.Sight) bool { return s.Due == stall.Endless })
+	isDue("the report of a silent peer is due", func(s stall.Observation) bool { return s.Due == stall.Endless })
 
 	// The two now hold different histories of the source, so b can never take the rest.
 	b.Must(j.Step(source, "x", 3, 4, "k"))
@@ -34,7 +34,7 @@ func TestWhatAPeerHoldsIsDueUntilTheShardHasIt(t *testing.T) {
 	other.Ranges[0].From = peertest.Point(source, "x", 3).Mark()
 	w.Region("a").Must(other)
 	w.Between("a", "b", (*peertest.Proxy).Heal)
-	isDue("the rest is due, with a cause", func(s stall.Sight) bool {
+	isDue("the rest is due, with a cause", func(s stall.Observation) bool {
 		return s.Source == source && s.Done == 4 && s.Due == 9 && s.Fails && !strings.Contains(s.Cause, "stream ended")
 	})
 }

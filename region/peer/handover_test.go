@@ -31,7 +31,7 @@ func TestAFormerOwnerTellsItsSuccessorWhatItHasSent(t *testing.T) {
 	owner.Must(j.Step(peertest.Source("a", 0), "x", 0, 40, "k"))
 	next.Must(j.Step(peertest.Source("b", 0), "x", 0, 40, "k"))
 	owner.AwaitOffset(j, peertest.Source("b", 0), 40)
-	owner.Must(&outbox.Plan{Generation: j.ID, N: 1, To: 3000})
+	owner.Must(&outbox.Batch{Generation: j.ID, N: 1, To: 3000})
 	owner.Must(&outbox.Done{Generation: j.ID, N: 1, Index: owner.Replica.State().Index})
 	if a, err := ask(epoch, nil); !errors.Is(err, shard.ErrHandoverLater) {
 		t.Errorf("it is still the owner, and tells %+v, %v", a, err)

@@ -94,7 +94,7 @@ type refusals struct {
 
 	mu     sync.Mutex
 	counts map[string]uint64
-	logged clock.Seldom
+	logged clock.LogLimiter
 }
 
 func newRefusals(logger hclog.Logger) *refusals {

@@ -47,8 +47,8 @@ type puller struct {
 	behind  map[originKey]*laggingOrigin
 	goals   map[originKey]*goal
 	tables  tableGoal
-	removed removedRegion // of a peer that was removed
-	warned  clock.Seldom  // limits the log line about a refusal by the peer
+	removed removedRegion    // of a peer that was removed
+	warned  clock.LogLimiter // limits the log line about a refusal by the peer
 
 	mu sync.Mutex
 	in struct { // by mu

@@ -121,7 +121,7 @@ type refusals struct {
 	logger  hclog.Logger
 	counter *prometheus.CounterVec
 
-	logged clock.Seldom
+	logged clock.LogLimiter
 }
 
 func (r *refusals) note(from, reason string) {

@@ -30,9 +30,9 @@ func (r *Reporter) look() *reportv1.NodeReport {
 	table, _, _ := r.o.Carrier.Table() // the node is not ready without one, and says why
 	out := &reportv1.Status{}
 	jobs := r.lookAtJobs(first, now, rates)
-	sight := history.Sight{Shards: map[uint32]history.Shard{}}
+	observation := history.Observation{Shards: map[uint32]history.Shard{}}
 	for _, here := range r.o.Router.Local().All() {
-		sight.Shards[uint32(here.Shard())] = r.lookAtShard(here, table, out, jobs)
+		observation.Shards[uint32(here.Shard())] = r.lookAtShard(here, table, out, jobs)
 	}
 	out.Jobs = jobs.list(r.o.Stalls.All())
 	for _, l := range out.Links {
@@ -54,12 +54,12 @@ func (r *Reporter) look() *reportv1.NodeReport {
 		d.File, d.What = "", summary.Clip(d.What)
 	}
 	if r.seen.Registry != nil || first.Ready() {
-		sight.Registry = r.sightOfRegistry(first.State())
+		observation.Registry = r.observeRegistry(first.State())
 	}
-	for _, c := range history.Changes(r.o.Region, r.o.Node, r.seen, sight) {
+	for _, c := range history.Changes(r.o.Region, r.o.Node, r.seen, observation) {
 		r.events.Add(now, c)
 	}
-	r.seen = sight
+	r.seen = observation
 	return &reportv1.NodeReport{Node: r.lookAtNode(out, limits, rates), Status: out}
 }
 
@@ -137,8 +137,8 @@ func (r *Reporter) conflictsOf(here *replica.Replica, owned *owner.Shard) uint64
 	return uint64(sizes.Conflicts)
 }
 
-// sightOfRegistry returns what a state of shard 0 says, and which nodes are silent.
-func (r *Reporter) sightOfRegistry(first *shard.State) *history.Registry {
+// observeRegistry returns what a state of shard 0 says, and which nodes are silent.
+func (r *Reporter) observeRegistry(first *shard.State) *history.Registry {
 	out := &history.Registry{
 		Jobs: map[string]history.Job{}, Tables: map[string]string{}, Nodes: map[string]string{}, Dead: map[string]bool{}, Apart: map[string]bool{},
 		Blank: first.Registry().Position() == 0, Copied: !first.Owns(),

@@ -65,7 +65,7 @@ type Reporter struct {
 	freshTrials shared[*reportv1.Trial]
 
 	// Only look uses these, and looks runs one at a time.
-	seen      history.Sight
+	seen      history.Observation
 	still     map[crdt.GenerationID]standstill
 	conflicts map[keyspace.ShardID]conflictCount
 

@@ -27,14 +27,14 @@ func (s *State) heldUnder(g *Generation, self crdt.RegionID) crdt.GenerationID {
 
 // ofEarlierRecords returns the outbox's next Assignment for the records whose rows the shard may have sent. If it has taken part in the
 // last cutover, none of them lies beyond that.
-func (x sharer) ofEarlierRecords() registry.Assignment {
+func (x sibling) ofEarlierRecords() registry.Assignment {
 	next, _ := x.share.Assignment(x.id).WithoutCutover(x.held)
 	return next
 }
 
 // firstGain returns the time after which the outbox takes over rows that may have been sent, or crdt.MaxTime. One that only loses rows
 // keeps its cursors, since it still has others in the same windows.
-func (x sharer) firstGain(e outbox.Edit) int64 {
+func (x sibling) firstGain(e outbox.Edit) int64 {
 	next := x.ofEarlierRecords()
 	if e.Causes.Has(outbox.NewOwner) || e.Away || e.Doubt != 0 { // a former owner may have gone beyond the cutover
 		next = x.share.Assignment(x.id)

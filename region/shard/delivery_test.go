@@ -16,7 +16,7 @@ func TestCommandsWithFieldsOfDeliveryNeedItsFormat(t *testing.T) {
 	id, at := registry.GenerationOf(1, 1), FeedCursor{Index: 9, Chain: 1 << 63, To: 20}
 	marks := []SourceMark{{Source: crdt.Source{Region: "a", Topic: "events"}}}
 	ahead := &Feed{Generation: id, Edge: 1, Cursor: at, Ahead: true, PartialWatermark: 17}
-	release := &outbox.Plan{Generation: id, N: 1, To: 20, Release: outbox.Release{ByRow: true, Final: -3, Shown: 17}}
+	release := &outbox.Batch{Generation: id, N: 1, To: 20, Release: outbox.Release{ByRow: true, Final: -3, Shown: 17}}
 	for _, c := range []Command{
 		ahead,
 		&Feeds{List: []*Feed{ahead}},

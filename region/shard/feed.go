@@ -28,7 +28,7 @@ type FeedCursor = outbox.Cursor
 // if the stage is at Cursor, or has just taken this chunk. Every Result has the stage's Cursor and Floor. A Feed to the zero Cursor
 // only asks for them.
 //
-// A feeder's round is an outbox.Plan for its outlet, a snapshot with that plan open, a Feed for each shard, and a FeedDone. A plan ends
+// A feeder's round is an outbox.Batch for its outlet, a snapshot with that plan open, a Feed for each shard, and a FeedDone. A plan ends
 // at or above the outbox's Shown, and at outbox.GlobalEnd for a global stage. Between rounds the feeder asks now and then: floors rise
 // without it, and a shard may lose what it was fed.
 type Feed struct {

@@ -162,10 +162,10 @@ func TestAFeedAppliesOnceAndNeverGoesBackUnasked(t *testing.T) {
 	first := x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1))
 	x.take(first)
 	x.do(Duplicate, first)
-	second, sharer := x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1)), x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1))
-	sharer.Cursor.Index++
+	second, sibling := x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1)), x.feed(0, 20, fedDelta(x.job.Last(), 0, 20, 1, 1))
+	sibling.Cursor.Index++
 	x.take(second)
-	if res := x.do(Refused, sharer); res.Cursor != second.Cursor || x.do(Duplicate, &Feed{Generation: x.id, Edge: 1}).Cursor != second.Cursor {
+	if res := x.do(Refused, sibling); res.Cursor != second.Cursor || x.do(Duplicate, &Feed{Generation: x.id, Edge: 1}).Cursor != second.Cursor {
 		t.Errorf("the answer has the cursor %+v", res.Cursor)
 	}
 	x.want("10/1=1 20/1=1")
@@ -180,7 +180,7 @@ func TestAFeedAppliesOnceAndNeverGoesBackUnasked(t *testing.T) {
 func TestAStageWaitsForAllShardsAndForAFeedsLastChunk(t *testing.T) {
 	x := newFedShard(t, chainFile("retention: forever, "+withSink, "{tumbling: 5ms}", globalWindow))
 	x.take(x.feed(0, 20))
-	chunk, plan := x.feed(1, 10, fedDelta(x.job.Last(), 1, crdt.MaxTime, 1, 1)), &outbox.Plan{Generation: x.id, N: 1, To: outbox.GlobalEnd}
+	chunk, plan := x.feed(1, 10, fedDelta(x.job.Last(), 1, crdt.MaxTime, 1, 1)), &outbox.Batch{Generation: x.id, N: 1, To: outbox.GlobalEnd}
 	chunk.More = true
 	x.take(chunk)
 	x.do(Duplicate, chunk)
@@ -204,7 +204,7 @@ func TestAFeedMarksOnlyTheRowsThatItChanges(t *testing.T) {
 	x.take(x.feed(0, 30, fedDelta(x.job.Last(), 0, 10, 1, 1), fedDelta(x.job.Last(), 0, 10, 2, 1), fedDelta(x.job.Last(), 0, 10, 3, 1), fedDelta(x.job.Last(), 0, 20, 1, 3),
 		fedDelta(x.job.Last(), 0, 20, 2, 1), fedDelta(x.job.Last(), 0, 20, 3, 1)))
 	x.take(x.feed(1, 30, fedDelta(x.job.Last(), 1, 10, 1, 5)))
-	x.do(Applied, &outbox.Plan{Generation: x.id, N: 1, To: 30})
+	x.do(Applied, &outbox.Batch{Generation: x.id, N: 1, To: 30})
 
 	c := x.feed(0, 30, fedDelta(x.job.Last(), 0, 10, 1, 1), fedDelta(x.job.Last(), 0, 10, 3, 2), fedDelta(x.job.Last(), 0, 20, 3, 1))
 	c.Replace = []SlotRange{{From: 10, To: 10}}
@@ -290,7 +290,7 @@ func TestAnOutboxAccountsOnlyForWholeViewsOfItsOwnSinceTheLastDone(t *testing.T)
 			}
 		})
 	}
-	x.do(Applied, outbox.To(outlet, &outbox.Plan{Generation: x.id, N: 2 + 1, To: crdt.MinTime})) // plans count on from the generation's index
+	x.do(Applied, outbox.To(outlet, &outbox.Batch{Generation: x.id, N: 2 + 1, To: crdt.MinTime})) // plans count on from the generation's index
 	early, done, later := view(), view(), view()
 	chunk, lost, future := done, done, done
 	chunk.Chunk, lost.Chain, future.Index = 1, 1, 99
@@ -313,7 +313,7 @@ func TestARestoredRegionDropsWhatItWasFed(t *testing.T) {
 	x := newFedShard(t, twoStages)
 	x.take(x.feed(0, 10, fedDelta(x.job.Last(), 0, 10, 1, 1)))
 	x.take(x.feed(1, 10))
-	x.do(Applied, &outbox.Plan{Generation: x.id, N: 1, To: 10})
+	x.do(Applied, &outbox.Batch{Generation: x.id, N: 1, To: 10})
 	if _, err := x.m.Checkpoint("durable"); err != nil {
 		t.Fatal(err)
 	}

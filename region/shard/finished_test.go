@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
-// A replaced generation is deleted by what its sharers have finished, and the search for a lost owner's rows needs its cells.
+// A replaced generation is deleted by what its siblings have finished, and the search for a lost owner's rows needs its cells.
 func TestNothingIsFinishedWhileALostOwnersRowsAreInDoubt(t *testing.T) {
 	g := &Generation{outboxes: outbox.Set{{Full: 60}, {Outlet: "files", Full: 120}}}
 	if got := g.Finished(); got != 60 {

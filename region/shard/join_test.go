@@ -139,7 +139,7 @@ func into(rows map[joinWindow][]string) func(*job.Row) error {
 func (r *joinRig) feed() (dirty int) {
 	g, global := r.m.State().Generation(r.id).For(FeederOutlet(1)), r.job.First().Window.Period() == 0
 	span := job.Span{From: g.Outbox.Partial, To: max(g.Spec.Window.LastEnd(g.Partial), g.Outbox.Shown)}
-	next := &outbox.Plan{Generation: r.id, N: g.Outbox.Last + 1, To: span.To}
+	next := &outbox.Batch{Generation: r.id, N: g.Outbox.Last + 1, To: span.To}
 	if global {
 		next.To, span.To = outbox.GlobalEnd, crdt.MaxTime
 	}

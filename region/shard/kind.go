@@ -73,7 +73,7 @@ var rules = [Kinds]rule{
 	KindStageChunk:       ruleFor(1, "stage_chunk", (*applier).stageChunk),
 	KindStageAbandon:     ruleFor(1, "stage_abandon", (*applier).stageAbandon),
 	KindInstall:          ruleFor(1, "install", (*applier).install),
-	KindPlan:             onOutbox[outbox.Plan]("plan"),
+	KindPlan:             onOutbox[outbox.Batch]("plan"),
 	KindDone:             onOutbox[outbox.Done]("done"),
 	KindRegistryCopy:     ruleFor(1, "registry_copy", (*applier).registryCopy),
 	KindSourcesDecided:   ruleFor(1, "sources_decided", (*applier).sourcesDecided),

@@ -247,8 +247,8 @@ func TestMarksAreBounded(t *testing.T) {
 	defer closeMachine(t, m)
 	id := startJob(t, m, withSink)
 	j := mustJob(t, jobFile("{tumbling: 10ms}", withSink))
-	for i, c := range []Command{step(t, j, 0), &outbox.Plan{Generation: id, N: 1, To: 20}, &outbox.Done{Generation: id, N: 1, Index: 5},
-		&outbox.Plan{Generation: id, N: 2, To: 20}} {
+	for i, c := range []Command{step(t, j, 0), &outbox.Batch{Generation: id, N: 1, To: 20}, &outbox.Done{Generation: id, N: 1, Index: 5},
+		&outbox.Batch{Generation: id, N: 2, To: 20}} {
 		m.Apply(uint64(i+4), Encode(c))
 	}
 	keys := make([]string, outbox.MaxDirty)

@@ -36,7 +36,7 @@ func TestDirtyRowsCountAsMemoryAndAreNeverRefused(t *testing.T) {
 	}
 	id, j := startJob(t, m, withSink), mustJob(t, jobFile("{tumbling: 10ms}", withSink))
 	a, b := strings.Repeat("a", 10_000), strings.Repeat("b", 10_000)
-	apply(step(t, j, 0), &outbox.Plan{Generation: id, N: 1, To: 20}, &outbox.Done{Generation: id, N: 1, Index: 5})
+	apply(step(t, j, 0), &outbox.Batch{Generation: id, N: 1, To: 20}, &outbox.Done{Generation: id, N: 1, Index: 5})
 	apply(step(t, j, 1, a, b), step(t, j, 2, a))
 	if pending := m.State().Generation(id).For(job.KafkaKind).Outbox.Pending; pending != 2 {
 		t.Fatalf("%d rows are dirty", pending)
@@ -46,7 +46,7 @@ func TestDirtyRowsCountAsMemoryAndAreNeverRefused(t *testing.T) {
 	if _, err := m.Checkpoint("copy"); err != nil {
 		t.Fatal(err)
 	}
-	apply(&outbox.Plan{Generation: id, N: 2, To: 20})
+	apply(&outbox.Batch{Generation: id, N: 2, To: 20})
 	apply(&outbox.Done{Generation: id, N: 2, Index: m.AppliedIndex(), Dirty: []outbox.DirtyRow{{End: 10, Key: keyOf(a)}}})
 	want("when one is sent", 1)
 	if err := m.Restore("copy"); err != nil {

@@ -305,7 +305,7 @@ func (f *fuzzer) clock() {
 func (f *fuzzer) outbox() {
 	g := f.m.State().Generation(f.id).For(job.KafkaKind)
 	if o := g.Outbox; o.Open == nil {
-		f.apply(&outbox.Plan{Generation: f.id, N: o.Last + 1, Partial: f.int("partial", 0, 2) == 0, To: f.int("to", 0, 120)})
+		f.apply(&outbox.Batch{Generation: f.id, N: o.Last + 1, Partial: f.int("partial", 0, 2) == 0, To: f.int("to", 0, 120)})
 		return
 	}
 	s, err := f.m.Snapshot()

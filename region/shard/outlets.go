@@ -122,7 +122,7 @@ func (a *applier) fitOutlets(g *Generation) {
 func (a *applier) onOutlet(name string, c outbox.Command) {
 	a.onOutbox(c.Of(), name, func(g *Generation, s *outbox.Step) {
 		k := g.readBy(s.State)
-		if _, plans := c.(*outbox.Plan); plans && !g.fedTo(k).fed {
+		if _, plans := c.(*outbox.Batch); plans && !g.fedTo(k).fed {
 			s.Refuse("not all shards have fed stage %d", k)
 			return
 		}
@@ -144,7 +144,7 @@ func (a *applier) onOutbox(id crdt.GenerationID, name string, change func(*Gener
 	}
 	next := g.outboxes[i]
 	s := a.outbox(g, &next)
-	s.AwaitsSharer = a.st.awaitsSharer(g.ID, &next)
+	s.AwaitsSibling = a.st.awaitsSibling(g.ID, &next)
 	a.end(Applied, "")
 	if change(g, s); !s.Changed {
 		return

@@ -41,7 +41,7 @@ func (sc *scenario) command(verb string, a *args) Command {
 		}
 		return c
 	case "plan": // plan G n to [partial]
-		return &outbox.Plan{Generation: a.generation(), N: uint64(a.int(a.next())), To: a.int(a.next()), Partial: len(a.words) > 0}
+		return &outbox.Batch{Generation: a.generation(), N: uint64(a.int(a.next())), To: a.int(a.next()), Partial: len(a.words) > 0}
 	case "done": // done G n [index=i] end/key...
 		c := &outbox.Done{Generation: a.generation(), N: uint64(a.int(a.next())), Index: sc.at}
 		for _, w := range a.words {

@@ -9,10 +9,10 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
-// Sharers lists the other generations that write to an outlet's sink, each as that outlet sees it. g is from Generation.For.
-func (s *State) Sharers(g *OutletView) []*OutletView { return s.sharers(g.ID, &g.Outbox) }
+// SinkSiblings lists the other generations that write to an outlet's sink, each as that outlet sees it. g is from Generation.For.
+func (s *State) SinkSiblings(g *OutletView) []*OutletView { return s.siblings(g.ID, &g.Outbox) }
 
-func (s *State) sharers(id crdt.GenerationID, box *outbox.State) (list []*OutletView) {
+func (s *State) siblings(id crdt.GenerationID, box *outbox.State) (list []*OutletView) {
 	if box.Share == nil {
 		return nil
 	}
@@ -24,12 +24,12 @@ func (s *State) sharers(id crdt.GenerationID, box *outbox.State) (list []*Outlet
 	return list
 }
 
-// AwaitsSharer reports whether an outlet may plan nothing yet. A sharer's cancelled batch could still be committed after its correction,
-// and a sharer that has no handover yet does not know what the sink holds.
-func (s *State) AwaitsSharer(g *OutletView) bool { return s.awaitsSharer(g.ID, &g.Outbox) }
+// AwaitsSibling reports whether an outlet may plan nothing yet. A sibling's cancelled batch could still be committed after its correction,
+// and a sibling that has no handover yet does not know what the sink holds.
+func (s *State) AwaitsSibling(g *OutletView) bool { return s.awaitsSibling(g.ID, &g.Outbox) }
 
-func (s *State) awaitsSharer(id crdt.GenerationID, box *outbox.State) bool {
-	return slices.ContainsFunc(s.sharers(id, box), func(g *OutletView) bool {
+func (s *State) awaitsSibling(id crdt.GenerationID, box *outbox.State) bool {
+	return slices.ContainsFunc(s.siblings(id, box), func(g *OutletView) bool {
 		return g.Outbox.Void || g.Outbox.From != "" && s.Emits(g.Generation)
 	})
 }
@@ -72,17 +72,17 @@ func (s *State) neededByOthers(g *StageView) int64 {
 		needed = serving.Watermark
 	}
 	for _, box := range g.Outboxes() {
-		for _, sharer := range s.sharers(g.ID, box) {
-			if s.Emits(sharer.Generation) {
-				needed = min(needed, sharer.Outbox.Retracted(g.Spec))
+		for _, sibling := range s.siblings(g.ID, box) {
+			if s.Emits(sibling.Generation) {
+				needed = min(needed, sibling.Outbox.Retracted(g.Spec))
 			}
 		}
 	}
 	return needed
 }
 
-// sharer is an outbox of a shared sink, with the Share that it is to have.
-type sharer struct {
+// sibling is an outbox of a shared sink, with the Share that it is to have.
+type sibling struct {
 	id    crdt.GenerationID
 	place int // in the generation's outboxes
 	was   outbox.State
@@ -91,7 +91,7 @@ type sharer struct {
 }
 
 // fresh reports whether the outbox joins the sink, and has sent nothing.
-func (x sharer) fresh() bool { return x.was.Share == nil && x.was.MayHaveShown() == crdt.MinTime }
+func (x sibling) fresh() bool { return x.was.Share == nil && x.was.MayHaveShown() == crdt.MinTime }
 
 // followTimelines gives each outbox the Share that the shard was told of. It must follow every command that brings a Lineage or an outbox.
 // before has the Lineages from before the command.
@@ -101,7 +101,7 @@ func (a *applier) followTimelines(before *State) {
 		outlet string
 	}
 	var stale []sink
-	sharers := map[sink][]sharer{}
+	siblings := map[sink][]sibling{}
 	for _, g := range a.st.Generations() {
 		for i, box := range g.outboxes {
 			share := a.st.shareOf(g, &box)
@@ -109,15 +109,15 @@ func (a *applier) followTimelines(before *State) {
 				continue
 			}
 			k := sink{cmp.Or(share, box.Share).Began, box.Outlet}
-			sharers[k] = append(sharers[k], sharer{g.ID, i, box, share, before.heldUnder(g, a.cfg.Self)})
+			siblings[k] = append(siblings[k], sibling{g.ID, i, box, share, before.heldUnder(g, a.cfg.Self)})
 			if !share.Equal(box.Share) && !slices.Contains(stale, k) {
 				stale = append(stale, k)
 			}
 		}
 	}
 	for _, k := range stale {
-		common := editOf(sharers[k])
-		for _, x := range sharers[k] {
+		common := editOf(siblings[k])
+		for _, x := range siblings[k] {
 			e := common
 			if x.was.Share.ByOffset() || x.share.ByOffset() {
 				e.After = x.firstGain(common)
@@ -125,9 +125,9 @@ func (a *applier) followTimelines(before *State) {
 			if x.fresh() { // the shard may have followed the switch to it before it had the generation
 				e.After = min(e.After, x.share.Skip(crdt.MinTime))
 			}
-			for _, sharer := range sharers[k] {
-				if sharer.id != x.id {
-					e.Shown = max(e.Shown, sharer.was.MayHaveShown())
+			for _, sibling := range siblings[k] {
+				if sibling.id != x.id {
+					e.Shown = max(e.Shown, sibling.was.MayHaveShown())
 				}
 			}
 			g := a.edit(x.id)
@@ -137,9 +137,9 @@ func (a *applier) followTimelines(before *State) {
 }
 
 // editOf returns what new Shares mean for all outboxes of a sink.
-func editOf(sharers []sharer) outbox.Edit {
+func editOf(siblings []sibling) outbox.Edit {
 	e, corrects := outbox.Edit{After: crdt.MaxTime, Shown: crdt.MinTime}, false
-	for _, x := range sharers {
+	for _, x := range siblings {
 		e.Count, e.Doubt = max(e.Count, x.was.Count), max(e.Doubt, x.was.Doubt)
 		if !x.was.Unused {
 			e.From = cmp.Or(e.From, x.was.From)
@@ -153,9 +153,9 @@ func editOf(sharers []sharer) outbox.Edit {
 			}
 			e.After = min(e.After, after)
 			for _, segment := range before {
-				i := slices.IndexFunc(sharers, func(o sharer) bool { return o.id == segment.Generation })
+				i := slices.IndexFunc(siblings, func(o sibling) bool { return o.id == segment.Generation })
 				for _, upTo := range before.Stretches(segment.Generation) { // nobody knows how far a deleted generation had come
-					corrects = corrects || upTo > after && (i < 0 || sharers[i].was.MayHaveShown() > after)
+					corrects = corrects || upTo > after && (i < 0 || siblings[i].was.MayHaveShown() > after)
 				}
 			}
 		}

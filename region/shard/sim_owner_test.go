@@ -122,7 +122,7 @@ func (r *ownerRegion) must(c Command) Result {
 	r.w.t.Helper()
 	if inner, ok := c.(outbox.Command); ok {
 		switch c.(type) {
-		case *outbox.Plan, *outbox.Done, *outbox.Inherit, *outbox.Unsent:
+		case *outbox.Batch, *outbox.Done, *outbox.Inherit, *outbox.Unsent:
 			c = outbox.To(r.w.outlet, inner)
 		}
 	}
@@ -247,7 +247,7 @@ func (r *ownerRegion) emit(other *ownerRegion) bool {
 		return r.inherit(other)
 	case o.Open == nil:
 		if to := g.Watermark / 10 * 10; g.Watermark > crdt.MinTime && (to > o.Full || o.Pending > 0) {
-			r.must(&outbox.Plan{Generation: r.w.id, N: o.Last + 1, To: max(to, o.Full)})
+			r.must(&outbox.Batch{Generation: r.w.id, N: o.Last + 1, To: max(to, o.Full)})
 			r.batch = nil // of a plan that was voided
 			return true
 		}

@@ -296,7 +296,7 @@ func (sh *simShard) emit() bool {
 	switch {
 	case o.Open == nil:
 		sh.view = nil
-		c := &outbox.Plan{Generation: w.gen, N: o.Last + 1, To: g.Watermark}
+		c := &outbox.Batch{Generation: w.gen, N: o.Last + 1, To: g.Watermark}
 		if g.Partial > max(o.Full, o.Partial) && w.chance(0.5) {
 			c.Partial, c.To = true, g.Partial
 		}

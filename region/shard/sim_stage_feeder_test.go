@@ -112,7 +112,7 @@ func (f *chainFeeder) step() {
 func (f *chainFeeder) begin() {
 	w, outlet := f.w, FeederOutlet(f.stage)
 	g := w.generation(f.from).For(outlet)
-	if g.Outbox.Open == nil && !w.propose(f.from, outbox.To(outlet, &outbox.Plan{Generation: w.id, N: g.Outbox.Last + 1, To: closedEnd(g)})).Code.Accepted() {
+	if g.Outbox.Open == nil && !w.propose(f.from, outbox.To(outlet, &outbox.Batch{Generation: w.id, N: g.Outbox.Last + 1, To: closedEnd(g)})).Code.Accepted() {
 		return
 	}
 	w.read(f.from, func(s *Snapshot) {
@@ -259,7 +259,7 @@ func (w *chainWorld) cut(c *Feed) []*Feed {
 // emit sends a shard's rows to its sink: the dirty ones, and whole windows beyond the cursor, as with a sweep.
 func (w *chainWorld) emit(x *chainShard) {
 	g := w.generation(x).For("kafka")
-	plan := &outbox.Plan{Generation: w.id, N: g.Outbox.Last + 1, To: max(g.Outbox.Full, closedEnd(g))}
+	plan := &outbox.Batch{Generation: w.id, N: g.Outbox.Last + 1, To: max(g.Outbox.Full, closedEnd(g))}
 	if w.stalled == len(w.stages)-1 {
 		return
 	}

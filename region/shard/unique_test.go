@@ -151,8 +151,8 @@ func TestAShardWithRepeatsShowsWhatOneWithEmptyRecordsDoes(t *testing.T) {
 				if marked += len(dirty); id == 199 {
 					g := plain.m.State().Generation(plain.id)
 					to := map[bool]int64{false: 120, true: outbox.GlobalEnd}[g.Plan.First().Trigger.Set()]
-					unique.apply(&outbox.Plan{Generation: g.ID, N: 1, To: to})
-					plain.apply(&outbox.Plan{Generation: g.ID, N: 1, To: to})
+					unique.apply(&outbox.Batch{Generation: g.ID, N: 1, To: to})
+					plain.apply(&outbox.Batch{Generation: g.ID, N: 1, To: to})
 				}
 			}
 			if marked == 0 {
@@ -173,7 +173,7 @@ func TestASelectsDirtyRowNamesOneRowAndItsKeyReadsAll(t *testing.T) {
 			}
 		}
 		if w.flush(); round == 0 {
-			w.apply(&outbox.Plan{Generation: w.id, N: 1, To: 1000, Release: outbox.Release{}.To(1000, 1000)})
+			w.apply(&outbox.Batch{Generation: w.id, N: 1, To: 1000, Release: outbox.Release{}.To(1000, 1000)})
 		}
 	}
 	_, dirty := w.shows(nil)

@@ -63,7 +63,7 @@ type exporter struct {
 	resource  *resourcepb.Resource
 	logger    hclog.Logger
 	queue     chan *tracepb.Span
-	warned    clock.Seldom // limits the log line about a failure
+	warned    clock.LogLimiter // limits the log line about a failure
 
 	exported, failed, dropped prometheus.Counter
 }

@@ -14,7 +14,7 @@ func Successor(earlier emit.Spec, stage *plan.Stage) emit.Spec {
 	next.Began, next.BeganTag = earlier.Named()
 	next.Generation[15]++
 	next.Tag, next.Stage, next.Sinks = "-2c3d", stage, stage.Plan.Emit.Sinks
-	next.Sharers = func() []*plan.Stage { return []*plan.Stage{earlier.Stage} }
+	next.Siblings = func() []*plan.Stage { return []*plan.Stage{earlier.Stage} }
 	return next
 }
 

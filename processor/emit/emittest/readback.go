@@ -103,10 +103,10 @@ func readsRanks(c *contract) {
 	rows[2].Complete = false
 	Compare(c, c.Opener(), c.spec, Verdicts{Missing: 3}, typed(rows)...)
 
-	stranger, neighbour := c.spec, Successor(c.spec, c.spec.Stage)
-	stranger.Generation[14]++
+	foreign, neighbour := c.spec, Successor(c.spec, c.spec.Stage)
+	foreign.Generation[14]++
 	neighbour.Shard++
-	c.must(c.send(c.open(stranger), "1", version(11, "foreign", 1)))
+	c.must(c.send(c.open(foreign), "1", version(11, "foreign", 1)))
 	c.must(c.send(c.open(c.spec), "1", version(0, "x", 1), version(0, "gone", 1), rows[0], rows[1], retraction(0, "gone", 2)))
 	c.must(c.send(c.open(neighbour), "1", rows[2]))
 	Compare(c, c.Opener(), neighbour, Verdicts{Equal: 3}, typed(rows)...)

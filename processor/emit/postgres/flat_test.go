@@ -58,7 +58,7 @@ func TestAFlatTableHasOnlyTheUsersColumnsAndKey(t *testing.T) {
 		second.Sinks = spec.Sinks
 		d.must(d.opener().(emit.Fitter).Fit(t.Context(), second))
 		d.must(d.send(second, version("a", 2), version("b", 2)))
-		first.Sharers = emittest.Successor(spec, first.Stage).Sharers
+		first.Siblings = emittest.Successor(spec, first.Stage).Siblings
 		d.must(d.send(first, version("a", 3)))
 		d.want(rows, "a b:2")
 		emittest.Compare(t, d.opener(), first, emittest.Verdicts{Equal: 1, Different: 1}, version("a", 3), version("b", 2))

@@ -43,9 +43,9 @@ func gone(k string, revision uint64) job.Row {
 
 func otherColumns(d *database) {
 	const all = "SELECT k, n, dropped, added, remark FROM out ORDER BY k"
-	var sharers []*plan.Stage
+	var siblings []*plan.Stage
 	first := emittest.Spec(d, "key: [k], aggregates: {n: count(), dropped: count()}", out)
-	first.Sharers = func() []*plan.Stage { return sharers }
+	first.Siblings = func() []*plan.Stage { return siblings }
 	old, err := d.opener().Open(d.Context(), first) // before there is another generation
 	d.must(err)
 	defer old.Close()
@@ -57,7 +57,7 @@ func otherColumns(d *database) {
 	d.query("ALTER TABLE out ADD remark text; UPDATE out SET remark = 'seen'")
 
 	second := d.successor(first, "key: [k], aggregates: {added: count(), n: count()}", out)
-	sharers = append(sharers, second.Stage)
+	siblings = append(siblings, second.Stage)
 	d.must(d.fit(second))
 	d.want("SELECT count(*) FROM pg_attribute WHERE attrelid = 'out'::regclass AND attname = 'added'", "0")
 	d.must(d.send(second, emittest.Typed(0, emit.Correction+1, crdt.Text("x"), crdt.Int(2), crdt.Int(1)), gone("y", emit.Correction)))

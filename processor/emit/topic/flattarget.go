@@ -121,7 +121,7 @@ func (t *flatTarget) scanUpserts(ctx context.Context, see func(*emit.Held) error
 		return err
 	}
 	if finder.bytes > maxStrayBytes {
-		t.opener.warnSeldom(t.Name, "a topic has more stray keys than one repair deletes: repair it again")
+		t.opener.warnLimited(t.Name, "a topic has more stray keys than one repair deletes: repair it again")
 	}
 	none := len(finder.found) == 0
 	finder.memory.Release()

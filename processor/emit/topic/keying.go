@@ -74,12 +74,12 @@ func (k *Opener) inheritKeying(ctx context.Context, f *flatRows) error {
 	found, id, err := k.findKeying(ctx, f)
 	switch {
 	case errors.Is(err, emit.ErrUnreadable):
-		k.warnSeldom(f.sink.Topic, "the keys that a topic already has can't be read, so new records may not replace them", "error", err)
+		k.warnLimited(f.sink.Topic, "the keys that a topic already has can't be read, so new records may not replace them", "error", err)
 		found = declared
 	case err != nil:
 		return fmt.Errorf("read the keys of topic %s: %w", f.sink.Topic, err)
 	case explicit && found != declared:
-		k.warnSeldom(f.sink.Topic, "a topic keeps the keying that it has; another one needs an empty topic", "has", found, "sink", declared)
+		k.warnLimited(f.sink.Topic, "a topic keeps the keying that it has; another one needs an empty topic", "has", found, "sink", declared)
 	}
 	f.keying = found
 	if found != defaultKeying {
@@ -108,11 +108,11 @@ func (k *Opener) inheritSchema(ctx context.Context, f *flatRows, id int32) error
 	}
 	key, err := f.key.WithSchema(theirs)
 	if err != nil {
-		k.warnSeldom(f.sink.Topic, "the keys that a topic already has are of another schema, so new records don't replace them", "id", id, "error", err)
+		k.warnLimited(f.sink.Topic, "the keys that a topic already has are of another schema, so new records don't replace them", "id", id, "error", err)
 		return nil
 	}
 	if f.sink.Flat.KeyEncoding.Schema != "" && theirs.Types[0].Name != f.key.Schema.Types[0].Name {
-		k.warnSeldom(f.sink.Topic, "a topic keeps the schema that its keys have; key_avro_schema needs an empty topic", "id", id)
+		k.warnLimited(f.sink.Topic, "a topic keeps the schema that its keys have; key_avro_schema needs an empty topic", "id", id)
 	}
 	f.key.Flat = key
 	f.key.header = schema.AppendHeader(nil, schema.Avro, id, nil)

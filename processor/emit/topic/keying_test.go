@@ -131,7 +131,7 @@ func TestKeysKeepTheBytesOfTheEarlierWriter(t *testing.T) {
 			topic := newTakeover(t)
 			topic.registerOtherSchema()
 			topic.writeOld(asJava, c.written)
-			s := topic.spec(format.Takeover, c.typ, "form: upsert, key_format: "+c.format)
+			s := topic.spec(format.AdoptedSink, c.typ, "form: upsert, key_format: "+c.format)
 			for range 2 { // the second outlet goes by the record of the first
 				topic.send(s, rowOf(c.value))
 				topic.leaves(left{own: 1})
@@ -147,7 +147,7 @@ func TestARepairDeletesAKeyWithOtherBytes(t *testing.T) {
 			topic := newTakeover(t)
 			topic.registerOtherSchema()
 			topic.writeOld(asJava, c.written, "no key of the job")
-			s := topic.spec(format.Takeover-1, c.typ, "form: upsert, key_format: "+c.format)
+			s := topic.spec(format.AdoptedSink-1, c.typ, "form: upsert, key_format: "+c.format)
 			topic.send(s, rowOf(c.value))
 			emittest.Compare(t, topic.k, s, emittest.Verdicts{Different: 1}, rowOf(c.value))
 			topic.send(s, rowOf(c.value))
@@ -174,7 +174,7 @@ func TestKeysKeepThePartitionsOfTheEarlierWriter(t *testing.T) {
 		for _, partition := range []func(string) int32{asJava, asLibrdkafka} {
 			topic := newTakeover(t)
 			topic.writeOld(partition, keys...)
-			s := topic.spec(format.Takeover, "text", "key: [until, k], form: "+form)
+			s := topic.spec(format.AdoptedSink, "text", "key: [until, k], form: "+form)
 			topic.send(s, rows[0])
 			topic.send(s, rows[1:]...)
 			topic.leaves(left{own: 6})
@@ -186,9 +186,9 @@ func TestARepairDeletesAKeyInAnotherPartition(t *testing.T) {
 	rows, keys := movingKeys(3)
 	topic := newTakeover(t)
 	topic.writeOld(asLibrdkafka, keys...)
-	topic.send(topic.spec(format.Takeover-1, "text", "form: upsert"), rows[0], retracted(rows[1]))
+	topic.send(topic.spec(format.AdoptedSink-1, "text", "form: upsert"), rows[0], retracted(rows[1]))
 
-	s := topic.spec(format.Takeover, "text", "form: upsert")
+	s := topic.spec(format.AdoptedSink, "text", "form: upsert")
 	emittest.Compare(t, topic.k, s, emittest.Verdicts{Different: 1, Stale: 1}, rows[0])
 	topic.send(s, rows[0], retracted(rows[1]))
 	topic.leaves(left{old: 1, own: 1, tombstones: 3}) // the job has never had the third key
@@ -199,7 +199,7 @@ func TestTheTombstoneOfAStrayIsMarkedAndDatedBeforeItsRow(t *testing.T) {
 	rows, keys := movingKeys(1)
 	topic := newTakeover(t)
 	topic.writeOld(asLibrdkafka, keys...)
-	s := topic.spec(format.Takeover-1, "text", "form: upsert")
+	s := topic.spec(format.AdoptedSink-1, "text", "form: upsert")
 	emittest.Compare(t, topic.k, s, emittest.Verdicts{Missing: 1}, rows...)
 	topic.send(s, rows...)
 	byMark := map[bool]int64{}
@@ -218,8 +218,8 @@ func TestTheKeysOfAnEarlierBuildGoBeforeASinksFields(t *testing.T) {
 	for keyFormat, fields := range map[string]string{"json": "key_json_style: sorted", "avro": "key_avro_schema: '" + otherKeySchema + "'"} {
 		topic := newTakeover(t)
 		upserts := "form: upsert, key_format: " + keyFormat
-		topic.send(topic.spec(format.Takeover-1, "text", upserts), rows...)
-		topic.send(topic.spec(format.Takeover, "text", upserts+", partitioner: crc32, "+fields), rows...)
+		topic.send(topic.spec(format.AdoptedSink-1, "text", upserts), rows...)
+		topic.send(topic.spec(format.AdoptedSink, "text", upserts+", partitioner: crc32, "+fields), rows...)
 		topic.leaves(left{own: 3})
 	}
 }
@@ -231,7 +231,7 @@ func TestAnEmptyTopicGetsWhatTheSinksFieldsSay(t *testing.T) {
 		"form: upsert, partitioner: crc32, omit_key: true, key_format: avro, key_avro_schema: '" + otherKeySchema + "'": fmt.Sprint(asLibrdkafka(otherKey), " ", otherKey, ` {"n":null}`),
 	} {
 		topic := newTakeover(t)
-		topic.send(topic.spec(format.Takeover, "text", fields), emittest.Typed(0, 1, crdt.Text("x"), crdt.Null()))
+		topic.send(topic.spec(format.AdoptedSink, "text", fields), emittest.Typed(0, 1, crdt.Text("x"), crdt.Null()))
 		var got []string
 		succeeds(t, (&stored.Topic{Cluster: topic.k.cluster, Name: "taken"}).FirstRecords(t.Context(), 2, func(partition int32, r *log.Record) error {
 			got = append(got, fmt.Sprintf("%d %s %s", partition, r.Key, r.Value))
@@ -256,7 +256,7 @@ func TestARepairAppendsNoRowThatCompactionHasReplaced(t *testing.T) {
 		"key: [n]":                   {Equal: 1, Excused: 2, Missing: 1},
 	} {
 		topic := newTakeover(t)
-		s := topic.spec(format.Takeover, "text", "form: append, "+fields)
+		s := topic.spec(format.AdoptedSink, "text", "form: append, "+fields)
 		topic.send(s, inWindow(1, "x"))
 		emittest.Compare(t, topic.k, s, want, inWindow(0, "x"), inWindow(1, "x"), inWindow(1, "y"), inWindow(2, "x"))
 	}

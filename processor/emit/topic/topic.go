@@ -27,7 +27,7 @@ type Opener struct {
 
 	cluster log.Cluster
 	logger  hclog.Logger
-	logged  clock.Seldom
+	logged  clock.LogLimiter
 	strays  sync.Map // *strays by topic
 	watcher *watcher
 }
@@ -39,8 +39,8 @@ func NewOpener(cluster log.Cluster, logger hclog.Logger) *Opener {
 	return &Opener{Rejects: emit.NewRejects(logger), cluster: cluster, logger: logger, watcher: w}
 }
 
-// warnSeldom logs a warning about a topic, unless it has just done so.
-func (k *Opener) warnSeldom(topic, message string, args ...any) {
+// warnLimited logs a warning about a topic, unless it has just done so.
+func (k *Opener) warnLimited(topic, message string, args ...any) {
 	if k.logged.Due(topic + message) {
 		k.logger.Warn(message, append(args, "topic", topic)...)
 	}

@@ -73,7 +73,7 @@ func Missed(now time.Time, st *shard.State, id crdt.RegionID, logs logwatch.Repo
 
 // stillAway returns the regions that are declared away, here or elsewhere, and are missed here. So a declaration reaches every
 // region that needs it, and ends with the outage.
-func (s *sight) stillAway() (list []crdt.RegionID) {
+func (s *observation) stillAway() (list []crdt.RegionID) {
 	declared := slices.Clone(s.away)
 	for _, r := range s.regions {
 		declared = append(declared, r.logs.Away...)

@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// sight is what a shard's leader sees at one moment. Its methods are pure.
-type sight struct {
+// observation is what a shard's leader sees at one moment. Its methods are pure.
+type observation struct {
 	now      time.Time
 	self     crdt.RegionID
 	state    *shard.State
@@ -36,11 +36,11 @@ type sight struct {
 type region struct {
 	peer.Contact
 	logs        logwatch.Report
-	earlierEnds logwatch.Ends // at sight.earlierAt
+	earlierEnds logwatch.Ends // at observation.earlierAt
 }
 
 // changes returns the commands that bring all generations up to date.
-func (s *sight) changes() (list []*shard.Absent) {
+func (s *observation) changes() (list []*shard.Absent) {
 	for _, g := range s.state.Generations() {
 		if next := s.absence(g); !next.Equal(g.Absence) {
 			list = append(list, &shard.Absent{Generation: g.ID, Absence: next})
@@ -50,7 +50,7 @@ func (s *sight) changes() (list []*shard.Absent) {
 }
 
 // absence returns what a generation should go on without.
-func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
+func (s *observation) absence(g *shard.Generation) (next shard.Absence) {
 	choice := ChoiceOf(g.Plan, s.defaults)
 	if !followsSources(g.Plan) || (Folds(g.Plan) && !choice.Partial) {
 		return next
@@ -80,7 +80,7 @@ func (s *sight) absence(g *shard.Generation) (next shard.Absence) {
 }
 
 // patience returns how long a generation waits for a region that is silent.
-func (s *sight) patience(g *shard.Generation, id crdt.RegionID) time.Duration {
+func (s *observation) patience(g *shard.Generation, id crdt.RegionID) time.Duration {
 	choice := ChoiceOf(g.Plan, s.defaults)
 	after := max(millis(choice.PartialAfter), peer.LeastSilence)
 	switch {
@@ -95,7 +95,7 @@ func (s *sight) patience(g *shard.Generation, id crdt.RegionID) time.Duration {
 }
 
 // lost reports whether a region is left out as a whole: its sources are unknown, or their idle flags may be stale.
-func (s *sight) lost(g *shard.Generation, r region, patience time.Duration) bool {
+func (s *observation) lost(g *shard.Generation, r region, patience time.Duration) bool {
 	switch declared := g.Declared(r.Region); {
 	case s.now.Sub(r.Heard) >= patience:
 		return true
@@ -108,12 +108,12 @@ func (s *sight) lost(g *shard.Generation, r region, patience time.Duration) bool
 
 // relayed reports whether the records of a silent region still come, from a mirror's copy or through a third region. A job that
 // waits then counts the sources that move. Otherwise a global stage would hold partial windows all the time, and send nothing.
-func (s *sight) relayed(g *shard.Generation, r region) bool {
+func (s *observation) relayed(g *shard.Generation, r region) bool {
 	return s.now.Sub(r.Heard) >= logwatch.Noticed && !slices.Contains(s.away, r.Region) && s.anyMoved(g, r.Region)
 }
 
 // standing returns the sources of a region that do not move.
-func (s *sight) standing(g *shard.Generation, id crdt.RegionID) (list []crdt.Source) {
+func (s *observation) standing(g *shard.Generation, id crdt.RegionID) (list []crdt.Source) {
 	for st := range g.Sources(id) {
 		if !st.Superseded() && !s.moved(g, st) {
 			list = append(list, st.Source)
@@ -122,12 +122,12 @@ func (s *sight) standing(g *shard.Generation, id crdt.RegionID) (list []crdt.Sou
 	return list
 }
 
-func (s *sight) reaches(r region) bool {
+func (s *observation) reaches(r region) bool {
 	return r.Connected && !slices.Contains(s.state.Unreachable, r.Region)
 }
 
 // absent returns the sources that are left out of a region that is not lost.
-func (s *sight) absent(g *shard.Generation, r region, patience time.Duration) (list []crdt.Source) {
+func (s *observation) absent(g *shard.Generation, r region, patience time.Duration) (list []crdt.Source) {
 	returned := s.returned && r.Region == s.self && !Folds(g.Plan) && !g.Regional()
 	lag := s.lagBound(g, r.Region)
 	if len(r.logs.Silent) == 0 && g.Absence.Empty() && !returned && lag.limit == 0 {
@@ -153,7 +153,7 @@ func (s *sight) absent(g *shard.Generation, r region, patience time.Duration) (l
 
 // back reports whether a source that is left out counts again: once it is idle, or has been read to its end and has got a new
 // record. Any sooner, rows would stop until it has caught up.
-func (s *sight) back(g *shard.Generation, r region, st *shard.SourceState) bool {
+func (s *observation) back(g *shard.Generation, r region, st *shard.SourceState) bool {
 	if !s.reaches(r) || r.logs.Silence(s.now, st.Source) > 0 {
 		return false
 	}
@@ -168,7 +168,7 @@ func (s *sight) back(g *shard.Generation, r region, st *shard.SourceState) bool 
 }
 
 // moved reports whether the shard has lately taken records of a source.
-func (s *sight) moved(g *shard.Generation, st *shard.SourceState) bool {
+func (s *observation) moved(g *shard.Generation, st *shard.SourceState) bool {
 	earlier := s.earlier.Generation(g.ID)
 	if earlier == nil {
 		return false
@@ -177,7 +177,7 @@ func (s *sight) moved(g *shard.Generation, st *shard.SourceState) bool {
 	return ok && st.Point.Offset > was.Offset
 }
 
-func (s *sight) anyMoved(g *shard.Generation, id crdt.RegionID) bool {
+func (s *observation) anyMoved(g *shard.Generation, id crdt.RegionID) bool {
 	for st := range g.Sources(id) {
 		if s.moved(g, st) {
 			return true
@@ -187,7 +187,7 @@ func (s *sight) anyMoved(g *shard.Generation, id crdt.RegionID) bool {
 }
 
 // due returns how long it takes until silence alone may leave a region out or count as an interruption, but no more than limit.
-func (s *sight) due(limit time.Duration) time.Duration {
+func (s *observation) due(limit time.Duration) time.Duration {
 	for _, g := range s.state.Generations() {
 		for _, r := range s.regions {
 			for _, silence := range []time.Duration{peer.LeastSilence, s.patience(g, r.Region)} {
@@ -201,7 +201,7 @@ func (s *sight) due(limit time.Duration) time.Duration {
 }
 
 // rests reports whether time alone changes nothing, for as long as all regions are heard and all logs answer.
-func (s *sight) rests() bool {
+func (s *observation) rests() bool {
 	return s.state == s.earlier && s.now.Sub(s.earlierAt) >= movedWithin &&
 		len(s.away) == 0 && !s.returned && len(s.seen.symptoms) == 0 && len(s.seen.undeclared) == 0 &&
 		lists.All(s.regions, func(r region) bool { return !r.logs.Troubled() }) &&

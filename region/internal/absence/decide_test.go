@@ -27,9 +27,9 @@ const unchosen = "emit: {sinks: [{kafka: {topic: out}}]}"
 // The sources of a rig. Record n of each has the time 100 n.
 var a0, b0, b1, c0 = peertest.Source("a", 0), peertest.Source("b", 0), peertest.Source("b", 1), peertest.Source("c", 0)
 
-// rig is a shard that region a owns, and its leader's sight of the regions a, b and c.
+// rig is a shard that region a owns, and its leader's observation of the regions a, b and c.
 type rig struct {
-	sight
+	observation
 	t       *testing.T
 	fs      vfs.FS
 	machine *shard.Machine
@@ -40,7 +40,7 @@ type rig struct {
 // newRig returns a rig whose sources are all at record 10.
 func newRig(t *testing.T, emit string) *rig {
 	r := &rig{t: t, fs: vfs.NewMem(), job: peertest.NewJob(t, 1, peertest.File(emit))}
-	r.sight = sight{now: time.Unix(1000, 0), self: "a", unreachableAfter: 3 * time.Second}
+	r.observation = observation{now: time.Unix(1000, 0), self: "a", unreachableAfter: 3 * time.Second}
 	for _, id := range []crdt.RegionID{"a", "b", "c"} {
 		r.regions = append(r.regions, region{peer.Contact{Region: id, Heard: r.now, Connected: true}, logwatch.Report{Up: true}, nil})
 	}

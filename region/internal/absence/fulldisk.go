@@ -23,7 +23,7 @@ type fullDisk struct {
 }
 
 // successors takes a look while the shard has no room, and returns the regions that it should be handed to.
-func (f *fullDisk) successors(s *sight, peers func() []peer.View) []crdt.RegionID {
+func (f *fullDisk) successors(s *observation, peers func() []peer.View) []crdt.RegionID {
 	if !s.state.Owns() && len(f.ahead) > 0 {
 		*f = fullDisk{handed: s.now}
 	}

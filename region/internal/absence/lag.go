@@ -16,7 +16,7 @@ type lagBound struct {
 	front int64 // how far the most advanced other region has come
 }
 
-func (s *sight) lagBound(g *shard.Generation, id crdt.RegionID) lagBound {
+func (s *observation) lagBound(g *shard.Generation, id crdt.RegionID) lagBound {
 	limit := g.Plan.Emit.MaxLag
 	if slices.Contains(s.away, lagging(id)) && !Folds(g.Plan) && (limit == 0 || limit > awayLag) {
 		limit = awayLag

@@ -63,7 +63,7 @@ func NeedsEnds(st *shard.State, id crdt.RegionID) bool {
 }
 
 // observe returns the history with this look added.
-func (s *sight) observe() history {
+func (s *observation) observe() history {
 	next := history{
 		symptoms: map[sourceKey]symptoms{}, interrupted: map[originKey]time.Time{}, undeclared: map[originKey]time.Time{},
 		leftOut: slices.ContainsFunc(s.regions, func(r region) bool { return slices.Contains(r.logs.Without, s.self) }),
@@ -92,13 +92,13 @@ func (s *sight) observe() history {
 }
 
 // holdsUp reports whether the sources of a region are worth examining. In a healthy job they are not, which keeps a look cheap.
-func (s *sight) holdsUp(g *shard.Generation, id crdt.RegionID) bool {
+func (s *observation) holdsUp(g *shard.Generation, id crdt.RegionID) bool {
 	earlier := s.earlier.Generation(g.ID)
 	return earlier != nil && (g.Trails(id, suspectLag) || (g.Partial == earlier.Partial && g.Trails(id, 0)))
 }
 
 // examine adds the symptoms of a region's sources that count.
-func (s *sight) examine(g *shard.Generation, r region, found map[sourceKey]symptoms) {
+func (s *observation) examine(g *shard.Generation, r region, found map[sourceKey]symptoms) {
 	since := func(holds bool, last, first time.Time) time.Time {
 		if !holds {
 			return time.Time{}
@@ -147,7 +147,7 @@ func anyMoved(earlier, g *shard.Generation, id crdt.RegionID) bool {
 }
 
 // longestTurn returns how long a rate limit may keep all of a region's sources standing: each may have a worker of its own.
-func (s *sight) longestTurn(g *shard.Generation, id crdt.RegionID) (d time.Duration) {
+func (s *observation) longestTurn(g *shard.Generation, id crdt.RegionID) (d time.Duration) {
 	if limit := s.state.RateLimit(g); limit > 0 {
 		for range g.Sources(id) {
 			d += time.Second / time.Duration(limit)
@@ -162,12 +162,12 @@ func counts(g *shard.Generation, st *shard.SourceState) bool {
 }
 
 // lasts reports whether a symptom has held for a time.
-func (s *sight) lasts(since time.Time, d time.Duration) bool {
+func (s *observation) lasts(since time.Time, d time.Duration) bool {
 	return !since.IsZero() && s.now.Sub(since) >= d
 }
 
 // sick reports whether a source makes too little progress to be waited for.
-func (s *sight) sick(g *shard.Generation, st *shard.SourceState) bool {
+func (s *observation) sick(g *shard.Generation, st *shard.SourceState) bool {
 	x, found := s.seen.symptoms[sourceKey{g.ID, st.Source}]
 	if !found {
 		return false
@@ -203,7 +203,7 @@ func (s *sight) sick(g *shard.Generation, st *shard.SourceState) bool {
 
 // stalling returns the sick sources without which time would go on. If all are sick, or none is behind a healthy one, leaving them
 // out would only cost partial rows later.
-func (s *sight) stalling(g *shard.Generation) (list []crdt.Source) {
+func (s *observation) stalling(g *shard.Generation) (list []crdt.Source) {
 	if !slices.ContainsFunc(s.regions, func(r region) bool { return s.holdsUp(g, r.Region) }) {
 		return nil
 	}
@@ -234,6 +234,6 @@ func (s *sight) stalling(g *shard.Generation) (list []crdt.Source) {
 }
 
 // overdue reports whether a region has failed to declare its sources while another has read records.
-func (s *sight) overdue(g *shard.Generation, id crdt.RegionID, patience time.Duration) bool {
+func (s *observation) overdue(g *shard.Generation, id crdt.RegionID, patience time.Duration) bool {
 	return !Folds(g.Plan) && s.lasts(s.seen.undeclared[originKey{g.ID, id}], max(patience, overdueAfter)) && g.Latest() > crdt.MinTime
 }

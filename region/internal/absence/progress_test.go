@@ -31,7 +31,7 @@ func (t traffic) with(written, read int64, sources ...crdt.Source) traffic {
 type player struct {
 	*rig
 	ends    map[crdt.Source][]int64 // at each look
-	past    []sight
+	past    []observation
 	changed int // how often the Absence has
 }
 
@@ -47,7 +47,7 @@ func newPlayer(t *testing.T, emit string) *player {
 func (p *player) play(d time.Duration, t traffic, silent ...*region) {
 	const step, looksOfEnds, looksOfMoves = 500 * time.Millisecond, 6, 4
 	for range d / step {
-		before := p.sight
+		before := p.observation
 		before.regions = slices.Clone(p.regions)
 		p.past = append(p.past, before)
 		p.pass(step, silent...)
@@ -217,7 +217,7 @@ func TestAnOwnerWithAFullDiskHandsOverOnlyToARegionThatTakesRecords(t *testing.T
 	var full fullDisk
 	look := func(b, c int64) []crdt.RegionID {
 		r.pass(movedWithin)
-		return full.successors(&r.sight, func() []peer.View { return []peer.View{{Region: "b", Behind: b}, {Region: "c", Behind: c}} })
+		return full.successors(&r.observation, func() []peer.View { return []peer.View{{Region: "b", Behind: b}, {Region: "c", Behind: c}} })
 	}
 	if got := slices.Concat(look(5, -1), look(5, 7), look(5, 7)); len(got) > 0 {
 		t.Errorf("all disks are full, and the shard goes to %v", got)

@@ -147,14 +147,14 @@ func sleep(ctx context.Context, pause time.Duration) {
 	}
 }
 
-func (l *leader) look(now time.Time) *sight {
+func (l *leader) look(now time.Time) *observation {
 	st, first := l.Replica.State(), l.First()
 	ends := map[crdt.RegionID]logwatch.Ends{}
 	l.past = append(l.past, pastState{now, st, ends})
 	for len(l.past) > 1 && now.Sub(l.past[1].at) >= movedWithin {
 		l.past = slices.Delete(l.past, 0, 1)
 	}
-	s := &sight{
+	s := &observation{
 		now: now, self: l.Replica.Config().Self, state: st, earlier: l.past[0].state, unreachableAfter: l.UnreachableAfter,
 		defaults: first.Registry().Defaults(), away: Declarations(first), returned: !l.returned && l.Logs.Returned(),
 		earlierAt: l.past[0].at, seen: l.seen,
@@ -174,7 +174,7 @@ func (l *leader) look(now time.Time) *sight {
 }
 
 // successorsWithRoom returns the regions that the shard should be handed to because this region's disks are full.
-func (l *leader) successorsWithRoom(s *sight) []crdt.RegionID {
+func (l *leader) successorsWithRoom(s *observation) []crdt.RegionID {
 	if l.Replica.Room() == nil {
 		l.full = fullDisk{}
 		return nil
@@ -183,7 +183,7 @@ func (l *leader) successorsWithRoom(s *sight) []crdt.RegionID {
 }
 
 // act proposes what has changed, all at once: no job waits for the fsyncs of the others.
-func (l *leader) act(ctx context.Context, s *sight) error {
+func (l *leader) act(ctx context.Context, s *observation) error {
 	errs := lists.Concurrently(s.changes(), func(c *shard.Absent) error {
 		err := l.propose(ctx, c)
 		g := s.state.Generation(c.Generation)
@@ -219,7 +219,7 @@ func (l *leader) propose(ctx context.Context, c shard.Command) error {
 
 // handOver flips the shard whenever it is given successors. After a failure it tries the next of them.
 func (l *leader) handOver(ctx context.Context, successors <-chan []crdt.RegionID) {
-	var warned clock.Seldom
+	var warned clock.LogLimiter
 	for failures := 0; ; {
 		select {
 		case <-ctx.Done():

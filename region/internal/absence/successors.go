@@ -14,7 +14,7 @@ import (
 
 // successors returns the regions that the shard should be handed to, the best first. There are none unless this region owns it, has rows
 // to send to its own cluster, and that is dead.
-func (s *sight) successors() (list []crdt.RegionID) {
+func (s *observation) successors() (list []crdt.RegionID) {
 	own, _ := lists.Find(s.regions, func(r region) bool { return r.Region == s.self })
 	if !s.state.Owns() || own.logs.Downtime(s.now) < logwatch.Noticed {
 		return nil

@@ -30,7 +30,7 @@ func (n *Node) Announce(ctx context.Context) {
 	}
 	x, _ := c.Self()
 	self := placement.Node{ID: x.ID, Raft: x.Raft, GRPC: x.GRPC, HTTP: x.HTTP, Zone: cmp.Or(c.Zone, x.Zone), Weight: x.Weight}
-	var warned clock.Seldom
+	var warned clock.LogLimiter
 	for clock.Sleep(ctx, announceEvery) {
 		known := false
 		if table, _, _ := n.region.Carrier.Table(); table != nil {

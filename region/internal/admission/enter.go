@@ -158,7 +158,7 @@ func (n *Node) Enter(ctx context.Context) error {
 		}
 	}
 	known := false // what the region's shards began with
-	var warned clock.Seldom
+	var warned clock.LogLimiter
 	for pause := enterEvery; ; {
 		waiting := slices.DeleteFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.AwaitsAdmission() })
 		var err error

@@ -18,7 +18,7 @@ func Rejoin(ctx context.Context, c config.Config, conns *router.Conns, logger hc
 	addresses := lists.Map(c.Nodes, func(n config.Node) string { return n.GRPC })
 	self, _ := c.Self()
 	in := &watershedv1.AddNodeRequest{Id: self.ID, Raft: self.Raft, Grpc: self.GRPC, Http: self.HTTP, Zone: c.Zone}
-	var warned clock.Seldom
+	var warned clock.LogLimiter
 	for range clock.Rounds(ctx, announceEvery) {
 		switch table := newestTable(ctx, conns, c.Deployment, addresses); {
 		case table == nil:

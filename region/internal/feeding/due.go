@@ -12,7 +12,7 @@ import (
 
 // Due lists the stages that this shard has rows for, and those on this shard that another one has never fed. Only the shard's state
 // decides that, whether or not the feeders run.
-func (e *Feeding) Due() (list []stall.Sight) {
+func (e *Feeding) Due() (list []stall.Observation) {
 	for _, whole := range e.c.Replica.State().Generations() {
 		for outlet, box := range whole.Feeders() {
 			edge := whole.Edge(box.Feeds)
@@ -20,11 +20,11 @@ func (e *Feeding) Due() (list []stall.Sight) {
 			work := stall.Work{Generation: g.ID, Kind: stall.Stage, Subject: stageName(fed)}
 			part := stall.Part{Work: work, Number: uint64(edge.Number) << 32} // a stage may have several feeders
 			if from, has := fed.SlowestFeeder(); !has && g.Fed() {
-				list = append(list, stall.Sight{Part: stall.Part{Work: work, Number: part.Number + 1 + uint64(from)}, Due: 1, Pace: firstFeed,
+				list = append(list, stall.Observation{Part: stall.Part{Work: work, Number: part.Number + 1 + uint64(from)}, Due: 1, Pace: firstFeed,
 					What: "the stage can't be read until every shard has fed it", Cause: fmt.Sprintf("it waits for shard %d", from)})
 			}
 			if ready(g) && hasRows(g) {
-				list = append(list, e.sight(feederID{g.ID, outlet}, g, part))
+				list = append(list, e.observation(feederID{g.ID, outlet}, g, part))
 			}
 		}
 	}
@@ -34,10 +34,10 @@ func (e *Feeding) Due() (list []stall.Sight) {
 // firstFeed is how long a stage may wait for a shard's first Feed, which may be a whole table. That shard tells sooner if it stalls.
 const firstFeed = time.Minute
 
-// sight describes the work of a feeder that has rows. Opening a plan is progress, and so is closing it.
-func (e *Feeding) sight(id feederID, g *shard.OutletView, part stall.Part) stall.Sight {
+// observation describes the work of a feeder that has rows. Opening a plan is progress, and so is closing it.
+func (e *Feeding) observation(id feederID, g *shard.OutletView, part stall.Part) stall.Observation {
 	o := &g.Outbox
-	s := stall.Sight{Part: part, Done: 2 * int64(o.Last), Due: stall.Endless,
+	s := stall.Observation{Part: part, Done: 2 * int64(o.Last), Due: stall.Endless,
 		What: fmt.Sprintf("rows that have changed (%d)", o.Pending)}
 	switch to := goal(g); {
 	case to == crdt.MinTime, disowned(g):

@@ -227,7 +227,7 @@ func (f *feeder) floor() int64 {
 
 // plan opens the next plan, unless the command that gave it rows has just done so.
 func (f *feeder) plan(ctx context.Context, g *shard.OutletView, to int64) error {
-	plan := &outbox.Plan{Generation: f.generation, N: g.Outbox.Last + 1, To: to}
+	plan := &outbox.Batch{Generation: f.generation, N: g.Outbox.Last + 1, To: to}
 	err := f.propose(ctx, outbox.To(f.outlet, plan))
 	if now := f.in(f.c.Replica.State()); err == nil || (g.Outbox.Eager && now != nil && now.Outbox.Open != nil) {
 		return nil

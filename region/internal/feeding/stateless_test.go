@@ -41,7 +41,7 @@ func (r *region) emit() {
 			continue
 		}
 		n := g.Outbox.Last + 1
-		r.apply(id, &outbox.Plan{Generation: r.id, N: n, To: closed, Release: g.Outbox.Release.To(g.Watermark, g.Partial)})
+		r.apply(id, &outbox.Batch{Generation: r.id, N: n, To: closed, Release: g.Outbox.Release.To(g.Watermark, g.Partial)})
 		r.apply(id, &outbox.Done{Generation: r.id, N: n, Index: r.machines[id].AppliedIndex(), All: true})
 	}
 }

@@ -8,8 +8,8 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// Sight is what a node sees at one moment, of the things whose changes are events.
-type Sight struct {
+// Observation is what a node sees at one moment, of the things whose changes are events.
+type Observation struct {
 	Shards map[uint32]Shard // its replicas
 	// Registry is nil until the node has caught up with its region: until then it sees old changes again.
 	Registry *Registry
@@ -41,8 +41,8 @@ type Job struct {
 	Position   uint64 // of its file in the registry
 }
 
-// Changes returns what has changed between two sights of a node.
-func Changes(region, node string, was, is Sight) []Change {
+// Changes returns what has changed between two observations of a node.
+func Changes(region, node string, was, is Observation) []Change {
 	list := shardChanges(region, node, was.Shards, is.Shards, was.Registry != nil)
 	if was.Registry == nil || is.Registry == nil {
 		return list

@@ -91,7 +91,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 	var clients sync.WaitGroup
 	defer await(&clients)
 	context.AfterFunc(ctx, func() { l.Close() })
-	failures := clock.Seldom{Every: time.Minute}
+	failures := clock.LogLimiter{Every: time.Minute}
 	for {
 		conn, err := l.Accept()
 		switch {

@@ -37,7 +37,7 @@ type reconciler struct {
 	retry    time.Time         // nothing is opened before
 	dropping []atomic.Bool     // by shard: it is being deleted
 	asked    time.Time         // when the other nodes were last asked
-	warned   clock.Seldom      // limits the log line that the node waits
+	warned   clock.LogLimiter  // limits the log line that the node waits
 }
 
 // departure records a leader's statement that this node is no longer in its group.

@@ -117,8 +117,8 @@ func (f Files) Apply(id crdt.GenerationID, j *plan.Plan) error {
 	return nil
 }
 
-// Sharers returns the last stages of the other generations that write to the sink of a generation's outlet.
-func (f Files) Sharers(id crdt.GenerationID, outlet string) (stages []*plan.Stage) {
+// SinkSiblings returns the last stages of the other generations that write to the sink of a generation's outlet.
+func (f Files) SinkSiblings(id crdt.GenerationID, outlet string) (stages []*plan.Stage) {
 	sink, _ := f.Sink(id, outlet)
 	for _, g := range f.Generations {
 		if g.ID == id || !slices.Contains(sink.Writers, g.Number) {
@@ -145,7 +145,7 @@ func OnlyAppends(j *plan.Plan) bool { return lists.All(j.Emit.Sinks, sinks.Appen
 // Misfits says why a generation's file does not fit the sinks that it shares. A correction asks for more.
 func (f Files) Misfits(id crdt.GenerationID, j *plan.Plan, correction bool) (list []string) {
 	for _, outlet := range j.Emit.Outlets() {
-		for _, other := range f.Sharers(id, outlet) {
+		for _, other := range f.SinkSiblings(id, outlet) {
 			if why := misfit(j, other.Plan, outlet, correction); why != "" {
 				list = append(list, fmt.Sprintf("the sink %s %s", outlet, why))
 				break

@@ -31,7 +31,7 @@ type Board struct {
 	Jobs   func() map[crdt.GenerationID]string
 	Logger hclog.Logger
 
-	logged clock.Seldom
+	logged clock.LogLimiter
 	mu     sync.Mutex
 	found  map[*Watch]findings // of the watches that have found any
 }
@@ -44,22 +44,24 @@ type findings struct {
 }
 
 // WatchShard looks at the work of a shard until ctx ends. It is a task of the shard's leader.
-func (b *Board) WatchShard(ctx context.Context, shard uint32, look func() []Sight) {
+func (b *Board) WatchShard(ctx context.Context, shard uint32, look func() []Observation) {
 	b.watch(ctx, findings{leader: shard, shards: []uint32{shard}}, look)
 }
 
 // WatchRegion looks at work of the whole region until ctx ends. It is a task of shard 0's leader.
-func (b *Board) WatchRegion(ctx context.Context, look func() []Sight) { b.watch(ctx, findings{}, look) }
+func (b *Board) WatchRegion(ctx context.Context, look func() []Observation) {
+	b.watch(ctx, findings{}, look)
+}
 
-func (b *Board) watch(ctx context.Context, f findings, look func() []Sight) {
+func (b *Board) watch(ctx context.Context, f findings, look func() []Observation) {
 	w := &Watch{After: cmp.Or(b.After, defaultAfter)}
 	defer b.post(w, findings{})
 	for every := w.After / looks; clock.Sleep(ctx, clock.Next(every)); {
-		sights := look()
+		observations := look()
 		if ctx.Err() != nil {
 			return
 		}
-		f.stalls = w.Look(time.Now(), sights)
+		f.stalls = w.Look(time.Now(), observations)
 		b.post(w, f)
 		b.log(f)
 	}

@@ -43,8 +43,8 @@ type Part struct {
 	Number uint64      // tells other parts apart
 }
 
-// Sight is a part that is due, as one look finds it.
-type Sight struct {
+// Observation is a part that is due, as one look finds it.
+type Observation struct {
 	Part
 	// Done is how far the part has come, and Due how far it has to come. A rise of Done is progress.
 	Done, Due int64
@@ -63,7 +63,7 @@ type Sight struct {
 	Fails bool
 }
 
-func (s *Sight) what() string {
+func (s *Observation) what() string {
 	switch {
 	case s.What != "":
 		return s.What
@@ -111,12 +111,12 @@ func (t turns) add(m memory) {
 	}
 }
 
-// Look takes all parts that are due at a time, and returns the work that stalls, in the order of the sights.
-func (w *Watch) Look(now time.Time, sights []Sight) (stalls []Stall) {
-	moving := w.remember(now, sights)
+// Look takes all parts that are due at a time, and returns the work that stalls, in the order of the observations.
+func (w *Watch) Look(now time.Time, observations []Observation) (stalls []Stall) {
+	moving := w.remember(now, observations)
 	index := map[Work]int{}
-	for i := range sights {
-		s := &sights[i]
+	for i := range observations {
+		s := &observations[i]
 		m := w.due[s.Part]
 		if oldest, ok := moving[s.Queue]; ok && !oldest.After(m.owed) {
 			m.waited = now
@@ -135,11 +135,11 @@ func (w *Watch) Look(now time.Time, sights []Sight) (stalls []Stall) {
 }
 
 // remember replaces the memories of the last look, and returns which queues have moved since.
-func (w *Watch) remember(now time.Time, sights []Sight) turns {
+func (w *Watch) remember(now time.Time, observations []Observation) turns {
 	last, moving := w.due, turns{}
-	w.due = make(map[Part]memory, len(sights))
-	for i := range sights {
-		s := &sights[i]
+	w.due = make(map[Part]memory, len(observations))
+	for i := range observations {
+		s := &observations[i]
 		m, known := last[s.Part]
 		delete(last, s.Part)
 		switch {
@@ -162,13 +162,13 @@ func (w *Watch) remember(now time.Time, sights []Sight) turns {
 }
 
 // stalls reports whether a part has stood still for too long. One that is not known to fail may wait for its turn, within a bound.
-func (w *Watch) stalls(now time.Time, s *Sight, m memory) bool {
+func (w *Watch) stalls(now time.Time, s *Observation, m memory) bool {
 	still := now.Sub(m.moved) - s.Pace
 	return still >= w.After && (s.Fails || now.Sub(m.waited) >= w.After || still >= turnShare*w.After)
 }
 
 // add counts a part that has stood still for some time.
-func (x *Stall) add(s *Sight, still time.Duration) {
+func (x *Stall) add(s *Observation, still time.Duration) {
 	if s.Source != (crdt.Source{}) {
 		x.Sources++
 	}

@@ -11,13 +11,13 @@ import (
 )
 
 // partition returns a source of one queue that is due.
-func partition(p int32, done, due int64) Sight {
-	return Sight{Part: Part{Work: Work{Kind: Source, Subject: "t"}, Source: crdt.Source{Region: "a", Topic: "t", Partition: p}},
+func partition(p int32, done, due int64) Observation {
+	return Observation{Part: Part{Work: Work{Kind: Source, Subject: "t"}, Source: crdt.Source{Region: "a", Topic: "t", Partition: p}},
 		Done: done, Due: due, Queue: "worker"}
 }
 
 // firstStall looks once a second, for an hour at most. It returns the first second with a stall, or -1.
-func firstStall(at func(second int64) []Sight) (int64, []Stall) {
+func firstStall(at func(second int64) []Observation) (int64, []Stall) {
 	w := &Watch{After: 25 * time.Second}
 	for second := range int64(3600) {
 		if stalls := w.Look(time.Unix(second, 0), at(second)); len(stalls) > 0 {
@@ -28,50 +28,50 @@ func firstStall(at func(second int64) []Sight) (int64, []Stall) {
 }
 
 func TestWorkStallsOnlyIfItIsDueAndDoesNotMove(t *testing.T) {
-	one := func(change func(s *Sight, second int64)) func(int64) []Sight {
-		return func(second int64) []Sight {
+	one := func(change func(s *Observation, second int64)) func(int64) []Observation {
+		return func(second int64) []Observation {
 			s := partition(0, 5, 1<<40)
 			change(&s, second)
-			return []Sight{s}
+			return []Observation{s}
 		}
 	}
 	for _, c := range []struct {
 		name string
-		at   func(second int64) []Sight
+		at   func(second int64) []Observation
 		want int64
 	}{
-		{"nothing is due", func(int64) []Sight { return nil }, -1},
-		{"it hangs without an error", one(func(*Sight, int64) {}), 25},
-		{"more becomes due meanwhile", one(func(s *Sight, second int64) { s.Due += second }), 25},
-		{"it is slow", one(func(s *Sight, second int64) { s.Done = second / 24 }), -1},
-		{"it is slow and has errors", one(func(s *Sight, second int64) { s.Done, s.Cause, s.Fails = second/24, "busy", true }), -1},
-		{"it moves, then hangs", one(func(s *Sight, second int64) { s.Done = min(second, 100) }), 125},
-		{"it goes back and forth", one(func(s *Sight, second int64) { s.Done = second % 2 }), 26},
-		{"one long batch moves", one(func(s *Sight, second int64) { s.Steps = second / 10 }), -1},
-		{"each try fails at the same step", one(func(s *Sight, second int64) { s.Steps = second % 5 }), 29},
-		{"short batches follow a long one", one(func(s *Sight, second int64) { s.Done, s.Steps = second/600, second%600 }), -1},
-		{"its job lets it rest", one(func(s *Sight, _ int64) { s.Pace = 10 * time.Minute }), 625},
-		{"it is due now and then", func(second int64) []Sight { return []Sight{partition(0, 5, 6)}[:min(second%20, 1)] }, -1},
-		{"newer work overtakes it", func(second int64) []Sight {
-			return []Sight{partition(0, 5, 9), partition(1, second, second+1)}
+		{"nothing is due", func(int64) []Observation { return nil }, -1},
+		{"it hangs without an error", one(func(*Observation, int64) {}), 25},
+		{"more becomes due meanwhile", one(func(s *Observation, second int64) { s.Due += second }), 25},
+		{"it is slow", one(func(s *Observation, second int64) { s.Done = second / 24 }), -1},
+		{"it is slow and has errors", one(func(s *Observation, second int64) { s.Done, s.Cause, s.Fails = second/24, "busy", true }), -1},
+		{"it moves, then hangs", one(func(s *Observation, second int64) { s.Done = min(second, 100) }), 125},
+		{"it goes back and forth", one(func(s *Observation, second int64) { s.Done = second % 2 }), 26},
+		{"one long batch moves", one(func(s *Observation, second int64) { s.Steps = second / 10 }), -1},
+		{"each try fails at the same step", one(func(s *Observation, second int64) { s.Steps = second % 5 }), 29},
+		{"short batches follow a long one", one(func(s *Observation, second int64) { s.Done, s.Steps = second/600, second%600 }), -1},
+		{"its job lets it rest", one(func(s *Observation, _ int64) { s.Pace = 10 * time.Minute }), 625},
+		{"it is due now and then", func(second int64) []Observation { return []Observation{partition(0, 5, 6)}[:min(second%20, 1)] }, -1},
+		{"newer work overtakes it", func(second int64) []Observation {
+			return []Observation{partition(0, 5, 9), partition(1, second, second+1)}
 		}, 26},
-		{"it waits behind older work, which ends", func(second int64) []Sight {
-			return []Sight{partition(0, 5, 9), partition(1, second, max(100, second+1))}
+		{"it waits behind older work, which ends", func(second int64) []Observation {
+			return []Observation{partition(0, 5, 9), partition(1, second, max(100, second+1))}
 		}, 125},
-		{"it waits behind older work without end", func(second int64) []Sight {
-			return []Sight{partition(0, 5, 9), partition(1, second, 1<<40)}
+		{"it waits behind older work without end", func(second int64) []Observation {
+			return []Observation{partition(0, 5, 9), partition(1, second, 1<<40)}
 		}, 300},
-		{"it fails beside older work", func(second int64) []Sight {
+		{"it fails beside older work", func(second int64) []Observation {
 			s := partition(0, 5, 9)
 			s.Fails = true
-			return []Sight{s, partition(1, second, 1<<40)}
+			return []Observation{s, partition(1, second, 1<<40)}
 		}, 25},
-		{"another queue moves", func(second int64) []Sight {
+		{"another queue moves", func(second int64) []Observation {
 			s := partition(1, second, 1<<40)
 			s.Queue = "another worker"
-			return []Sight{partition(0, 5, 9), s}
+			return []Observation{partition(0, 5, 9), s}
 		}, 25},
-		{"partitions finish one by one", func(second int64) (list []Sight) {
+		{"partitions finish one by one", func(second int64) (list []Observation) {
 			for p := second / 2; p < 100; p++ {
 				list = append(list, partition(int32(p), 0, 9))
 			}
@@ -86,15 +86,15 @@ func TestWorkStallsOnlyIfItIsDueAndDoesNotMove(t *testing.T) {
 
 func TestManySourcesMakeOneStallThatEndsWhenTheyMove(t *testing.T) {
 	w := &Watch{After: 25 * time.Second}
-	var sights []Sight
+	var observations []Observation
 	for p := range int32(1400) {
-		sights = append(sights, partition(p, 5, 9))
+		observations = append(observations, partition(p, 5, 9))
 	}
-	sights[700].Cause = "no worker reads it"
-	w.Look(time.Unix(0, 0), sights[700:701])
-	w.Look(time.Unix(5, 0), sights)
-	want := []Stall{{Work: sights[0].Work, Sources: 1400, For: 30 * time.Second, What: "a/t/700 is at offset 5 of 9", Cause: "no worker reads it"}}
-	if got := w.Look(time.Unix(30, 0), sights); !slices.Equal(got, want) {
+	observations[700].Cause = "no worker reads it"
+	w.Look(time.Unix(0, 0), observations[700:701])
+	w.Look(time.Unix(5, 0), observations)
+	want := []Stall{{Work: observations[0].Work, Sources: 1400, For: 30 * time.Second, What: "a/t/700 is at offset 5 of 9", Cause: "no worker reads it"}}
+	if got := w.Look(time.Unix(30, 0), observations); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := w.Look(time.Unix(35, 0), nil); len(got) > 0 || len(w.due) > 0 {

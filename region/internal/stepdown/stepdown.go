@@ -38,7 +38,7 @@ type Shard struct {
 	Epoch uint64
 	// Outlets has those that only the owner writes to, each with the name of its job.
 	Outlets map[Outlet]string
-	Due     []stall.Sight
+	Due     []stall.Observation
 	// Successors are the regions that may get the shard, the best first.
 	Successors []crdt.RegionID
 	Flip       func(ctx context.Context, to crdt.RegionID) error
@@ -65,7 +65,7 @@ type Options struct {
 type Watch struct {
 	o         Options
 	handovers map[keyspace.ShardID][]time.Time // within rememberFor; only rounds use it
-	warned    clock.Seldom
+	warned    clock.LogLimiter
 
 	mu     sync.Mutex
 	shards []followed

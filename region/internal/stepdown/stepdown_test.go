@@ -101,7 +101,7 @@ func (r replica) Look() (Shard, bool) {
 			w.done[sink]++
 		}
 		s.Outlets[Outlet{Name: sink}] = "job"
-		s.Due = append(s.Due, stall.Sight{Part: stall.Part{Work: stall.Work{Kind: stall.Rows, Subject: sink}}, Done: w.done[sink]})
+		s.Due = append(s.Due, stall.Observation{Part: stall.Part{Work: stall.Work{Kind: stall.Rows, Subject: sink}}, Done: w.done[sink]})
 	}
 	if w.idle {
 		s.Due = nil

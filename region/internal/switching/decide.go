@@ -63,8 +63,8 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	if err := checkSize(d.Lineage); err != nil {
 		return d, err
 	}
-	sharers := v.sharers(to, after)
-	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(sharers, (*Generation).global)
+	siblings := v.siblings(to, after)
+	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(siblings, (*Generation).global)
 	d.Warnings = v.warnings(to, h, after)
 	d.Tear = v.sew(&d.Lineage, to, h, after)
 	if err := v.keepHistory(&d, to, h, after); err != nil {
@@ -73,13 +73,13 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	if err := v.fits(to, d.Correction); err != nil {
 		return d, err
 	}
-	if len(sharers) > 0 && !v.undoes(h) {
-		d.Lineage.Undo = registry.Segment{After: after, Generation: sharers[len(sharers)-1].ID}
+	if len(siblings) > 0 && !v.undoes(h) {
+		d.Lineage.Undo = registry.Segment{After: after, Generation: siblings[len(siblings)-1].ID}
 		if to.folds() {
 			d.Lineage.Undo.After = registry.NextWindow
 		}
 	}
-	v.replace(&d.Lineage, to, sharers, now+h.Keep)
+	v.replace(&d.Lineage, to, siblings, now+h.Keep)
 	return d, nil
 }
 
@@ -91,13 +91,13 @@ func checkSize(l registry.Lineage) error {
 	return nil
 }
 
-// replace lets a generation run without limits, and its sharers at least until a time.
-func (v View) replace(l *registry.Lineage, to *Generation, sharers []*Generation, until int64) {
+// replace lets a generation run without limits, and its siblings at least until a time.
+func (v View) replace(l *registry.Lineage, to *Generation, siblings []*Generation, until int64) {
 	for i := range l.Generations {
 		switch g := &l.Generations[i]; {
 		case g.ID == to.ID:
 			g.Rate, g.KeepUntil = registry.Unlimited, 0
-		case slices.Contains(sharers, v.generation(g.ID)):
+		case slices.Contains(siblings, v.generation(g.ID)):
 			g.KeepUntil = max(g.KeepUntil, until)
 		}
 	}
@@ -137,7 +137,7 @@ func (v View) checkReady(to *Generation) error {
 
 // boundary returns the time after which the windows go to a generation.
 func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
-	sharers := v.sharers(to, crdt.MinTime)
+	siblings := v.siblings(to, crdt.MinTime)
 	switch serving := v.serving(); {
 	case h.After == registry.LastCutover:
 		return 0, errors.New("the last switch was by offset, and not every region has confirmed the format for that: try again")
@@ -146,10 +146,10 @@ func (v View) boundary(to *Generation, h registry.Hold) (int64, error) {
 	case to.folds() && h.After != registry.NextWindow:
 		return 0, errors.New("a job with a stateful UDF can switch to a new version only with --at next (from the next window on), because the rows that it has already emitted can't be retracted")
 	}
-	whole, kept := wholeAfter(to, sharers), v.keptAfter(to, sharers)
+	whole, kept := wholeAfter(to, siblings), v.keptAfter(to, siblings)
 	if !v.undoes(h) { // which takes a seam away
-		whole = withSeam(to, sharers, whole)
-		kept = withSeam(to, sharers, kept)
+		whole = withSeam(to, siblings, whole)
+		kept = withSeam(to, siblings, kept)
 	}
 	after, err := v.wanted(to, h, whole, kept)
 	switch {
@@ -219,11 +219,11 @@ func (v View) commonFrom(to *Generation, t int64) int64 {
 // begins returns the time from which a generation has every record.
 func (g *Generation) begins() int64 { return max(g.WholeFrom, g.ReadsFrom()) }
 
-// wholeAfter returns the end of the last window in which a generation may lack records that a sharer has.
-func wholeAfter(to *Generation, sharers []*Generation) int64 {
+// wholeAfter returns the end of the last window in which a generation may lack records that a sibling has.
+func wholeAfter(to *Generation, siblings []*Generation) int64 {
 	from, w := to.begins(), to.Job.Last().Window.Original()
 	switch {
-	case lists.All(sharers, func(g *Generation) bool { return g.begins() >= from }):
+	case lists.All(siblings, func(g *Generation) bool { return g.begins() >= from }):
 		return crdt.MinTime
 	case to.folds():
 		return from
@@ -235,17 +235,17 @@ func wholeAfter(to *Generation, sharers []*Generation) int64 {
 
 // keptAfter returns the end of the last window that may have expired before the shards hear of the switch. A horizon that is under
 // way may reach as far as the watermarks allow: its generation's own, and that of the serving one.
-func (v View) keptAfter(to *Generation, sharers []*Generation) int64 {
+func (v View) keptAfter(to *Generation, siblings []*Generation) int64 {
 	kept := int64(crdt.MinTime)
 	if to.folds() { // its rows are not made from cells that expire
 		return kept
 	}
-	for _, g := range append([]*Generation{to}, sharers...) {
+	for _, g := range append([]*Generation{to}, siblings...) {
 		horizon := g.Horizon
 		if time := min(g.Closed, v.serving().Closed); time != crdt.MaxTime {
 			horizon = max(horizon, g.Job.Last().Window.HorizonAt(time, g.Job.Retention))
 		}
-		// Up to the horizon that its start has set, a sharer never had rows. So a replay may fill in the time before.
+		// Up to the horizon that its start has set, a sibling never had rows. So a replay may fill in the time before.
 		if g == to || horizon > g.Job.From(g.Start).Last().FirstHorizon() {
 			kept = max(kept, g.floor(horizon))
 		}

@@ -63,11 +63,11 @@ func (v View) expired(g *Generation, last int64) bool {
 // retracted reports whether the generations of the timeline are through with the windows that a replaced one may have sent. They make
 // their retractions from its cells.
 func (v View) retracted(g *Generation) bool {
-	return lists.All(v.sharers(g, crdt.MinTime), func(sharer *Generation) bool {
-		if sharer == v.serving() {
-			return v.sent(sharer, g.Shown)
+	return lists.All(v.siblings(g, crdt.MinTime), func(sibling *Generation) bool {
+		if sibling == v.serving() {
+			return v.sent(sibling, g.Shown)
 		}
-		return v.sent(sharer, min(g.Shown, v.lastWindow(sharer)))
+		return v.sent(sibling, min(g.Shown, v.lastWindow(sibling)))
 	})
 }
 
@@ -94,16 +94,16 @@ func (v View) Unsent(id crdt.GenerationID, began View) string {
 	if last := v.lastWindow(g); !v.served(g, last) {
 		return "its rows of the windows that end up to " + timeText(last) + " are not all sent"
 	}
-	for _, sharer := range v.sharers(g, crdt.MinTime) {
+	for _, sibling := range v.siblings(g, crdt.MinTime) {
 		upTo := began.generation(id).Shown
-		if !sharer.global() {
-			upTo = min(upTo, sharer.floor(began.generation(sharer.ID).Watermark))
+		if !sibling.global() {
+			upTo = min(upTo, sibling.floor(began.generation(sibling.ID).Watermark))
 		}
-		if sharer != v.serving() {
-			upTo = min(upTo, v.lastWindow(sharer))
+		if sibling != v.serving() {
+			upTo = min(upTo, v.lastWindow(sibling))
 		}
-		if !v.sent(sharer, upTo) {
-			return sharer.Label() + " may have yet to retract some of its rows"
+		if !v.sent(sibling, upTo) {
+			return sibling.Label() + " may have yet to retract some of its rows"
 		}
 	}
 	return ""

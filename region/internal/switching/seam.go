@@ -47,9 +47,9 @@ func seamOf(old, to *Generation, at int64) (_ plan.Seam, needed bool) {
 }
 
 // withSeam returns the least boundary at which a generation has the records for a seam, if it has all windows after a time.
-func withSeam(to *Generation, sharers []*Generation, after int64) int64 {
+func withSeam(to *Generation, siblings []*Generation, after int64) int64 {
 	least := after
-	for _, old := range sharers {
+	for _, old := range siblings {
 		if seam, needed := seamOf(old, to, 0); needed && after != crdt.MinTime {
 			least = max(least, after+seam.Back(to.sliced()))
 		}

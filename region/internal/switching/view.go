@@ -43,8 +43,8 @@ func (v View) generation(id crdt.GenerationID) *Generation {
 // serving returns the generation that serves future windows.
 func (v View) serving() *Generation { return v.generation(v.Lineage.Timeline.Last().Generation) }
 
-// sharers lists the other generations that serve windows which end after a time, in the order of the timeline.
-func (v View) sharers(of *Generation, after int64) (list []*Generation) {
+// siblings lists the other generations that serve windows which end after a time, in the order of the timeline.
+func (v View) siblings(of *Generation, after int64) (list []*Generation) {
 	for s, upTo := range v.Lineage.Assignment().Segments() {
 		if g := v.generation(s.Generation); g != nil && g != of && upTo > after {
 			list = append(list, g)

@@ -37,7 +37,7 @@ func (n *Node) followFile(ctx context.Context, env *region.Env) error {
 	waiting := prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_config_settings_awaiting_restart",
 		Help: "Settings that have changed in the node's configuration file, and take effect at its next start."})
 	env.Registerer.MustRegister(broken, waiting, n.processors.restarts, n.processors.states)
-	hourly := clock.Seldom{Every: time.Hour}
+	hourly := clock.LogLimiter{Every: time.Hour}
 	for first := true; ; first = false {
 		n.processors.prune(liveJobs(env))
 		if !clock.Sleep(ctx, clock.Next(lookEvery)) {

@@ -28,7 +28,7 @@ type processors struct {
 	entries []*entry // as in the file
 	guard   *remote.MemoryGuard
 	logger  hclog.Logger
-	hourly  clock.Seldom
+	hourly  clock.LogLimiter
 
 	restarts *prometheus.CounterVec
 	states   *prometheus.GaugeVec
@@ -42,7 +42,7 @@ type entry struct {
 }
 
 func newProcessors(logger hclog.Logger) *processors {
-	return &processors{guard: remote.NewMemoryGuard(), logger: logger, hourly: clock.Seldom{Every: time.Hour},
+	return &processors{guard: remote.NewMemoryGuard(), logger: logger, hourly: clock.LogLimiter{Every: time.Hour},
 		restarts: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_processor_restarts_total",
 			Help: "Processes that have ended, by the number of their entry in processors, from 0: before they served (start), at a deadline, or by themselves (exit)."},
 			[]string{"processor", "cause"}),

@@ -24,7 +24,7 @@ const (
 
 // consume follows the committed rows in a region's topic until ctx ends, through any outage of its Kafka.
 func (s *stream) consume(ctx context.Context, p *Player, region string) {
-	var told clock.Seldom
+	var told clock.LogLimiter
 	for at := int64(0); clock.Sleep(ctx, fetchEvery); {
 		records, next, err := s.logs[region].Admin.Fetch(ctx, log.Partition{Topic: s.rows}, at, fetchBytes)
 		if err != nil {

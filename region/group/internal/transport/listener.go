@@ -38,7 +38,7 @@ type Listener struct {
 	damaged      atomic.Uint64 // frames that arrived with wrong checksums
 	incarnations atomic.Uint64 // streams that were made
 	slots        chan struct{} // bounds the connections without a first frame
-	repeats      clock.Seldom
+	repeats      clock.LogLimiter
 	expelled     func() // called when another node says that this one was removed
 	closed       chan struct{}
 	done         sync.WaitGroup

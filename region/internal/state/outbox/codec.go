@@ -167,7 +167,7 @@ type Body interface {
 	ReadBody(r *registry.Reader)
 }
 
-// Command is a Plan, Done, Inherit, Unsent or Repair. To says which outbox it is about.
+// Command is a Batch, Done, Inherit, Unsent or Repair. To says which outbox it is about.
 type Command interface {
 	Body
 	Of() crdt.GenerationID
@@ -232,7 +232,7 @@ const (
 func (c *For) AppendBody(b []byte) []byte {
 	b = wire.AppendBytes(b, c.Outlet)
 	switch c.Command.(type) {
-	case *Plan:
+	case *Batch:
 		b = append(b, forPlan)
 	case *Done:
 		b = append(b, forDone)
@@ -255,7 +255,7 @@ func (c *For) ReadBody(r *registry.Reader) {
 	}
 	switch kind := r.Byte(); kind {
 	case forPlan:
-		c.Command = &Plan{}
+		c.Command = &Batch{}
 	case forDone:
 		c.Command = &Done{}
 	case forInherit:
@@ -278,8 +278,8 @@ func (s *Step) Apply(c Command) {
 		return
 	}
 	switch c := c.(type) {
-	case *Plan:
-		s.Plan(c)
+	case *Batch:
+		s.OpenBatch(c)
 	case *Done:
 		s.Done(c)
 	case *Inherit:

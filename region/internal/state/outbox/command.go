@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Plan opens batch N of the outbox: rows of all windows whose end is above the cursor, up to To.
-type Plan struct {
+// Batch opens batch N of the outbox: rows of all windows whose end is above the cursor, up to To.
+type Batch struct {
 	Generation crdt.GenerationID
 	N          uint64 // one more than the last plan's
 	Partial    bool   // rows go out marked incomplete, up to the partial watermark
@@ -59,7 +59,7 @@ const (
 	InheritNothing
 	// InheritShown notes, of a region that sends, that another one may have sent rows up to Shown.
 	InheritShown
-	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent sharers' rows
+	// InheritReturned notes, of a region that sends, that it has the keys of all lost owners, and that these may have sent siblings' rows
 	// up to Shown. It belongs to format.Lineages.
 	InheritReturned
 	// InheritLost notes, of a region that sends, that its sink may have lost rows: everything above the horizon is sent again. It belongs
@@ -94,12 +94,12 @@ type Unsent struct {
 }
 
 // Of returns the generation that the command is about.
-func (c *Plan) Of() crdt.GenerationID    { return c.Generation }
+func (c *Batch) Of() crdt.GenerationID   { return c.Generation }
 func (c *Done) Of() crdt.GenerationID    { return c.Generation }
 func (c *Inherit) Of() crdt.GenerationID { return c.Generation }
 func (c *Unsent) Of() crdt.GenerationID  { return c.Generation }
 
-func (c *Plan) AppendBody(b []byte) []byte {
+func (c *Batch) AppendBody(b []byte) []byte {
 	b = binary.AppendVarint(wire.AppendBool(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Partial), c.To)
 	if c.Release.ByRow {
 		b = c.Release.append(b)
@@ -107,7 +107,7 @@ func (c *Plan) AppendBody(b []byte) []byte {
 	return b
 }
 
-func (c *Plan) ReadBody(r *registry.Reader) {
+func (c *Batch) ReadBody(r *registry.Reader) {
 	c.Generation, c.N, c.Partial, c.To = r.Take16(), r.Uvarint(), r.Bool(), r.Varint()
 	if r.Err != nil || len(r.B) == 0 {
 		return

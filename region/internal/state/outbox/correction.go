@@ -13,12 +13,12 @@ import (
 // RevisionStep is what each correction adds to the revisions that a sink gets. No row has that many records.
 const RevisionStep = sinks.Correction
 
-// Corrections is what the outbox of a shared sink knows of the rows of its sharers, the other generations that write to the sink. It
+// Corrections is what the outbox of a shared sink knows of the rows of its siblings, the other generations that write to the sink. It
 // changes hands with the cursors.
 type Corrections struct {
 	// Count is how often the timeline has changed below what was planned.
 	Count uint64
-	// Contested holds the windows in which the sink may have a sharer's rows. The generation retracts those that it lacks.
+	// Contested holds the windows in which the sink may have a sibling's rows. The generation retracts those that it lacks.
 	Contested Stretch
 	// Doubt is the epoch that began without a handover, as long as a lost owner may have sent rows of keys that only it knows; else 0.
 	// An outbox that Sweeps has one also if the sink is its own.
@@ -53,8 +53,8 @@ func (s Stretch) Reach(stage *plan.Stage) int64 {
 	return s.UpTo
 }
 
-// Retracted returns the window end up to which the outbox needs no rows of a sharer with a job any more. The sharer's horizon waits for it.
-func (o *State) Retracted(sharer *plan.Stage) int64 {
+// Retracted returns the window end up to which the outbox needs no rows of a sibling with a job any more. The sibling's horizon waits for it.
+func (o *State) Retracted(sibling *plan.Stage) int64 {
 	if o.From != "" {
 		return crdt.MinTime
 	}
@@ -65,7 +65,7 @@ func (o *State) Retracted(sharer *plan.Stage) int64 {
 	if o.PendingRepair.Lacks() {
 		done = min(done, max(o.Contested.After, o.PendingRepair.After))
 	}
-	if done = o.Share.Skip(done); o.Contested.Empty() || done >= o.Contested.Reach(sharer) {
+	if done = o.Share.Skip(done); o.Contested.Empty() || done >= o.Contested.Reach(sibling) {
 		return crdt.MaxTime
 	}
 	return done
@@ -75,7 +75,7 @@ func (o *State) Retracted(sharer *plan.Stage) int64 {
 type Edit struct {
 	After int64 // windows that end after it may have changed hands; crdt.MaxTime for none
 	Count uint64
-	Shown int64 // up to which sharers may have sent rows
+	Shown int64 // up to which siblings may have sent rows
 	// From and Doubt are those of any outbox of the sink that has one.
 	From  crdt.RegionID
 	Doubt uint64
@@ -98,7 +98,7 @@ func (s *Step) Follow(share *Share, e Edit) {
 	switch {
 	case !Sweeps(s.Stage):
 		s.Contested = s.Contested.with(contested)
-	case s.Emits: // sweeps void the sharers' rows
+	case s.Emits: // sweeps void the siblings' rows
 		s.Shown = max(s.Shown, e.Shown)
 	}
 	s.Doubt = max(s.Doubt, e.Doubt)
@@ -144,7 +144,7 @@ func (s *Step) doubt(shown int64) {
 	}
 }
 
-// returned asks for the last search for sharers' rows after a takeover. Windows above the cursors get theirs when they are sent.
+// returned asks for the last search for siblings' rows after a takeover. Windows above the cursors get theirs when they are sent.
 func (s *Step) returned(shown int64) {
 	s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
 	if s.Planned() == crdt.MinTime {

@@ -113,10 +113,10 @@ func (s *Step) disown() {
 	}
 }
 
-// planFeed is Plan for a feeder. A stage takes complete and partial windows alike, so there is one cursor. A plan may have no rows,
+// planFeed is OpenBatch for a feeder. A stage takes complete and partial windows alike, so there is one cursor. A plan may have no rows,
 // since a Feed also carries watermarks. It never ends below an earlier one, or the next stage would lose rows until they come again.
 func (s *Step) planFeed(command Command) {
-	c, ok := command.(*Plan)
+	c, ok := command.(*Batch)
 	least, limit := s.Shown, s.PartialWatermark
 	if s.Stage.Window.Kind == keyspace.Global {
 		least, limit = GlobalEnd, GlobalEnd

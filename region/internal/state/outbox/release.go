@@ -70,6 +70,6 @@ func readRelease(r *registry.Reader) Release {
 
 // Delivering reports whether an entry of a shard's log needs format.Delivery.
 func Delivering(c Body) bool {
-	plan, ok := bare(c).(*Plan)
+	plan, ok := bare(c).(*Batch)
 	return ok && plan.Release.ByRow
 }

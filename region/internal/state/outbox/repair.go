@@ -219,7 +219,7 @@ func (s *Step) followRepairs(e Edit, skip int64, count uint64) {
 	if s.compares() && (e.Shown > e.After || s.Count > count) {
 		causes |= Corrected
 		skip = max(skip, LastEnd(s.Stage, min(e.Shown, s.PartialWatermark)))
-		if s.Format >= format.Cutovers && (s.Delivery.ByRow || s.Stage.Stateless) { // sharers have sent rows ahead of this watermark
+		if s.Format >= format.Cutovers && (s.Delivery.ByRow || s.Stage.Stateless) { // siblings have sent rows ahead of this watermark
 			skip = max(skip, s.endFrom(max(e.Shown, s.Shown)))
 		}
 	}

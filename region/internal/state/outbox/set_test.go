@@ -20,7 +20,7 @@ func TestTheOutboxOfFormat1IsStoredWithoutAName(t *testing.T) {
 			t.Errorf("outlets %q are stored as %x, want %x", outlets, got, want)
 		}
 	}
-	plan := &Plan{Generation: id, N: 1}
+	plan := &Batch{Generation: id, N: 1}
 	if got := To("kafka", plan); got != plan {
 		t.Errorf("its command is wrapped: %+v", got)
 	}

@@ -48,7 +48,7 @@ type State struct {
 	Corrections
 	// Void says that the open plan is cancelled. It stays open until its transaction has ended, and then moves no cursor.
 	Void bool
-	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of sharers; else 0.
+	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of siblings; else 0.
 	Rescan uint64
 
 	Release   Release
@@ -74,7 +74,7 @@ func New() State {
 type OpenPlan struct {
 	Partial bool
 	To      int64
-	Index   uint64 // of the Plan: its rows are made from a view at or above it
+	Index   uint64 // of the Batch: its rows are made from a view at or above it
 }
 
 // Sent returns the window end up to which nothing is left to send. The horizon waits for it.

@@ -50,7 +50,7 @@ type Step struct {
 	Horizon                     int64
 	Watermark, PartialWatermark int64          // the next ones
 	Emits                       bool           // the region sends the generation's rows
-	AwaitsSharer                bool           // see shard.State.AwaitsSharer
+	AwaitsSibling               bool           // see shard.State.AwaitsSibling
 	Epoch                       election.Epoch // that the region has promised
 	Format                      uint32         // in force
 
@@ -144,7 +144,7 @@ func (s *Step) wipe() {
 	s.Wipe(s.dirtyKey(s.Generation, crdt.MinTime, ""), end)
 }
 
-// retreat takes the cursors back to t, and cancels the open plan. That of a shared sink stays Void, since sharers wait for its end.
+// retreat takes the cursors back to t, and cancels the open plan. That of a shared sink stays Void, since siblings wait for its end.
 func (s *Step) retreat(t int64) {
 	if s.Open != nil {
 		s.Shown = max(s.Shown, s.Open.To)
@@ -176,8 +176,8 @@ func (s *Step) Forget() {
 	s.Note()
 }
 
-// Plan opens a batch.
-func (s *Step) Plan(c *Plan) {
+// OpenBatch applies a Batch command.
+func (s *Step) OpenBatch(c *Batch) {
 	cursor, limit := s.Full, s.Watermark
 	if c.Partial {
 		cursor, limit = max(s.Full, s.Partial), s.PartialWatermark
@@ -206,7 +206,7 @@ func (s *Step) Plan(c *Plan) {
 		s.Duplicate("")
 	case s.Open != nil:
 		s.Refuse("plan %d is open", s.Last)
-	case s.AwaitsSharer:
+	case s.AwaitsSibling:
 		s.Refuse("another generation may still write to the sink")
 	case c.N != s.Last+1:
 		s.Refuse("the next plan is %d", s.Last+1)

@@ -71,7 +71,7 @@ func change(time int64) func(s *Step) {
 }
 
 func planTo(n uint64, to int64) func(s *Step) {
-	return func(s *Step) { s.Plan(&Plan{Generation: id, N: n, To: to}) }
+	return func(s *Step) { s.OpenBatch(&Batch{Generation: id, N: n, To: to}) }
 }
 
 func done(n, index uint64, marks ...DirtyRow) func(s *Step) {

@@ -10,9 +10,9 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Sight collects what an operator notices about its records beyond its decisions, such as fields that the job reads and no
+// FieldStats collects what an operator notices about its records beyond its decisions, such as fields that the job reads and no
 // record has.
-type Sight struct {
+type FieldStats struct {
 	Fields   []bool // by Input.Fields: a record had it
 	Mixed    []Mixed
 	News     bool // something of Mixed is new; who has looked at it sets it back
@@ -36,24 +36,24 @@ type Mixed struct {
 	Texts   bool
 }
 
-func newSight(in *plan.Input) *Sight {
-	s := &Sight{Fields: make([]bool, len(in.Fields)), absent: len(in.Fields), input: in}
+func newFieldStats(in *plan.Input) *FieldStats {
+	s := &FieldStats{Fields: make([]bool, len(in.Fields)), absent: len(in.Fields), input: in}
 	s.drift.fields = lists.Map(watchedFields(in), func(f watchedField) fieldHistory { return fieldHistory{watchedField: f} })
 	return s
 }
 
-// Observe makes the reader's operator keep a Sight from here on, and returns it.
-func (r Reader) Observe() *Sight {
+// Observe makes the reader's operator keep a FieldStats from here on, and returns it.
+func (r Reader) Observe() *FieldStats {
 	o := r.fed.op
-	o.sight = newSight(o.input)
-	o.sight.Mixed = make([]Mixed, len(o.ops))
-	o.sight.Whole = o.point.Last == crdt.Hash{}
-	o.sight.extremes = slices.Contains(o.takes, aggregate.Ordered)
-	return o.sight
+	o.fieldStats = newFieldStats(o.input)
+	o.fieldStats.Mixed = make([]Mixed, len(o.ops))
+	o.fieldStats.Whole = o.point.Last == crdt.Hash{}
+	o.fieldStats.extremes = slices.Contains(o.takes, aggregate.Ordered)
+	return o.fieldStats
 }
 
-// CopyFrom makes s know what another Sight of the same input does.
-func (s *Sight) CopyFrom(other *Sight) {
+// CopyFrom makes s know what another FieldStats of the same input does.
+func (s *FieldStats) CopyFrom(other *FieldStats) {
 	fields, mixed, watched := s.Fields[:0], s.Mixed[:0], s.drift.fields[:0]
 	*s = *other
 	s.Fields = append(fields, other.Fields...)
@@ -65,7 +65,7 @@ func (s *Sight) CopyFrom(other *Sight) {
 const from1990, to2100 = 631_152_000, 4_102_444_800
 
 // take notes what a record has shown.
-func (s *Sight) take(l *look, takes []aggregate.Argument) {
+func (s *FieldStats) take(l *evaluation, takes []aggregate.Argument) {
 	s.Records++
 	if l.decision.Outcome == crdt.Invalid {
 		s.Cause = l.cause
@@ -95,7 +95,7 @@ func (s *Sight) take(l *look, takes []aggregate.Argument) {
 	}
 }
 
-func (s *Sight) fields(states []decode.State) {
+func (s *FieldStats) fields(states []decode.State) {
 	for i, state := range states {
 		if state != decode.Absent && !s.Fields[i] {
 			s.Fields[i] = true
@@ -104,7 +104,7 @@ func (s *Sight) fields(states []decode.State) {
 	}
 }
 
-func (s *Sight) extreme(i int, takes aggregate.Argument, v crdt.Value) {
+func (s *FieldStats) extreme(i int, takes aggregate.Argument, v crdt.Value) {
 	if takes != aggregate.Ordered {
 		return
 	}

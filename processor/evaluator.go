@@ -15,29 +15,31 @@ import (
 	"github.com/watershed-db/watershed/processor/times"
 )
 
-// look is what a record yields by itself, regardless of what precedes it in its log.
-type look struct {
+// evaluation is the result of the stateless work on one record: its hash, event time, key and aggregate arguments. None of that
+// depends on earlier records, so it can be computed in parallel. Operator.settle then does the stateful part in offset order.
+type evaluation struct {
 	hash     crdt.Hash
-	decision Decision       // its Outcome is Counted where the rest depends on what came before
+	decision Decision       // Counted is provisional: the record may still turn out to be late
 	moves    bool           // its time moves the watermark
 	early    bool           // its timestamp is before that of the input's Startup
 	noted    bool           // its notes have changed how it was read, which its hash does not show
 	states   []decode.State // of its fields; nil where it can't be decoded
-	deletes  bool           // so it need not have them all
+	deletes  bool           // the record is a delete, which may omit fields
 	writer   *writer        // nil without a schema, and for a delete
 	key      []byte
-	args     []crdt.Value // of the aggregates, or the one event; what count() takes stays null
+	args     []crdt.Value // of the aggregates, or the one event; that of count() stays null
 	taken    int          // how many of args were evaluated
 	written  crdt.Hash    // of the schema that it was read with
-	made     *made        // by the input's function or of an array's elements; nil without, then key and args are the record's
+	made     *made        // the rows from a UDF or an unnested array; if nil, key and args are the only row
 	remark   *decode.Remark
 	cause    error   // of an invalid record, if there is more to it than its reason
 	version  version // of a table
 	flatRow  flatRow // of an input with UniqueRows
 }
 
-// looker looks at records of one source, in any order. It keeps scratch space between them: each goroutine needs its own.
-type looker struct {
+// evaluator decodes the records of one partition and evaluates the job's expressions on them, in any order. It reuses its buffers
+// between records, so each goroutine needs its own.
+type evaluator struct {
 	input    *plan.Input
 	ops      []crdt.Op            // of the input's aggregates
 	takes    []aggregate.Argument // what each of them takes
@@ -55,7 +57,7 @@ type looker struct {
 	ttl      int64 // of the events that it reads, or 0
 	millis   bool  // times are numbers of milliseconds
 	hasher   crdt.Hasher
-	unhashed bool // see Scout.SkipHashes
+	unhashed bool // see PreEvaluator.SkipHashes
 	row      *decode.Row
 	call     *caller // nil if the input has no function
 
@@ -63,21 +65,21 @@ type looker struct {
 
 	// composed has the aggregates whose argument is more than a value of one expression. Their programs are nil.
 	composed  []composed
-	lists     []byte // of the lists among the arguments; who owns the looker empties it
+	lists     []byte // backs the arguments that are lists; the caller resets it
 	cause     error  // see because
 	rowNumber int    // which of its record's rows is evaluated
-	oversized bool   // a key or the kept values have passed their limit; who asks sets it back
+	oversized bool   // a key or the kept values have passed their limit; the caller resets it
 
-	textExtremes []*decode.Remark // by aggregate; nil behind a function
+	textExtremes []*decode.Remark // by aggregate; nil if the input has a UDF
 	money        *moneyWatch      // of the Operator; nil unless a sum may turn out to be of money
 }
 
-func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k looker, err error) {
+func newEvaluator(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k evaluator, err error) {
 	if int(source.Input) >= len(stage.Inputs) {
 		return k, fmt.Errorf("internal error: partition %s belongs to input %d, but the job has only %d inputs", source, source.Input, len(stage.Inputs))
 	}
 	in := &stage.Inputs[source.Input]
-	k = looker{input: in, first: stage.FirstEvent(), maxKey: keyspace.MaxUserKey - len(stage.Prefix),
+	k = evaluator{input: in, first: stage.FirstEvent(), maxKey: keyspace.MaxUserKey - len(stage.Prefix),
 		millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
 	switch body := stage.Body.(type) {
 	case *plan.Windows:
@@ -123,8 +125,8 @@ func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k l
 	return k, nil
 }
 
-// openDecoder gives the looker what decodes the records of its input.
-func (k *looker) openDecoder(source crdt.Source, layout decode.Layout) (err error) {
+// openDecoder creates the decoder for the input's records, or a view if the value alone is not enough.
+func (k *evaluator) openDecoder(source crdt.Source, layout decode.Layout) (err error) {
 	if needsView(k.input) {
 		k.view, err = newView(k.input, source, layout)
 	} else {
@@ -134,7 +136,7 @@ func (k *looker) openDecoder(source crdt.Source, layout decode.Layout) (err erro
 }
 
 // width returns how many values a record gives to its cell.
-func (k *looker) width() int {
+func (k *evaluator) width() int {
 	if k.event != nil {
 		return 1
 	}
@@ -144,8 +146,9 @@ func (k *looker) width() int {
 	return len(k.ops)
 }
 
-// look looks at a record. l shares bytes with it and with the looker: they are valid until the next look.
-func (k *looker) look(r *log.Record, l *look) {
+// evaluate computes the evaluation of a record into l. The result shares memory with the record and with the evaluator, and is valid
+// until the next call.
+func (k *evaluator) evaluate(r *log.Record, l *evaluation) {
 	l.moves, l.states, l.taken, l.made, l.writer = false, nil, 0, nil, nil
 	l.early = k.input.Startup.Mode == plan.FromTimestamp && r.Timestamp != log.NoTimestamp && r.Timestamp < k.input.Startup.Timestamp
 	if k.unhashed {
@@ -163,8 +166,8 @@ func (k *looker) look(r *log.Record, l *look) {
 	}
 }
 
-// because returns the reason for an error, and keeps the error for the look.
-func (k *looker) because(err error) (reason string) {
+// because returns the reason to report for an invalid record. It keeps the error, which evaluate attaches to the result.
+func (k *evaluator) because(err error) (reason string) {
 	k.cause = err
 	return k.input.SourceMap.Explain(err)
 }
@@ -183,8 +186,8 @@ func (e *TimeError) Error() string {
 	return fmt.Sprintf("%s %s is no time: want %s, in the years 1 to 9999", e.Field, e.Value.AppendJSON(nil), e.Want)
 }
 
-// judgeAsMeant is judge, by the notes that a record may have.
-func (k *looker) judgeAsMeant(r *log.Record, l *look) Decision {
+// judgeAsMeant calls judge, after applying the record's notes if it has any that affect this input.
+func (k *evaluator) judgeAsMeant(r *log.Record, l *evaluation) Decision {
 	l.noted = false
 	if k.view != nil && r.Noted() && k.input.NotesMatter() {
 		return k.judgeNoted(r, l)
@@ -192,7 +195,9 @@ func (k *looker) judgeAsMeant(r *log.Record, l *look) Decision {
 	return k.judge(r, l)
 }
 
-func (k *looker) judge(r *log.Record, l *look) (v Decision) {
+// judge decodes a record and decides its outcome. The order of the steps matters: a record advances the watermark as soon as it has a
+// plausible event time, even if it is then filtered out or its key is invalid.
+func (k *evaluator) judge(r *log.Record, l *evaluation) (v Decision) {
 	v = Decision{Outcome: crdt.Invalid, Time: crdt.MinTime}
 	var err error
 	switch {
@@ -265,15 +270,15 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 
 var errNoCondition = errors.New("the source's `where` condition does not evaluate to a boolean for this record: check the types of the fields that it uses")
 
-// where reports whether the looker's row passes the input's not_null and where. Null does not pass. An error makes the record invalid.
-func (k *looker) where() (passes bool, err error) {
+// where reports whether the evaluator's row passes the input's not_null and where. Null does not pass. An error makes the record invalid.
+func (k *evaluator) where() (passes bool, err error) {
 	if err := k.checkNotNull(); err != nil {
 		return false, err
 	}
 	return k.holds(k.input.Where)
 }
 
-func (k *looker) checkNotNull() error {
+func (k *evaluator) checkNotNull() error {
 	for _, f := range k.input.NotNull {
 		if k.row.Values[f].IsNull() && k.patcher.omits(f) != unchanged {
 			return fmt.Errorf("%s is null or absent, and is declared not null", k.input.Fields[f].Name)
@@ -282,8 +287,8 @@ func (k *looker) checkNotNull() error {
 	return nil
 }
 
-// holds reports whether a condition, or none, is true of the looker's row.
-func (k *looker) holds(condition *expr.Program) (passes bool, err error) {
+// holds reports whether a condition is true for the current row. A nil condition always is.
+func (k *evaluator) holds(condition *expr.Program) (passes bool, err error) {
 	if condition == nil {
 		return true, nil
 	}
@@ -294,7 +299,7 @@ func (k *looker) holds(condition *expr.Program) (passes bool, err error) {
 	return err == nil && v.Bool(), err
 }
 
-func (k *looker) eventTime() (int64, error) {
+func (k *evaluator) eventTime() (int64, error) {
 	f := k.input.Time.Field
 	v := k.row.Values[f]
 	switch k.row.States[f] {
@@ -338,7 +343,7 @@ func (k *looker) eventTime() (int64, error) {
 
 // implausible returns why an event time can't be right, or "": it is more than max_future after the timestamp of the
 // record's log, or more than max_past before it, if both are known.
-func (k *looker) implausible(et, timestamp int64) (reason string) {
+func (k *evaluator) implausible(et, timestamp int64) (reason string) {
 	after, before := k.input.MaxFuture, k.input.MaxPast
 	switch {
 	case timestamp == log.NoTimestamp:
@@ -350,8 +355,8 @@ func (k *looker) implausible(et, timestamp int64) (reason string) {
 	return ""
 }
 
-// key encodes the record's key. It returns why the record has none, or nothing.
-func (k *looker) key(l *look) (reason string) {
+// key encodes the record's key into l. It returns why the record is invalid, or "".
+func (k *evaluator) key(l *evaluation) (reason string) {
 	for _, f := range k.input.KeyFields {
 		if k.row.States[f] == decode.Absent {
 			return fmt.Sprintf("the field %s of the key is absent", k.input.Fields[f].Name)
@@ -383,16 +388,16 @@ func (k *looker) key(l *look) (reason string) {
 	return ""
 }
 
-// arguments evaluates what the record gives to its cell. It returns why the record is invalid, or nothing.
-func (k *looker) arguments(l *look) (reason string) {
+// arguments evaluates the values that the record contributes to its state entry. It returns why the record is invalid, or "".
+func (k *evaluator) arguments(l *evaluation) (reason string) {
 	if k.keeper != nil {
 		return k.keep(l)
 	}
 	return k.aggregated(l)
 }
 
-// aggregated evaluates what the input's aggregates take, or its event.
-func (k *looker) aggregated(l *look) (reason string) {
+// aggregated evaluates the arguments of the input's aggregates, or packs the event for a fold.
+func (k *evaluator) aggregated(l *evaluation) (reason string) {
 	if k.event != nil {
 		v, err := k.event.Pack(k.row.Values)
 		if err != nil {

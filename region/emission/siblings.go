@@ -17,13 +17,13 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// scan calls each with the generation's rows in a span. In windows that the cursors have not passed, it first retracts what a sharer may
+// scan calls each with the generation's rows in a span. In windows that the cursors have not passed, it first retracts what a sibling may
 // have sent and this generation does not send.
 func (w *writer) scan(snap *shard.Snapshot, span job.Span, each func(*job.Row) error) error {
 	return w.merge(snap, span, max(span.From, w.g.Outbox.Partial), each)
 }
 
-// rescan retracts sharers' rows in the windows that the cursors have passed.
+// rescan retracts siblings' rows in the windows that the cursors have passed.
 func (w *writer) rescan(snap *shard.Snapshot) error {
 	span := job.Span{From: w.g.Outbox.Share.Skip(crdt.MinTime), To: w.g.Outbox.Partial}
 	if w.g.Spec.Window.Kind == keyspace.Global {
@@ -38,19 +38,19 @@ func (w *writer) rescan(snap *shard.Snapshot) error {
 	return nil
 }
 
-// merge walks the generation's rows in a span beside those of its sharers that end after from. Equal keys have the same shard.
+// merge walks the generation's rows in a span beside those of its siblings that end after from. Equal keys have the same shard.
 func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each func(*job.Row) error) (err error) {
-	sharers := w.sharerRows(snap, from, span.To)
-	if len(sharers) == 0 {
+	siblings := w.siblingRows(snap, from, span.To)
+	if len(siblings) == 0 {
 		return snap.Rows(w.g.StageView, span, each)
 	}
-	defer func() { err = errors.Join(err, sharers.close()) }()
+	defer func() { err = errors.Join(err, siblings.close()) }()
 	span.Hidden = true
 	err = snap.Rows(w.g.StageView, span, func(row *job.Row) error {
-		if err := w.retractBefore(snap, sharers, row); err != nil {
+		if err := w.retractBefore(snap, siblings, row); err != nil {
 			return err
 		}
-		if sharers.pass(row) && (row.Hidden || row.Revision < w.g.Spec.Trigger.Count) {
+		if siblings.pass(row) && (row.Hidden || row.Revision < w.g.Spec.Trigger.Count) {
 			return w.retract(row)
 		}
 		return each(row)
@@ -58,12 +58,12 @@ func (w *writer) merge(snap *shard.Snapshot, span job.Span, from int64, each fun
 	if err != nil {
 		return err
 	}
-	return w.retractBefore(snap, sharers, nil)
+	return w.retractBefore(snap, siblings, nil)
 }
 
-// retractBefore retracts the sharers' rows that come before one of this generation, or all for nil. They have no records here.
-func (w *writer) retractBefore(snap *shard.Snapshot, sharers walks, own *job.Row) error {
-	for row := sharers.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = sharers.first() {
+// retractBefore retracts the siblings' rows that come before one of this generation, or all for nil. They have no records here.
+func (w *writer) retractBefore(snap *shard.Snapshot, siblings walks, own *job.Row) error {
+	for row := siblings.first(); row != nil && (own == nil || compareRows(row, own) < 0); row = siblings.first() {
 		key := slices.Clone(row.Key)
 		values, err := w.g.Spec.DecodeKey(key)
 		if err != nil {
@@ -76,7 +76,7 @@ func (w *writer) retractBefore(snap *shard.Snapshot, sharers walks, own *job.Row
 		if err := w.repeatWithin(snap, &gone); err != nil {
 			return err
 		}
-		sharers.pass(&gone)
+		siblings.pass(&gone)
 	}
 	return nil
 }
@@ -96,14 +96,14 @@ func (w *writer) repeatWithin(snap *shard.Snapshot, gone *job.Row) error {
 	})
 }
 
-// sharerRows begins a walk for each sharer that may have sent rows that now end in (from, to]. Hidden rows count, since they may have
+// siblingRows begins a walk for each sibling that may have sent rows that now end in (from, to]. Hidden rows count, since they may have
 // passed `having` then. Below its own horizon the generation can't tell which rows it lacks.
-func (w *writer) sharerRows(snap *shard.Snapshot, from, to int64) (list walks) {
+func (w *writer) siblingRows(snap *shard.Snapshot, from, to int64) (list walks) {
 	contested := w.g.Outbox.Contested
 	if contested.Empty() || (sendsSingleRows(w.g) && lists.All(w.g.Plan.Emit.SinksOf(w.g.Outbox.Outlet), sinks.Appends)) {
 		return nil
 	}
-	for _, g := range snap.Sharers(w.g) {
+	for _, g := range snap.SinkSiblings(w.g) {
 		span := job.Span{From: max(from, contested.After, w.g.Horizon), To: min(to, contested.Reach(g.Spec)), Hidden: true}
 		if span.From >= span.To || !retractable(g.Spec, w.g.Spec) {
 			continue

@@ -23,15 +23,15 @@ import (
 )
 
 const (
-	// maxExamples bounds the differences that a survey describes.
+	// maxExamples bounds the differences that a sink diff describes.
 	maxExamples = 3
 	// absentWithin is how long missing rows wait for the target of a region whose sources can't be read either.
 	absentWithin = 3 * time.Second
 )
 
-// survey reads an outlet's targets and compares them with the shard, while batches go on. It takes its view of the shard after the read,
+// sinkDiff reads an outlet's targets and compares them with the shard, while batches go on. It takes its view of the shard after the read,
 // so that a target is never ahead of it. Where the view is ahead, the row is dirty or in sent.
-type survey struct {
+type sinkDiff struct {
 	r *runner // of which it uses only what never changes, and lastTick
 
 	// These are fixed when it begins.
@@ -63,9 +63,9 @@ type survey struct {
 	differences repair.Spool
 }
 
-// newSurvey begins to note what batches send. The survey must be closed.
-func (r *runner) newSurvey(st *shard.State, g *shard.OutletView, without []crdt.RegionID) *survey {
-	s := &survey{r: r, g: g, epoch: uint64(r.epoch(st, g)), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
+// newSinkDiff begins to note what batches send. The sink diff must be closed.
+func (r *runner) newSinkDiff(st *shard.State, g *shard.OutletView, without []crdt.RegionID) *sinkDiff {
+	s := &sinkDiff{r: r, g: g, epoch: uint64(r.epoch(st, g)), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
 	s.differences.Dir = r.e.c.Scans.Dir
 	others := r.otherRegions(st)
 	if g.Plan.Emit.EveryRegion {
@@ -76,7 +76,7 @@ func (r *runner) newSurvey(st *shard.State, g *shard.OutletView, without []crdt.
 	return s
 }
 
-func (s *survey) close() {
+func (s *sinkDiff) close() {
 	s.r.watchers.remove(s.sent)
 	s.differences.Close()
 }
@@ -96,10 +96,10 @@ var errUnfed = errors.New("the last stage is not fed yet, or waits for a region:
 // errSilent says that a region is not worth waiting for.
 var errSilent = errors.New("the other region does not respond, so this region can't find out which rows that region has written to the sink. The sink may get those rows twice")
 
-// bySessions reports whether the survey relates the sessions of a key to each other.
-func (s *survey) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }
+// bySessions reports whether the sink diff relates the sessions of a key to each other.
+func (s *sinkDiff) bySessions() bool { return s.g.Spec.Window.Kind == keyspace.Session && !s.unread }
 
-func (s *survey) order() repair.Order {
+func (s *sinkDiff) order() repair.Order {
 	if s.bySessions() {
 		return repair.ByKey
 	}
@@ -108,7 +108,7 @@ func (s *survey) order() repair.Order {
 
 // run fills in the results. The topics of an outlet get the same rows in one transaction, so the first stands for all. Only people and
 // losses make them differ, so only those have the others read. But a flat topic keeps its rows by other rules, and stands for none.
-func (s *survey) run(ctx context.Context) error {
+func (s *sinkDiff) run(ctx context.Context) error {
 	all := s.g.Plan.Emit.SinksOf(s.r.sink)
 	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
 	if len(all) == 1 || s.unread || !(flat || s.dry || s.g.Outbox.PendingRepair.Causes.Has(outbox.Requested|outbox.LostCommits)) {
@@ -132,7 +132,7 @@ func (s *survey) run(ctx context.Context) error {
 
 // mergeDifferences keeps one difference for each name. Its Epoch is the row's job.Row.Intact, so that no topic gets a row again
 // because another one lacks it.
-func (s *survey) mergeDifferences(union *repair.Sorter) error {
+func (s *sinkDiff) mergeDifferences(union *repair.Sorter) error {
 	var merged *repair.Entry
 	err := union.Drain(func(e *repair.Entry) (err error) {
 		if merged != nil && s.order()(merged, e) == 0 {
@@ -153,7 +153,7 @@ func (s *survey) mergeDifferences(union *repair.Sorter) error {
 }
 
 // runSink is run for one of the outlet's sinks.
-func (s *survey) runSink(ctx context.Context, place uint32) error {
+func (s *sinkDiff) runSink(ctx context.Context, place uint32) error {
 	scans := s.r.e.c.Scans
 	s.sink = sinks.TraitsOf(s.g.Plan.Emit.SinksOf(s.r.sink)[place])
 	entries := repair.NewSorter(s.differences.Dir, s.order(), s.r.e.c.SinkMemory)
@@ -187,7 +187,7 @@ func (s *survey) runSink(ctx context.Context, place uint32) error {
 }
 
 // readRegion reads the target of another region through that region.
-func (s *survey) readRegion(ctx context.Context, region crdt.RegionID, place uint32, take func(*repair.Entry) error) error {
+func (s *sinkDiff) readRegion(ctx context.Context, region crdt.RegionID, place uint32, take func(*repair.Entry) error) error {
 	if slices.Contains(s.leftOut, region) {
 		return errLeftOut
 	}
@@ -206,7 +206,7 @@ func (s *survey) readRegion(ctx context.Context, region crdt.RegionID, place uin
 }
 
 // compare adds the shard's rows to what the targets hold, and judges them. target is nil if it can't be read.
-func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emit.Target) error {
+func (s *sinkDiff) compare(ctx context.Context, entries *repair.Sorter, target emit.Target) error {
 	end, err := s.r.e.c.Scans.Turn(ctx)
 	if err != nil {
 		return err
@@ -228,7 +228,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 			}
 		}
 		if s.blind || (target.History() && g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)) {
-			if err := s.addSharers(snap, g, entries); err != nil {
+			if err := s.addSiblings(snap, g, entries); err != nil {
 				return err
 			}
 		}
@@ -252,7 +252,7 @@ func (s *survey) compare(ctx context.Context, entries *repair.Sorter, target emi
 	return err
 }
 
-func (s *survey) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) repair.Rules {
+func (s *sinkDiff) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) repair.Rules {
 	o := &g.Outbox
 	rules := repair.Rules{
 		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Spec), Every: g.Spec.Trigger.Count,
@@ -291,7 +291,7 @@ func belowCount(stage *plan.Stage, row *job.Row) bool {
 }
 
 // addOwn adds the shard's rows, each with the sum that the target would have.
-func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, span job.Span, rules *repair.Rules,
+func (s *sinkDiff) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.OutletView, span job.Span, rules *repair.Rules,
 	entries *repair.Sorter, target emit.Target) error {
 	page := newRowBuffer(s.r.e.c.BatchMemory)
 	defer page.free()
@@ -342,17 +342,17 @@ func (s *survey) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Outl
 
 // mayLack reports whether a row that the target lacks is left alone. One that it would reject is written if it may never have been sent,
 // so that it is counted and put aside. And a sweep must find every row sent again.
-func (s *survey) mayLack(e emit.Expected) bool {
+func (s *sinkDiff) mayLack(e emit.Expected) bool {
 	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.PendingRepair.Lacks()
 	removed := e.MayBeRemoved && !s.g.Outbox.PendingRepair.Lacks()
 	return (!e.Kept || removed) && !unsentReject && (!s.sweeps() || s.appends())
 }
 
 // appends reports whether the sink that it compares now is one of flat appends.
-func (s *survey) appends() bool { return s.sink.Flat != nil && !s.sink.Flat.Upsert }
+func (s *sinkDiff) appends() bool { return s.sink.Flat != nil && !s.sink.Flat.Upsert }
 
 // sweeps reports whether pages end with a sweep, for rows that nobody can name.
-func (s *survey) sweeps() bool {
+func (s *sinkDiff) sweeps() bool {
 	if outbox.Sweeps(s.g.Spec) {
 		return s.blind || s.restates
 	}
@@ -360,7 +360,7 @@ func (s *survey) sweeps() bool {
 }
 
 // entryOf returns a row of the shard without its sum.
-func (s *survey) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
+func (s *sinkDiff) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
 	e := repair.Entry{Name: nameOf(row), Kind: repair.Shown, Epoch: s.epoch, Revision: rules.Revision}
 	if rules.Counts {
 		e.Revision += row.Revision
@@ -389,10 +389,10 @@ func nameOf(row *job.Row) repair.Name {
 	return repair.Name{Start: row.Start, End: row.End, Key: row.Key}
 }
 
-// addSharers adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
+// addSiblings adds the rows that other generations may have sent, below every rank. They stand in for a target that can't be read, and for
 // the part of a topic that its retention has dropped, which consumers still have.
-func (s *survey) addSharers(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
-	if s.appends() && sendsSingleRows(g) { // a sharer has more of them than it has sent, and the topic can take none back
+func (s *sinkDiff) addSiblings(snap *shard.Snapshot, g *shard.OutletView, entries *repair.Sorter) error {
+	if s.appends() && sendsSingleRows(g) { // a sibling has more of them than it has sent, and the topic can take none back
 		return nil
 	}
 	contested := g.Outbox.Contested
@@ -403,12 +403,12 @@ func (s *survey) addSharers(snap *shard.Snapshot, g *shard.OutletView, entries *
 	if s.sink.Once && !s.blind { // a row that is taken for a correction is never appended
 		flags = repair.Presumed
 	}
-	for _, sharer := range snap.Sharers(g) {
-		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(sharer.Spec), Hidden: s.blind}
-		if contested.Empty() || span.From >= span.To || !retractable(sharer.Spec, g.Spec) {
+	for _, sibling := range snap.SinkSiblings(g) {
+		span := job.Span{From: max(s.after, contested.After), To: contested.Reach(sibling.Spec), Hidden: s.blind}
+		if contested.Empty() || span.From >= span.To || !retractable(sibling.Spec, g.Spec) {
 			continue
 		}
-		err := snap.Rows(sharer.StageView, span, func(row *job.Row) error {
+		err := snap.Rows(sibling.StageView, span, func(row *job.Row) error {
 			if row.Start >= contested.UpTo {
 				return nil
 			}
@@ -424,7 +424,7 @@ func (s *survey) addSharers(snap *shard.Snapshot, g *shard.OutletView, entries *
 var verdictNames = [repair.Verdicts]string{repair.Missing: "missing", repair.Different: "different", repair.Extra: "extra"}
 
 // found takes a difference.
-func (s *survey) found(n *repair.Name, v repair.Verdict) error {
+func (s *sinkDiff) found(n *repair.Name, v repair.Verdict) error {
 	if len(s.examples) < maxExamples {
 		s.examples = append(s.examples, verdictNames[v]+": "+describe(s.g.Spec, n))
 	}
@@ -444,7 +444,7 @@ func (s *survey) found(n *repair.Name, v repair.Verdict) error {
 
 // mayStillCome reports whether the shard may lack a row only because it is catching up. To reject such a row as removed would be the
 // last word on it: a later pass finds it equal to the appended one.
-func (s *survey) mayStillCome(n *repair.Name) bool {
+func (s *sinkDiff) mayStillCome(n *repair.Name) bool {
 	return n.End > s.g.Watermark && !s.g.Outbox.PendingRepair.Causes.Has(outbox.Corrected)
 }
 
@@ -466,7 +466,7 @@ func describe(stage *plan.Stage, n *repair.Name) string {
 	return text + " in the window that ends at " + time.UnixMilli(n.End).UTC().Format(time.RFC3339Nano)
 }
 
-// Held serves another region's survey: it calls see with what this region's target holds of the shard.
+// Held serves another region's sink diff: it calls see with what this region's target holds of the shard.
 // It fails until this region has yielded to the caller's epoch and has no batch in flight. Any replica can answer.
 func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.Entry) error) error {
 	st := e.c.Replica.State()
@@ -478,7 +478,7 @@ func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.
 		return shard.ErrRegional
 	}
 	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
-	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.Sharers(g), writes) {
+	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.SinkSiblings(g), writes) {
 		return fmt.Errorf("another region asked which rows this region has written to sink %.100q, but this region may still be writing to that sink; the other region asks again", q.Outlet)
 	}
 	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Seldom keeps a log from repeating itself, and strangers from filling it. It is safe for concurrent use.
-type Seldom struct {
+// LogLimiter limits how often a log line is repeated, and how many different lines remote callers can cause. It is safe for concurrent use.
+type LogLimiter struct {
 	Every time.Duration // minimum time between repeats of a line; default a minute
 	Lines int           // the most different lines in that time; default 128
 
@@ -17,7 +17,7 @@ type Seldom struct {
 }
 
 // Due reports whether a line is to be written now.
-func (s *Seldom) Due(line string) bool {
+func (s *LogLimiter) Due(line string) bool {
 	now, every := time.Now(), cmp.Or(s.Every, time.Minute)
 	s.mu.Lock()
 	defer s.mu.Unlock()

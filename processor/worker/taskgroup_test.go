@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestACrewGrowsOnlyWhereThatHelps(t *testing.T) {
+func TestATaskGroupGrowsOnlyWhereThatHelps(t *testing.T) {
 	for name, c := range map[string]struct {
 		size, cores, sources int
 		busy, used           float64
@@ -29,8 +29,8 @@ func TestACrewGrowsOnlyWhereThatHelps(t *testing.T) {
 	}
 }
 
-// Whatever it began with, a crew under a steady load comes to rest, and has one task if that load is small.
-func TestACrewSettles(t *testing.T) {
+// Whatever it began with, a task group under a steady load comes to rest, and has one task if that load is small.
+func TestATaskGroupSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const cores = 16
 		s, load := sizer{size: rapid.IntRange(1, cores).Draw(t, "size"), cores: cores}, rapid.Float64Range(0, cores).Draw(t, "load")
@@ -61,7 +61,7 @@ func TestEveryRecordCountsOnceWhileABusyJobGetsMoreTasks(t *testing.T) {
 	b.await("each source has its task", func() bool {
 		tasks := b.worker.tasksOf(generation)
 		if len(tasks) == 1 {
-			tasks[0].crew.busy.Add(int64(time.Hour))
+			tasks[0].taskGroup.busy.Add(int64(time.Hour))
 			b.produce(20, event)
 			rounds++
 		}

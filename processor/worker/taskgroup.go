@@ -10,26 +10,26 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
-// crew is a feeder's main tasks. They divide its sources as workers do: each feeds all shards with its own Advances.
-type crew struct {
+// taskGroup is a feeder's main tasks. They divide its sources as workers do: each feeds all shards with its own Advances.
+type taskGroup struct {
 	size  int
 	ended chan struct{} // closed when the tasks are to flush what they have read, and end
 	busy  atomic.Int64  // nanoseconds that they have spent on records since the last look
 }
 
-// part returns the sources of one of the crew's tasks.
-func (c *crew) part(all []Source, number int) (out []Source) {
+// part returns the sources of one of the task group's tasks.
+func (c *taskGroup) part(all []Source, number int) (out []Source) {
 	for i := number; i < len(all); i += c.size {
 		out = append(out, all[i])
 	}
 	return out
 }
 
-// runCrews runs one crew after the other until ctx ends. The next begins when all of the last have ended, so no two tasks compete for
+// runTaskGroups runs one task group after the other until ctx ends. The next begins when all of the last have ended, so no two tasks compete for
 // a source.
-func (f *feeder) runCrews(ctx context.Context) {
+func (f *feeder) runTaskGroups(ctx context.Context) {
 	for size := max(f.w.config.Tasks, 1); ctx.Err() == nil; {
-		c := &crew{size: size, ended: make(chan struct{})}
+		c := &taskGroup{size: size, ended: make(chan struct{})}
 		var tasks sync.WaitGroup
 		for number := range size {
 			tasks.Go(func() {
@@ -38,19 +38,19 @@ func (f *feeder) runCrews(ctx context.Context) {
 						return errDone
 					}
 					t := newTask(f, -1)
-					t.crew, t.number = c, number
+					t.taskGroup, t.number = c, number
 					return t.run(ctx)
 				})
 			})
 		}
-		size = f.awaitNextCrew(ctx, c)
+		size = f.awaitNextTaskGroup(ctx, c)
 		close(c.ended)
 		tasks.Wait()
 	}
 }
 
-// awaitNextCrew returns the size of the next crew: when the load needs another, or when a shard is to be fed again.
-func (f *feeder) awaitNextCrew(ctx context.Context, c *crew) int {
+// awaitNextTaskGroup returns the size of the next task group: when the load needs another, or when a shard is to be fed again.
+func (f *feeder) awaitNextTaskGroup(ctx context.Context, c *taskGroup) int {
 	config := &f.w.config
 	var looks <-chan time.Time
 	if config.Tasks == 0 {
@@ -88,7 +88,7 @@ type sizer struct {
 }
 
 const (
-	// A crew grows when its tasks spend busyShare of their time on records: most of the rest is the wait for the next poll. It
+	// A task group grows when its tasks spend busyShare of their time on records: most of the rest is the wait for the next poll. It
 	// shrinks after calmLooks with under calmShare.
 	busyShare, calmShare, calmLooks = 0.5, 0.125, 30
 	// ownCore is how much of a core the process must get for each task. With less, other programs have the cores, and more tasks
@@ -98,7 +98,7 @@ const (
 	spareCore = 0.25
 )
 
-// next takes a look, and returns the size that the crew should have. busy is the cores that its tasks have spent on records since the last
+// next takes a look, and returns the size that the task group should have. busy is the cores that its tasks have spent on records since the last
 // look, and used those that the whole process has.
 func (s *sizer) next(busy, used float64, sources int) int {
 	size := float64(s.size)

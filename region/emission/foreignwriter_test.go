@@ -17,7 +17,7 @@ import (
 func TestALeaderFencedByAnUnknownWriterReportsIt(t *testing.T) {
 	m, registry, taken := newMachine(t), prometheus.NewRegistry(), 0
 	s := &sink{tells: true, die: func(before bool) bool {
-		if !before || taken == strangerAfter {
+		if !before || taken == foreignWriterAfter {
 			return false
 		}
 		taken++
@@ -33,7 +33,7 @@ func TestALeaderFencedByAnUnknownWriterReportsIt(t *testing.T) {
 	m.advance("a", "x", 5, 15)
 	m.advance("b", "y", 6, 15)
 	await(t, "the rows are sent", func() bool { return m.settled(10) })
-	await(t, "the job says what is wrong", func() bool { return told.Load() == "sink kafka: "+ErrStranger.Error() })
+	await(t, "the job says what is wrong", func() bool { return told.Load() == "sink kafka: "+ErrForeignWriter.Error() })
 	if shown, err := registry.Gather(); err != nil || !strings.Contains(fmt.Sprint(shown), "stranger") {
 		t.Errorf("no metric says it: %v, %v", shown, err)
 	}
