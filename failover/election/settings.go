@@ -3,6 +3,8 @@ package election
 import (
 	"fmt"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/timing"
 )
 
 // Settings configures a member. All regions should use the same; each field says what safety requires.
@@ -38,9 +40,9 @@ type Settings struct {
 // Default returns settings with which a takeover takes about two seconds.
 func Default() Settings {
 	return Settings{
-		Lease: time.Second, Margin: 20 * time.Millisecond, Longest: 2 * time.Second,
-		ClaimAfter: 1200 * time.Millisecond, Stagger: 300 * time.Millisecond, Alone: 400 * time.Millisecond,
-		Flip: 3 * time.Second, Resend: 500 * time.Millisecond, Batch: 1024, Unconfirmed: 1 << 16, Span: 1 << 20, Lag: 1 << 14,
+		Lease: timing.Lease, Margin: 20 * time.Millisecond, Longest: 2 * time.Second,
+		ClaimAfter: timing.Takeover, Stagger: 300 * time.Millisecond, Alone: 400 * time.Millisecond,
+		Flip: timing.Flip, Resend: 500 * time.Millisecond, Batch: 1024, Unconfirmed: 1 << 16, Span: 1 << 20, Lag: 1 << 14,
 	}
 }
 

@@ -6,21 +6,22 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/income"
+	"github.com/watershed-db/watershed/internal/timing"
 )
 
 // MaxWait is the longest that the budget holds a batch back. It stays below the 5 s that a read waits for the records that it names:
 // such a read in another region does not get a flush of its own.
-const MaxWait = 3 * time.Second
+const MaxWait = timing.MaxFlush
 
 const (
 	// backlogWait is how long records gather, at least, while their logs have more. Nobody can see the newest state before all is read.
-	backlogWait = 2 * time.Second
+	backlogWait = timing.BacklogFlush
 	// unwatchedIntervals is for how many intervals records gather, at least, while nobody waits for them.
 	unwatchedIntervals = 5
 	// maxStepIntervals bounds how far apart the moments of flushes are moved. Longer steps would gather bursts that delay other jobs.
 	maxStepIntervals = 4
 	// replicationWait is the longest that the Replication account holds a batch back. A source that stands for two seconds can look absent.
-	replicationWait = time.Second
+	replicationWait = timing.ReplicationFlush
 
 	// Prices are processor time. They are not measured, or one slow shard would slow every job.
 	advancePrice, rangePrice = 400 * time.Microsecond, 36 * time.Microsecond

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/timing"
 )
 
 const (
 	// peerCheckEvery is the pause between two checks of whether a source can be worked.
 	peerCheckEvery = 200 * time.Millisecond
 	// maxDeferral is how long a source is left to another region while it makes no progress here.
-	maxDeferral = 5 * time.Second
+	maxDeferral = timing.Deferral
 )
 
 // deferrals are the sources in which another region is ahead of the shards here. What that region has taken arrives from there as

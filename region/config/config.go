@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/log/kafkaconfig"
 )
 
@@ -248,9 +249,9 @@ func (c Config) Defaults() Config {
 	or(&c.Limits.Backlog, 64<<20)
 	or(&c.Limits.Jobs, 1000)
 	or(&c.Limits.PeerQueue, 64<<20)
-	or(&c.Peers.UnreachableAfter, Duration(3*time.Second))
+	or(&c.Peers.UnreachableAfter, Duration(timing.Unreachable))
 	or(&c.Peers.TakeoverAfter, Duration(30*time.Second))
-	or(&c.Ownership.Lease, Duration(time.Second))
+	or(&c.Ownership.Lease, Duration(timing.Lease))
 	or(&c.Ownership.Margin, c.Ownership.Lease/50)
 	or(&c.Ownership.ClaimAfter, c.Ownership.Lease+c.Ownership.Lease/5)
 	or(&c.Ownership.Tick, c.Ownership.Lease/5)

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -27,7 +28,7 @@ const (
 	handoverOfAbsent = 400 * time.Millisecond
 	// handoverSlow is how long that wait lasts before a repair takes its place, or else `job show` reports it. A former owner that
 	// can't reach the sink never closes its last batch, and a repair learns the same from the sink.
-	handoverSlow = 2 * time.Second
+	handoverSlow = timing.SlowHandover
 	// handoverPause is the pause between two requests.
 	handoverPause = 25 * time.Millisecond
 	// inheritBytes is about how many bytes of dirty rows one command takes over.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -48,7 +49,7 @@ func (noOthers) Held(context.Context, crdt.RegionID, shard.SinkRead, func([]byte
 
 const (
 	// silentAfter is the silence after which a new owner does not wait for a region. It is shorter than a takeover.
-	silentAfter = 800 * time.Millisecond
+	silentAfter = timing.RepairSilence
 	// yieldWithin bounds the wait for regions to say that they have stopped sending, and levelWithin that for the records of one that is back.
 	yieldWithin = 2 * time.Second
 	levelWithin = time.Minute

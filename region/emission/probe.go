@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -33,7 +34,7 @@ func (r *runner) renewEvery(st *shard.State, g *shard.OutletView) time.Duration 
 // for the next leader. A cursor is sent ahead of its batch, so the last batch's extent needs a cursor of its own.
 
 // extentWithin is how long after the last batch that cursor is written. By then the node has also seen the partitions' leader epochs.
-const extentWithin = 2 * time.Second
+const extentWithin = timing.ExtentCommit
 
 // watched reports whether an outlet tells of losses by itself, as long as it is open.
 func watched(st *shard.State, g *shard.OutletView) bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/timing"
 )
 
 // ErrFlipBack means that a planned flip could not finish. The region is still the owner, or lost the shard in some other
@@ -17,7 +18,7 @@ var ErrFlipBack = errors.New("the flip (planned failover) of the shard did not c
 
 const (
 	// holdRowsWithin bounds how long a sink may delay a flip.
-	holdRowsWithin = time.Second
+	holdRowsWithin = timing.FlipDrain
 	// registryPause is the pause between checks of a region's progress in the registry.
 	registryPause = 10 * time.Millisecond
 )

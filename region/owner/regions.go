@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -15,12 +14,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
 
 // askWithin bounds one question to a node of another region.
-const askWithin = 2 * time.Second
+const askWithin = timing.OwnerRequest
 
 // nodes yields a client of each node of another region, in the order to be tried.
 func (x *Exchange) nodes(region crdt.RegionID) iter.Seq[peerv1.PeerServiceClient] {

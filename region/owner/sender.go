@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/timing"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
 
@@ -29,7 +30,7 @@ const (
 	// unheard is how long a node may leave a message unanswered before another node is tried. A distant one has longer; see patience.
 	unheard = 600 * time.Millisecond
 	// openWithin is the same for a new connection, and then for the first message.
-	openWithin = 1500 * time.Millisecond
+	openWithin = timing.RoundTrip
 	// courierPause is the pause between tries when none of a region's nodes answers.
 	courierPause = 50 * time.Millisecond
 )

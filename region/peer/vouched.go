@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -27,7 +28,7 @@ const untimelyPause = 20 * time.Millisecond
 const withdrawWithin = time.Second
 
 // LeastSilence is the shortest silence of a region from which anything follows: three heartbeats.
-const LeastSilence = 300 * time.Millisecond
+const LeastSilence = timing.MinSilence
 
 // Current reports whether the region's idle flags can be relied on. Once it is silent, it may take records that nobody hears of.
 func (c Contact) Current(now time.Time) bool { return c.Connected && now.Sub(c.Heard) < LeastSilence }

@@ -8,12 +8,14 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+
+	"github.com/watershed-db/watershed/internal/timing"
 )
 
 const (
 	// MaxRoundTrip is how long a node of another region has for each of the first two steps of a connection: to accept it, and to send its
 	// first bytes. So an attempt that gets no response is repeated after that long, while one that makes progress has ConnectWithin.
-	MaxRoundTrip = 1500 * time.Millisecond
+	MaxRoundTrip = timing.RoundTrip
 	// ConnectWithin bounds a whole attempt to connect to another region. That takes two round trips, and three with TLS.
 	ConnectWithin = 4 * MaxRoundTrip
 )

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -28,7 +29,7 @@ const (
 	// hops is how many redirects in a row a call follows without a pause.
 	hops = 2
 	// attempt bounds one try at a node that may have disappeared silently. ReadAtLeader extends it for a live leader.
-	attempt = 3 * time.Second
+	attempt = timing.LeaderAttempt
 	// attemptDead bounds an attempt at a node that seems dead. It is not zero, because perhaps only its probes are lost.
 	attemptDead = 300 * time.Millisecond
 )

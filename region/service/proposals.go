@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/stack"
+	"github.com/watershed-db/watershed/internal/timing"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 )
@@ -20,7 +21,7 @@ const (
 	// unsentAnswers is how many answers may wait for their stream. Further proposals keep their places among the node's calls.
 	unsentAnswers = 256
 	// proposalWithin bounds a proposal in a stream, which has no deadline of its own. Its sender has tried again by then.
-	proposalWithin = 3 * time.Second
+	proposalWithin = timing.LeaderAttempt
 )
 
 // proposals is one stream of ProposeMany.

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -63,7 +64,7 @@ const (
 )
 
 func (o Options) withDefaults() Options {
-	o.UnreachableAfter = cmp.Or(o.UnreachableAfter, 3*time.Second)
+	o.UnreachableAfter = cmp.Or(o.UnreachableAfter, timing.Unreachable)
 	o.Every = cmp.Or(o.Every, 200*time.Millisecond)
 	if o.Now == nil {
 		o.Now = time.Now

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -211,7 +212,7 @@ func (w *Runner) view(_ context.Context, here Owner, _ *watershedv1.OwnershipReq
 
 const (
 	// certifiedWithin bounds the wait for the certificate of a flip that is done. It includes a round trip to the new owner.
-	certifiedWithin = 2 * time.Second
+	certifiedWithin = timing.FlipCertificate
 	// toldTurns is how many changes of owner Ownership tells of.
 	toldTurns = 8
 )

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -31,7 +32,7 @@ const (
 	// enteredWithin is the part of a call's time that is spent on waiting for the regions.
 	enteredWithin = 20 * time.Second
 	// silentFor is how long a region may not answer before a call continues without it.
-	silentFor = 2 * time.Second
+	silentFor = timing.CommandSilence
 	// askEvery is how often a region is asked how far it is.
 	askEvery = 50 * time.Millisecond
 )

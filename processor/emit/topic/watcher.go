@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/log"
 )
 
 // inspectEvery is the pause between two inspections of a node's topics.
-const inspectEvery = time.Second
+const inspectEvery = timing.TopicInspection
 
 // watcher notices when topics lose records. It inspects those of all the node's open outlets at once, so its cost does not grow with
 // the shards. A false alarm costs a repair that writes nothing.

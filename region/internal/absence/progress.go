@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -17,7 +18,7 @@ const (
 	// suspectLag is by how many milliseconds of event time a source must trail before the end of its log is asked for.
 	suspectLag = 1000
 	// stuckAfter is how long a source with unread records may stand. A worker may hold a range for 3 s before it flushes.
-	stuckAfter = 4 * time.Second
+	stuckAfter = timing.PartitionStuck
 	// unreadFor is how long those records must be known, beyond the age of logwatch.Report.Ends.
 	unreadFor = time.Second
 	// growingFor is how long a backlog must grow. It is more than movedWithin, for which one burst of records looks like growth.

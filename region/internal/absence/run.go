@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -26,7 +27,7 @@ const (
 	// pollEvery is how often the node's poller looks, for a shard at rest, at what an operator declares and at the disks.
 	pollEvery = 2 * time.Second
 	// movedWithin is how long a source counts as moving after a record. It is less than logwatch.Noticed.
-	movedWithin = 2 * time.Second
+	movedWithin = timing.PartitionActive
 	// connectWithin is what a new leader allows for reaching its peers, before their silence counts.
 	connectWithin = time.Second
 	// inboxWithin is what a process that was held up allows for reading the messages that have come meanwhile.

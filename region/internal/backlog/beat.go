@@ -1,10 +1,14 @@
 package backlog
 
-import "time"
+import (
+	"time"
+
+	"github.com/watershed-db/watershed/internal/timing"
+)
 
 const (
 	// Period is the time between two beats. Workers flush a backlog as often.
-	Period = 2 * time.Second
+	Period = timing.BacklogFlush
 	// manyRecords are worth waiting for: fewer cost less than the commands that pass their rows on.
 	manyRecords = 10_000
 )

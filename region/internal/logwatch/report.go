@@ -7,12 +7,13 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
 
 // Noticed is how long a log must be silent before anything follows from that. A cluster takes less to replace a leader.
-const Noticed = 3 * time.Second
+const Noticed = timing.LogSilence
 
 // Report is what a region has lately said of its logs. It is immutable. The zero Report says that nothing is known.
 type Report struct {

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -27,9 +28,9 @@ import (
 
 const (
 	// LeaderWithin bounds the search for a shard's leader. Like SurelyWithin, it is extended while the shard is only busy: see Router.ReadAtLeader.
-	LeaderWithin = 4 * time.Second
+	LeaderWithin = timing.LeaderSearch
 	// seenWithin bounds the wait for points that a client has seen.
-	seenWithin = 5 * time.Second
+	seenWithin = timing.ReadYourWrites
 	// knownWithin bounds the wait for a job that this node does not know yet.
 	knownWithin = 500 * time.Millisecond
 	// busyAfter is how long a replica takes to apply a committed command before it counts as busy.

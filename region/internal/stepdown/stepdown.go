@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/stall"
 )
@@ -28,7 +29,7 @@ const (
 	roundPause = 1500 * time.Millisecond
 	// keepFor is how long a new owner keeps a shard at least. It doubles with each handover of the shard within rememberFor, from
 	// the second one on.
-	keepFor     = 5 * time.Second
+	keepFor     = timing.MinOwnership
 	rememberFor = 10 * time.Minute
 )
 
