@@ -19,7 +19,7 @@ type Batch struct {
 	Release    Release
 }
 
-// Done closes plan N, whose rows were made from one view at Index.
+// Done closes batch N after the sink has committed it. Its rows came from a snapshot of the shard at the log index Index.
 type Done struct {
 	Generation crdt.GenerationID
 	N          uint64
@@ -67,8 +67,8 @@ const (
 	InheritLost
 )
 
-// Inherit takes over what was sent by other regions, before an owner sends, or beside it (from InheritShown on). The shard must be
-// at or above At, and have taken the cursors over at index Since, if ever.
+// Inherit records what other regions have written to the sink. The steps before InheritShown make up a handover, during which the new
+// owner writes nothing. The command is refused unless the shard has reached the offsets At, and Since matches the outbox's.
 type Inherit struct {
 	Generation           crdt.GenerationID
 	Epoch                election.Epoch // the owner's, which must still be current
@@ -87,7 +87,7 @@ func (c *Inherit) shared() bool {
 	return c.Step == InheritReturned || c.Timeline != 0 || c.Corrections != Corrections{}
 }
 
-// Unsent closes plan N, of which no sink holds anything, when the region has stopped sending.
+// Unsent closes batch N without advancing the cursors. A former owner proposes it for a batch that the sink never committed.
 type Unsent struct {
 	Generation crdt.GenerationID
 	N          uint64

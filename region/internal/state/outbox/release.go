@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Release says which rows of the windows behind its cursor an outlet has, if it gets them one by one (plan.Delivery.ByRow). Its cursor
+// Release says which rows of the windows below its cursor an outlet has, if it gets them one by one (plan.Delivery.ByRow). Its cursor
 // is then beyond the watermark, and a row goes when its Due is passed. The zero Release is that of any other outlet.
 type Release struct {
 	ByRow bool

@@ -49,10 +49,11 @@ func (c Causes) Names() (names []string) {
 	return names
 }
 
-// PendingRepair is a repair that the sink of an outbox still needs. It names windows, never rows: a leader finds those by a pass over the target.
-// The zero value owes nothing.
+// PendingRepair records that a sink may differ from the shard in a range of windows. It lists no rows: the leader finds those in a
+// pass, which reads the sink back and writes the differences. Being replicated, it survives that leader. The zero value means that no
+// repair is pending.
 type PendingRepair struct {
-	// Asked is the index of the last command that added to the pending repair. A pass that began before it does not count.
+	// Asked is the log index of the latest request. A pass that began earlier may have missed its cause, and can't complete it.
 	Asked  uint64
 	Causes Causes
 	// The windows that end in (After, UpTo] are to be compared, each once the cursors have passed it. The last pass came up to Seen.
@@ -63,7 +64,7 @@ type PendingRepair struct {
 	Again int64
 	// Fresh says that a pass is due wherever the cursors are.
 	Fresh bool
-	// Unsure says that a new owner has yet to learn its Skip, and plans nothing.
+	// Unsure is set until a new owner has read the sink's cursors, which determine Skip. No batch opens meanwhile.
 	Unsure bool
 }
 
@@ -81,10 +82,10 @@ func (d *PendingRepair) Skipped() int64 {
 	return d.Skip
 }
 
-// Repairs is what an outbox has from format.Repair on.
+// Repairs is the repair state of an outbox. It is stored from format.Repair on.
 type Repairs struct {
 	PendingRepair PendingRepair
-	// Away says that another region's target is yet to be read. It changes hands with the cursors.
+	// Away is set while another region's copy of the sink has not been read. It is handed over with the cursors.
 	Away bool
 	// Unreadable says that the last pass could not read the region's own target.
 	Unreadable bool
@@ -122,7 +123,8 @@ func (o *State) Serves() bool { return o.Share.Skip(crdt.MinTime) < crdt.MaxTime
 // compares reports whether this command may leave rows to a repair.
 func (s *Step) compares() bool { return s.Compares(s.Format) && s.Emits && s.From == "" }
 
-// owe adds the windows after a time to the pending repair. Batches skip those up to skip.
+// owe requests a repair of the windows that end after a time, and invalidates a pass in progress. Batches leave the windows up to skip
+// to that repair.
 func (s *Step) owe(causes Causes, after, skip int64) {
 	if !s.Serves() {
 		return
@@ -180,8 +182,9 @@ func (s *Step) BeginRepairs() {
 // rowsVanish reports whether a row can go without leaving a cell that names it.
 func (s *Step) rowsVanish() bool { return Sweeps(s.Stage) || s.Stage.Window.Kind == keyspace.Session }
 
-// overflow sends the windows after t again, since the dirty rows have no room. That names no row that is gone, so a repair follows
-// where rows can go. It lets a pass end that is under way, or a busy job would never finish one.
+// overflow rewinds the cursors to t, because there are too many dirty rows. Writing those windows again can't retract a row that no
+// longer exists, so a job whose rows can vanish also gets a repair. A pass in progress is allowed to finish first, or a busy job would
+// never complete one.
 func (s *Step) overflow(t int64) {
 	if s.compares() && s.rowsVanish() {
 		if s.PendingRepair.Owed() {
@@ -194,7 +197,7 @@ func (s *Step) overflow(t int64) {
 	s.Rewind(t)
 }
 
-// succeedUnsure makes a new owner without a handover owe all windows.
+// succeedUnsure requests a repair of all windows, for a new owner that gets no handover.
 func (s *Step) succeedUnsure() {
 	skip := s.PendingRepair.Skipped()
 	s.Rewind(s.Horizon)
@@ -256,7 +259,7 @@ const (
 	RepairEnd
 )
 
-// Repair changes what an outbox owes its sink. It belongs to format.Repair.
+// Repair is the command that requests, advances or completes a pending repair. It requires format.Repair.
 type Repair struct {
 	Generation crdt.GenerationID
 	Epoch      election.Epoch // the sender's, which must still be current
@@ -343,6 +346,7 @@ func (s *Step) replace(c *Repair) {
 	}
 }
 
+// endPass shrinks the pending repair to the windows that were still open during the pass, and clears it if there are none.
 func (s *Step) endPass(c *Repair) {
 	d := &s.PendingRepair
 	if c.Whole && d.After == crdt.MinTime {

@@ -1,6 +1,12 @@
-// Package outbox tracks which of a generation's rows still have to be sent to the sinks. It holds cursors and dirty rows
-// (those that changed after they were sent), never the rows' values. It is pure: the shard's machine passes it commands in
-// order, and stores what they write.
+// Package outbox tracks which of a generation's rows still have to be written to its sinks. It is the replicated half of a
+// transactional outbox; region/emission does the I/O.
+//
+// An outbox stores no values. A cursor is the window end up to which rows have been written, and a dirty row is one at or below the
+// cursor that has changed since. Rows are written in numbered batches: a Batch command records the range of windows (the batch's plan)
+// before anything is written, and Done advances the cursor after the sink has committed. So a new leader always knows which batch may
+// be in doubt.
+//
+// The package is deterministic: the shard's state machine passes it commands in log order, and stores what they write.
 package outbox
 
 import (
@@ -20,8 +26,8 @@ import (
 // them is sent again, and sinks skip what they have.
 const MaxDirty = 1 << 16
 
-// State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors don't move; one
-// that emitted it before keeps marking changes for the region that took over.
+// State is the outbox of one sink writer (outlet) of a generation. Its cursors advance only in a region that writes to the sink. A
+// former owner keeps recording dirty rows, which it hands over to its successor.
 type State struct {
 	// Outlet is the name of the outlet. Unused says that the job lacks it, so that nothing is sent; see Set.
 	Outlet string
@@ -29,9 +35,8 @@ type State struct {
 	// Full is the cursor: windows that end at or below it were sent complete. Those that end above it, up to Partial,
 	// were sent incomplete. Partial is never below Full.
 	Full, Partial int64
-	// Shown is the window end up to which anyone may have sent rows, never below Partial. Rows of windows between the cursors and
-	// Shown are retracted if `having` no longer passes them. Theirs is the part that other regions may have sent, as far as this
-	// one, as the owner, knows.
+	// Shown is the window end up to which any region may have written rows. It is at least Partial. Between the cursors and Shown, a row
+	// that no longer passes `having` is retracted, since the sink may have it. Theirs is the same bound for the other regions alone.
 	Shown, Theirs int64
 	// From names the former owner while this region waits for its Handover and sends nothing. Since is the index at which the former
 	// owner's cursors were taken over, 0 before that. See Inherit.
@@ -39,7 +44,7 @@ type State struct {
 	Since uint64
 	// Until is the epoch that took over from this region, if this region has a Handover of what it had sent until then; else 0.
 	Until election.Epoch
-	// Last is the number of the last plan; Open says that it was not done yet.
+	// Last is the number of the latest batch. Open is set until that batch is done.
 	Last uint64
 	Open *OpenPlan
 
@@ -48,7 +53,8 @@ type State struct {
 	Corrections
 	// Void says that the open plan is cancelled. It stays open until its transaction has ended, and then moves no cursor.
 	Void bool
-	// Rescan is the index at which a lost owner was found to be back, until a batch has retracted what it left of siblings; else 0.
+	// Rescan, if not 0, is the log index at which a lost owner was found to have returned. The next batch retracts the rows of sibling
+	// generations that this owner left in the sink.
 	Rescan uint64
 
 	Release   Release
@@ -96,7 +102,7 @@ func (o *State) Sent() int64 {
 	return sent
 }
 
-// Planned returns the window end up to which rows were planned or sent, and count as such.
+// Planned returns the window end that the cursors will have reached when the open batch, if any, is done.
 func (o *State) Planned() int64 {
 	planned := max(o.Full, o.Partial)
 	if o.Open != nil && !o.Void {
@@ -177,7 +183,7 @@ func (m *dirtySet) clear() {
 // DirtyBytes returns about the memory of the dirty rows. Only the applying goroutine may call it, and no command may depend on it.
 func (o *State) DirtyBytes() int { return o.dirty.bytes }
 
-// Note updates the figures from the dirty rows.
+// Note recomputes Pending and Oldest.
 func (o *State) Note() {
 	o.Pending, o.Oldest = len(o.dirty.index), 0
 	if o.Pending > 0 {

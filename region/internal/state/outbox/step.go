@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// Shard is what a command on an outbox needs of the machine that applies it. A command that is not ended otherwise was applied.
+// Shard is the state machine, as a command on an outbox sees it. A command counts as applied unless it calls Duplicate or Refuse.
 type Shard interface {
 	Set(key, value []byte)
 	Clear(from, to []byte)
@@ -127,8 +127,8 @@ func (s *Step) Rewind(t int64) {
 	s.Note()
 }
 
-// Divide makes the outbox one that each part of a split shard can begin with. All rows are repaired or sent again. No plan stays open
-// and no handover is kept or awaited, since a sink's cursor and another region's handover are of other keys from here on.
+// Divide prepares the outbox for a shard split. The sink's cursor and any handover describe the old key range, so the open batch and
+// the handover are dropped, and all rows are repaired or written again.
 func (s *Step) Divide() {
 	if s.Feeds > 0 {
 		s.Restart()
@@ -223,7 +223,7 @@ func (s *Step) OpenBatch(c *Batch) {
 	}
 }
 
-// Done closes it.
+// Done closes the open batch and advances the cursors. A row that changed after the batch's snapshot stays dirty.
 func (s *Step) Done(c *Done) {
 	open := s.Open
 	switch {
@@ -285,9 +285,9 @@ func (s *Step) Unsent(c *Unsent) {
 	}
 }
 
-// Succeed makes a new owner wait for its predecessor's account. "" says that nobody can give one. If the predecessor was
-// this very region, it sends everything again: another region may have owned the shard in between and sent rows that rank
-// above, without this region having heard of it. Before format 2 its cursors are kept.
+// Succeed makes a new owner wait for the handover from the former one, which is "" if there can be none. A region that succeeds itself
+// can't trust its own cursors: unknown to it, another region may have owned the shard in between, and written versions that rank
+// higher. Before format 2 it keeps them nevertheless.
 func (s *Step) Succeed(former crdt.RegionID, self bool) {
 	switch {
 	case Sweeps(s.Stage) && s.Format >= format.Repair:
@@ -319,7 +319,7 @@ func (s *Step) Cede() {
 	s.From, s.Since = "", 0
 }
 
-// alone makes a region go on although nobody can tell what was sent. Before format.Repair it sends everything above the horizon.
+// alone continues without a handover, by a repair. Before format.Repair it writes everything above the horizon again.
 func (s *Step) alone(shown int64) {
 	if s.Format >= format.Repair {
 		s.succeedUnsure()
@@ -367,7 +367,7 @@ func (s *Step) Inherit(c *Inherit) {
 	}
 }
 
-// takeOver carries out an Inherit that fits.
+// takeOver applies an Inherit that has passed validation.
 func (s *Step) takeOver(c *Inherit) {
 	if c.Step == InheritNothing {
 		s.alone(c.Shown)
