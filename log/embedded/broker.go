@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/hashicorp/go-hclog"
@@ -45,7 +46,8 @@ type Config struct {
 // Broker is a running broker.
 type Broker struct {
 	cluster *kfake.Cluster
-	lock    *os.File // nil without a data folder, like the fields below
+	failing [kmsg.MaxKey + 1]atomic.Int32 // by kind of request: the calls of Fail that are in effect
+	lock    *os.File                      // nil without a data folder, like the fields below
 
 	decisions *decisions
 }
@@ -99,7 +101,7 @@ func Start(config Config) (*Broker, error) {
 		if describe, ok := in.(*kmsg.DescribeTopicPartitionsRequest); ok && len(describe.Topics) > 0 {
 			return describeTopics(cluster, describe), nil, true
 		}
-		if decisions == nil {
+		if decisions == nil || b.failing[in.Key()].Load() > 0 { // a restart must not carry out a commit that was refused
 			return nil, nil, false
 		}
 		return decisions.observe(in)
