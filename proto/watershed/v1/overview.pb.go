@@ -85,6 +85,7 @@ type OverviewResponse struct {
 	Unknown          []string               `protobuf:"bytes,15,rep,name=unknown,proto3" json:"unknown,omitempty"`                                            // a sentence for each region or node that is left out, with the reason; at most 20
 	Version          string                 `protobuf:"bytes,16,opt,name=version,proto3" json:"version,omitempty"`                                            // the answering node's
 	OtherGenerations uint32                 `protobuf:"varint,70,opt,name=other_generations,json=otherGenerations,proto3" json:"other_generations,omitempty"` // those in job_count that are replaying, replaced or retired
+	Groups           []*ConsumerGroup       `protobuf:"bytes,17,rep,name=groups,proto3" json:"groups,omitempty"`                                              // the 20 worst, as of each region's last readiness check
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -236,6 +237,13 @@ func (x *OverviewResponse) GetOtherGenerations() uint32 {
 		return x.OtherGenerations
 	}
 	return 0
+}
+
+func (x *OverviewResponse) GetGroups() []*ConsumerGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
 }
 
 // Answer is the answer to one question.
@@ -2191,6 +2199,7 @@ type RegionReadiness struct {
 	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`         // ready | unready: it has a warning | unknown: a node has tried nothing, as with an older build
 	Owned         uint32                 `protobuf:"varint,3,opt,name=owned,proto3" json:"owned,omitempty"`        // shards that it owns
 	Obstacles     []*Obstacle            `protobuf:"bytes,4,rep,name=obstacles,proto3" json:"obstacles,omitempty"` // the 100 worst, the worst first
+	Groups        []*ConsumerGroup       `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`       // the 1,000 worst, the worst first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2253,10 +2262,122 @@ func (x *RegionReadiness) GetObstacles() []*Obstacle {
 	return nil
 }
 
+func (x *RegionReadiness) GetGroups() []*ConsumerGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+// ConsumerGroup says where a group that reads a sink's topic in another region would continue in this one.
+type ConsumerGroup struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Group  string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Topic  string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	Origin string                 `protobuf:"bytes,3,opt,name=origin,proto3" json:"origin,omitempty"` // the other region
+	// current:  its translated offsets follow its commits there
+	// stale:    they have not for 30 seconds, so it would repeat more rows
+	// local:    it reads in this region
+	// conflict: it has commits of its own in both regions, which are left alone
+	State         string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	AgeMs         int64  `protobuf:"varint,5,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"` // how long ago its translated offsets were last up to date
+	Lag           int64  `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"`                  // offsets between its position and the end of this region's topic
+	Detail        string `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`             // why they are not up to date
+	Region        string `protobuf:"bytes,8,opt,name=region,proto3" json:"region,omitempty"`             // this one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConsumerGroup) Reset() {
+	*x = ConsumerGroup{}
+	mi := &file_watershed_v1_overview_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConsumerGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConsumerGroup) ProtoMessage() {}
+
+func (x *ConsumerGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_overview_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConsumerGroup.ProtoReflect.Descriptor instead.
+func (*ConsumerGroup) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *ConsumerGroup) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *ConsumerGroup) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *ConsumerGroup) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *ConsumerGroup) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ConsumerGroup) GetAgeMs() int64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
+func (x *ConsumerGroup) GetLag() int64 {
+	if x != nil {
+		return x.Lag
+	}
+	return 0
+}
+
+func (x *ConsumerGroup) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *ConsumerGroup) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
 // Obstacle is something that would not work if a region took over.
 type Obstacle struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Check         string                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`                              // region | sink | function | source | mirror | checkpoints | outage
+	Check         string                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`                              // region | sink | function | source | mirror | checkpoints | outage | offsets
 	Level         string                 `protobuf:"bytes,2,opt,name=level,proto3" json:"level,omitempty"`                              // warning | unknown | note: it was never set up, which may be meant
 	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`                                  // "" if it is not about one job
 	Subject       string                 `protobuf:"bytes,4,opt,name=subject,proto3" json:"subject,omitempty"`                          // the sink, the function or the topic
@@ -2269,7 +2390,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[25]
+	mi := &file_watershed_v1_overview_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2402,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[25]
+	mi := &file_watershed_v1_overview_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2415,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Obstacle) GetCheck() string {
@@ -2355,7 +2476,7 @@ type CostsRequest struct {
 
 func (x *CostsRequest) Reset() {
 	*x = CostsRequest{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[26]
+	mi := &file_watershed_v1_overview_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2367,7 +2488,7 @@ func (x *CostsRequest) String() string {
 func (*CostsRequest) ProtoMessage() {}
 
 func (x *CostsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[26]
+	mi := &file_watershed_v1_overview_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2380,7 +2501,7 @@ func (x *CostsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CostsRequest.ProtoReflect.Descriptor instead.
 func (*CostsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CostsRequest) GetJob() string {
@@ -2403,7 +2524,7 @@ type CostsResponse struct {
 
 func (x *CostsResponse) Reset() {
 	*x = CostsResponse{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[27]
+	mi := &file_watershed_v1_overview_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2536,7 @@ func (x *CostsResponse) String() string {
 func (*CostsResponse) ProtoMessage() {}
 
 func (x *CostsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[27]
+	mi := &file_watershed_v1_overview_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2549,7 @@ func (x *CostsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CostsResponse.ProtoReflect.Descriptor instead.
 func (*CostsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CostsResponse) GetRegion() string {
@@ -2478,7 +2599,7 @@ type Cost struct {
 
 func (x *Cost) Reset() {
 	*x = Cost{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[28]
+	mi := &file_watershed_v1_overview_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2490,7 +2611,7 @@ func (x *Cost) String() string {
 func (*Cost) ProtoMessage() {}
 
 func (x *Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[28]
+	mi := &file_watershed_v1_overview_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2503,7 +2624,7 @@ func (x *Cost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cost.ProtoReflect.Descriptor instead.
 func (*Cost) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Cost) GetBusyCores() float64 {
@@ -2540,7 +2661,7 @@ type JobCost struct {
 
 func (x *JobCost) Reset() {
 	*x = JobCost{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[29]
+	mi := &file_watershed_v1_overview_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2673,7 @@ func (x *JobCost) String() string {
 func (*JobCost) ProtoMessage() {}
 
 func (x *JobCost) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[29]
+	mi := &file_watershed_v1_overview_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2686,7 @@ func (x *JobCost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCost.ProtoReflect.Descriptor instead.
 func (*JobCost) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *JobCost) GetName() string {
@@ -2614,7 +2735,7 @@ type StageCost struct {
 
 func (x *StageCost) Reset() {
 	*x = StageCost{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[30]
+	mi := &file_watershed_v1_overview_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2626,7 +2747,7 @@ func (x *StageCost) String() string {
 func (*StageCost) ProtoMessage() {}
 
 func (x *StageCost) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[30]
+	mi := &file_watershed_v1_overview_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2639,7 +2760,7 @@ func (x *StageCost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageCost.ProtoReflect.Descriptor instead.
 func (*StageCost) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StageCost) GetStage() string {
@@ -2673,7 +2794,7 @@ type SinkCost struct {
 
 func (x *SinkCost) Reset() {
 	*x = SinkCost{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[31]
+	mi := &file_watershed_v1_overview_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2806,7 @@ func (x *SinkCost) String() string {
 func (*SinkCost) ProtoMessage() {}
 
 func (x *SinkCost) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[31]
+	mi := &file_watershed_v1_overview_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2819,7 @@ func (x *SinkCost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkCost.ProtoReflect.Descriptor instead.
 func (*SinkCost) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SinkCost) GetSink() string {
@@ -2723,7 +2844,7 @@ type QueriesRequest struct {
 
 func (x *QueriesRequest) Reset() {
 	*x = QueriesRequest{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[32]
+	mi := &file_watershed_v1_overview_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2735,7 +2856,7 @@ func (x *QueriesRequest) String() string {
 func (*QueriesRequest) ProtoMessage() {}
 
 func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[32]
+	mi := &file_watershed_v1_overview_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2748,7 +2869,7 @@ func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesRequest.ProtoReflect.Descriptor instead.
 func (*QueriesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{33}
 }
 
 type QueriesResponse struct {
@@ -2763,7 +2884,7 @@ type QueriesResponse struct {
 
 func (x *QueriesResponse) Reset() {
 	*x = QueriesResponse{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[33]
+	mi := &file_watershed_v1_overview_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +2896,7 @@ func (x *QueriesResponse) String() string {
 func (*QueriesResponse) ProtoMessage() {}
 
 func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[33]
+	mi := &file_watershed_v1_overview_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +2909,7 @@ func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesResponse.ProtoReflect.Descriptor instead.
 func (*QueriesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *QueriesResponse) GetRegion() string {
@@ -2837,7 +2958,7 @@ type RunningQuery struct {
 
 func (x *RunningQuery) Reset() {
 	*x = RunningQuery{}
-	mi := &file_watershed_v1_overview_proto_msgTypes[34]
+	mi := &file_watershed_v1_overview_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +2970,7 @@ func (x *RunningQuery) String() string {
 func (*RunningQuery) ProtoMessage() {}
 
 func (x *RunningQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_overview_proto_msgTypes[34]
+	mi := &file_watershed_v1_overview_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2862,7 +2983,7 @@ func (x *RunningQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunningQuery.ProtoReflect.Descriptor instead.
 func (*RunningQuery) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_overview_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RunningQuery) GetNode() string {
@@ -2934,7 +3055,7 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\n" +
 	"\x1bwatershed/v1/overview.proto\x12\fwatershed.v1\x1a\x16watershed/v1/job.proto\"%\n" +
 	"\x0fOverviewRequest\x12\x12\n" +
-	"\x04jobs\x18\x01 \x03(\tR\x04jobs\"\xef\x04\n" +
+	"\x04jobs\x18\x01 \x03(\tR\x04jobs\"\xa4\x05\n" +
 	"\x10OverviewResponse\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -2956,7 +3077,8 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x06events\x18\x0e \x03(\v2\x13.watershed.v1.EventR\x06events\x12\x18\n" +
 	"\aunknown\x18\x0f \x03(\tR\aunknown\x12\x18\n" +
 	"\aversion\x18\x10 \x01(\tR\aversion\x12+\n" +
-	"\x11other_generations\x18F \x01(\rR\x10otherGenerations\"\xa3\x02\n" +
+	"\x11other_generations\x18F \x01(\rR\x10otherGenerations\x123\n" +
+	"\x06groups\x18\x11 \x03(\v2\x1b.watershed.v1.ConsumerGroupR\x06groups\"\xa3\x02\n" +
 	"\x06Answer\x12\x1a\n" +
 	"\bquestion\x18\x01 \x01(\tR\bquestion\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\tR\x05level\x12\x12\n" +
@@ -3133,12 +3255,22 @@ const file_watershed_v1_overview_proto_rawDesc = "" +
 	"\x05teams\x182 \x03(\tR\x05teams\"\x12\n" +
 	"\x10ReadinessRequest\"L\n" +
 	"\x11ReadinessResponse\x127\n" +
-	"\aregions\x18\x01 \x03(\v2\x1d.watershed.v1.RegionReadinessR\aregions\"\x8b\x01\n" +
+	"\aregions\x18\x01 \x03(\v2\x1d.watershed.v1.RegionReadinessR\aregions\"\xc0\x01\n" +
 	"\x0fRegionReadiness\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
 	"\x05owned\x18\x03 \x01(\rR\x05owned\x124\n" +
-	"\tobstacles\x18\x04 \x03(\v2\x16.watershed.v1.ObstacleR\tobstacles\"\xad\x01\n" +
+	"\tobstacles\x18\x04 \x03(\v2\x16.watershed.v1.ObstacleR\tobstacles\x123\n" +
+	"\x06groups\x18\x05 \x03(\v2\x1b.watershed.v1.ConsumerGroupR\x06groups\"\xc2\x01\n" +
+	"\rConsumerGroup\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +
+	"\x06origin\x18\x03 \x01(\tR\x06origin\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x12\x15\n" +
+	"\x06age_ms\x18\x05 \x01(\x03R\x05ageMs\x12\x10\n" +
+	"\x03lag\x18\x06 \x01(\x03R\x03lag\x12\x16\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\x12\x16\n" +
+	"\x06region\x18\b \x01(\tR\x06region\"\xad\x01\n" +
 	"\bObstacle\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\tR\x05check\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\tR\x05level\x12\x10\n" +
@@ -3217,7 +3349,7 @@ func file_watershed_v1_overview_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_overview_proto_rawDescData
 }
 
-var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_watershed_v1_overview_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_watershed_v1_overview_proto_goTypes = []any{
 	(*OverviewRequest)(nil),   // 0: watershed.v1.OverviewRequest
 	(*OverviewResponse)(nil),  // 1: watershed.v1.OverviewResponse
@@ -3244,19 +3376,20 @@ var file_watershed_v1_overview_proto_goTypes = []any{
 	(*ReadinessRequest)(nil),  // 22: watershed.v1.ReadinessRequest
 	(*ReadinessResponse)(nil), // 23: watershed.v1.ReadinessResponse
 	(*RegionReadiness)(nil),   // 24: watershed.v1.RegionReadiness
-	(*Obstacle)(nil),          // 25: watershed.v1.Obstacle
-	(*CostsRequest)(nil),      // 26: watershed.v1.CostsRequest
-	(*CostsResponse)(nil),     // 27: watershed.v1.CostsResponse
-	(*Cost)(nil),              // 28: watershed.v1.Cost
-	(*JobCost)(nil),           // 29: watershed.v1.JobCost
-	(*StageCost)(nil),         // 30: watershed.v1.StageCost
-	(*SinkCost)(nil),          // 31: watershed.v1.SinkCost
-	(*QueriesRequest)(nil),    // 32: watershed.v1.QueriesRequest
-	(*QueriesResponse)(nil),   // 33: watershed.v1.QueriesResponse
-	(*RunningQuery)(nil),      // 34: watershed.v1.RunningQuery
-	nil,                       // 35: watershed.v1.Answer.CountsEntry
-	nil,                       // 36: watershed.v1.StageCost.BusyCoresEntry
-	(*Regional)(nil),          // 37: watershed.v1.Regional
+	(*ConsumerGroup)(nil),     // 25: watershed.v1.ConsumerGroup
+	(*Obstacle)(nil),          // 26: watershed.v1.Obstacle
+	(*CostsRequest)(nil),      // 27: watershed.v1.CostsRequest
+	(*CostsResponse)(nil),     // 28: watershed.v1.CostsResponse
+	(*Cost)(nil),              // 29: watershed.v1.Cost
+	(*JobCost)(nil),           // 30: watershed.v1.JobCost
+	(*StageCost)(nil),         // 31: watershed.v1.StageCost
+	(*SinkCost)(nil),          // 32: watershed.v1.SinkCost
+	(*QueriesRequest)(nil),    // 33: watershed.v1.QueriesRequest
+	(*QueriesResponse)(nil),   // 34: watershed.v1.QueriesResponse
+	(*RunningQuery)(nil),      // 35: watershed.v1.RunningQuery
+	nil,                       // 36: watershed.v1.Answer.CountsEntry
+	nil,                       // 37: watershed.v1.StageCost.BusyCoresEntry
+	(*Regional)(nil),          // 38: watershed.v1.Regional
 }
 var file_watershed_v1_overview_proto_depIdxs = []int32{
 	2,  // 0: watershed.v1.OverviewResponse.answers:type_name -> watershed.v1.Answer
@@ -3265,48 +3398,50 @@ var file_watershed_v1_overview_proto_depIdxs = []int32{
 	9,  // 3: watershed.v1.OverviewResponse.jobs:type_name -> watershed.v1.JobOverview
 	13, // 4: watershed.v1.OverviewResponse.tables:type_name -> watershed.v1.TableOverview
 	16, // 5: watershed.v1.OverviewResponse.events:type_name -> watershed.v1.Event
-	4,  // 6: watershed.v1.Answer.about:type_name -> watershed.v1.Subject
-	3,  // 7: watershed.v1.Answer.findings:type_name -> watershed.v1.Finding
-	35, // 8: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
-	4,  // 9: watershed.v1.Finding.about:type_name -> watershed.v1.Subject
-	6,  // 10: watershed.v1.RegionOverview.nodes:type_name -> watershed.v1.NodeOverview
-	7,  // 11: watershed.v1.NodeOverview.limits:type_name -> watershed.v1.LimitUse
-	11, // 12: watershed.v1.JobOverview.holder:type_name -> watershed.v1.WatermarkHolder
-	12, // 13: watershed.v1.JobOverview.waiting:type_name -> watershed.v1.WaitingRows
-	10, // 14: watershed.v1.JobOverview.latencies:type_name -> watershed.v1.SinkLatency
-	37, // 15: watershed.v1.JobOverview.regional:type_name -> watershed.v1.Regional
-	16, // 16: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
-	4,  // 17: watershed.v1.Event.about:type_name -> watershed.v1.Subject
-	19, // 18: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
-	24, // 19: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
-	25, // 20: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
-	29, // 21: watershed.v1.CostsResponse.jobs:type_name -> watershed.v1.JobCost
-	28, // 22: watershed.v1.JobCost.cost:type_name -> watershed.v1.Cost
-	30, // 23: watershed.v1.JobCost.stages:type_name -> watershed.v1.StageCost
-	31, // 24: watershed.v1.JobCost.sinks:type_name -> watershed.v1.SinkCost
-	19, // 25: watershed.v1.JobCost.history:type_name -> watershed.v1.Figure
-	28, // 26: watershed.v1.StageCost.cost:type_name -> watershed.v1.Cost
-	36, // 27: watershed.v1.StageCost.busy_cores:type_name -> watershed.v1.StageCost.BusyCoresEntry
-	34, // 28: watershed.v1.QueriesResponse.queries:type_name -> watershed.v1.RunningQuery
-	0,  // 29: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
-	14, // 30: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
-	17, // 31: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
-	20, // 32: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
-	22, // 33: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
-	26, // 34: watershed.v1.OverviewService.Costs:input_type -> watershed.v1.CostsRequest
-	32, // 35: watershed.v1.OverviewService.Queries:input_type -> watershed.v1.QueriesRequest
-	1,  // 36: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
-	15, // 37: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
-	18, // 38: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
-	21, // 39: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
-	23, // 40: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
-	27, // 41: watershed.v1.OverviewService.Costs:output_type -> watershed.v1.CostsResponse
-	33, // 42: watershed.v1.OverviewService.Queries:output_type -> watershed.v1.QueriesResponse
-	36, // [36:43] is the sub-list for method output_type
-	29, // [29:36] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	25, // 6: watershed.v1.OverviewResponse.groups:type_name -> watershed.v1.ConsumerGroup
+	4,  // 7: watershed.v1.Answer.about:type_name -> watershed.v1.Subject
+	3,  // 8: watershed.v1.Answer.findings:type_name -> watershed.v1.Finding
+	36, // 9: watershed.v1.Answer.counts:type_name -> watershed.v1.Answer.CountsEntry
+	4,  // 10: watershed.v1.Finding.about:type_name -> watershed.v1.Subject
+	6,  // 11: watershed.v1.RegionOverview.nodes:type_name -> watershed.v1.NodeOverview
+	7,  // 12: watershed.v1.NodeOverview.limits:type_name -> watershed.v1.LimitUse
+	11, // 13: watershed.v1.JobOverview.holder:type_name -> watershed.v1.WatermarkHolder
+	12, // 14: watershed.v1.JobOverview.waiting:type_name -> watershed.v1.WaitingRows
+	10, // 15: watershed.v1.JobOverview.latencies:type_name -> watershed.v1.SinkLatency
+	38, // 16: watershed.v1.JobOverview.regional:type_name -> watershed.v1.Regional
+	16, // 17: watershed.v1.EventsResponse.events:type_name -> watershed.v1.Event
+	4,  // 18: watershed.v1.Event.about:type_name -> watershed.v1.Subject
+	19, // 19: watershed.v1.FiguresResponse.figures:type_name -> watershed.v1.Figure
+	24, // 20: watershed.v1.ReadinessResponse.regions:type_name -> watershed.v1.RegionReadiness
+	26, // 21: watershed.v1.RegionReadiness.obstacles:type_name -> watershed.v1.Obstacle
+	25, // 22: watershed.v1.RegionReadiness.groups:type_name -> watershed.v1.ConsumerGroup
+	30, // 23: watershed.v1.CostsResponse.jobs:type_name -> watershed.v1.JobCost
+	29, // 24: watershed.v1.JobCost.cost:type_name -> watershed.v1.Cost
+	31, // 25: watershed.v1.JobCost.stages:type_name -> watershed.v1.StageCost
+	32, // 26: watershed.v1.JobCost.sinks:type_name -> watershed.v1.SinkCost
+	19, // 27: watershed.v1.JobCost.history:type_name -> watershed.v1.Figure
+	29, // 28: watershed.v1.StageCost.cost:type_name -> watershed.v1.Cost
+	37, // 29: watershed.v1.StageCost.busy_cores:type_name -> watershed.v1.StageCost.BusyCoresEntry
+	35, // 30: watershed.v1.QueriesResponse.queries:type_name -> watershed.v1.RunningQuery
+	0,  // 31: watershed.v1.OverviewService.Overview:input_type -> watershed.v1.OverviewRequest
+	14, // 32: watershed.v1.OverviewService.Events:input_type -> watershed.v1.EventsRequest
+	17, // 33: watershed.v1.OverviewService.Figures:input_type -> watershed.v1.FiguresRequest
+	20, // 34: watershed.v1.OverviewService.Caller:input_type -> watershed.v1.CallerRequest
+	22, // 35: watershed.v1.OverviewService.Readiness:input_type -> watershed.v1.ReadinessRequest
+	27, // 36: watershed.v1.OverviewService.Costs:input_type -> watershed.v1.CostsRequest
+	33, // 37: watershed.v1.OverviewService.Queries:input_type -> watershed.v1.QueriesRequest
+	1,  // 38: watershed.v1.OverviewService.Overview:output_type -> watershed.v1.OverviewResponse
+	15, // 39: watershed.v1.OverviewService.Events:output_type -> watershed.v1.EventsResponse
+	18, // 40: watershed.v1.OverviewService.Figures:output_type -> watershed.v1.FiguresResponse
+	21, // 41: watershed.v1.OverviewService.Caller:output_type -> watershed.v1.CallerResponse
+	23, // 42: watershed.v1.OverviewService.Readiness:output_type -> watershed.v1.ReadinessResponse
+	28, // 43: watershed.v1.OverviewService.Costs:output_type -> watershed.v1.CostsResponse
+	34, // 44: watershed.v1.OverviewService.Queries:output_type -> watershed.v1.QueriesResponse
+	38, // [38:45] is the sub-list for method output_type
+	31, // [31:38] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_overview_proto_init() }
@@ -3323,7 +3458,7 @@ func file_watershed_v1_overview_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_overview_proto_rawDesc), len(file_watershed_v1_overview_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -845,7 +845,8 @@ func (x *StoppedSource) GetReason() string {
 type Trial struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Without nodes. text follows the region's name. blocks_flip says only that an owner needs it.
-	Obstacles     []*v1.Obstacle `protobuf:"bytes,1,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
+	Obstacles     []*v1.Obstacle      `protobuf:"bytes,1,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
+	Groups        []*v1.ConsumerGroup `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"` // only from the region's coordinator
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -883,6 +884,13 @@ func (*Trial) Descriptor() ([]byte, []int) {
 func (x *Trial) GetObstacles() []*v1.Obstacle {
 	if x != nil {
 		return x.Obstacles
+	}
+	return nil
+}
+
+func (x *Trial) GetGroups() []*v1.ConsumerGroup {
+	if x != nil {
+		return x.Groups
 	}
 	return nil
 }
@@ -975,9 +983,10 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\bsince_ms\x18\x05 \x01(\x03R\asinceMs\"?\n" +
 	"\rStoppedSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"=\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"r\n" +
 	"\x05Trial\x124\n" +
-	"\tobstacles\x18\x01 \x03(\v2\x16.watershed.v1.ObstacleR\tobstacles2\xad\x01\n" +
+	"\tobstacles\x18\x01 \x03(\v2\x16.watershed.v1.ObstacleR\tobstacles\x123\n" +
+	"\x06groups\x18\x02 \x03(\v2\x1b.watershed.v1.ConsumerGroupR\x06groups2\xad\x01\n" +
 	"\rReportService\x12K\n" +
 	"\x04Node\x12\".watershed.report.v1.ReportRequest\x1a\x1f.watershed.report.v1.NodeReport\x12O\n" +
 	"\x06Region\x12\".watershed.report.v1.ReportRequest\x1a!.watershed.report.v1.RegionReportBFZDgithub.com/watershed-db/watershed/proto/watershed/report/v1;reportv1b\x06proto3"
@@ -1022,6 +1031,7 @@ var file_watershed_report_v1_report_proto_goTypes = []any{
 	(*v1.JobOverview)(nil),     // 23: watershed.v1.JobOverview
 	(*v1.Stall)(nil),           // 24: watershed.v1.Stall
 	(*v1.Obstacle)(nil),        // 25: watershed.v1.Obstacle
+	(*v1.ConsumerGroup)(nil),   // 26: watershed.v1.ConsumerGroup
 }
 var file_watershed_report_v1_report_proto_depIdxs = []int32{
 	11, // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
@@ -1049,15 +1059,16 @@ var file_watershed_report_v1_report_proto_depIdxs = []int32{
 	7,  // 22: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
 	8,  // 23: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
 	25, // 24: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
-	0,  // 25: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
-	0,  // 26: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
-	2,  // 27: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
-	1,  // 28: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
-	27, // [27:29] is the sub-list for method output_type
-	25, // [25:27] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	26, // 25: watershed.report.v1.Trial.groups:type_name -> watershed.v1.ConsumerGroup
+	0,  // 26: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
+	0,  // 27: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
+	2,  // 28: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
+	1,  // 29: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
+	28, // [28:30] is the sub-list for method output_type
+	26, // [26:28] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_watershed_report_v1_report_proto_init() }
