@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/shard"
@@ -28,109 +27,57 @@ func looksUp(g *shard.OutletView) bool {
 	return g.Delivery.Once && !(g.Plan.TTL > 0 && g.Spec.Window.Kind == keyspace.Global)
 }
 
-// appended is what those topics of an outlet held when they were read. It lives in one leader, and must be closed.
-type appended struct {
-	asked  uint64 // of the pending repair at that time
-	stage  *plan.Stage
-	topics []indexedTopic // that may be read
-	last   windowsUpTo    // that they have rows of
-
+// appendIndex is the topicIndex of those topics. It serves many batches, since the outbox accounts for what they append.
+type appendIndex struct {
+	topicIndex
+	asked uint64 // of the pending repair when it was loaded
 	// vanished has the rows that have vanished since. They may have been appended after the read, or never, so only another read tells.
 	vanished *nameSet
 }
 
-// dropAppended forgets what the topics hold.
-func (r *runner) dropAppended() {
-	if r.appended != nil {
-		closeTopics(r.appended.topics)
-		r.appended = nil
-	}
+func (a *appendIndex) drop() {
+	a.topicIndex.drop()
+	a.vanished = nil
 }
 
-// mustReadTopics reports whether no row is to be sent before the topics are read. A new repair outdates a read: the topic may have lost
-// rows, or the outbox may have forgotten those that it has sent since.
-func (r *runner) mustReadTopics(g *shard.OutletView) bool {
-	pending := &g.Outbox.PendingRepair
-	if a := r.appended; a != nil && (pending.Asked > a.asked || g.Spec != a.stage || a.vanished.isFull()) {
-		r.dropAppended()
-	}
-	return r.appended == nil && looksUp(g) && (pending.Lacks() || r.batchNeedsTopics)
+// outdated reports whether the index can't be trusted any more. A new repair means that the topic may have lost rows, or that the
+// outbox has forgotten some that it has appended since the read.
+func (a *appendIndex) outdated(g *shard.OutletView) bool {
+	return a.loaded && (g.Outbox.PendingRepair.Asked > a.asked || g.Spec != a.stage || a.vanished.isFull())
 }
 
-// readTopics reads the topics, which no earlier writer can change any more. It writes the cursor before the repair can end, since
-// from then on only the cursor tells the next leader to read them too.
-func (r *runner) readTopics(ctx context.Context, g *shard.OutletView) error {
-	r.setWaitReason(errReadingTopic)
-	a := &appended{asked: g.Outbox.PendingRepair.Asked, stage: g.Spec, vanished: newNameSet(0)}
-	var err error
-	for place, sink := range g.Plan.Emit.SinksOf(r.sink) {
-		if err != nil || !sinks.TraitsOf(sink).Once {
-			continue
-		}
-		if err = r.readTopic(ctx, g, place, a); errors.Is(err, emit.ErrUnreadable) {
-			r.logger.Warn("a topic can't be read, so it may get rows twice", "job", g.Name, "error", err)
-			err = nil
-		}
+// due reports whether batches wait for the index. A repair of missing rows always needs it.
+func (a *appendIndex) due(g *shard.OutletView) bool {
+	return !a.loaded && looksUp(g) && (a.requested || g.Outbox.PendingRepair.Lacks())
+}
+
+// loadAppended loads the index. During a repair it also commits the topics' last window to the sink's cursor: once the repair has
+// ended, nothing else tells the next leader that those windows need lookups.
+func (r *runner) loadAppended(ctx context.Context, g *shard.OutletView) error {
+	a := &r.appended
+	a.asked, a.vanished = g.Outbox.PendingRepair.Asked, newNameSet(0)
+	var last windowsUpTo
+	err := r.load(ctx, g, &a.topicIndex, indexRules{
+		covers: func(sink job.Sink) bool { return sinks.TraitsOf(sink).Once },
+		keeps: func(e *repair.Entry) bool {
+			if e.Kind == repair.Version {
+				last = max(last, endingBy(e.End))
+			}
+			return e.Kind == repair.Version
+		},
+		warning: "a topic can't be read, so it may get rows twice",
+	})
+	c := r.cursor
+	if err != nil || !g.Outbox.PendingRepair.Lacks() || last <= c.Unaccounted {
+		return err
 	}
-	if c := r.cursor; err == nil && g.Outbox.PendingRepair.Lacks() && a.last > c.Unaccounted {
-		c.Unaccounted = a.last
-		err = r.write(ctx, c)
-	}
+	c.Unaccounted = last
+	err = r.write(ctx, c)
 	if err != nil {
-		closeTopics(a.topics)
+		a.closeTopics()
 		return fmt.Errorf("%w: %w", errReadingTopic, err)
 	}
-	r.appended, r.batchNeedsTopics = a, false
-	r.setWaitReason(nil)
 	return nil
-}
-
-func (r *runner) readTopic(ctx context.Context, g *shard.OutletView, place int, a *appended) error {
-	topic, err := r.indexTopic(ctx, g, place, func(e repair.Entry) *repair.Entry {
-		if e.Kind != repair.Version {
-			return nil
-		}
-		a.last = max(a.last, endingBy(e.End))
-		return &e
-	})
-	if err == nil {
-		a.topics = append(a.topics, topic)
-	}
-	return err
-}
-
-// writeBatch writes the rows of a batch, and reports whether it may be committed. Without an error, the topics have to be read first.
-func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err error) {
-	w.g.Working = w.ctx.Err
-	if looksUp(w.g) {
-		if r.mustReadTopics(w.g) { // a repair was asked for since the step was chosen
-			return false, nil
-		}
-		w.appended, w.doubtful, w.vanishing = r.appended, max(w.cursor.Unaccounted, w.cursor.Vanished), newNameSet(0)
-	}
-	if r.mustReadUpserts(w.g) {
-		return false, nil
-	}
-	w.upserted = r.upserted
-	err = w.writeRows(snap)
-	if errors.Is(err, errUpsertsUnread) {
-		r.askForUpserts(w.g)
-		return false, nil
-	}
-	if err == nil {
-		if w.appended != nil {
-			w.appended.vanished.merge(w.vanishing)
-		}
-		return true, nil
-	}
-	r.retracted = nil // it has those of this batch
-	r.outlet.Close()
-	if errors.Is(err, errTopicUnread) {
-		r.dropAppended()
-		r.batchNeedsTopics = true
-		return false, nil
-	}
-	return false, err
 }
 
 // skipAppended keeps the gathered rows from the topics that have them already, and notes those that vanish.
@@ -157,7 +104,7 @@ func (w *writer) skipAppended() error {
 // lookUp makes a row that seems new a correction if the topics have it with other values, and else keeps it from those that have it.
 func (w *writer) lookUp(row *job.Row) error {
 	a, name := w.appended, nameOf(row)
-	if a == nil {
+	if !a.loaded {
 		return errTopicUnread
 	}
 	var has, equal uint64

@@ -15,17 +15,12 @@ const nameBytes, contentBytes = 24, 80
 // charge counts what the runner keeps between its steps.
 func (r *runner) charge() {
 	bytes := r.watchers.bytes() + r.contents.bytes() + r.retracted.bytes()
-	if a := r.appended; a != nil {
-		bytes += a.vanished.bytes() + indexBytes(a.topics)
-	}
-	if u := r.upserted; u != nil {
-		bytes += indexBytes(u.topics)
-	}
+	bytes += r.appended.vanished.bytes() + r.appended.bytes() + r.upserted.bytes()
 	r.held.Hold(bytes)
 }
 
-func indexBytes(topics []indexedTopic) (n int) {
-	for _, t := range topics {
+func (x *topicIndex) bytes() (n int) {
+	for _, t := range x.topics {
 		n += t.index.Bytes()
 	}
 	return n

@@ -27,8 +27,7 @@ const (
 	claim                     // open the outlet, and read its cursor
 	release                   // close the outlet, so that the next claim checks the sink again
 	renewCursor               // write the cursor again
-	readTopics                // that append each row once
-	readUpserts               // in place of the view of the last batch
+	loadIndex                 // read topics back, because a batch needs to know what they contain
 	openBatch                 // propose a plan
 	sendBatch                 // write and commit the open batch
 	closeBatch                // record that the sink has it
@@ -65,8 +64,7 @@ type situation struct {
 	renewEvery    time.Duration // how long the sink's cursor may go without being written
 	mustFence     bool          // see runner.mustFence
 	awaitsSibling bool          // see runner.awaitsSibling
-	mustRead      bool          // see runner.mustReadTopics
-	mustCompare   bool          // see runner.mustReadUpserts
+	awaitsIndex   bool          // see runner.awaitsIndex
 
 	othersSentMore bool // another region has told of rows that the outbox does not know
 	mayRetract     bool // the dirty rows have room for retractHidden
@@ -110,10 +108,8 @@ func (s *situation) decide() action {
 		return action{verb: closeBatch, pause: s.doneIn()}
 	case !o.Void && s.awaitsSibling:
 		return action{verb: wait, pause: handoverPause}
-	case s.mustRead && !o.Void:
-		return action{verb: readTopics}
-	case s.mustCompare && !o.Void:
-		return action{verb: readUpserts}
+	case s.awaitsIndex && !o.Void:
+		return action{verb: loadIndex}
 	case o.Open != nil && (o.Void || s.g.Fed()): // a cancelled batch needs no rows, and siblings wait for its end
 		return action{verb: sendBatch}
 	case o.Open == nil && repair.verb != wait:

@@ -114,7 +114,7 @@ func (b *deliveryBench) step() bool {
 	if a.verb == wait {
 		return false
 	}
-	if a.verb == readUpserts {
+	if a.verb == loadIndex {
 		ctx = b.t.Context()
 	}
 	if err := r.step(ctx, st, g, a); err != nil && !errors.Is(err, errGone) {

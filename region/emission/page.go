@@ -50,8 +50,8 @@ func (p *page) add(e *repair.Entry) {
 	if e.Revision != 0 {
 		p.changes[pageKey{e.Start, e.End, string(e.Key)}] = onceChanges[e.Revision]
 	}
-	if e.Epoch != 0 {
-		p.intact[pageKey{e.Start, e.End, string(e.Key)}] = e.Epoch
+	if e.Intact != 0 {
+		p.intact[pageKey{e.Start, e.End, string(e.Key)}] = e.Intact
 	}
 }
 

@@ -56,10 +56,9 @@ type runner struct {
 	memory
 	shortcuts
 	repairing
-	appending
 	takingOver
-	upserted *upserted // nil, or for the open batch
-	viewless uint64    // the last batch that has lacked the view of the one before, or 0
+	appended appendIndex
+	upserted upsertIndex
 	guessing
 	trouble
 	ended bool              // the region does not emit the job, and nothing of it is on its way
@@ -112,12 +111,6 @@ type repairing struct {
 	lastWhy  string   // what the last pass could not read
 	chase    chase
 	replay   replay
-}
-
-// appending is what a runner knows of topics that append each row once.
-type appending struct {
-	appended         *appended // nil until they are read
-	batchNeedsTopics bool      // the last try of a batch has ended for want of that
 }
 
 // guessing takes the place of repairs before format.Repair, and for sinks that can't be read.
@@ -181,8 +174,7 @@ func (e *Emission) start(ctx context.Context, n outletID) (*runner, func()) {
 		r.outlet.Close()
 		r.orders.close()
 		r.dropPass()
-		r.dropAppended()
-		r.dropUpserted()
+		r.dropIndexes()
 		r.publish(nil)
 		r.setWaitReason(nil)
 		st := e.c.Replica.State()
@@ -272,7 +264,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
-	s.mustRead, s.mustCompare = r.mustReadTopics(g), r.mustReadUpserts(g)
+	s.awaitsIndex = r.awaitsIndex(g)
 	r.charge()
 	s.ahead, s.behind = r.lookAhead(st, g, now)
 	if paced, ok := r.outlet.Sink().(emit.MinInterval); ok {
@@ -314,8 +306,7 @@ func (r *runner) end(ctx context.Context, g *shard.OutletView) bool {
 	}
 	r.ended = true
 	r.dropPass()
-	r.dropAppended()
-	r.dropUpserted()
+	r.dropIndexes()
 	r.charge()
 	r.outlet.Close()
 	return true
@@ -391,10 +382,8 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView,
 		r.outlet.Close()
 	case renewCursor:
 		return r.probe(ctx, st, g)
-	case readTopics:
-		return r.readTopics(ctx, g)
-	case readUpserts:
-		return r.readUpserts(ctx, g)
+	case loadIndex:
+		return r.loadIndex(ctx, g)
 	case openBatch:
 		return r.openBatch(ctx, g, a.plan)
 	case sendBatch:

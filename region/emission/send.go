@@ -212,11 +212,11 @@ type writer struct {
 	origin   origin // of the gathered rows
 	calendar *calendar
 	rebuilds bool // the calendar lacks rows that the batch releases
-	// New rows of the doubtful windows are looked up in appended, which may be nil. vanishing has the rows that the batch finds gone.
+	// New rows of the doubtful windows are looked up in appended. vanishing has the rows that the batch finds gone.
 	doubtful  windowsUpTo
-	appended  *appended
+	appended  *appendIndex
 	vanishing *nameSet
-	upserted  *upserted // nil, or what stands in for a past that is not exact
+	upserted  *upsertIndex // stands in for a past that is not exact
 	*rowBuffer
 	held       batchCharge
 	sent       int

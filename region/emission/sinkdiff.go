@@ -115,12 +115,12 @@ func (s *sinkDiff) run(ctx context.Context) error {
 		s.keep = s.differences.Add
 		return s.runSink(ctx, 0)
 	}
-	order := func(a, b *repair.Entry) int { return cmp.Or(s.order()(a, b), cmp.Compare(a.Epoch, b.Epoch)) }
+	order := func(a, b *repair.Entry) int { return cmp.Or(s.order()(a, b), cmp.Compare(a.Intact, b.Intact)) }
 	union := repair.NewSorter(s.differences.Dir, order, s.r.e.c.SinkMemory)
 	defer union.Close()
 	for place := range uint32(len(all)) {
 		s.keep = func(difference *repair.Entry) error {
-			difference.Epoch = ^(uint64(1) << place)
+			difference.Intact = ^(uint64(1) << place)
 			return union.Add(difference)
 		}
 		if err := s.runSink(ctx, place); err != nil {
@@ -130,13 +130,13 @@ func (s *sinkDiff) run(ctx context.Context) error {
 	return s.mergeDifferences(union)
 }
 
-// mergeDifferences keeps one difference for each name. Its Epoch is the row's job.Row.Intact, so that no topic gets a row again
+// mergeDifferences keeps one difference for each name. It marks the sinks that have the row right, so that no topic gets a row again
 // because another one lacks it.
 func (s *sinkDiff) mergeDifferences(union *repair.Sorter) error {
 	var merged *repair.Entry
 	err := union.Drain(func(e *repair.Entry) (err error) {
 		if merged != nil && s.order()(merged, e) == 0 {
-			merged.Epoch &= e.Epoch
+			merged.Intact &= e.Intact
 			merged.Revision = max(merged.Revision, e.Revision)
 			return nil
 		}

@@ -73,7 +73,7 @@ func TestAnUpsertSinkGetsNoUnchangedRowAfterARestart(t *testing.T) {
 	u.put("a", 100, 0, 8, 2)
 	u.put("a", 100, 0, 9, 2)
 	u.want("of later changes", "2 corrected")
-	if u.reads != 1 || u.runner.upserted != nil {
+	if u.reads != 1 || u.runner.upserted.loaded {
 		t.Errorf("the topic is read %d times, want once, and the runner keeps %+v", u.reads, u.runner.upserted)
 	}
 

@@ -57,7 +57,8 @@ type Entry struct {
 	Sum             uint64 // of the values; 0 equals nothing
 	Kind            Kind
 	Flags           Flags
-	Timestamp       int64 // see emit.Held and emit.Expected. A Spool keeps it, but it does not cross regions
+	Timestamp       int64  // see emit.Held and emit.Expected. A Spool keeps it, but it does not cross regions
+	Intact          uint64 // of a difference: a bit for each sink that does not need the row, as in job.Row. It does not cross regions either
 }
 
 func (e *Entry) is(f Flags) bool { return e.Flags&f != 0 }

@@ -34,6 +34,7 @@ type block struct {
 // Add appends an entry.
 func (s *Spool) Add(e *Entry) error {
 	s.tail = binary.AppendVarint(e.Append(s.tail), e.Timestamp)
+	s.tail = binary.AppendUvarint(s.tail, e.Intact)
 	if len(s.tail) < blockBytes {
 		return nil
 	}
@@ -101,6 +102,7 @@ func (r *Run) Next() (Entry, error) {
 	}
 	e := readEntry(&r.reader)
 	e.Timestamp = r.reader.Varint()
+	e.Intact = r.reader.Uvarint()
 	return e, r.reader.Err
 }
 
