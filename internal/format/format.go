@@ -57,6 +57,7 @@ const (
 	Succession  = 17 // a deposed owner adds no entry to the registry after one of its successor's
 	Cutovers    = 18 // a generation takes over from another at an offset of each partition
 	Inheritance = 18 // a changed job takes the state of each input from the generation before it
+	Restating   = 18 // an upsert topic restates keys for consumers that come from another region
 	Editions    = 18 // a job records its edition and its translation
 	Evolution   = 18 // jobs pin the versions that follow changes of their sources
 	LargeRows   = 18 // a row may have more than 1 MiB

@@ -29,6 +29,12 @@ type Target interface {
 	Close()
 }
 
+// TailScanner is a Target with partitions and offsets.
+type TailScanner interface {
+	// ScanTail is Scan for every record from an offset of each partition on, without its Sum. A missing offset is 0.
+	ScanTail(ctx context.Context, from []int64, see func(*Held) error) error
+}
+
 // Held is a version of a row that a target holds, or a sweep.
 type Held struct {
 	// Row has Start, End, Key, Revision, Complete, Hidden and Sweep, as the outlet got them.

@@ -22,6 +22,9 @@ const (
 
 	// Duplicate is on a row that every region writes, in all regions but the row's home. Its value is the topic's Address.
 	Duplicate = "duplicate"
+
+	// Restated is "true" on an upsert or a tombstone that is written only for consumers that have moved from another region.
+	Restated = "restated"
 )
 
 // Address identifies one region's topic. A Duplicate header applies only at its address, since no home has the row for another

@@ -81,6 +81,8 @@ type Row struct {
 	Due int64
 	// Change says how the row differs from what an outlet has got before. Only an outlet's rows have it.
 	Change Change
+	// ForMoved says that an outlet writes the row only for consumers that have moved from another region.
+	ForMoved bool
 	// Intact has a bit for each of an outlet's sinks, by its place, that is not to get the row: a repair has found it right there.
 	Intact uint64
 	// Events is set only if the next stage goes by the order of events. It has the row's, or one for each item of its ranking.

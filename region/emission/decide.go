@@ -20,23 +20,26 @@ import (
 type verb uint8
 
 const (
-	wait          verb = iota // for a change, or for some time
-	inherit                   // the former owner's handover
-	awaitQuorum               // until the region has an epoch to send under
-	fenceOnly                 // end earlier writers for the sake of a sibling
-	claim                     // open the outlet, and read its cursor
-	release                   // close the outlet, so that the next claim checks the sink again
-	renewCursor               // write the cursor again
-	loadIndex                 // read topics back, because a batch needs to know what they contain
-	openBatch                 // propose a plan
-	sendBatch                 // write and commit the open batch
-	closeBatch                // record that the sink has it
-	askRepair                 // add to the pending repair
-	noteOthers                // record that other regions have sent more
-	beginPass                 // begin to compare the sink with the shard
-	settlePass                // act on what a pass has found or written
-	retractHidden             // without a repair: retract what a lost owner may have shown
-	askRescan                 // without a repair: look for siblings' rows that a lost owner has left
+	wait             verb = iota // for a change, or for some time
+	inherit                      // the former owner's handover
+	awaitQuorum                  // until the region has an epoch to send under
+	fenceOnly                    // end earlier writers for the sake of a sibling
+	claim                        // open the outlet, and read its cursor
+	release                      // close the outlet, so that the next claim checks the sink again
+	renewCursor                  // write the cursor again
+	loadIndex                    // read topics back, because a batch needs to know what they contain
+	openBatch                    // propose a plan
+	sendBatch                    // write and commit the open batch
+	closeBatch                   // record that the sink has it
+	askRepair                    // add to the pending repair
+	noteOthers                   // record that other regions have sent more
+	beginPass                    // begin to compare the sink with the shard
+	settlePass                   // act on what a pass has found or written
+	askRestatement               // record another region's outage
+	beginRestatement             // begin to compare an upsert topic with that of another region
+	skipRestatement              // count a pass as done, since its topic or region is gone
+	retractHidden                // without a repair: retract what a lost owner may have shown
+	askRescan                    // without a repair: look for siblings' rows that a lost owner has left
 )
 
 // action is a runner's next step.
@@ -45,6 +48,8 @@ type action struct {
 	pause  time.Duration // how long to wait at most, or before closeBatch
 	plan   *outbox.Batch // of openBatch
 	causes outbox.Causes // of askRepair
+
+	restatement *outbox.Restatement // of the verbs that name one
 }
 
 // situation is all that a runner's next step depends on, in a region that emits. Its methods are pure.
@@ -70,6 +75,7 @@ type situation struct {
 	mayRetract     bool // the dirty rows have room for retractHidden
 	returned       bool // see runner.returned
 	others         standing
+	regions        regionHealth
 	pass           phase
 	ordered        bool // an operator waits for a repair that is not owed yet
 }
@@ -226,7 +232,7 @@ func keepsOrder(g *shard.OutletView) bool {
 // repairStep returns what a repair needs next, beside the batches that write its pages.
 func (s *situation) repairStep() action {
 	o := &s.g.Outbox
-	switch {
+	switch outage := s.unrecordedOutage(); {
 	case o.PendingRepair.Unsure || !s.g.Fed():
 	case s.othersSentMore && o.Compares(s.st.Format):
 		return action{verb: noteOthers}
@@ -234,7 +240,11 @@ func (s *situation) repairStep() action {
 		return action{verb: askRepair, causes: outbox.Requested}
 	case s.pass == settling:
 		return action{verb: settlePass}
-	case s.pass != noPass || !(o.PassDue() || o.Away):
+	case outage != nil:
+		return action{verb: askRestatement, restatement: outage}
+	case s.pass != noPass:
+	case !o.PassDue() && !o.Away:
+		return s.restatementStep()
 	case s.now.Before(s.nextPass):
 		return action{verb: wait, pause: s.nextPass.Sub(s.now)}
 	case o.PassDue():

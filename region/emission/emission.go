@@ -66,10 +66,13 @@ type Config struct {
 	Tell func(id crdt.GenerationID, why string)
 	// AskOwner has the shard's owner repair an outlet, and returns when it has. It may be nil if there are no other regions.
 	AskOwner func(ctx context.Context, id crdt.GenerationID, outlet string) error
-	Sent     func(Batch) // nil, or called for each delivered batch
-	Logger   hclog.Logger
-	Metrics  *Metrics     // nil: counted and not shown
-	Meter    *meter.Meter // nil: no time is measured
+	// AwaitRegion returns when another region has written to its copy of a topic all that this one had at the call. If it is nil,
+	// no keys are restated.
+	AwaitRegion func(ctx context.Context, topic string, region crdt.RegionID) error
+	Sent        func(Batch) // nil, or called for each delivered batch
+	Logger      hclog.Logger
+	Metrics     *Metrics     // nil: counted and not shown
+	Meter       *meter.Meter // nil: no time is measured
 }
 
 const (

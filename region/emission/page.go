@@ -196,6 +196,7 @@ func (w *writer) restateRow(row job.Row, full int64) error {
 		row.Change = w.pass.page.changeOf(&row)
 	}
 	row.Intact = w.pass.page.intact[pageKey{row.Start, row.End, string(row.Key)}]
+	row.ForMoved = w.pass.restatement != nil
 	return w.putAny(row)
 }
 

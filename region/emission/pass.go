@@ -42,6 +42,8 @@ const (
 // pass is one try to complete a pending repair: a sink diff, and the pages that write its differences. It lives in one leader, and the next one begins anew.
 type pass struct {
 	*sinkDiff
+	restatement *outbox.Restatement // nil in the pass of a repair
+
 	cancel context.CancelFunc
 	diffed chan struct{} // closed when the next two and the sink diff's results are set
 	err    error
@@ -172,22 +174,31 @@ func (r *runner) beginPass(ctx context.Context, st *shard.State, g *shard.Outlet
 	if !s.bySessions() {
 		s.after = max(s.after, o.PendingRepair.After)
 	}
-	p := &pass{sinkDiff: s, diffed: make(chan struct{}), reached: s.after, recorded: s.after}
+	p := newPass(s)
 	if a.first != nil { // both are reported as one
 		p.written = a.first.written
 		p.tally = a.first.tally
 		p.tally[repair.Equal] = 0
 		p.tally[repair.Rejected] = 0
 	}
+	r.startPass(ctx, p, s.run)
+	return nil
+}
+
+func newPass(s *sinkDiff) *pass {
+	return &pass{sinkDiff: s, diffed: make(chan struct{}), reached: s.after, recorded: s.after}
+}
+
+// startPass runs diff in the background, and wakes the runner when it has ended.
+func (r *runner) startPass(ctx context.Context, p *pass, diff func(context.Context) error) {
 	r.pass = p
 	p.cancel = r.e.beside(ctx, func(ctx context.Context) {
 		began := r.e.now()
-		p.err = s.run(ctx)
+		p.err = diff(ctx)
 		p.took = r.e.now().Sub(began)
 		close(p.diffed)
 		clock.Wake(r.wake)
 	})
-	return nil
 }
 
 // replace tells the shard that all rows are sent again. Those that the sink may hold under the same rank get a higher one.
@@ -210,6 +221,8 @@ func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletVi
 func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	p := r.pass
 	switch {
+	case p.restatement != nil && (p.err != nil || p.reached == crdt.MaxTime):
+		return r.endRestatement(ctx, st)
 	case p.err != nil:
 		r.dropPass()
 		return r.diffFailed(ctx, g, p.err)

@@ -56,10 +56,10 @@ func (r *Report) take(s *sinkDiff) {
 
 // repairState returns the state of an outbox's repair, or "" if there is nothing to say.
 func repairState(o *outbox.State) string {
-	switch {
+	switch _, moved := pendingMove(o); {
 	case o.PassDue():
 		return Running
-	case o.Away:
+	case o.Away || moved:
 		return Waiting
 	case o.PendingRepair.Owed():
 		return Open
@@ -69,9 +69,19 @@ func repairState(o *outbox.State) string {
 	return ""
 }
 
+func causesOf(o *outbox.State) []string {
+	causes := o.PendingRepair.Causes.Names()
+	if _, moved := pendingMove(o); moved {
+		causes = append(causes, movedConsumers)
+	}
+	return causes
+}
+
 func (r *runner) describeRepair(g *shard.OutletView) Report {
-	report := Report{Sink: r.sink, State: repairState(&g.Outbox), Causes: g.Outbox.PendingRepair.Causes.Names(), Detail: r.attempts.why()}
-	switch {
+	report := Report{Sink: r.sink, State: repairState(&g.Outbox), Causes: causesOf(&g.Outbox), Detail: r.attempts.why()}
+	switch move, moved := pendingMove(&g.Outbox); {
+	case report.State != Running && moved:
+		report.Detail = r.restating.describe(move)
 	case report.State != Running:
 		report.Detail = cmp.Or(report.Detail, r.lastWhy)
 	case !g.Fed():
@@ -119,7 +129,7 @@ func (e *Emission) Repairs(id crdt.GenerationID) (list []Report) {
 		}
 		report.Sink = outlet
 		report.State = repairState(box)
-		report.Causes = box.PendingRepair.Causes.Names()
+		report.Causes = causesOf(box)
 		if report.State != "" {
 			list = append(list, report)
 		}

@@ -465,28 +465,3 @@ func describe(stage *plan.Stage, n *repair.Name) string {
 	}
 	return text + " in the window that ends at " + time.UnixMilli(n.End).UTC().Format(time.RFC3339Nano)
 }
-
-// Held serves another region's sink diff: it calls see with what this region's target holds of the shard.
-// It fails until this region has yielded to the caller's epoch and has no batch in flight. Any replica can answer.
-func (e *Emission) Held(ctx context.Context, q shard.SinkRead, see func(*repair.Entry) error) error {
-	st := e.c.Replica.State()
-	g := st.Generation(q.Generation).For(q.Outlet)
-	if g == nil || int(q.Place) >= len(g.Plan.Emit.SinksOf(q.Outlet)) {
-		return fmt.Errorf("another region asked which rows this region has written to sink %.100q, but the job has no such sink here: check whether the job was just changed or deleted", q.Outlet)
-	}
-	if g.Regional() {
-		return shard.ErrRegional
-	}
-	writes := func(g *shard.OutletView) bool { return g.Outbox.Open != nil }
-	if uint64(st.Epoch()) < q.Epoch || st.Owns() || writes(g) || slices.ContainsFunc(st.SinkSiblings(g), writes) {
-		return fmt.Errorf("another region asked which rows this region has written to sink %.100q, but this region may still be writing to that sink; the other region asks again", q.Outlet)
-	}
-	return e.c.Scans.Read(ctx, e.readSpec(g, q.Place), q.After, see, nil)
-}
-
-// readSpec describes one of an outlet's sinks for reading.
-func (e *Emission) readSpec(g *shard.OutletView, place uint32) emit.Spec {
-	spec := e.spec(g, g.Outbox.Outlet, 0)
-	spec.Sinks = spec.Sinks[place : place+1]
-	return spec
-}

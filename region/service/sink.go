@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -46,6 +47,10 @@ func (s peerService) Sink(in *peerv1.SinkRequest, stream grpc.ServerStreamingSer
 		}
 	})
 	q := shard.SinkRead{Generation: id, Outlet: in.GetOutlet(), Place: in.GetPlace(), Epoch: in.GetEpoch(), After: in.GetAfter()}
+	if t := in.GetTail(); t != nil {
+		q.Tail = &shard.SinkTail{Reader: crdt.RegionID(in.GetHello().GetRegion()), Topic: t.GetTopic(), From: t.GetOffsets(),
+			Tombstones: t.GetTombstones(), Restated: t.GetRestated()}
+	}
 	err = rows.Held(stream.Context(), q, out.add)
 	stop()
 	switch {

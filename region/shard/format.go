@@ -48,6 +48,9 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(*Advance); ok && x.Expiry != nil {
 		return format.Expiry
 	}
+	if outbox.Restates(c) {
+		return format.Restating
+	}
 	if outbox.Repairing(c) {
 		return format.Repair
 	}

@@ -28,9 +28,19 @@ type Handover struct {
 type SinkRead struct {
 	Generation crdt.GenerationID
 	Outlet     string
-	Place      uint32 // among the outlet's sinks
-	Epoch      uint64 // of the owner that asks
-	After      int64  // only windows that end later
+	Place      uint32    // among the outlet's sinks
+	Epoch      uint64    // of the owner that asks
+	After      int64     // only windows that end later
+	Tail       *SinkTail // if set, it replaces Place and Epoch
+}
+
+// SinkTail asks for the keys in the last part of an upsert topic that every region writes.
+type SinkTail struct {
+	Reader     crdt.RegionID // the region that asks
+	Topic      string
+	From       []int64 // an offset for each partition; one that is missing is 0
+	Tombstones bool    // other records don't count
+	Restated   bool    // fail while the region has yet to restate keys there itself
 }
 
 // Check fails if the handover contradicts itself or is too big for an Inherit.

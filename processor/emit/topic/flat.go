@@ -211,6 +211,9 @@ func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flat
 		if homes.IsDuplicate(&o.spec, row) {
 			m.Headers = append(m.Headers, duplicate)
 		}
+		if row.ForMoved {
+			m.Headers = append(m.Headers, crdt.Header{Key: rowheader.Restated, Value: []byte("true")})
+		}
 		headers = m.Headers[len(m.Headers):]
 		messages = o.appendIfFits(ctx, messages, f, row, m)
 	}

@@ -81,6 +81,17 @@ func (t *flatTarget) Scan(ctx context.Context, after int64, see func(*emit.Held)
 	return t.findRemoved(ctx) // after the read, during which retention may have removed more
 }
 
+// ScanTail implements emit.TailScanner.
+func (t *flatTarget) ScanTail(ctx context.Context, from []int64, see func(*emit.Held) error) error {
+	var h emit.Held
+	return t.RecordsFrom(ctx, from, func(r *log.Record) error {
+		if !t.readHeaders(r, &h) {
+			return nil
+		}
+		return see(&h)
+	})
+}
+
 // findRemoved notes what the retention of a topic of appends has removed.
 func (t *flatTarget) findRemoved(ctx context.Context) error {
 	found, err := t.Cluster.Describe(ctx, t.Name)

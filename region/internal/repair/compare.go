@@ -100,7 +100,7 @@ func (r *row) void(by *Entry) {
 // Add takes the next entry.
 func (c *Comparison) Add(e *Entry) error {
 	last := len(c.group) - 1
-	same := last >= 0 && e.Kind != Sweep && c.group[last].equal(&e.Name)
+	same := last >= 0 && e.Kind != Sweep && c.group[last].Equal(&e.Name)
 	if last >= 0 && !same && !(c.Sessions && bytes.Equal(c.group[last].Key, e.Key)) {
 		if err := c.Flush(); err != nil {
 			return err

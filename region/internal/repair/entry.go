@@ -63,7 +63,8 @@ type Entry struct {
 
 func (e *Entry) is(f Flags) bool { return e.Flags&f != 0 }
 
-func (n *Name) equal(o *Name) bool {
+// Equal reports whether two names are those of one row.
+func (n *Name) Equal(o *Name) bool {
 	return n.End == o.End && n.Start == o.Start && bytes.Equal(n.Key, o.Key)
 }
 

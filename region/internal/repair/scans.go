@@ -3,6 +3,7 @@ package repair
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"runtime"
 	"sync"
 	"time"
@@ -33,6 +34,13 @@ type Scans struct {
 type scanKey struct {
 	generation   crdt.GenerationID
 	kind, target string
+	part         string
+}
+
+// part says what a scan reads. The zero value is the whole target.
+type part struct {
+	tail bool
+	from []int64
 }
 
 // NewScans returns the Scans of a node. A read waits for gather, so that more shards can join it.
@@ -44,6 +52,7 @@ func NewScans(sinks emit.Opener, dir string, gather time.Duration) *Scans {
 // scan is one read of a target. Nobody joins it once it has begun, since it might miss what they have committed.
 type scan struct {
 	spec    emit.Spec
+	part    part
 	after   int64
 	readers map[keyspace.ShardID][]*reader
 	begun   bool // under Scans.mu, as the fields above are until then
@@ -87,10 +96,19 @@ func acquire(ctx context.Context, tokens chan struct{}) (release func(), err err
 
 // Read calls see with what a target holds of the spec's shard, in windows that end after a time. It then calls use, unless that is nil.
 func (s *Scans) Read(ctx context.Context, spec emit.Spec, after int64, see func(*Entry) error, use func(emit.Target) error) error {
+	return s.readPart(ctx, spec, part{}, after, see, use)
+}
+
+// ReadTail is Read for all records of a topic from some offsets on; see emit.TailScanner.
+func (s *Scans) ReadTail(ctx context.Context, spec emit.Spec, after int64, from []int64, see func(*Entry) error) error {
+	return s.readPart(ctx, spec, part{tail: true, from: from}, after, see, nil)
+}
+
+func (s *Scans) readPart(ctx context.Context, spec emit.Spec, p part, after int64, see func(*Entry) error, use func(emit.Target) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	r := &reader{shard: spec.ShardName(), after: after, fail: fail, see: see}
-	x := s.join(spec, r)
+	x := s.join(spec, p, r)
 	defer s.leave(x, r)
 	if clock.Await(ctx, x.ended); ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -101,15 +119,15 @@ func (s *Scans) Read(ctx context.Context, spec emit.Spec, after int64, see func(
 	return use(x.target)
 }
 
-func (s *Scans) join(spec emit.Spec, r *reader) *scan {
+func (s *Scans) join(spec emit.Spec, p part, r *reader) *scan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key := scanKey{spec.Generation, spec.Sinks[0].Kind(), spec.Sinks[0].Target()}
+	key := scanKey{spec.Generation, spec.Sinks[0].Kind(), spec.Sinks[0].Target(), fmt.Sprint(p)}
 	x := s.last[key]
 	if x == nil || x.begun || x.users == 0 {
 		ctx, cancel := context.WithCancel(context.Background())
 		before := x
-		x = &scan{spec: spec, after: r.after, readers: map[keyspace.ShardID][]*reader{}, cancel: cancel, ended: make(chan struct{})}
+		x = &scan{spec: spec, part: p, after: r.after, readers: map[keyspace.ShardID][]*reader{}, cancel: cancel, ended: make(chan struct{})}
 		s.last[key] = x
 		go s.run(ctx, key, x, before)
 	}
@@ -167,7 +185,7 @@ func (s *Scans) read(ctx context.Context, x *scan) error {
 	x.target = target
 	keys := x.spec.Stage.Keys()
 	global := x.spec.Stage.Window.Kind == keyspace.Global
-	return target.Scan(ctx, x.after, func(h *emit.Held) error {
+	pass := func(h *emit.Held) error {
 		switch {
 		case emit.IsSweep(&h.Row):
 			x.passSweep(h, global)
@@ -177,7 +195,15 @@ func (s *Scans) read(ctx context.Context, x *scan) error {
 			}
 		}
 		return ctx.Err()
-	})
+	}
+	if !x.part.tail {
+		return target.Scan(ctx, x.after, pass)
+	}
+	topic, ok := target.(emit.TailScanner)
+	if !ok {
+		return emit.ErrUnreadable
+	}
+	return topic.ScanTail(ctx, x.part.from, pass)
 }
 
 func (x *scan) passSweep(h *emit.Held, global bool) {

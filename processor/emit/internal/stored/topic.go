@@ -43,6 +43,17 @@ func (t *Topic) Records(ctx context.Context, see func(*log.Record) error) error 
 	return t.eachPartition(ctx, func(p partition) error { return t.readAll(ctx, p, see) })
 }
 
+// RecordsFrom is Records from an offset of each partition on. It reads all of a partition that has no offset, or that has been
+// truncated below it.
+func (t *Topic) RecordsFrom(ctx context.Context, from []int64, see func(*log.Record) error) error {
+	return t.eachPartition(ctx, func(p partition) error {
+		if int(p.Index) < len(from) && from[p.Index] <= max(p.Committed, p.Written) {
+			p.start = max(p.start, from[p.Index])
+		}
+		return t.readAll(ctx, p, see)
+	})
+}
+
 // errFound ends a read that needs no more.
 var errFound = errors.New("internal signal: the read stops because the record was found")
 

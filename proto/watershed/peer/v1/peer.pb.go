@@ -3498,6 +3498,7 @@ type SinkRequest struct {
 	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`   // the caller's
 	After         int64                  `protobuf:"zigzag64,5,opt,name=after,proto3" json:"after,omitempty"` // only windows that end later
 	Place         uint32                 `protobuf:"varint,6,opt,name=place,proto3" json:"place,omitempty"`   // among the outlet's sinks
+	Tail          *SinkTail              `protobuf:"bytes,7,opt,name=tail,proto3" json:"tail,omitempty"`      // from format 18 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3574,6 +3575,82 @@ func (x *SinkRequest) GetPlace() uint32 {
 	return 0
 }
 
+func (x *SinkRequest) GetTail() *SinkTail {
+	if x != nil {
+		return x.Tail
+	}
+	return nil
+}
+
+// SinkTail is shard.SinkTail.
+type SinkTail struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Offsets       []int64                `protobuf:"varint,2,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
+	Tombstones    bool                   `protobuf:"varint,3,opt,name=tombstones,proto3" json:"tombstones,omitempty"`
+	Restated      bool                   `protobuf:"varint,4,opt,name=restated,proto3" json:"restated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkTail) Reset() {
+	*x = SinkTail{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkTail) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkTail) ProtoMessage() {}
+
+func (x *SinkTail) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkTail.ProtoReflect.Descriptor instead.
+func (*SinkTail) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *SinkTail) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *SinkTail) GetOffsets() []int64 {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
+func (x *SinkTail) GetTombstones() bool {
+	if x != nil {
+		return x.Tombstones
+	}
+	return false
+}
+
+func (x *SinkTail) GetRestated() bool {
+	if x != nil {
+		return x.Restated
+	}
+	return false
+}
+
 type SinkResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Entries       []byte                 `protobuf:"bytes,1,opt,name=entries,proto3" json:"entries,omitempty"`
@@ -3583,7 +3660,7 @@ type SinkResponse struct {
 
 func (x *SinkResponse) Reset() {
 	*x = SinkResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3595,7 +3672,7 @@ func (x *SinkResponse) String() string {
 func (*SinkResponse) ProtoMessage() {}
 
 func (x *SinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3608,7 +3685,7 @@ func (x *SinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkResponse.ProtoReflect.Descriptor instead.
 func (*SinkResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SinkResponse) GetEntries() []byte {
@@ -3632,7 +3709,7 @@ type RepairOrder struct {
 
 func (x *RepairOrder) Reset() {
 	*x = RepairOrder{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3644,7 +3721,7 @@ func (x *RepairOrder) String() string {
 func (*RepairOrder) ProtoMessage() {}
 
 func (x *RepairOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3657,7 +3734,7 @@ func (x *RepairOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairOrder.ProtoReflect.Descriptor instead.
 func (*RepairOrder) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RepairOrder) GetId() string {
@@ -3705,7 +3782,7 @@ type RepairRequest struct {
 
 func (x *RepairRequest) Reset() {
 	*x = RepairRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3794,7 @@ func (x *RepairRequest) String() string {
 func (*RepairRequest) ProtoMessage() {}
 
 func (x *RepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3807,7 @@ func (x *RepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
 func (*RepairRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RepairRequest) GetHello() *Hello {
@@ -3756,7 +3833,7 @@ type RepairResponse struct {
 
 func (x *RepairResponse) Reset() {
 	*x = RepairResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +3845,7 @@ func (x *RepairResponse) String() string {
 func (*RepairResponse) ProtoMessage() {}
 
 func (x *RepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +3858,7 @@ func (x *RepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
 func (*RepairResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RepairResponse) GetSinks() []*v1.SinkRepair {
@@ -3801,7 +3878,7 @@ type LogStartsRequest struct {
 
 func (x *LogStartsRequest) Reset() {
 	*x = LogStartsRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3813,7 +3890,7 @@ func (x *LogStartsRequest) String() string {
 func (*LogStartsRequest) ProtoMessage() {}
 
 func (x *LogStartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3826,7 +3903,7 @@ func (x *LogStartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogStartsRequest.ProtoReflect.Descriptor instead.
 func (*LogStartsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *LogStartsRequest) GetHello() *Hello {
@@ -3852,7 +3929,7 @@ type LogStartsResponse struct {
 
 func (x *LogStartsResponse) Reset() {
 	*x = LogStartsResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3864,7 +3941,7 @@ func (x *LogStartsResponse) String() string {
 func (*LogStartsResponse) ProtoMessage() {}
 
 func (x *LogStartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +3954,7 @@ func (x *LogStartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogStartsResponse.ProtoReflect.Descriptor instead.
 func (*LogStartsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *LogStartsResponse) GetStarts() []*LogStart {
@@ -3900,7 +3977,7 @@ type LogStart struct {
 
 func (x *LogStart) Reset() {
 	*x = LogStart{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3912,7 +3989,7 @@ func (x *LogStart) String() string {
 func (*LogStart) ProtoMessage() {}
 
 func (x *LogStart) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3925,7 +4002,7 @@ func (x *LogStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogStart.ProtoReflect.Descriptor instead.
 func (*LogStart) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *LogStart) GetTopic() string {
@@ -3967,7 +4044,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3979,7 +4056,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3992,7 +4069,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -4025,7 +4102,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4114,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4127,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{58}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -4083,7 +4160,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4095,7 +4172,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4108,7 +4185,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{59}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -4223,7 +4300,7 @@ type LogOffset struct {
 
 func (x *LogOffset) Reset() {
 	*x = LogOffset{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4235,7 +4312,7 @@ func (x *LogOffset) String() string {
 func (*LogOffset) ProtoMessage() {}
 
 func (x *LogOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4248,7 +4325,7 @@ func (x *LogOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogOffset.ProtoReflect.Descriptor instead.
 func (*LogOffset) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{60}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LogOffset) GetRegion() string {
@@ -4302,7 +4379,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4314,7 +4391,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4327,7 +4404,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{61}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -4689,7 +4766,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"ChangedRow\x12\x1d\n" +
 	"\n" +
 	"window_end\x18\x01 \x01(\x12R\twindowEnd\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\fR\x03key\"\xb7\x01\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\"\xe8\x01\n" +
 	"\vSinkRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x1e\n" +
 	"\n" +
@@ -4698,7 +4775,15 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06outlet\x18\x03 \x01(\tR\x06outlet\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05after\x18\x05 \x01(\x12R\x05after\x12\x14\n" +
-	"\x05place\x18\x06 \x01(\rR\x05place\"(\n" +
+	"\x05place\x18\x06 \x01(\rR\x05place\x12/\n" +
+	"\x04tail\x18\a \x01(\v2\x1b.watershed.peer.v1.SinkTailR\x04tail\"v\n" +
+	"\bSinkTail\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x18\n" +
+	"\aoffsets\x18\x02 \x03(\x03R\aoffsets\x12\x1e\n" +
+	"\n" +
+	"tombstones\x18\x03 \x01(\bR\n" +
+	"tombstones\x12\x1a\n" +
+	"\brestated\x18\x04 \x01(\bR\brestated\"(\n" +
 	"\fSinkResponse\x12\x18\n" +
 	"\aentries\x18\x01 \x01(\fR\aentries\"\x8a\x01\n" +
 	"\vRepairOrder\x12\x0e\n" +
@@ -4795,7 +4880,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),             // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),           // 1: watershed.peer.v1.Removed
@@ -4847,19 +4932,20 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*AccountHead)(nil),       // 47: watershed.peer.v1.AccountHead
 	(*ChangedRow)(nil),        // 48: watershed.peer.v1.ChangedRow
 	(*SinkRequest)(nil),       // 49: watershed.peer.v1.SinkRequest
-	(*SinkResponse)(nil),      // 50: watershed.peer.v1.SinkResponse
-	(*RepairOrder)(nil),       // 51: watershed.peer.v1.RepairOrder
-	(*RepairRequest)(nil),     // 52: watershed.peer.v1.RepairRequest
-	(*RepairResponse)(nil),    // 53: watershed.peer.v1.RepairResponse
-	(*LogStartsRequest)(nil),  // 54: watershed.peer.v1.LogStartsRequest
-	(*LogStartsResponse)(nil), // 55: watershed.peer.v1.LogStartsResponse
-	(*LogStart)(nil),          // 56: watershed.peer.v1.LogStart
-	(*SurveyRequest)(nil),     // 57: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),    // 58: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),            // 59: watershed.peer.v1.Extent
-	(*LogOffset)(nil),         // 60: watershed.peer.v1.LogOffset
-	(*Lack)(nil),              // 61: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),     // 62: watershed.v1.SinkRepair
+	(*SinkTail)(nil),          // 50: watershed.peer.v1.SinkTail
+	(*SinkResponse)(nil),      // 51: watershed.peer.v1.SinkResponse
+	(*RepairOrder)(nil),       // 52: watershed.peer.v1.RepairOrder
+	(*RepairRequest)(nil),     // 53: watershed.peer.v1.RepairRequest
+	(*RepairResponse)(nil),    // 54: watershed.peer.v1.RepairResponse
+	(*LogStartsRequest)(nil),  // 55: watershed.peer.v1.LogStartsRequest
+	(*LogStartsResponse)(nil), // 56: watershed.peer.v1.LogStartsResponse
+	(*LogStart)(nil),          // 57: watershed.peer.v1.LogStart
+	(*SurveyRequest)(nil),     // 58: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),    // 59: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),            // 60: watershed.peer.v1.Extent
+	(*LogOffset)(nil),         // 61: watershed.peer.v1.LogOffset
+	(*Lack)(nil),              // 62: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),     // 63: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -4897,60 +4983,61 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	47, // 32: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
 	48, // 33: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
 	0,  // 34: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 35: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
-	51, // 36: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	62, // 37: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	0,  // 38: watershed.peer.v1.LogStartsRequest.hello:type_name -> watershed.peer.v1.Hello
-	56, // 39: watershed.peer.v1.LogStartsResponse.starts:type_name -> watershed.peer.v1.LogStart
-	0,  // 40: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	59, // 41: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	61, // 42: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	60, // 43: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
-	2,  // 44: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	7,  // 45: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	10, // 46: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	13, // 47: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	15, // 48: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	19, // 49: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	21, // 50: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	32, // 51: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	23, // 52: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	26, // 53: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
-	54, // 54: watershed.peer.v1.PeerService.LogStarts:input_type -> watershed.peer.v1.LogStartsRequest
-	29, // 55: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
-	34, // 56: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	37, // 57: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	40, // 58: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	42, // 59: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	45, // 60: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	49, // 61: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	52, // 62: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	57, // 63: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 64: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	8,  // 65: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	11, // 66: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	14, // 67: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	18, // 68: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	20, // 69: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	22, // 70: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	33, // 71: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	24, // 72: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	27, // 73: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
-	55, // 74: watershed.peer.v1.PeerService.LogStarts:output_type -> watershed.peer.v1.LogStartsResponse
-	30, // 75: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
-	36, // 76: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	38, // 77: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	41, // 78: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	43, // 79: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	46, // 80: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	50, // 81: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	53, // 82: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	58, // 83: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	64, // [64:84] is the sub-list for method output_type
-	44, // [44:64] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	50, // 35: watershed.peer.v1.SinkRequest.tail:type_name -> watershed.peer.v1.SinkTail
+	0,  // 36: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
+	52, // 37: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	63, // 38: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	0,  // 39: watershed.peer.v1.LogStartsRequest.hello:type_name -> watershed.peer.v1.Hello
+	57, // 40: watershed.peer.v1.LogStartsResponse.starts:type_name -> watershed.peer.v1.LogStart
+	0,  // 41: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	60, // 42: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	62, // 43: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	61, // 44: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
+	2,  // 45: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	7,  // 46: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	10, // 47: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	13, // 48: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	15, // 49: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	19, // 50: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	21, // 51: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	32, // 52: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	23, // 53: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	26, // 54: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
+	55, // 55: watershed.peer.v1.PeerService.LogStarts:input_type -> watershed.peer.v1.LogStartsRequest
+	29, // 56: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	34, // 57: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	37, // 58: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	40, // 59: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	42, // 60: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	45, // 61: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	49, // 62: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	53, // 63: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	58, // 64: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 65: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	8,  // 66: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	11, // 67: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	14, // 68: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	18, // 69: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	20, // 70: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	22, // 71: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	33, // 72: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 73: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 74: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
+	56, // 75: watershed.peer.v1.PeerService.LogStarts:output_type -> watershed.peer.v1.LogStartsResponse
+	30, // 76: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	36, // 77: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	38, // 78: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	41, // 79: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	43, // 80: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	46, // 81: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	51, // 82: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	54, // 83: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	59, // 84: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	65, // [65:85] is the sub-list for method output_type
+	45, // [45:65] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -4967,7 +5054,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   62,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

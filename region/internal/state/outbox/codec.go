@@ -102,7 +102,8 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	delivers := slices.ContainsFunc(s, func(o State) bool { return o.Release.ByRow || o.releasing.ByRow || o.Eager })
+	restates := slices.ContainsFunc(s, func(o State) bool { return len(o.Restatements) > 0 })
+	delivers := restates || slices.ContainsFunc(s, func(o State) bool { return o.Release.ByRow || o.releasing.ByRow || o.Eager })
 	marked := delivers || slices.ContainsFunc(s, func(o State) bool { return o.marks != changeMarks{} })
 	repaired := marked || slices.ContainsFunc(s, func(o State) bool { return o.Repairs != Repairs{} })
 	corrected := repaired || slices.ContainsFunc(s, func(o State) bool { return o.Corrections != Corrections{} || o.Void || o.Rescan > 0 })
@@ -121,6 +122,9 @@ func (s Set) Append(b []byte) []byte {
 	}
 	for i := 0; i < len(s) && delivers; i++ { // since format.Delivery
 		b = wire.AppendBool(s[i].releasing.append(s[i].Release.append(b)), s[i].Eager)
+	}
+	for i := 0; i < len(s) && restates; i++ { // since format.Restating
+		b = wire.AppendList(b, s[i].Restatements, Restatement.append)
 	}
 	return b
 }
@@ -156,6 +160,11 @@ func ReadSet(r *registry.Reader) Set {
 			s[i].Release = readRelease(r)
 			s[i].releasing = readRelease(r)
 			s[i].Eager = r.Bool()
+		}
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		for i := range s {
+			s[i].Restatements = wire.List(&r.Reader, maxRestatements, func() Restatement { return readRestatement(r) }, nil)
 		}
 	}
 	return s

@@ -257,6 +257,10 @@ const (
 	RepairProgress
 	// RepairEnd ends a pass that began at the cursors Full and Partial, and has seen rows up to UpTo.
 	RepairEnd
+	// RepairRestate requests the Restatement. Any node may propose it, under any epoch.
+	RepairRestate
+	// RepairRestated ends a pass of the restatement with the index Asked.
+	RepairRestated
 )
 
 // Repair is the command that requests, advances or completes a pending repair. It requires format.Repair.
@@ -271,11 +275,19 @@ type Repair struct {
 	Full, Partial, UpTo, Shown int64
 	// Away and Unreadable say which targets a pass could not read. Whole says that it has read all.
 	Away, Unreadable, Whole bool
+
+	Restatement Restatement // only of RepairRestate
 }
 
 // Repair applies the command of that name.
 func (s *Step) Repair(c *Repair) {
 	switch {
+	case c.Step == RepairRestate:
+		s.askRestatement(c.Restatement)
+		return
+	case c.Step == RepairRestated:
+		s.endRestatementPass(c.Asked)
+		return
 	case !s.Emits || s.Epoch != c.Epoch:
 		s.Refuse("the region does not send under epoch %v", c.Epoch)
 		return
@@ -376,7 +388,11 @@ func (c *Repair) AppendBody(b []byte) []byte {
 	b = append(append(b, c.Generation[:]...), byte(c.Step))
 	b = wire.AppendNumbers(b, uint64(c.Epoch), c.Asked, uint64(c.Causes), c.Count)
 	b = appendTimes(b, c.Full, c.Partial, c.UpTo, c.Shown)
-	return appendBools(b, c.Away, c.Unreadable, c.Whole)
+	b = appendBools(b, c.Away, c.Unreadable, c.Whole)
+	if c.Step == RepairRestate {
+		b = c.Restatement.append(b)
+	}
+	return b
 }
 
 func (c *Repair) ReadBody(r *registry.Reader) {
@@ -386,7 +402,10 @@ func (c *Repair) ReadBody(r *registry.Reader) {
 		Full: r.Varint(), Partial: r.Varint(), UpTo: r.Varint(), Shown: r.Varint(),
 		Away: r.Bool(), Unreadable: r.Bool(), Whole: r.Bool(),
 	}
-	if c.Step < RepairAsk || c.Step > RepairEnd || (c.Step == RepairAsk) != (c.Causes != 0) {
+	if c.Step == RepairRestate {
+		c.Restatement = readRestatement(r)
+	}
+	if c.Step < RepairAsk || c.Step > RepairRestated || (c.Step == RepairAsk) != (c.Causes != 0) {
 		r.Fail("step %d of a repair, with causes %b", c.Step, c.Causes)
 	}
 }

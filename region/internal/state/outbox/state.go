@@ -61,6 +61,7 @@ type State struct {
 	releasing Release // of the open plan
 
 	Repairs
+	Restatements []Restatement // replaced, never modified
 	Feeder
 
 	marks changeMarks

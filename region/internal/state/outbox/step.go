@@ -214,7 +214,7 @@ func (s *Step) OpenBatch(c *Batch) {
 		s.Refuse("it must end in [%d, %d]", cursor, limit)
 	case !s.mayRelease(c.Release):
 		s.Refuse("it must release rows as the outlet gets them, and by the watermark")
-	case c.To == cursor && s.Pending == 0 && s.Rescan == 0 && c.Release == s.Release && !s.PendingRepair.Owed():
+	case c.To == cursor && s.Pending == 0 && s.Rescan == 0 && c.Release == s.Release && !s.PendingRepair.Owed() && len(s.Restatements) == 0:
 		s.Refuse("nothing is left to send")
 	default:
 		s.Changed, s.Last, s.Open = true, c.N, &OpenPlan{c.Partial, c.To, s.Index}

@@ -1,0 +1,29 @@
+package outbox
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+func TestASecondMoveWidensARestatementAndOutdatesItsPass(t *testing.T) {
+	g := newGeneration(t)
+	apply := func(want string, c Repair) {
+		t.Helper()
+		var decoded Repair
+		decoded.ReadBody(&registry.Reader{Reader: wire.Reader{B: c.AppendBody(nil)}})
+		g.do(want, func(s *Step) { s.Repair(&decoded) })
+	}
+	apply("", Repair{Step: RepairRestate, Restatement: Restatement{Region: "b", Topic: "t", Theirs: []int64{5, 6, 7}, Ours: []int64{3}}})
+	apply("", Repair{Step: RepairRestated, Asked: 1})
+	apply("", Repair{Step: RepairRestate, Restatement: Restatement{Region: "b", Topic: "t", Theirs: []int64{9, 2}, Ours: []int64{1, 4}}})
+	apply("duplicate", Repair{Step: RepairRestated, Asked: 2})
+
+	stored := ReadSet(&registry.Reader{Reader: wire.Reader{B: Set{g.box}.Append(nil)}})
+	want := []Restatement{{Region: "b", Topic: "t", Theirs: []int64{5, 2, 0}, Ours: []int64{3, 4}, Asked: 3}}
+	if got := stored[0].Restatements; !reflect.DeepEqual(got, want) {
+		t.Errorf("stored are %+v, want %+v", got, want)
+	}
+}
