@@ -31,7 +31,7 @@ const (
 	maxFileBytes  = 128 << 20
 	// maxRows bounds the records of a file, and maxHeaders the headers of all of them.
 	maxRows, maxHeaders = 1 << 18, 1 << 21
-	// maxFooterBytes bounds the footer with the 8 bytes behind it.
+	// maxFooterBytes bounds the footer with the 8 bytes after it.
 	maxFooterBytes = 16 << 10
 	// maxList bounds the lists in footers and in headers of pages.
 	maxList = 64
@@ -124,7 +124,7 @@ func parseFooter(end []byte) (summary, error) {
 }
 
 func parseSummary(text string) (s summary, err error) {
-	err = json.Unmarshal([]byte(text), &s) // it continues behind a field of another type
+	err = json.Unmarshal([]byte(text), &s) // it continues after a field of another type
 	switch {
 	case s.Version > FormatVersion:
 		return summary{}, fmt.Errorf("the archive file has format version %d, and this build reads up to version %d: upgrade watershed", s.Version, FormatVersion)

@@ -46,7 +46,7 @@ func (l *Log) Open(logger hclog.Logger) (log.Consumer, error) {
 	return c, nil
 }
 
-// Check implements log.Cluster. In the archive it checks up to the next record: a hole behind that shows when a reader gets there.
+// Check implements log.Cluster. In the archive it checks up to the next record: a hole after that shows when a reader gets there.
 func (l *Log) Check(ctx context.Context, pos log.Position) (id log.TopicID, err error) {
 	at, err := l.route(ctx, pos, func() (err error) {
 		id, err = l.Cluster.Check(ctx, pos)

@@ -29,7 +29,7 @@ type prefetcher struct {
 
 type chunk struct {
 	b   []byte
-	err error // behind b
+	err error // after b
 }
 
 func readAhead(src io.Reader, closed func()) *prefetcher {

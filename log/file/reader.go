@@ -448,7 +448,7 @@ func (r *Reader) oversized(rec *log.Record) bool {
 	return true
 }
 
-// fill reads once, behind what is unread, which it moves to the front or into a larger buffer if there is no room.
+// fill reads once, after what is unread, which it moves to the front or into a larger buffer if there is no room.
 func (r *Reader) fill() {
 	if r.r == r.w {
 		r.base += int64(r.r)

@@ -9,7 +9,7 @@ import (
 type Framing struct {
 	Skip      int  // bytes at its beginning that belong to no record: the header line and what stands before it
 	Separator byte // between fields; 0 is a comma
-	Escape    byte // in quoted fields, what stands behind it stands for itself; 0 for none
+	Escape    byte // in quoted fields, what stands after it stands for itself; 0 for none
 	Loose     bool // a quote in a quoted field closes it only before a separator or the end of the line
 }
 
@@ -20,14 +20,14 @@ type scan struct {
 	newlines int  // how many of it are newlines: of quoted fields
 	quoted   bool // at lies in a quoted field, which
 	open     int  // begins with the quote here,
-	before   int  // behind so many newlines
+	before   int  // after so many newlines
 	barren   int  // no quoted field that begins before it ends
 }
 
 // end returns where the newline stands that ends the record, or -1 if win does not reach there. f is nil if quotes mean
 // nothing.
 func (s *scan) end(win []byte, f *Framing) int {
-	line := -1 // where the first newline at or behind s.at stands, len(win) for none
+	line := -1 // where the first newline at or after s.at stands, len(win) for none
 	for {
 		if s.quoted && !s.quotedField(win, f) {
 			return -1
@@ -65,7 +65,7 @@ func (f *Framing) opens(win []byte, q int) bool {
 
 func (f *Framing) separator() byte { return cmp.Or(f.Separator, ',') }
 
-// quotedField steps behind the quote that closes the field, and returns false if win does not reach behind it.
+// quotedField steps behind the quote that closes the field, and returns false if win does not reach past it.
 func (s *scan) quotedField(win []byte, f *Framing) bool {
 	for {
 		field := win[s.at:f.special(win, s.at)]
@@ -100,7 +100,7 @@ func (s *scan) quotedField(win []byte, f *Framing) bool {
 	}
 }
 
-// special returns where the next quote or escape character at or behind i stands, len(win) for none.
+// special returns where the next quote or escape character at or after i stands, len(win) for none.
 func (f *Framing) special(win []byte, i int) int {
 	if f.Escape == 0 {
 		if q := bytes.IndexByte(win[i:], '"'); q >= 0 {

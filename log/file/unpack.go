@@ -42,7 +42,7 @@ var foreign = []struct{ magic, what string }{
 
 const magicSize = 16
 
-// peek returns the first bytes of f, and a reader of all of it. Where f fails, that reader does, behind what could be read.
+// peek returns the first bytes of f, and a reader of all of it. Where f fails, that reader does, after what could be read.
 func peek(f io.Reader) ([]byte, io.Reader) {
 	magic := make([]byte, magicSize)
 	n, err := io.ReadFull(f, magic)

@@ -16,7 +16,7 @@ var ErrArray = errors.New("the JSON array is not closed: the file is truncated")
 // found.
 var ErrLongValue = errors.New("a JSON value exceeds the maximum record size of 16 MiB, so the rest of the file can't be read: check the value for an unclosed bracket or quote, or split it into smaller records")
 
-// values finds the records of a JSON file that has no line for each: one array of them, or one behind the other over several lines.
+// values finds the records of a JSON file that has no line for each: one array of them, or one after the other over several lines.
 type values struct {
 	array  bool // they stand in one
 	closed bool // its end has been read
@@ -122,7 +122,7 @@ func (v *values) end(win []byte) int {
 	return -1
 }
 
-// newline looks at the line that begins behind v.at. It is the next value's if the current one was cut off: it opens a brace in the
+// newline looks at the line that begins after v.at. It is the next value's if the current one was cut off: it opens a brace in the
 // column of the value, all lines between are indented further, and no JSON goes on so. known is false if win does not reach far enough.
 func (v *values) newline(win []byte) (known, next bool) {
 	if v.lines == uneven || v.indent < 0 {
@@ -148,7 +148,7 @@ func (v *values) newline(win []byte) (known, next bool) {
 	return true, false
 }
 
-// next gets ready for the value behind the current one.
+// next gets ready for the value after the current one.
 func (v *values) next() { *v = values{array: v.array, closed: v.closed, indent: -1} }
 
 // between returns how many bytes of win stand before the next value.

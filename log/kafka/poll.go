@@ -64,7 +64,7 @@ func (r *Consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 	}
 }
 
-// takeTurns moves the first pending partition behind the others, unless later records of it are among them.
+// takeTurns moves the first pending partition after the others, unless later records of it are among them.
 func (r *Consumer) takeTurns() {
 	if len(r.pending) < 2 {
 		return

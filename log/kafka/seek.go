@@ -11,7 +11,7 @@ var _ log.Seeker = (*Client)(nil)
 
 // Seek implements log.Seeker.
 func (c *Client) Seek(ctx context.Context, topic string, t int64) (map[log.Partition]int64, error) {
-	// The ends come first: one that is asked for after a search that found nothing may lie behind a record that has just arrived.
+	// The ends come first: one that is asked for after a search that found nothing may lie after a record that has just arrived.
 	spans, err := c.Spans(ctx, topic)
 	if err != nil {
 		return nil, err

@@ -127,7 +127,7 @@ func (u *unpacker) Decompress(stored []byte, codec kgo.CompressionCodecType) ([]
 	return plain, err
 }
 
-// answer unpacks one partition. An error behind some records waits for the next fetch.
+// answer unpacks one partition. An error after some records waits for the next fetch.
 func (u *unpacker) answer(ask cache.Ask, p *kmsg.FetchResponseTopicPartition, live bool) cache.Answer {
 	a := cache.Answer{Start: p.LogStartOffset, End: p.LastStableOffset, Next: ask.Offset}
 	switch err := kerr.ErrorForCode(p.ErrorCode); {
@@ -169,7 +169,7 @@ func (u *unpacker) answer(ask cache.Ask, p *kmsg.FetchResponseTopicPartition, li
 	return a
 }
 
-// parts adds the library's records to an answer, and moves its Next behind them. It returns the offset at which they begin.
+// parts adds the library's records to an answer, and moves its Next past them. It returns the offset at which they begin.
 func (u *unpacker) parts(a *cache.Answer, records []*kgo.Record) (first int64, err error) {
 	var small []log.Record // of all parts
 	var headers []crdt.Header

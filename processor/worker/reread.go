@@ -114,7 +114,7 @@ type rereader struct {
 	flushed time.Time
 }
 
-// read judges a batch's records up to the last stop. A record behind it may be one that the function does not answer.
+// read judges a batch's records up to the last stop. A record after it may be one that the function does not answer.
 func (x *rereader) read(ctx context.Context, b log.Batch) error {
 	for rest := b.Records; len(rest) > 0 && len(x.stops) > 0; {
 		n := slices.IndexFunc(rest, func(r log.Record) bool { return r.Offset >= x.stops[0] })

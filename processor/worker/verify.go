@@ -58,7 +58,7 @@ func VerifyMarkAndAnswers(ctx context.Context, deployment string, from log.Reada
 	at := start
 	err = follow(ctx, from, s, start, logger, func(batches []log.Batch) (bool, error) {
 		batches, beyond := slices.Clone(batches), false
-		for i := range batches { // a record behind the mark may be one that has no answer
+		for i := range batches { // a record after the mark may be one that has no answer
 			if n := slices.IndexFunc(batches[i].Records, func(r log.Record) bool { return r.Offset >= to.Offset }); n >= 0 {
 				batches[i].Records, beyond = batches[i].Records[:n], true
 			}

@@ -18,7 +18,8 @@ import (
 // lostBatches is logged when a sink's cursor has gone back, before format.Repair.
 const lostBatches = "the sink has lost rows that it had committed, and they are not sent again: has it failed over to an old copy?"
 
-// claim fences all other writers, and finds out what the sinks have.
+// claim makes this leader the outlet's only writer, and recovers from the sink's cursor. Leadership is confirmed after the fencing: a
+// deposed leader can fence its successor too, but then fails that check, and writes nothing.
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	if err := r.fence(ctx, g, r.epoch(st, g)); err != nil {
 		if newer := new(emit.EpochError); errors.As(err, &newer) {

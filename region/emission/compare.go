@@ -17,7 +17,7 @@ import (
 // An outlet that is Compared has the rows of the state at its last batch. Every replica keeps that view while anything has changed since.
 // So before a batch writes its rows, it looks each one up there, and tells the sinks how it differs.
 
-// origin says how a batch has come by the rows that it gathers.
+// origin says why a batch includes the rows in its buffer.
 type origin uint8
 
 const (
@@ -236,7 +236,8 @@ func (w *writer) wasComplete(old *job.Row) bool {
 	return old.End <= w.g.Outbox.Full
 }
 
-// guessChange is changeOf without the view of the last batch. It never takes a row that the sink has for a new one.
+// guessChange replaces changeOf when the previous batch's snapshot is lost. If in doubt it reports a correction, so that no row is
+// appended twice.
 func (w *writer) guessChange(row *job.Row) (rows.Change, error) {
 	_, shown := w.g.Outbox.Release.Times()
 	unreleased := w.g.Delivery.Holds && row.Due > shown

@@ -9,10 +9,12 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// sendComputed is send for a select that is not stored. No mark names its rows, so the sink must hold those of a state that the next
-// batch knows. That is the state at the plan, for every try and every leader.
+// sendComputed writes a batch of a select that is not materialized. Its changes can only be found by computing the rows of two states,
+// so the sink must always reflect a state that the next batch can reproduce. Every attempt, by any leader, therefore reads the state
+// at the batch's plan.
 //
-// The cursor has the plan's index if that is sure. Otherwise no replica takes its view of the plan for what the sink has.
+// The cursor gets the plan's index only if that state was available. Any other index tells the replicas that their snapshot of the
+// plan is not what the sink has.
 func (w *writer) sendComputed(snap *shard.Snapshot) (err error) {
 	planned, err := snap.AtPlan(w.g)
 	if err != nil {
@@ -42,7 +44,7 @@ func asOf(g *shard.OutletView, past *shard.StageView) *shard.OutletView {
 	return &shard.OutletView{StageView: &stage, Outbox: *o}
 }
 
-// corrections calls each with what has changed behind the cursors of a select that is not stored; see shard.Snapshot.Corrections.
+// corrections calls each with what has changed below the cursors of a select that is not stored; see shard.Snapshot.Corrections.
 func corrections(snap *shard.Snapshot, g *shard.OutletView, each func(*rows.Row) error) (err error) {
 	then := snap.Generation(g.ID).For(g.Outbox.Outlet) // with the marks of that view
 	sent, err := snap.Sent(then)

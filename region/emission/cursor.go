@@ -34,13 +34,16 @@ var (
 	errNoEpoch = errors.New("this region is joining the deployment, and writes to no sink yet. Writing can begin once the region that leads the shard has contacted this one; no action is needed if the other regions are running")
 )
 
-// cursor is what a sink keeps with the rows, in the same transaction: the last batch that it has.
+// cursor identifies the last batch that a sink has committed. The sink stores it in the same transaction as the rows, as text; Kafka
+// has it in the metadata of a consumer group's offset. It is not the outbox's cursor, which is a window end.
+//
+// Later releases have added sections to the text, each after its own separator, so that builds can read each other's cursors.
 type cursor struct {
 	Epoch  uint64            // under which the rows were sent
 	Member election.MemberID // whose shard numbered the batch: a restored region is a new member and counts afresh
 	N      uint64            // of the plan
 	Index  uint64            // of the view that its rows were made from
-	// Last is the last of the dirty rows that the batch covers, where it does not cover all; a hash stands for the key.
+	// Bounded says that the batch had room for only the first dirty rows. End and Key, a hash, identify the last of those.
 	Bounded bool
 	End     int64
 	Key     [8]byte
@@ -205,8 +208,9 @@ func (c cursor) above(o cursor) bool {
 	return c.Base+c.Index > o.Base+o.Index
 }
 
-// countOn makes c the cursor of a later stage that follows last, which may be nil. It is SinkAhead whenever the outbox does not know all that
-// the sink has: also in a restored region, and if the sink was removed from the job and added again.
+// countOn continues a later stage's revisions from the last cursor, which may be nil. Those revisions are Raft indexes, which a
+// restored region counts again, so Base lifts them above what the sink has. SinkAhead is set whenever the sink may have rows that the
+// outbox does not know: after a restore, or if the sink was removed from the job and added again.
 func (c *cursor) countOn(last *cursor, shown int64) {
 	c.Staged, c.Shown = true, shown
 	if last == nil {

@@ -52,7 +52,8 @@ type action struct {
 	restatement *outbox.Restatement // of the verbs that name one
 }
 
-// situation is all that a runner's next step depends on, in a region that emits. Its methods are pure.
+// situation is the input of decide: the shard's state, the runner's memory, the time, and what the runner has observed of the sink and
+// of other regions. Its methods do no I/O, so tests and simulations can drive them.
 type situation struct {
 	*memory
 	st    *shard.State
@@ -80,48 +81,69 @@ type situation struct {
 	ordered        bool // an operator waits for a repair that is not owed yet
 }
 
-// decide returns the next step.
+// decide returns the next step. The first case that applies wins, and each relies on those before it. They establish, in order: the
+// right to write, an open outlet with a known cursor, the end of the open batch, and only then new work.
 func (s *situation) decide() action {
 	o := &s.g.Outbox
 	plan, pause := s.duePlan()
 	repair := s.repairStep()
 	switch {
+	// Nothing is due. This comes first, so that an idle outlet does not even connect to its sink.
 	case plan == nil && repair.verb == wait && !s.hasChores():
 		return action{verb: wait, pause: min(pause, repair.pause)}
+	// The cursors mean nothing until the former owner has handed over its own.
 	case o.From != "":
 		return action{verb: inherit}
+	// The job may still be rolled back, and must leave no trace in its sinks.
 	case unstarted(s.st, s.g) && !s.ordered:
 		return action{verb: wait, pause: checkEvery}
+	// Rows are ranked by their epoch, so none may be written under one that a later owner could fail to outrank.
 	case lacksEpoch(s.st, s.g) != nil:
 		return action{verb: awaitQuorum}
+	// A lost owner's records have arrived, so the rows that it may have written can be named now. This needs no sink.
 	case s.returned:
 		return action{verb: askRescan}
+	// Sibling generations wait until this one's earlier writers are fenced, even if it has nothing to write.
 	case o.Open == nil && s.mustFence:
 		return action{verb: fenceOnly}
-	case o.PendingRepair.Unsure && s.others == ahead: // else it would repeat or undo their last rows
+	// A new owner first catches up with the other regions, or its repair would repeat or undo their last rows.
+	case o.PendingRepair.Unsure && s.others == ahead:
 		return action{verb: wait, pause: handoverPause}
+	// Another region's rows are recorded even while the sink is down, so that retention keeps what their repair needs.
 	case repair.verb == noteOthers:
 		return repair
+	// All further steps need earlier writers fenced, and the sink's cursor read.
 	case !s.open:
 		return action{verb: claim}
+	// Only a claim diagnoses the sink, and adopts a new epoch or job file. For those two, a committed batch is closed first.
 	case o.PendingRepair.Unsure || s.lostRows || (s.stale(s.st, s.epoch, s.g) && !s.written(s.g)):
 		return action{verb: release}
-	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.epoch, s.g) && !s.written(s.g): // it looks only below the cursors
+	// Without a repair, rows that a deposed owner may have written are retracted unread. That covers only the windows below the cursors,
+	// so a committed batch must advance them first.
+	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.epoch, s.g) && !s.written(s.g):
 		return action{verb: retractHidden}
+	// Kafka expires idle cursors, and other sinks reveal lost commits only when the cursor is written.
 	case s.cursorExpiring():
 		return action{verb: renewCursor}
+	// The sink has committed the open batch, perhaps under an earlier leader. It must not be written again.
 	case s.written(s.g):
 		return action{verb: closeBatch, pause: s.doneIn()}
+	// A sibling generation could still commit rows over this one's. A cancelled batch writes nothing, and need not wait.
 	case !o.Void && s.awaitsSibling:
 		return action{verb: wait, pause: handoverPause}
+	// The next batch can't tell from the shard which rows the topic already has.
 	case s.awaitsIndex && !o.Void:
 		return action{verb: loadIndex}
-	case o.Open != nil && (o.Void || s.g.Fed()): // a cancelled batch needs no rows, and siblings wait for its end
+	// A batch needs the last stage's rows, unless it is cancelled: then siblings are waiting for its end.
+	case o.Open != nil && (o.Void || s.g.Fed()):
 		return action{verb: sendBatch}
+	// A repair changes which windows batches skip, so it steps between batches. It goes first, or a busy job would starve it.
 	case o.Open == nil && repair.verb != wait:
 		return repair
+	// What is left to do waits for the shard, such as for a stage to be fed.
 	case plan == nil:
 		return action{verb: wait, pause: pause}
+	// As with a Kafka producer's linger.ms, a short wait gives fewer and larger transactions.
 	case s.lingerLeft(plan) > 0:
 		return action{verb: wait, pause: s.lingerLeft(plan)}
 	}
@@ -158,7 +180,7 @@ func unstarted(st *shard.State, g *shard.OutletView) bool {
 	})
 }
 
-// hasChores reports whether there is a step to take although no plan is due.
+// hasChores reports whether the runner has work other than opening a batch or advancing a repair.
 func (s *situation) hasChores() bool {
 	_, begun := next(s.g)
 	return begun || s.cursorExpiring() || s.unwatched() || s.lostRows || s.othersSentMore || s.mustFence || s.returned
@@ -180,7 +202,8 @@ func probed(st *shard.State, g *shard.OutletView) bool {
 	return kind.Volatile || (kind.FailsOver && st.Format >= format.Repair)
 }
 
-// duePlan returns the plan that is due, or else for how long none will be unless the shard changes.
+// duePlan returns the next batch, or nil and how long none will be due unless the shard changes. While a repair has differences to
+// write, a batch is due even without new rows, since only batches write.
 func (s *situation) duePlan() (*outbox.Batch, time.Duration) {
 	o := &s.g.Outbox
 	pause := min(cmp.Or(s.behind, checkEvery), s.renewEvery)
@@ -206,8 +229,9 @@ func (s *situation) duePlan() (*outbox.Batch, time.Duration) {
 	return plan, pause
 }
 
-// reorder lets new windows overtake a long row of partial ones that are being completed. In a sink that keeps time order, it makes them
-// wait for a repair instead, and may return nil.
+// reorder adjusts a batch's range for two cases. After an outage, many partial windows have to be written again as complete, and new
+// windows may overtake them. In a sink whose readers rely on time order, new windows instead wait for a repair; the result may then be
+// nil.
 func (s *situation) reorder(plan *outbox.Batch) *outbox.Batch {
 	o := &s.g.Outbox
 	if o.PendingRepair.Lacks() && (o.PassDue() || o.Partial < o.PendingRepair.Skip) && keepsOrder(s.g) {
@@ -229,7 +253,7 @@ func keepsOrder(g *shard.OutletView) bool {
 	return slices.ContainsFunc(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Ordered })
 }
 
-// repairStep returns what a repair needs next, beside the batches that write its pages.
+// repairStep returns the next step of a repair, or else of a restatement. Their rows are written by ordinary batches.
 func (s *situation) repairStep() action {
 	o := &s.g.Outbox
 	switch outage := s.unrecordedOutage(); {
@@ -286,7 +310,8 @@ func (s *situation) doneIn() time.Duration {
 	return s.closed.Add(linger * 3 / 4).Sub(s.now)
 }
 
-// lingerLeft returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
+// lingerLeft returns how much longer a batch waits to accumulate rows. Closed windows and changed rows have separate timers, so a
+// stream of changes does not delay a window.
 func (s *situation) lingerLeft(plan *outbox.Batch) time.Duration {
 	switch {
 	case s.hurries() || skipsOnly(s.g, plan):

@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// doneCommand returns the command that clears the dirty rows that a batch covered: those no younger than its view that lie in its windows, or at
-// or before the last dirty row that it took. If its windows have more dirty rows than one command clears, the rest is sent again.
+// doneCommand returns the command that closes a batch. It clears the dirty rows that the batch has written, unless they have changed
+// since its snapshot. If there are more than fit into one command, the rest stay dirty and are written again.
 func doneCommand(snap *shard.Snapshot, g *shard.OutletView, c cursor) (*outbox.Done, error) {
 	open := g.Outbox.Open
 	if open == nil || g.Outbox.Last != c.N {

@@ -1,14 +1,18 @@
-// Package emission sends a job's rows to its sinks when they are due: a task of a shard's leader in a region that emits.
+// Package emission writes a job's rows to its sinks. It runs on each shard's Raft leader, in every region that writes to the sink.
 //
-// Each outlet of a job has its own runner and outbox, so no sink waits for another. The outbox holds only references to
-// what must be sent: a cursor over window ends, and the dirty rows, which changed after the cursor passed them.
+// Each sink writer (outlet) has its own goroutine, the runner, and its own replicated outbox, so no sink waits for another. The outbox
+// stores no values. It has a cursor, the window end up to which rows have been written, and the dirty rows, which changed after the
+// cursor passed them.
 //
-// A command plans a batch. The runner builds it from one view at or after the plan, writes it to the sink in one
-// transaction with a cursor that names batch and view, and records it as done. Dirty rows newer than the view stay. A new
-// leader, or one whose transaction had an unknown outcome, first fences all other writers and reads the cursor, which says
-// whether the open batch was written. So no row is lost or written twice.
+// Rows are written in batches, by a two-phase commit. The runner records the batch's range of windows (its plan) in Raft, and reads
+// the rows from a snapshot (a view) of the shard. It commits them to the sink in one transaction with the batch's number, and then
+// records the batch as done. A new leader, or one whose commit had an unknown outcome, fences all earlier writers and reads that
+// number from the sink. So it knows whether the open batch was committed, and no row is lost or written twice.
 //
-// Whenever nobody knows what a sink holds, the outbox owes it a repair, which reads it back and writes the differences. See DESIGN.md.
+// When that is not enough to know what a sink contains, as after a failover to another region, a repair reads the sink back and writes
+// the differences.
+//
+// To read the code, begin with decide.go, which chooses every step, and send.go, which writes a batch. DESIGN.md defines the terms.
 package emission
 
 import (
@@ -161,8 +165,8 @@ func (e *Emission) Run(ctx context.Context, owner Owner) {
 	e.runners.Run(ctx)
 }
 
-// wanted lists the outlets for which there is anything to do: the region sends their rows, or left a batch open when it lost the
-// shard, and with it a transaction that consumers may wait for.
+// wanted lists the outlets that need a runner: those that this region writes to, and those in which it left a batch open when it lost
+// the shard. That batch's transaction blocks read_committed consumers until it is ended.
 func (e *Emission) wanted() (list []outletID) {
 	st := e.c.Replica.State()
 	for _, g := range st.Generations() {

@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// global is windows for a global window with a trigger. The first batch has all rows, and so has the first one after the cursor was taken
-// back, unless only too many changes did that; the others have the dirty rows.
+// global writes a batch of a global window with a trigger. The first batch has all rows, and later ones the dirty rows. After a rewind
+// all rows are written again, unless only an overflow of dirty rows caused it.
 func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int64) error {
 	o, all := w.g.Outbox, job.Everything()
 	all.Hidden = true

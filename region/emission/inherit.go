@@ -61,7 +61,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.OutletVi
 // errOtherTimeline says that this shard or the former owner's has yet to be told of a switch, or was told while it was asked.
 var errOtherTimeline = errors.New("this region can't take over the sink from another region yet, because the job's new version is active in only one of the two regions so far; this is retried")
 
-// successor takes over what one region has sent.
+// successor is the new owner's side of a handover.
 type successor struct {
 	*runner
 	from  crdt.RegionID
@@ -224,7 +224,7 @@ func (h *successor) overtaken(c *outbox.Inherit) bool {
 // maxRetractBatch bounds the rows that one command has taken back: with those that may wait already it leaves room for others in the outbox.
 const maxRetractBatch = outbox.MaxDirty / 2
 
-// retractProgress is where retractHidden continues, under an epoch, in a window with more rows to retract than one command takes: behind this row.
+// retractProgress is where retractHidden continues, under an epoch, in a window with more rows to retract than one command takes: after this row.
 type retractProgress struct {
 	epoch      election.Epoch
 	start, end int64

@@ -59,7 +59,7 @@ func (e *Emission) Order(o Order) (list []Report) {
 	return list
 }
 
-// orders are those that a runner knows. It is safe for concurrent use.
+// orders are the requests of `job repair` that a runner has received. It is safe for concurrent use.
 type orders struct {
 	mu      sync.Mutex
 	list    []*order

@@ -57,7 +57,8 @@ const (
 	othersEvery = 250 * time.Millisecond
 )
 
-// standing says whether the shard has the records from which other regions have sent rows. It saves repeats; no safety rests on it.
+// standing says whether this shard has caught up with the records from which other regions have written rows. A repair that runs
+// earlier is still correct, but writes old values first and the new ones again later.
 type standing uint8
 
 const (
@@ -66,7 +67,7 @@ const (
 	level                  // it has those records, or has waited long enough
 )
 
-// chase is a wait until the shard is level with the other regions. Their points keep moving, so it holds on to the first ones.
+// chase is a wait for this shard to catch up with the other regions. Their offsets keep advancing, so the goal is their first report.
 type chase struct {
 	since time.Time
 	at    crdt.Frontier // nil until they have yielded

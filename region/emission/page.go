@@ -25,7 +25,8 @@ const (
 	firstChunk = 16
 )
 
-// page is the differences that one batch writes. Each try of the batch has at least those of the try before.
+// page is the part of a pass's differences that one batch writes. It keeps them until the sink has committed, so a retry of the batch
+// loses none.
 type page struct {
 	names   []repair.Name
 	changes map[pageKey]rows.Change // of those that a sink which appends each row once is to hear of

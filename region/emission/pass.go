@@ -39,7 +39,8 @@ const (
 	settling       // the shard has to hear of it
 )
 
-// pass is one try to complete a pending repair: a sink diff, and the pages that write its differences. It lives in one leader, and the next one begins anew.
+// pass is one attempt at a pending repair or restatement. A sink diff lists the rows that differ, and each following batch writes a
+// page of that list. A pass is not replicated: the next leader begins another, which finds fewer differences.
 type pass struct {
 	*sinkDiff
 	restatement *outbox.Restatement // nil in the pass of a repair
@@ -68,7 +69,8 @@ func (p *pass) phase() phase {
 	return writing
 }
 
-// attempts is what the failed passes for one pending repair have taught a runner.
+// attempts records which targets could not be read for the current pending repair. After enough failures a pass goes on without them,
+// and is then called blind.
 type attempts struct {
 	asked    uint64                  // the pending repair's
 	unread   error                   // why the region's own target is left out, or nil
@@ -113,7 +115,7 @@ func (a *attempts) why() string {
 	return ""
 }
 
-// notePass drops a pass that is out of date, and notes a page that the sink has.
+// notePass drops a pass whose request, epoch or job has changed. Otherwise it counts the last page, once the sink has committed it.
 func (r *runner) notePass(st *shard.State, g *shard.OutletView) {
 	pending := &g.Outbox.PendingRepair
 	if p := r.pass; p != nil && (p.g.Outbox.PendingRepair.Asked != pending.Asked || p.epoch != uint64(r.epoch(st, g)) || p.g.Spec != g.Spec) {
@@ -217,7 +219,7 @@ func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletVi
 	return nil
 }
 
-// settlePass acts on the end of a sink diff, or of a page.
+// settlePass advances a pass whose sink diff has ended, or whose last page has been committed.
 func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	p := r.pass
 	switch {
@@ -290,7 +292,8 @@ func (r *runner) diffFailed(ctx context.Context, g *shard.OutletView, err error)
 	return nil
 }
 
-// endPass records what a pass has paid, or that there is no use in one.
+// endPass records in the outbox which windows a pass has repaired, answers waiting operators, and schedules the next pass. It also
+// ends a repair that can't read its targets and need not write blindly.
 func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.OutletView, c *outbox.Repair) error {
 	a := &r.attempts
 	c.Step = outbox.RepairEnd

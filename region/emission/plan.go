@@ -13,8 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// next decides what to send: the plan to propose, or that something is to be done before there can be one. It is a pure function of
-// the state.
+// next returns the batch that the shard's state calls for, or nil. open says that earlier work must finish first.
 func next(g *shard.OutletView) (plan *outbox.Batch, open bool) {
 	o := &g.Outbox
 	if o.Open != nil || o.From != "" || o.PendingRepair.Unsure {

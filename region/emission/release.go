@@ -73,7 +73,7 @@ func (s *situation) releases(r outbox.Release) bool {
 	return !s.calendar.covers(o, r.Shown) || s.calendar.hasDue(r)
 }
 
-// release sends the rows behind the cursor that the open plan releases. The batch has noted those that its marks name.
+// release sends the rows below the cursor that the open plan releases. The batch has noted those that its marks name.
 func (w *writer) release(snap *shard.Snapshot) error {
 	if !w.g.Delivery.Holds {
 		return nil

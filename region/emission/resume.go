@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// evidence is what a leader knows of a sink when it has fenced it.
+// evidence is what a leader has read from a sink after fencing it, and heard from other regions.
 type evidence struct {
 	found  []string // the region's own cursors
 	last   *cursor  // the highest of them, or nil
@@ -27,7 +27,9 @@ type evidence struct {
 	loss   error    // nil, or how the sink has lost rows, whatever its cursors say
 }
 
-// diagnose returns the repair that a sink needs; without Causes it needs none. It is a pure function.
+// diagnose compares the sink's cursors with the outbox, and returns the repair to request. It has no Causes if they agree. A cursor
+// that is behind the outbox means that the sink has lost commits; one that is ahead means that the shard was restored from older
+// state. The request also says how far the sink has rows, so that batches can begin with the windows after that.
 func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	o := &g.Outbox
 	c := &outbox.Repair{Step: outbox.RepairAsk, UpTo: o.Partial, Shown: crdt.MinTime}

@@ -26,7 +26,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// runner sends the rows of a generation through one outlet. In each round it observes, lets situation.decide choose a step, and takes it.
+// runner writes one generation's rows to one outlet, while this node leads the shard. It loops over three calls: observe gathers a
+// situation, decide chooses an action, and step does the I/O. Nothing in it is durable: a new leader starts from the outbox and from
+// the cursor in the sink.
 type runner struct {
 	// These never change.
 	e *Emission
@@ -97,7 +99,7 @@ type memory struct {
 	completing bool          // and has left some that were sent partial
 }
 
-// shortcuts let a runner send less when the cursors go back. Forgetting them is always safe.
+// shortcuts let a runner skip rows that it knows the sink has when the cursors are rewound. Losing them only causes repeats.
 type shortcuts struct {
 	last lastBatch // that this runner has made
 	own  sent      // the most that it has seen sent
@@ -114,7 +116,7 @@ type repairing struct {
 	replay   replay
 }
 
-// guessing takes the place of repairs before format.Repair, and for sinks that can't be read.
+// guessing is the state for retracting rows without reading the sink: before format.Repair, and for sinks such as webhooks.
 type guessing struct {
 	contents   *sinkContents   // what the sink has, where the state does not know it
 	retracted  *sinkContents   // what was retracted under the cursor's epoch; nil where this runner does not know all of it
@@ -131,15 +133,15 @@ type trouble struct {
 	fencedAt   time.Time   // the last time
 }
 
-// sent is the window end up to which the region has sent everything, and where the shard stood then. It is void under other terms:
-// another region or generation may have sent rows in between that rank above.
+// sent is the window end up to which the region has written every row, with the shard's source offsets at that time. It is valid only
+// under the same terms, since another region or generation may otherwise have written versions that rank higher.
 type sent struct {
 	terms terms
 	end   int64
 	at    crdt.Frontier
 }
 
-// terms are what rows are sent under.
+// terms are the conditions that determine the rank of written rows, and which generation writes them.
 type terms struct {
 	epoch       election.Epoch
 	timeline    uint64
@@ -314,8 +316,8 @@ func (r *runner) end(ctx context.Context, g *shard.OutletView) bool {
 	return true
 }
 
-// finish closes the batch that was open when the region lost the shard, as sent or as never sent. The sinks say which, once nobody can
-// write any more.
+// finish resolves the batch that was in doubt when the region lost the shard. After fencing, the sink's cursor says whether it was
+// committed. The next owner's handover depends on that answer.
 func (r *runner) finish(ctx context.Context, g *shard.OutletView) error {
 	if !r.outlet.IsOpen() {
 		if err := r.fence(ctx, g, 0); err != nil {

@@ -65,7 +65,8 @@ func begin(g *shard.OutletView, partial bool) int64 {
 	return cursor
 }
 
-// batch writes the open plan to the sinks and commits it.
+// batch writes the open batch from a new snapshot, and commits it with its cursor. It returns nil without writing if the shard has
+// changed since decide ran, so that the next round decides again.
 func (r *runner) batch(ctx context.Context) error {
 	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) error {
 		if g.Outbox.Open == nil || !snap.Emits(g.Generation) || r.stale(snap.State, r.epoch(snap.State, g), g) {
@@ -161,7 +162,7 @@ func (w *writer) writeRows(snap *shard.Snapshot) error {
 	return w.send(snap)
 }
 
-// A batch costs a Plan and a Done, and its transaction about as much as two more commands.
+// A batch costs two Raft commands, and its transaction about as much as two more commands.
 const planCommands, commitCommands = 2, 2
 
 // worked charges the node's budget for a batch.
@@ -171,7 +172,8 @@ func (r *runner) worked(g *shard.OutletView, commands int) {
 	}
 }
 
-// recordDone records that the sinks have the open batch, as the cursor says: whoever has sent it.
+// recordDone is the second phase of a batch's commit: it records in Raft that the sink has the batch. It goes by the sink's cursor, so
+// it also completes the batch of an earlier leader.
 func (r *runner) recordDone(ctx context.Context) error {
 	var done *outbox.Done
 	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.OutletView) (err error) {
@@ -188,7 +190,7 @@ func (r *runner) recordDone(ctx context.Context) error {
 	return nil
 }
 
-// writer gathers the rows of a batch and writes them to an outlet.
+// writer is one attempt at a batch. It buffers rows, drops those that the sink already has, and writes the rest to the outlet.
 type writer struct {
 	ctx    context.Context // of one batch
 	outlet *transaction.Writer[job.Row, string]
@@ -385,7 +387,8 @@ func idOf(stage *plan.Stage, row *job.Row) rowID {
 	return rowID{start: row.Start, end: row.End, key: hashKey(rows.NewJSON(stage).AppendKey(nil, row.KeyValues))}
 }
 
-// put gathers a copy of a row, unless the sink is known to have it, or is to have another generation's.
+// put buffers a row or its retraction, with its final revision. It skips a row that the sink is known to have, or that belongs to a
+// sibling generation.
 func (w *writer) put(row job.Row, retracted bool) error {
 	if !w.g.Outbox.Share.ServesRow(row.End, row.Key) {
 		return nil

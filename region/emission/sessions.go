@@ -19,8 +19,8 @@ type lost struct {
 
 func (l *lost) add(key []byte, end int64) { *l = lost{l.sessions + 1, key, end} }
 
-// sessions is windows for a session window. Dirty rows go first, so that sessions are retracted before the session that
-// replaces them is sent.
+// sessions writes a batch of session windows. Dirty rows go first, so that merged sessions are retracted before their replacement
+// arrives.
 func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, full int64) error {
 	o := w.g.Outbox
 	if err := w.correctSessions(snap, dirty, from, full); err != nil {

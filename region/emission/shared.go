@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// mustFence reports whether the outlet has to be opened under the region's epoch, also if it has nothing to send. A sink fences each
-// generation's writers apart, and an earlier writer of this one could else commit rows after a sibling has corrected them.
+// mustFence reports whether the outlet must be opened under the current epoch even without rows to write. A sink fences each
+// generation separately, so a zombie writer of this one could otherwise commit rows after a sibling generation has corrected them.
 func (r *runner) mustFence(st *shard.State, g *shard.OutletView) bool {
 	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(r.epoch(st, g)) {
 		return false

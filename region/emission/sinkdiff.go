@@ -29,8 +29,10 @@ const (
 	absentWithin = 3 * time.Second
 )
 
-// sinkDiff reads an outlet's targets and compares them with the shard, while batches go on. It takes its view of the shard after the read,
-// so that a target is never ahead of it. Where the view is ahead, the row is dirty or in sent.
+// sinkDiff finds the rows in which an outlet's targets (topics, tables or folders) differ from the shard, by an external sort-merge.
+//
+// It runs in the background while batches continue. It takes its snapshot of the shard after reading the targets, so no target is
+// newer than the snapshot. A row that is newer in the snapshot is either still dirty or listed in sent, and is left to the batches.
 type sinkDiff struct {
 	r *runner // of which it uses only what never changes, and lastTick
 
@@ -106,8 +108,8 @@ func (s *sinkDiff) order() repair.Order {
 	return repair.ByWindow
 }
 
-// run fills in the results. The topics of an outlet get the same rows in one transaction, so the first stands for all. Only people and
-// losses make them differ, so only those have the others read. But a flat topic keeps its rows by other rules, and stands for none.
+// run computes the differences. An outlet's topics get the same rows in one transaction, so it usually reads only the first. It reads
+// all of them if they may differ: after lost commits, at an operator's request, or if one is flat and so keeps rows by other rules.
 func (s *sinkDiff) run(ctx context.Context) error {
 	all := s.g.Plan.Emit.SinksOf(s.r.sink)
 	flat := slices.ContainsFunc(all, func(sink job.Sink) bool { return sinks.TraitsOf(sink).Flat != nil })
@@ -340,8 +342,9 @@ func (s *sinkDiff) addOwn(ctx context.Context, snap *shard.Snapshot, g *shard.Ou
 	return flush()
 }
 
-// mayLack reports whether a row that the target lacks is left alone. One that it would reject is written if it may never have been sent,
-// so that it is counted and put aside. And a sweep must find every row sent again.
+// mayLack reports whether a row that is missing from the target is no difference, because the target would reject it or has expired
+// it. There are two exceptions. A row that may never have been written is tried once, so that it reaches the dead-letter topic. And
+// before a sweep every row is written, since the sweep invalidates all older versions.
 func (s *sinkDiff) mayLack(e emit.Expected) bool {
 	unsentReject := e.Sum == 0 && !s.dry && s.g.Outbox.PendingRepair.Lacks()
 	removed := e.MayBeRemoved && !s.g.Outbox.PendingRepair.Lacks()
@@ -351,7 +354,7 @@ func (s *sinkDiff) mayLack(e emit.Expected) bool {
 // appends reports whether the sink that it compares now is one of flat appends.
 func (s *sinkDiff) appends() bool { return s.sink.Flat != nil && !s.sink.Flat.Upsert }
 
-// sweeps reports whether pages end with a sweep, for rows that nobody can name.
+// sweeps reports whether each page ends with a sweep, which invalidates older rows whose keys are unknown.
 func (s *sinkDiff) sweeps() bool {
 	if outbox.Sweeps(s.g.Spec) {
 		return s.blind || s.restates
@@ -423,7 +426,7 @@ func (s *sinkDiff) addSiblings(snap *shard.Snapshot, g *shard.OutletView, entrie
 
 var verdictNames = [repair.Verdicts]string{repair.Missing: "missing", repair.Different: "different", repair.Extra: "extra"}
 
-// found takes a difference.
+// found records one difference.
 func (s *sinkDiff) found(n *repair.Name, v repair.Verdict) error {
 	if len(s.examples) < maxExamples {
 		s.examples = append(s.examples, verdictNames[v]+": "+describe(s.g.Spec, n))

@@ -14,9 +14,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// staged is windows for a later stage, global or not. Its counts can fall and its rows can vanish, so all versions of a batch have one
-// revision, which rises with the shard's log. It is the plan's index, which every try of the batch shares: a webhook skips what it has.
-// In a clocked outlet, the cursor's Base makes it a reading of the clock.
+// staged writes a batch of a stage that reads other stages. Its record counts can fall and its rows can vanish, so counts can't rank
+// versions. All rows of a batch instead get the Raft index of its plan as their revision. Retries share that index, so a webhook can
+// skip what it has. Where every region writes, the cursor's Base turns it into a reading of the hybrid logical clock.
 func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 	o := &w.g.Outbox
 	w.cursor.Shown = max(w.cursor.Shown, o.MayHaveShown())

@@ -23,7 +23,7 @@ type removedRegion struct {
 	cursor      uint64 // of the removed region's log: everything up to here was dealt with
 	unnoted     bool   // operations were dealt with since the note was written
 	taken, late uint64 // operations imported, and those that came too late
-	gone        bool   // the log no longer holds all entries behind the cursor
+	gone        bool   // the log no longer holds all entries after the cursor
 }
 
 // importLimits bound the imported operations, like clients' writes.

@@ -57,7 +57,7 @@ func (s *Snapshot) NewTotals() *rows.RunningTotals {
 	return rows.NewRunningTotals(s.machine.o.TotalsMemory)
 }
 
-// Sent returns the stage that an outlet reads, as its last batch has left the windows behind the cursor.
+// Sent returns the stage that an outlet reads, as its last batch has left the windows below the cursor.
 func (s *Snapshot) Sent(g *OutletView) (Past, error) {
 	o := &g.Outbox
 	if o.Pending == 0 {

@@ -150,7 +150,7 @@ func (w *Runner) describeSeal(seal *registry.Seal) *watershedv1.SealedSource {
 	return out
 }
 
-// nextIncarnationStart returns where the incarnation behind a seal begins, or registry.Undecided if that is not known yet.
+// nextIncarnationStart returns where the incarnation after a seal begins, or registry.Undecided if that is not known yet.
 func (w *Runner) nextIncarnationStart(seal *registry.Seal) int64 {
 	if seal.First != registry.Undecided {
 		return seal.First

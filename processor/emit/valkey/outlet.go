@@ -152,7 +152,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 
 func (o *outlet) part(text []byte) { o.text, o.ends = text, append(o.ends, len(text)) }
 
-// sweepStep is what a call has to sweep: the rows below a rank, in the windows after a time, behind the name of one that stays.
+// sweepStep is what a call has to sweep: the rows below a rank, in the windows after a time, after the name of one that stays.
 type sweepStep struct{ rank, after, bookmark string }
 
 func (o *outlet) sweep(ctx context.Context, row *job.Row) error {

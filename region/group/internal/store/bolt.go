@@ -25,7 +25,7 @@ import (
 //
 // An element of a branch is 16 bytes: where its key begins, seen from the element, in 4, the key's length in 4, the number of
 // a page below in 8. One of a leaf is 16 bytes too: flags, where its key begins, the key's length, the length of the value
-// right behind it, in 4 each. A bucket is a value with the flag boltBucket: the number of its root in 8 bytes and a counter
+// right after it, in 4 each. A bucket is a value with the flag boltBucket: the number of its root in 8 bytes and a counter
 // in 8; if the root is 0, its only page follows.
 //
 // The first two pages each have a head, written in turn: the one with the higher number counts.

@@ -150,7 +150,7 @@ func (s *Step) applyEffects(l *ownedtable.Log, c *Change, base election.Position
 	l.Drop(base)
 }
 
-// take takes the entries that a step adds to the log: those behind what was held and not cut off.
+// take takes the entries that a step adds to the log: those after what was held and not cut off.
 func (s *Step) take(l *ownedtable.Log, c *Change, out election.Result) {
 	held, w := s.Record.Last, c.Command.Write
 	if !out.Cut.Empty() {

@@ -146,7 +146,7 @@ func after(id tabledef.ID) []byte {
 	return lastRow
 }
 
-// load takes a record of what the shard was told, by what its name has behind nameTold.
+// load takes a record of what the shard was told, by what its name has after nameTold.
 func (t *Told) load(name, value *registry.Reader) {
 	value.RecordVersion()
 	if len(name.B) == 0 {
