@@ -51,7 +51,7 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: leaseSettings(c.Ownership), clock: clock,
 		shards: make([]atomic.Pointer[owner.Shard], c.Shards)}
 	if o.clock == nil {
-		o.clock = owner.NewClock(o.set.Margin / 2)
+		o.clock = owner.NewClock(o.set.Margin/2, o.set.Lease)
 	}
 	o.wall = owner.NewWallClock(time.Now, o.clock)
 	o.conns = router.NewConns().Secure(c.Region, env.Guard.DialOptions)

@@ -14,17 +14,21 @@ type Clock interface {
 }
 
 const (
-	// distrustFor is how long a clock is distrusted after it disagreed with the wall clock.
-	distrustFor = 10 * time.Second
 	// compareOver is the time over which two clocks are compared.
 	compareOver = time.Second
+	// minDistrust is the least time for which a clock is distrusted after it disagreed with the wall clock. It spans the next
+	// comparison, so a clock that keeps drifting is never trusted in between.
+	minDistrust = 2 * compareOver
 )
 
 // NewClock returns the machine's clock. It is distrusted for a while when it and the wall clock have drifted apart by more
 // than bound within a second or so: after a machine was stopped and moved, or when someone sets the time.
-func NewClock(bound time.Duration) Clock {
+//
+// The distrust lasts for at least one lease. So a lease from before the fault has expired by then, even if its holder was
+// blocked and never saw the distrust.
+func NewClock(bound, lease time.Duration) Clock {
 	now, wall, _ := readBoth()
-	return &systemClock{judge: driftCheck{bound: bound}, shift: (time.Duration(wall) - now) % time.Second}
+	return &systemClock{judge: driftCheck{bound: bound, lease: lease}, shift: (time.Duration(wall) - now) % time.Second}
 }
 
 type systemClock struct {
@@ -63,7 +67,7 @@ func (c *systemClock) Trusted() bool {
 
 // driftCheck compares a clock with the wall's.
 type driftCheck struct {
-	bound time.Duration
+	bound, lease time.Duration
 
 	begun    bool
 	at       time.Duration // when they were compared first in the present second
@@ -80,7 +84,7 @@ func (j *driftCheck) trusted(now time.Duration, wall int64, spread time.Duration
 	apart := time.Duration(wall-j.wall) - (now - j.at)
 	switch bound := j.bound + j.spread + spread; {
 	case apart > bound || apart < -bound:
-		j.distrust = now + distrustFor
+		j.distrust = now + max(minDistrust, j.lease)
 		j.at, j.wall, j.spread = now, wall, spread
 	case now-j.at >= compareOver && spread <= j.bound/4:
 		j.at, j.wall, j.spread = now, wall, spread

@@ -195,7 +195,6 @@ func (s *Shard) leadOnce(ctx context.Context, attempt uint64) error {
 	defer cancel()
 	if !s.o.Clock.Trusted() {
 		s.handOn()
-		clock.Sleep(ctx, distrustFor/10)
 		return errors.Join(ErrClock, ctx.Err())
 	}
 	term := s.o.Replica.Term()

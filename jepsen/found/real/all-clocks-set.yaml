@@ -1,5 +1,5 @@
 # Before 6574e4ec, a region whose nodes all distrust their clocks takes no writes, because they pass a shard's leadership around.
-# A clock step is distrusted for only 10 s. This drift keeps the distrust up for longer than the availability check allows.
+# A clock step is distrusted for only 2 s. This drift keeps the distrust up for longer than the availability check allows.
 seed: 269
 topology: 2x3
 latency: 0s
