@@ -123,7 +123,7 @@ func (o *outlet) fails(ctx context.Context, typ, text string, args ...any) (bool
 }
 
 // attempt runs statements in the transaction, all or none. After a suspicious error the transaction continues.
-func attempt(ctx context.Context, tx pgx.Tx, queue func(*pgx.Batch)) (refusal *pgconn.PgError, err error) {
+func attempt(ctx context.Context, tx session, queue func(*pgx.Batch)) (refusal *pgconn.PgError, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var b pgx.Batch

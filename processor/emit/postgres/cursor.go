@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -26,47 +25,48 @@ func (o *outlet) key(more ...any) []any {
 	return append([]any{o.spec.ID(), o.table.cursorName(), o.spec.Region}, more...)
 }
 
-// fence fences all earlier outlets, and reads the cursor.
-func (o *outlet) fence(ctx context.Context, tx pgx.Tx) error {
+// queueFence fences all earlier outlets, and reads the cursor.
+//
+// An old owner must not disturb the new one. The statements are sent before the highest epoch is known, so each tests it by itself.
+func (o *outlet) queueFence(b *pgx.Batch) {
 	cursors := o.table.siblingName(cursorsTable)
-	if err := o.checkFence(ctx, tx, ""); err != nil && !errors.Is(err, errToken) && !errors.Is(err, emit.ErrLost) {
-		return err // an old owner must not disturb the new one
+	newer := `SELECT epoch FROM ` + cursors + ` WHERE outlet = $1 AND sink = $2 AND region = '' AND $3 AND epoch > $4`
+	current := `NOT EXISTS (` + newer + `)`
+	args := func(more ...any) []any {
+		return append([]any{o.spec.ID(), o.table.cursorName(), o.shared(), o.spec.Epoch}, more...)
 	}
 	// The transaction of a node that was stopped or cut off stays open, with its locks.
-	_, err := tx.Exec(ctx, `SELECT pg_terminate_backend(a.pid) FROM `+cursors+` c JOIN pg_stat_activity a ON a.backend_xid = c.xmax
-		WHERE c.outlet = $1 AND c.sink = $2 AND (c.region = $3 OR c.region = '' AND $4) AND a.usename = current_user`, o.key(o.shared())...)
-	if err != nil {
-		return err
-	}
+	b.Queue(`SELECT pg_terminate_backend(a.pid) FROM `+cursors+` c JOIN pg_stat_activity a ON a.backend_xid = c.xmax
+		WHERE c.outlet = $1 AND c.sink = $2 AND (c.region = $5 OR c.region = '' AND $3) AND a.usename = current_user AND `+current, args(o.spec.Region)...)
 	if o.shared() {
-		var highest uint64
-		err := tx.QueryRow(ctx, `INSERT INTO `+cursors+` AS c (outlet, sink, region, epoch) VALUES ($1, $2, '', $3)
-			ON CONFLICT (outlet, sink, region) DO UPDATE SET epoch = greatest(c.epoch, excluded.epoch) RETURNING epoch`,
-			o.spec.ID(), o.table.cursorName(), o.spec.Epoch).Scan(&highest)
-		if err != nil {
+		// This locks the row, so the highest epoch stays the same from here on.
+		b.Queue(`INSERT INTO `+cursors+` AS c (outlet, sink, region, epoch) SELECT $1::text, $2::text, '', $4::bigint WHERE `+current+`
+			ON CONFLICT (outlet, sink, region) DO UPDATE SET epoch = greatest(c.epoch, excluded.epoch)`, args()...)
+		b.Queue(newer, args()...).Query(func(rows pgx.Rows) error {
+			var highest uint64
+			_, err := pgx.ForEachRow(rows, []any{&highest}, func() error { return &emit.EpochError{Epoch: highest} })
 			return err
-		}
-		if highest > o.spec.Epoch {
-			return &emit.EpochError{Epoch: highest}
-		}
+		})
 	}
 	o.token = rand.Text()
-	return tx.QueryRow(ctx, `INSERT INTO `+cursors+` (outlet, sink, region, token) VALUES ($1, $2, $3, $4)
-		ON CONFLICT (outlet, sink, region) DO UPDATE SET token = excluded.token RETURNING cursor`, o.key(o.token)...).Scan(&o.cursor)
+	b.Queue(`INSERT INTO `+cursors+` (outlet, sink, region, token) SELECT $1::text, $2::text, $5::text, $6::text WHERE `+current+`
+		ON CONFLICT (outlet, sink, region) DO UPDATE SET token = excluded.token RETURNING cursor`, args(o.spec.Region, o.token)...).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&o.cursor) })
 }
 
 var errToken = fmt.Errorf("%w: another sink writer has taken over, so this one can't commit: table %s has that writer's fencing token. No action is needed unless this repeats", emit.ErrFenced, cursorsTable)
 
-// querier is a transaction, or a pool.
-type querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+// fenceCheck returns a step of a pipeline that fails unless this outlet has the right to write, and the database has its last commit.
+// With a locking clause the outlet keeps that right until the transaction ends.
+func (o *outlet) fenceCheck(locking string) func(*pgx.Batch) {
+	return func(b *pgx.Batch) {
+		b.Queue(`SELECT region, epoch, token, cursor IS NOT DISTINCT FROM $5::text FROM `+o.table.siblingName(cursorsTable)+`
+			WHERE outlet = $1 AND sink = $2 AND (region = $3 OR region = '' AND $4) ORDER BY region `+locking, o.key(o.shared(), o.cursor)...).Query(o.checkFence)
+	}
 }
 
-// checkFence fails unless this outlet has the right to write, and the database has its last commit. With a locking clause it keeps that
-// right until the transaction ends.
-func (o *outlet) checkFence(ctx context.Context, q querier, locking string) error {
-	rows, _ := q.Query(ctx, `SELECT region, epoch, token, cursor IS NOT DISTINCT FROM $5::text FROM `+o.table.siblingName(cursorsTable)+`
-		WHERE outlet = $1 AND sink = $2 AND (region = $3 OR region = '' AND $4) ORDER BY region `+locking, o.key(o.shared(), o.cursor)...)
+// checkFence reads the result of fenceCheck.
+func (o *outlet) checkFence(rows pgx.Rows) error {
 	var region, token string
 	var epoch uint64
 	var expected bool
@@ -103,9 +103,8 @@ func (o *outlet) OtherCursors(ctx context.Context) (cursors []string, err error)
 	return cursors, explain(err)
 }
 
-// store writes the cursor in the open transaction.
-func (o *outlet) store(ctx context.Context, cursor string) error {
-	_, err := o.tx.Exec(ctx, `UPDATE `+o.table.siblingName(cursorsTable)+` SET cursor = $4, epoch = $5, written_at = now()
+// queueCursor writes the cursor in the open transaction.
+func (o *outlet) queueCursor(b *pgx.Batch, cursor string) {
+	b.Queue(`UPDATE `+o.table.siblingName(cursorsTable)+` SET cursor = $4, epoch = $5, written_at = now()
 		WHERE outlet = $1 AND sink = $2 AND region = $3`, o.key(cursor, o.spec.Epoch)...)
-	return err
 }

@@ -28,11 +28,18 @@ type properties struct {
 	diverts  bool // a statement can succeed without its effect
 }
 
-func (t *table) readProperties(ctx context.Context, tx pgx.Tx) (p properties, err error) {
-	err = tx.QueryRow(ctx, withFamily+`SELECT EXISTS (SELECT FROM family WHERE relpersistence = 'u'),
+// queueProperties adds the query for the table's properties to a batch.
+func (t *table) queueProperties(b *pgx.Batch, found func(properties) error) {
+	query := b.Queue(withFamily+`SELECT EXISTS (SELECT FROM family WHERE relpersistence = 'u'),
 		EXISTS (SELECT FROM root WHERE row_security_active(oid) OR relhasrules) OR EXISTS (SELECT FROM root, family c WHERE `+isChild+`)
-		OR EXISTS (SELECT FROM family JOIN pg_trigger ON tgrelid = family.oid WHERE NOT tgisinternal)`, t.String()).Scan(&p.unlogged, &p.diverts)
-	return p, err
+		OR EXISTS (SELECT FROM family JOIN pg_trigger ON tgrelid = family.oid WHERE NOT tgisinternal)`, t.String())
+	query.QueryRow(func(row pgx.Row) error {
+		var p properties
+		if err := row.Scan(&p.unlogged, &p.diverts); err != nil {
+			return err
+		}
+		return found(p)
+	})
 }
 
 // lacksReplicaIdentity is the condition that a publication makes the server refuse updates or deletes of the table c.
@@ -78,7 +85,7 @@ var risks = []string{
 
 // checkHazards fails with emit.ErrLossy if the table has a hazard, and no sink has written to it yet. A table that is in use is not
 // cut off for rows that it may never lose, and gets a warning.
-func (t *table) checkHazards(ctx context.Context, tx pgx.Tx) (warning string, err error) {
+func (t *table) checkHazards(ctx context.Context, tx session) (warning string, err error) {
 	found, err := t.findAll(ctx, tx, hazards, t.flat != nil, t.varying())
 	if err != nil {
 		return "", err
@@ -100,13 +107,13 @@ func (t *table) checkHazards(ctx context.Context, tx pgx.Tx) (warning string, er
 }
 
 // findAll runs the queries of hazards or risks, with their arguments from $3 on.
-func (t *table) findAll(ctx context.Context, tx pgx.Tx, queries []string, args ...any) ([]string, error) {
+func (t *table) findAll(ctx context.Context, tx session, queries []string, args ...any) ([]string, error) {
 	rows, _ := tx.Query(ctx, withFamily+strings.Join(queries, " UNION ALL "), append([]any{t.String(), !t.appends}, args...)...)
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
 // inUse reports whether any job has committed to the table.
-func (t *table) inUse(ctx context.Context, tx pgx.Tx) (used bool, err error) {
+func (t *table) inUse(ctx context.Context, tx session) (used bool, err error) {
 	cursors := t.siblingName(cursorsTable)
 	if there, err := exists(ctx, tx, cursors); !there {
 		return false, err
@@ -116,7 +123,7 @@ func (t *table) inUse(ctx context.Context, tx pgx.Tx) (used bool, err error) {
 }
 
 // identifyVersions gives a replica identity to a published table of versions that an earlier release has created without one.
-func (t *table) identifyVersions(ctx context.Context, tx pgx.Tx) error {
+func (t *table) identifyVersions(ctx context.Context, tx session) error {
 	var lacks bool
 	err := tx.QueryRow(ctx, `SELECT pg_has_role(relowner, 'USAGE') AND `+lacksReplicaIdentity+` FROM pg_class c WHERE oid = to_regclass($1)`,
 		t.versions()).Scan(&lacks)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/watershed-db/watershed/internal/clock"
 )
@@ -14,8 +14,8 @@ import (
 
 // endWhenSilent sets that limit. Between statements the server's own timer applies, also behind a proxy or a pooler. In the middle of
 // a statement only TCP can tell a dead client from a slow one.
-const endWhenSilent = `SET LOCAL idle_in_transaction_session_timeout = '5s'; SET LOCAL tcp_user_timeout = '5s';
-	SET LOCAL tcp_keepalives_idle = 2; SET LOCAL tcp_keepalives_interval = 1; SET LOCAL tcp_keepalives_count = 3`
+const endWhenSilent = `SELECT set_config('idle_in_transaction_session_timeout', '5s', true), set_config('tcp_user_timeout', '5s', true),
+	set_config('tcp_keepalives_idle', '2', true), set_config('tcp_keepalives_interval', '1', true), set_config('tcp_keepalives_count', '3', true)`
 
 const (
 	beatEvery = time.Second
@@ -30,7 +30,7 @@ type heartbeat struct {
 	result chan error
 }
 
-func startHeartbeat(tx pgx.Tx) *heartbeat {
+func startHeartbeat(tx *pgxpool.Conn) *heartbeat {
 	ctx, cancel := context.WithTimeout(context.Background(), beatFor+stepTimeout)
 	h := &heartbeat{stop: make(chan struct{}), cancel: cancel, result: make(chan error, 1)}
 	go func() {

@@ -6,15 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 // locate finds the table and the names of its columns, and refuses a server that can't hold the rows. A table that is missing keeps
 // the name that the job gives it, in the first schema of the search path.
-func (t *table) locate(ctx context.Context, tx pgx.Tx) error {
+func (t *table) locate(ctx context.Context, tx session) error {
 	var version int
 	var encoding, schema string
 	err := tx.QueryRow(ctx, `WITH path AS (SELECT n.oid, nspname, place

@@ -73,6 +73,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	defer cancel()
 	if err := p.use(ctx, sink, func() error { return out.open(ctx) }); err != nil {
 		p.dropReadOnly(err)
+		p.prepared.forget(spec.Generation)
 		out.Close()
 		return nil, explain(err)
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/watershed-db/watershed/internal/lease"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -19,13 +19,6 @@ const (
 	rejectedTable   = "watershed_rejected"
 	rejectedColumns = `rejected_at timestamptz NOT NULL DEFAULT now(), job text NOT NULL, sink text NOT NULL, reason text NOT NULL, content text NOT NULL`
 )
-
-// begin begins a transaction whose commit is durable whatever the server's default is, and that ends if its node falls silent.
-var begin = pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL READ COMMITTED; ` + endWhenSilent + `;
-	SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`}
-
-// briefly bounds the cleanup after a failure.
-const briefly = 2 * time.Second
 
 // outlet writes the rows of one generation and shard. It holds a connection only while a transaction is open.
 type outlet struct {
@@ -40,49 +33,40 @@ type outlet struct {
 	cursor *string // nil: none was written
 	marked bool    // the cursor has a row in markersTable
 
-	tx       pgx.Tx       // nil between transactions
-	leased   *lease.Lease // for the connection of that
-	beats    *heartbeat   // nil unless that waits for the caller
-	rejected int          // rows in this transaction
-	reason   string       // for the last of them
+	tx       *pgxpool.Conn // in the open transaction; nil between transactions
+	leased   *lease.Lease  // for that connection
+	beats    *heartbeat    // nil unless that waits for the caller
+	rejected int           // rows in this transaction
+	reason   string        // for the last of them
 }
 
 func (o *outlet) open(ctx context.Context) error {
 	o.table = newTable(o.spec, o.sink)
-	return pgx.BeginTxFunc(ctx, o.pool, begin, func(tx pgx.Tx) error {
-		if err := o.table.locate(ctx, tx); err != nil {
-			return err
-		}
-		if o.spec.Epoch == 0 { // it only fences the previous outlet
-			if there, err := exists(ctx, tx, o.table.siblingName(cursorsTable)); !there {
-				return err
-			}
-		} else if err := o.prepare(ctx, tx); err != nil {
-			return err
-		}
-		if err := o.checkAlone(ctx, tx); err != nil {
-			return err
-		}
-		if err := o.fence(ctx, tx); err != nil {
-			return err
-		}
-		return o.placeMarker(ctx, tx)
-	})
-}
-
-// prepare makes the table ready for rows, unless it would lose some.
-func (o *outlet) prepare(ctx context.Context, tx pgx.Tx) error {
-	warning, err := o.table.checkHazards(ctx, tx)
+	conn, err := o.pool.Acquire(ctx)
 	if err != nil {
 		return err
 	}
-	if warning != "" {
-		o.opener.rejects.Warn(o.spec, warning)
-	}
-	if err := o.table.prepare(ctx, tx, o.spec.Shared()); err != nil {
+	defer releaseConn(conn)
+	if o.spec.Epoch == 0 { // it only fences the previous outlet
+		if err := o.table.locate(ctx, conn); err != nil {
+			return err
+		}
+		if there, err := exists(ctx, conn, o.table.siblingName(cursorsTable)); !there {
+			return err
+		}
+	} else if err := o.prepareOnce(ctx, conn); err != nil {
 		return err
 	}
-	return o.prepareMarkers(ctx, tx)
+	if !o.spec.NeedsOwnTarget() {
+		return pipeline(ctx, conn, queueBegin, o.queueFence, o.queueMarker, queueCommit)
+	}
+	if err := pipeline(ctx, conn, queueBegin); err != nil {
+		return err
+	}
+	if err := o.checkAlone(ctx, conn); err != nil {
+		return err
+	}
+	return pipeline(ctx, conn, o.queueFence, o.queueMarker, queueCommit)
 }
 
 // Cursors implements emit.Outlet.
@@ -104,14 +88,11 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	o.tx, err = o.pool.BeginTx(ctx, begin)
+	o.tx, err = o.pool.Acquire(ctx)
 	if err != nil {
 		return err
 	}
-	if err := o.checkFence(ctx, o.tx, "FOR UPDATE"); err != nil {
-		return err
-	}
-	if err := o.checkMarker(ctx); err != nil {
+	if err := pipeline(ctx, o.tx, queueBegin, o.fenceCheck("FOR UPDATE"), o.queueMarkerCheck); err != nil {
 		return err
 	}
 	reset, err := o.table.othersColumns(ctx, o.tx, o.spec.Others())
@@ -122,14 +103,15 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	err := o.begin(ctx)
+	sweeps := len(rows) == 1 && emit.IsSweep(&rows[0])
 	switch {
 	case err != nil:
-	case len(rows) == 1 && emit.IsSweep(&rows[0]):
+	case sweeps:
 		err = o.sweep(ctx, &rows[0])
 	default:
 		err = o.writeExact(ctx, o.table.latest(rows))
 	}
-	if err == nil { // afterwards, since nobody can alter a table that the transaction has written to
+	if err == nil && (sweeps || o.rejected > 0) { // otherwise the check was pipelined with the rows
 		err = o.table.checkUnaltered(ctx, o.tx)
 	}
 	if err == nil {
@@ -159,6 +141,7 @@ func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
 	refusal, err := attempt(ctx, o.tx, func(b *pgx.Batch) {
 		o.queueClaims(b, rows)
 		o.queue(b, rows)
+		o.table.queueUnaltered(b)
 	})
 	if refusal == nil {
 		return err
@@ -216,6 +199,7 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 		return o.failed(ctx, err)
 	}
 	o.opener.rejects.Add(o.spec, o.rejected, o.table.siblingName(rejectedTable), o.reason)
+	releaseConn(o.tx)
 	o.tx, o.cursor, o.rejected = nil, &cursor, 0
 	o.release(false)
 	return nil
@@ -227,10 +211,7 @@ func (o *outlet) commit(ctx context.Context, cursor string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := o.store(ctx, cursor); err != nil {
-		return err
-	}
-	return o.tx.Commit(ctx)
+	return pipeline(ctx, o.tx, func(b *pgx.Batch) { o.queueCursor(b, cursor) }, queueCommit)
 }
 
 // failed ends the transaction after an error, and returns the error to report. If a later outlet has ended this one's
@@ -243,11 +224,12 @@ func (o *outlet) failed(ctx context.Context, err error) error {
 		return explain(err)
 	}
 	o.rollback()
+	o.pool.prepared.forget(o.spec.Generation)
 	defer o.release(true)
 	defer o.pool.dropReadOnly(err)
 	ctx, cancel := context.WithTimeout(ctx, briefly)
 	defer cancel()
-	if lost := o.checkFence(ctx, o.pool, ""); errors.Is(lost, emit.ErrFenced) || errors.As(lost, new(*emit.EpochError)) {
+	if lost := pipeline(ctx, o.pool, o.fenceCheck("")); errors.Is(lost, emit.ErrFenced) || errors.As(lost, new(*emit.EpochError)) {
 		return lost
 	}
 	return explain(err)
@@ -258,15 +240,9 @@ func (o *outlet) rollback() {
 		ctx, cancel := context.WithTimeout(context.Background(), briefly)
 		defer cancel()
 		_ = o.stopHeartbeat(ctx) // the transaction ends either way
-		rollback(o.tx)
+		releaseConn(o.tx)
 		o.tx, o.rejected = nil, 0
 	}
-}
-
-func rollback(tx pgx.Tx) {
-	ctx, cancel := context.WithTimeout(context.Background(), briefly)
-	defer cancel()
-	_ = tx.Rollback(ctx) // if it fails, the connection is closed, which does the same
 }
 
 // release ends the lease, if there is one.

@@ -21,6 +21,8 @@ type pool struct {
 	leases *lease.Pool
 	dsn    string
 	users  int
+
+	prepared preparations
 }
 
 // lease waits until a sink may use a connection.

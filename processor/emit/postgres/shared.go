@@ -37,7 +37,7 @@ func (o *Opener) Fit(ctx context.Context, spec emit.Spec) error {
 }
 
 // fit fails with emit.ErrShape unless the table, once it is extended, takes the job's rows in place of those of others.
-func (t *table) fit(ctx context.Context, tx pgx.Tx, others []*plan.Stage) error {
+func (t *table) fit(ctx context.Context, tx session, others []*plan.Stage) error {
 	has, err := t.describe(ctx, tx)
 	if len(has) == 0 { // the first outlet creates it
 		return err
@@ -96,7 +96,7 @@ func outgrows(now, was job.RowType, stored string) bool {
 }
 
 // toAdd returns the job's values that the table has no column for, if the role may add them.
-func (t *table) toAdd(ctx context.Context, tx pgx.Tx, has []databaseColumn) (missing []column, err error) {
+func (t *table) toAdd(ctx context.Context, tx session, has []databaseColumn) (missing []column, err error) {
 	for _, c := range t.columns[t.identity : t.identity+t.values] {
 		if c.inTable != "" && !slices.ContainsFunc(has, func(f databaseColumn) bool { return f.Name == c.inTable }) {
 			missing = append(missing, c)
@@ -113,7 +113,7 @@ func (t *table) toAdd(ctx context.Context, tx pgx.Tx, has []databaseColumn) (mis
 }
 
 // extend adds the columns that a new generation needs. It does not wait long for its lock, since the table's readers queue behind it.
-func (t *table) extend(ctx context.Context, tx pgx.Tx) error {
+func (t *table) extend(ctx context.Context, tx session) error {
 	has, err := t.describe(ctx, tx)
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func (t *table) extend(ctx context.Context, tx pgx.Tx) error {
 
 // othersColumns returns the table's columns for values that only the job's other generations have. A row that replaces one of theirs
 // resets them. Columns that a user has added stay as they are.
-func (t *table) othersColumns(ctx context.Context, tx pgx.Tx, others []*plan.Stage) (names []string, err error) {
+func (t *table) othersColumns(ctx context.Context, tx session, others []*plan.Stage) (names []string, err error) {
 	if len(others) == 0 {
 		return nil, nil
 	}

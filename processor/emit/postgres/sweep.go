@@ -60,7 +60,7 @@ func sweepCell(row *job.Row) pgtype.Text {
 }
 
 // checkAlone fails if the outlet needs a table of its own, and another region has written there.
-func (o *outlet) checkAlone(ctx context.Context, tx pgx.Tx) error {
+func (o *outlet) checkAlone(ctx context.Context, tx session) error {
 	if !o.spec.NeedsOwnTarget() {
 		return nil
 	}

@@ -168,29 +168,29 @@ func list(names []string) string {
 	return strings.Join(lists.Map(names, func(name string) string { return quote(name) }), ", ")
 }
 
-func exists(ctx context.Context, tx pgx.Tx, name string) (there bool, err error) {
+func exists(ctx context.Context, tx session, name string) (there bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, name).Scan(&there)
 	return there, err
 }
 
 // mayUse reports whether the role has some rights on a table of the schema, or may create it if it is missing.
-func (t *table) mayUse(ctx context.Context, tx pgx.Tx, name string, rights ...string) (may bool, err error) {
+func (t *table) mayUse(ctx context.Context, tx session, name string, rights ...string) (may bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), has_schema_privilege($2, 'CREATE'))
 		FROM unnest($3::text[]) AS p`, name, t.schema, rights).Scan(&may)
 	return may, err
 }
 
 // createIfMissing creates a table that is missing. It checks first, since CREATE needs a privilege even for a table that exists.
-func createIfMissing(ctx context.Context, tx pgx.Tx, name, columns string) error {
+func createIfMissing(ctx context.Context, tx session, name, columns string) error {
 	return createOfKind(ctx, tx, "TABLE", name, columns)
 }
 
 // createOfKind is createIfMissing for a TABLE or an UNLOGGED TABLE.
-func createOfKind(ctx context.Context, tx pgx.Tx, kind, name, columns string) error {
+func createOfKind(ctx context.Context, tx session, kind, name, columns string) error {
 	if there, err := exists(ctx, tx, name); there || err != nil {
 		return err
 	}
-	// All shards do this at once, and IF NOT EXISTS does not see a table that is being created.
+	// All nodes do this at once, and IF NOT EXISTS does not see a table that is being created.
 	_, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext('watershed')); CREATE `+kind+` IF NOT EXISTS `+name+` (`+columns+`)`)
 	if err != nil {
 		return err
@@ -217,7 +217,7 @@ func (t *table) define() string {
 }
 
 // prepare creates what is missing, and checks the table. Only one that the job's generations share gains columns.
-func (t *table) prepare(ctx context.Context, tx pgx.Tx, shared bool) error {
+func (t *table) prepare(ctx context.Context, tx session, shared bool) error {
 	if err := createIfMissing(ctx, tx, t.String(), t.define()); err != nil {
 		return err
 	}
@@ -253,42 +253,57 @@ type databaseColumn struct {
 }
 
 // describe returns the table's columns.
-func (t *table) describe(ctx context.Context, tx pgx.Tx) ([]databaseColumn, error) {
-	rows, _ := tx.Query(ctx, `SELECT attname, format_type(atttypid, atttypmod), format_type(base, CASE typtype WHEN 'd' THEN typtypmod ELSE atttypmod END),
+func (t *table) describe(ctx context.Context, tx session) (has []databaseColumn, err error) {
+	err = pipeline(ctx, tx, func(b *pgx.Batch) { t.queueDescribe(b, &has) })
+	return has, err
+}
+
+func (t *table) queueDescribe(b *pgx.Batch, has *[]databaseColumn) {
+	query := b.Queue(`SELECT attname, format_type(atttypid, atttypmod), format_type(base, CASE typtype WHEN 'd' THEN typtypmod ELSE atttypmod END),
 		format_type(base, -1), coalesce((SELECT ' COLLATE ' || oid::regcollation FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic), ''),
 		typtype = 'e', attnotnull, attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
 		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid, coalesce(nullif(typbasetype, 0), atttypid) AS base
 		WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.String())
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[databaseColumn])
+	query.Query(func(rows pgx.Rows) (err error) {
+		*has, err = pgx.CollectRows(rows, pgx.RowToStructByPos[databaseColumn])
+		return err
+	})
 }
 
 // checkUnaltered fails if the table has other properties now, or a column another type. That may round, or may have been widened for
 // rows that were just rejected.
-func (t *table) checkUnaltered(ctx context.Context, tx pgx.Tx) error {
+func (t *table) checkUnaltered(ctx context.Context, tx session) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	has, err := t.describe(ctx, tx)
-	if err != nil {
-		return err
-	}
+	return pipeline(ctx, tx, t.queueUnaltered)
+}
+
+// queueUnaltered adds checkUnaltered to a batch. It belongs after the rows, since nobody can alter a table that the transaction has written to.
+func (t *table) queueUnaltered(b *pgx.Batch) {
+	var has []databaseColumn
+	t.queueDescribe(b, &has)
 	unaltered := func(c column) bool {
 		return c.inTable == "" || slices.ContainsFunc(has, func(f databaseColumn) bool { return f.Name == c.inTable && f.storedType == c.storedType })
 	}
-	now, err := t.readProperties(ctx, tx)
-	if err == nil && (now != t.properties || !lists.All(t.columns, unaltered)) {
+	t.queueProperties(b, func(now properties) error {
+		if now == t.properties && lists.All(t.columns, unaltered) {
+			return nil
+		}
 		return fmt.Errorf("PostgreSQL table %s was altered while the sink was writing to it, so the current batch of rows is rolled back and retried", t)
-	}
-	return err
+	})
 }
 
 // inspect learns the type of each of the outlet's columns. It returns everything wrong with the table, after what the caller has
 // found, as emit.ErrShape.
-func (t *table) inspect(ctx context.Context, tx pgx.Tx, wrong ...string) error {
-	has, err := t.describe(ctx, tx)
-	if err != nil {
-		return err
-	}
-	t.properties, err = t.readProperties(ctx, tx)
+func (t *table) inspect(ctx context.Context, tx session, wrong ...string) error {
+	var has []databaseColumn
+	err := pipeline(ctx, tx, func(b *pgx.Batch) {
+		t.queueDescribe(b, &has)
+		t.queueProperties(b, func(p properties) error {
+			t.properties = p
+			return nil
+		})
+	})
 	if err != nil {
 		return err
 	}
@@ -335,7 +350,7 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx, wrong ...string) error {
 
 // indexed reports whether the table has the unique index, and whether it also rejects two rows with nulls in the same
 // columns. A flat table needs only the index, since its table of versions takes no null in a key.
-func (t *table) indexed(ctx context.Context, tx pgx.Tx, key []string) (ok bool, err error) {
+func (t *table) indexed(ctx context.Context, tx session, key []string) (ok bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index i, LATERAL (
 			SELECT array_agg(attname::text) AS names, bool_and(attnotnull) AS never_null FROM pg_attribute
 			WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts-1])) c

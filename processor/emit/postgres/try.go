@@ -42,7 +42,7 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 }
 
 // try fails where prepare or the first write would.
-func (t *table) try(ctx context.Context, tx pgx.Tx, shared bool) error {
+func (t *table) try(ctx context.Context, tx session, shared bool) error {
 	if err := t.locate(ctx, tx); err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (t *table) try(ctx context.Context, tx pgx.Tx, shared bool) error {
 }
 
 // tryRights fails unless the role has some rights on a table of the schema, or may create the table.
-func (t *table) tryRights(ctx context.Context, tx pgx.Tx, name string, rights []string) (there bool, err error) {
+func (t *table) tryRights(ctx context.Context, tx session, name string, rights []string) (there bool, err error) {
 	var creates bool
 	var lacking []string
 	err = tx.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL, has_schema_privilege($2::text, 'CREATE'),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/watershed-db/watershed/processor/emit"
 )
@@ -17,7 +18,7 @@ const (
 )
 
 // prepareMarkers creates markersTable if that is needed. Without the rights to do so or to use it, rows are written without a marker.
-func (o *outlet) prepareMarkers(ctx context.Context, tx pgx.Tx) (err error) {
+func (o *outlet) prepareMarkers(ctx context.Context, tx session) (err error) {
 	if !o.table.unlogged {
 		return nil
 	}
@@ -34,28 +35,31 @@ func (o *outlet) prepareMarkers(ctx context.Context, tx pgx.Tx) (err error) {
 	return createOfKind(ctx, tx, "UNLOGGED TABLE", name, markersColumns)
 }
 
-// placeMarker makes sure that the outlet has its marker. If that was missing it drops the cursor, so the table is repaired.
-func (o *outlet) placeMarker(ctx context.Context, tx pgx.Tx) error {
+// queueMarker makes sure that the outlet has its marker. If that was missing it drops the cursor, so the table is repaired.
+func (o *outlet) queueMarker(b *pgx.Batch) {
 	if !o.marked {
+		return
+	}
+	drop := b.Queue(`WITH placed AS (INSERT INTO `+o.table.siblingName(markersTable)+` VALUES ($1, $2, $3) ON CONFLICT DO NOTHING RETURNING 1)
+		UPDATE `+o.table.siblingName(cursorsTable)+` SET cursor = NULL WHERE outlet = $1 AND sink = $2 AND region = $3 AND EXISTS (TABLE placed)`, o.key()...)
+	drop.Exec(func(dropped pgconn.CommandTag) error {
+		if dropped.RowsAffected() > 0 {
+			o.cursor = nil
+		}
 		return nil
-	}
-	placed, err := tx.Exec(ctx, `INSERT INTO `+o.table.siblingName(markersTable)+` VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, o.key()...)
-	if placed.RowsAffected() == 0 {
-		return err
-	}
-	o.cursor = nil
-	_, err = tx.Exec(ctx, `UPDATE `+o.table.siblingName(cursorsTable)+` SET cursor = NULL WHERE outlet = $1 AND sink = $2 AND region = $3`, o.key()...)
-	return err
+	})
 }
 
-// checkMarker fails with emit.ErrLost if the table was emptied since the outlet was opened.
-func (o *outlet) checkMarker(ctx context.Context) error {
+// queueMarkerCheck fails with emit.ErrLost if the table was emptied since the outlet was opened.
+func (o *outlet) queueMarkerCheck(b *pgx.Batch) {
 	if !o.marked {
-		return nil
+		return
 	}
-	found, err := o.tx.Exec(ctx, `SELECT FROM `+o.table.siblingName(markersTable)+` WHERE outlet = $1 AND sink = $2 AND region = $3`, o.key()...)
-	if err == nil && found.RowsAffected() == 0 {
+	find := b.Queue(`SELECT 1 FROM `+o.table.siblingName(markersTable)+` WHERE outlet = $1 AND sink = $2 AND region = $3`, o.key()...)
+	find.Exec(func(found pgconn.CommandTag) error {
+		if found.RowsAffected() > 0 {
+			return nil
+		}
 		return fmt.Errorf("%w: table %s is unlogged, and a crash or a failover of the database has emptied it. Missing rows are written again automatically, if they are within the job's `retention`", emit.ErrLost, o.table)
-	}
-	return err
+	})
 }
