@@ -65,7 +65,7 @@ steps:
   - name: e2e-sinks
     seconds: 100
     e2e: [chained, compaction, cutover, flat, once, openwindows, outage, sharedsinks, sinktargets, stagedsinks, targets, valkey]
-    paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence, region/internal/stepdown]
+    paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence, region/internal/stepdown, region/internal/autoflip]
   - name: e2e-functions
     seconds: 100
     e2e: [faultyprocessor, folds, functions, pipes, recorded, reload]

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/absence"
+	"github.com/watershed-db/watershed/region/internal/autoflip"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
-	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -22,7 +22,7 @@ import (
 )
 
 // watchAbsence makes a replica, while it leads, go on without the sources that make no progress.
-func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, owned *owner.Shard) {
+func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, flips *autoflip.Shard) {
 	if n.o.Config.Witness() {
 		return
 	}
@@ -31,7 +31,7 @@ func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, owned *owner.
 		Logger: n.o.Logger.Named("absence").With("shard", r.Shard()),
 		First:  func() *shard.State { return n.env.Router.State(0) },
 		Poller: &n.poller,
-		Flip:   n.flipFor(causeLog, owned),
+		Flips:  flips,
 	}
 	r.Lead(func(ctx context.Context) { absence.Run(ctx, o) })
 }

@@ -81,9 +81,10 @@ func (n *Node) attach(r *replica.Replica) {
 	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Memory: n.feedMemory,
 		Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
-	n.watchAbsence(r, peers, owned)
+	flips := n.newAutoflip(r, owned)
+	n.watchAbsence(r, peers, flips)
 	n.watchStalls(r, rows, feeders, folds, peers)
-	sends := &sender{n, r, owned, func() []stall.Observation { return append(rows.Due(), folds.Due()...) }}
+	sends := &sender{n, r, flips, func() []stall.Observation { return append(rows.Due(), folds.Due()...) }}
 	r.Lead(func(ctx context.Context) { n.sinkWatch.Follow(ctx, sends) })
 	if !n.o.Config.Witness() {
 		r.Lead(feeders.Run)

@@ -2,6 +2,7 @@ package region
 
 import (
 	"context"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -9,7 +10,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/absence"
+	"github.com/watershed-db/watershed/region/internal/autoflip"
 	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/stepdown"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
@@ -32,22 +35,49 @@ func newHandoverCounter(metrics prometheus.Registerer) *prometheus.CounterVec {
 	return counter
 }
 
-// flipFor returns a function that hands a shard over, and counts that under a cause.
-func (n *Node) flipFor(cause string, owned *owner.Shard) func(context.Context, crdt.RegionID) error {
-	return func(ctx context.Context, to crdt.RegionID) error {
-		_, err := owned.Flip(ctx, to)
-		if err == nil {
-			n.handovers.WithLabelValues(cause).Inc()
+// newAutoflip returns what hands a replica's shard over when a detector reports a fault.
+func (n *Node) newAutoflip(r *replica.Replica, owned *owner.Shard) *autoflip.Shard {
+	return autoflip.New(autoflip.Options{
+		Regions: func() []autoflip.Region { return n.successors(r) },
+		Logger:  n.o.Logger.Named("autoflip").With("shard", r.Shard()),
+		Flip: func(ctx context.Context, to crdt.RegionID, cause autoflip.Cause) error {
+			if _, err := owned.Flip(ctx, to); err != nil {
+				return err
+			}
+			label := causeSink
+			if cause.OfRegion() {
+				label = causeLog
+			}
+			n.handovers.WithLabelValues(label).Inc()
+			return nil
+		},
+	})
+}
+
+// successors describes the other members of a replica's shard.
+func (n *Node) successors(r *replica.Replica) []autoflip.Region {
+	st, away := r.State(), absence.Away(n.env.Router.State(0))
+	return lists.Map(n.otherMembers(r), func(id crdt.RegionID) autoflip.Region {
+		return autoflip.Region{
+			ID:          id,
+			Unreachable: slices.Contains(st.Unreachable, id),
+			Leaving:     st.Regions().Stage(id) > registry.Member,
+			Away:        slices.Contains(away, id),
+			LacksLog:    absence.NeedsLog(st) && !n.logs.Of(id).Down.IsZero(),
 		}
-		return err
-	}
+	})
+}
+
+// otherMembers returns the other regions that store a replica's shard.
+func (n *Node) otherMembers(r *replica.Replica) []crdt.RegionID {
+	return lists.Filter(r.State().Members(r.Config()), func(id crdt.RegionID) bool { return id != n.o.Config.RegionID() })
 }
 
 // sender is a shard that this node leads, as the watch of the sinks sees it.
 type sender struct {
 	node    *Node
 	replica *replica.Replica
-	owned   *owner.Shard
+	flips   *autoflip.Shard
 	due     func() []stall.Observation
 }
 
@@ -63,14 +93,12 @@ func (s *sender) Applied() uint64 { return s.replica.State().Index }
 
 // Look implements stepdown.Source.
 func (s *sender) Look() (stepdown.Shard, bool) {
-	n, st := s.node, s.replica.State()
-	others := lists.Filter(st.Members(s.replica.Config()), func(id crdt.RegionID) bool { return id != n.o.Config.RegionID() })
-	if !st.Owns() || len(others) == 0 {
+	st := s.replica.State()
+	if !st.Owns() || len(s.node.otherMembers(s.replica)) == 0 {
 		return stepdown.Shard{}, false
 	}
 	shard := stepdown.Shard{
-		ID: s.replica.Shard(), Epoch: uint64(st.Epoch()), Outlets: map[stepdown.Outlet]string{}, Due: s.due(),
-		Successors: absence.Successors(st, others, absence.Away(n.env.Router.State(0)), n.logs.Of), Flip: n.flipFor(causeSink, s.owned),
+		ID: s.replica.Shard(), Epoch: uint64(st.Epoch()), Outlets: map[stepdown.Outlet]string{}, Due: s.due(), Flips: s.flips,
 	}
 	for _, g := range st.Generations() {
 		if g.Plan.Emit.EveryRegion || g.Regional() || !g.Plan.Needs().Shards {

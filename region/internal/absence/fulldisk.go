@@ -5,13 +5,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
 )
-
-// keepFor is how long a region with full disks keeps a shard that has come back to it. Its successor could not send rows either.
-const keepFor = 30 * time.Second
 
 // fullDisk finds successors for an owner that has no room for records. They are the regions that go on taking records, so a shard
 // stays where it is when all disks are full.
@@ -19,15 +15,12 @@ type fullDisk struct {
 	sampled time.Time
 	behind  map[crdt.RegionID]int64 // peer.View.Behind at that time
 	ahead   []crdt.RegionID         // the regions that have gained between the last two samples
-	handed  time.Time               // when the shard last left for one of them
 }
 
 // successors takes a look while the shard has no room, and returns the regions that it should be handed to.
 func (f *fullDisk) successors(s *observation, peers func() []peer.View) []crdt.RegionID {
-	if !s.state.Owns() && len(f.ahead) > 0 {
-		*f = fullDisk{handed: s.now}
-	}
-	if !s.state.Owns() || s.now.Sub(f.handed) < keepFor || !slices.ContainsFunc(s.state.Generations(), needsOwner) {
+	if !s.state.Owns() || !slices.ContainsFunc(s.state.Generations(), needsOwner) {
+		*f = fullDisk{}
 		return nil
 	}
 	if s.now.Sub(f.sampled) < movedWithin {
@@ -39,7 +32,7 @@ func (f *fullDisk) successors(s *observation, peers func() []peer.View) []crdt.R
 			next.behind[p.Region] = p.Behind
 		}
 		was, known := f.behind[p.Region]
-		if known && p.Behind > was && s.state.Regions().Stage(p.Region) <= registry.Member {
+		if known && p.Behind > was {
 			next.ahead = append(next.ahead, p.Region)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/timing"
+	"github.com/watershed-db/watershed/region/internal/autoflip"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
@@ -55,7 +56,7 @@ type Options struct {
 	Calm             func() (stirred <-chan struct{}, calm bool) // see peer.Shard.Calm
 	Logs             *logwatch.Watch
 	Poller           *clock.Poller // shared by the node's shards
-	Flip             func(ctx context.Context, to crdt.RegionID) error
+	Flips            *autoflip.Shard
 	UnreachableAfter time.Duration
 	Logger           hclog.Logger
 }
@@ -79,8 +80,8 @@ type pastState struct {
 // Run keeps a shard's Absences up to date until ctx ends. Call it while this node leads the shard.
 func Run(ctx context.Context, o Options) {
 	l := &leader{Options: o, began: time.Now()}
-	successors := make(chan []crdt.RegionID)
-	defer clock.Beside(ctx, func(ctx context.Context) { l.handOver(ctx, successors) })()
+	faults := make(chan autoflip.Fault)
+	defer clock.Beside(ctx, func(ctx context.Context) { l.report(ctx, faults) })()
 	for sleep(ctx, lookEvery); ctx.Err() == nil; {
 		if o.Replica.State().Format < format.Absence {
 			if changed := o.Replica.Changed(); o.Replica.State().Format < format.Absence {
@@ -96,9 +97,10 @@ func Run(ctx context.Context, o Options) {
 		if err != nil && ctx.Err() == nil {
 			o.Logger.Debug("could not record which sources are left out", "error", err)
 		}
-		if list := append(s.successors(), l.successorsWithRoom(s)...); len(list) > 0 && s.now.Sub(l.began) >= movedWithin {
+		if f := l.fault(s); len(f.Healthy) > 0 && s.now.Sub(l.began) >= movedWithin {
+			o.Flips.Owned(uint64(s.state.Epoch()))
 			select {
-			case successors <- list:
+			case faults <- f:
 			default: // a flip is under way
 			}
 		}
@@ -174,6 +176,15 @@ func (l *leader) look(now time.Time) *observation {
 	return s
 }
 
+// fault returns why the shard should leave this region. It names no healthy region if the shard should stay.
+func (l *leader) fault(s *observation) autoflip.Fault {
+	withRoom := l.successorsWithRoom(s)
+	if withLog := s.successors(); len(withLog) > 0 {
+		return autoflip.Fault{Cause: autoflip.DeadLog, Detail: "no broker responds", Healthy: withLog}
+	}
+	return autoflip.Fault{Cause: autoflip.FullDisk, Detail: "no room for records", Healthy: withRoom}
+}
+
 // successorsWithRoom returns the regions that the shard should be handed to because this region's disks are full.
 func (l *leader) successorsWithRoom(s *observation) []crdt.RegionID {
 	if l.Replica.Room() == nil {
@@ -218,26 +229,16 @@ func (l *leader) propose(ctx context.Context, c shard.Command) error {
 	return err
 }
 
-// handOver flips the shard whenever it is given successors. After a failure it tries the next of them.
-func (l *leader) handOver(ctx context.Context, successors <-chan []crdt.RegionID) {
-	var warned clock.LogLimiter
-	for failures := 0; ; {
+// report passes faults to the policy, beside the looks, since a flip may take seconds.
+func (l *leader) report(ctx context.Context, faults <-chan autoflip.Fault) {
+	for {
 		select {
 		case <-ctx.Done():
 			return
-		case list := <-successors:
-			to := list[failures%len(list)]
-			err := l.Flip(ctx, to)
-			if err == nil {
-				l.Logger.Warn("the shard was handed over, since this region's log does not answer or its disks are full", "to", to)
-				failures = 0
-				continue
+		case f := <-faults:
+			if l.Flips.Report(ctx, f) != nil {
+				clock.Sleep(ctx, flipPause)
 			}
-			if ctx.Err() == nil && warned.Due("") {
-				l.Logger.Warn("this region's log does not answer or its disks are full, and the shard can't be handed over", "to", to, "error", err)
-			}
-			failures++
-			clock.Sleep(ctx, flipPause)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -21,26 +20,19 @@ func (s *observation) successors() (list []crdt.RegionID) {
 	}
 	// While records still come, the cluster is slow, or has lost only some brokers.
 	reads := func(g *shard.Generation) bool { return s.anyMoved(g, s.self) }
-	if all := s.state.Generations(); !slices.ContainsFunc(all, ownerWritesToLog) || slices.ContainsFunc(all, reads) {
+	if !NeedsLog(s.state) || slices.ContainsFunc(s.state.Generations(), reads) {
 		return nil
 	}
 	for _, r := range s.regions {
-		if r.logs.Up && s.reaches(r) && s.state.Regions().Stage(r.Region) <= registry.Member {
+		if r.logs.Up && s.reaches(r) {
 			list = append(list, r.Region)
 		}
 	}
 	return list
 }
 
-// Successors returns the regions that may get a shard whose owner can't write to a sink. It leaves out those that would hand it back
-// since their log is dead.
-func Successors(st *shard.State, members, away []crdt.RegionID, logs func(crdt.RegionID) logwatch.Report) []crdt.RegionID {
-	needsLog := slices.ContainsFunc(st.Generations(), ownerWritesToLog)
-	return lists.Filter(members, func(id crdt.RegionID) bool {
-		present := !slices.Contains(st.Unreachable, id) && !slices.Contains(away, id) && st.Regions().Stage(id) <= registry.Member
-		return present && (!needsLog || logs(id).Down.IsZero())
-	})
-}
+// NeedsLog reports whether a shard's owner writes rows to its own region's cluster.
+func NeedsLog(st *shard.State) bool { return slices.ContainsFunc(st.Generations(), ownerWritesToLog) }
 
 // ownerWritesToLog reports whether a generation's rows go to the cluster of the region that owns the shard.
 func ownerWritesToLog(g *shard.Generation) bool {

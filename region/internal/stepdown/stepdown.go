@@ -11,13 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/autoflip"
 	"github.com/watershed-db/watershed/region/internal/stall"
 )
 
@@ -27,10 +25,6 @@ const (
 	stuckAfter = 900 * time.Millisecond
 	// roundPause is the pause between two comparisons.
 	roundPause = 1500 * time.Millisecond
-	// keepFor is how long a new owner keeps a shard at least. It doubles with each handover of the shard within rememberFor, from
-	// the second one on.
-	keepFor     = timing.MinOwnership
-	rememberFor = 10 * time.Minute
 )
 
 // Shard is a shard that this node leads and its region owns, as one look finds it.
@@ -40,9 +34,7 @@ type Shard struct {
 	// Outlets has those that only the owner writes to, each with the name of its job.
 	Outlets map[Outlet]string
 	Due     []stall.Observation
-	// Successors are the regions that may get the shard, the best first.
-	Successors []crdt.RegionID
-	Flip       func(ctx context.Context, to crdt.RegionID) error
+	Flips   *autoflip.Shard
 }
 
 // Source is a shard that this node leads.
@@ -58,15 +50,12 @@ type Options struct {
 	// Try returns why this node can't write to an outlet.
 	Try func(context.Context, Outlet) error
 	// Ask has all nodes of the other regions try some outlets, and returns the responses that it gets.
-	Ask    func(context.Context, []Outlet) []Response
-	Logger hclog.Logger
+	Ask func(context.Context, []Outlet) []Response
 }
 
 // Watch watches the outlets of one node.
 type Watch struct {
-	o         Options
-	handovers map[keyspace.ShardID][]time.Time // within rememberFor; only rounds use it
-	warned    clock.LogLimiter
+	o Options
 
 	mu     sync.Mutex
 	shards []followed
@@ -83,7 +72,6 @@ type followed struct {
 // watched is a Shard with what earlier looks have found under the same epoch. It is immutable.
 type watched struct {
 	Shard
-	since    time.Time
 	progress map[Outlet]progress // of the outlets that have rows to send
 }
 
@@ -95,7 +83,7 @@ type progress struct {
 
 // New returns a Watch that is not running.
 func New(o Options) *Watch {
-	return &Watch{o: o, handovers: map[keyspace.ShardID][]time.Time{}}
+	return &Watch{o: o}
 }
 
 // Follow watches a shard until ctx ends. It is a task of the shard's leader.
@@ -145,6 +133,7 @@ func (w *Watch) lookAt(now time.Time, wanted func(*followed) bool) (list []watch
 		}
 		f.applied = f.source.Applied()
 		if s, owned := f.source.Look(); owned {
+			s.Flips.Owned(s.Epoch)
 			f.last = f.last.next(s, now)
 			list = append(list, f.last)
 		} else {
@@ -157,10 +146,10 @@ func (w *Watch) lookAt(now time.Time, wanted func(*followed) bool) (list []watch
 
 // next returns what is known of a shard after another look.
 func (was watched) next(s Shard, now time.Time) watched {
-	if was.since.IsZero() || was.Epoch != s.Epoch {
-		was = watched{since: now}
+	if was.Epoch != s.Epoch {
+		was = watched{}
 	}
-	is := watched{Shard: s, since: was.since, progress: map[Outlet]progress{}}
+	is := watched{Shard: s, progress: map[Outlet]progress{}}
 	for _, due := range s.Due {
 		o := Outlet{due.Generation, due.Subject}
 		if _, owned := s.Outlets[o]; !owned || due.Kind != stall.Rows {
@@ -178,13 +167,12 @@ func (was watched) next(s Shard, now time.Time) watched {
 	return is
 }
 
-// stuckOutlets lists the outlets that have made no progress on some shard since before a time. A shard that nobody could take
-// does not count.
+// stuckOutlets lists the outlets that have made no progress on some shard since before a time.
 func stuckOutlets(shards []watched, at time.Time) []Outlet {
 	stuck := map[Outlet]bool{}
 	for _, s := range shards {
 		for o, p := range s.progress {
-			if !at.Before(p.stuckFrom) && len(s.Successors) > 0 {
+			if !at.Before(p.stuckFrom) {
 				stuck[o] = true
 			}
 		}
@@ -213,46 +201,19 @@ func (w *Watch) round(ctx context.Context) {
 	stuck = lists.Filter(stuckOutlets(shards, began), func(o Outlet) bool { return v.failed[o] != nil })
 	reasons := lists.Map(stuck, func(o Outlet) string { return fmt.Sprintf("sink %s of job %s: %v", o.Name, jobs[o], v.failed[o]) })
 	slices.Sort(reasons)
-	var moves []move
-	for _, s := range shards {
-		if to, ok := v.successor(s.Shard, stuck); ok && now.Sub(s.since) >= w.keepsFor(s.ID, now) {
-			moves = append(moves, move{s.Shard, to})
-		}
-	}
-	w.handOver(ctx, moves, strings.Join(reasons, "; "))
-}
-
-// successor returns the first region whose leader of a shard is better off than this node, and can write to one of the stuck outlets.
-func (v verdict) successor(s Shard, stuck []Outlet) (crdt.RegionID, bool) {
-	return lists.Find(s.Successors, func(region crdt.RegionID) bool {
-		return slices.ContainsFunc(v.better, func(r Response) bool {
-			return r.Region == region && slices.Contains(r.Shards, s.ID) && slices.ContainsFunc(stuck, r.passes)
-		})
+	// All shards flip at once, since each flip waits a second for the sink that does not respond. The next round repeats those that fail.
+	lists.Concurrently(shards, func(s watched) error {
+		return s.Flips.Report(ctx, autoflip.Fault{Cause: autoflip.UnreachableSink, Detail: strings.Join(reasons, "; "), Healthy: v.healthy(s.ID, stuck)})
 	})
 }
 
-// keepsFor returns how long the region must have owned a shard before it hands it over.
-func (w *Watch) keepsFor(id keyspace.ShardID, now time.Time) time.Duration {
-	w.handovers[id] = slices.DeleteFunc(w.handovers[id], func(at time.Time) bool { return now.Sub(at) > rememberFor })
-	return keepFor << max(len(w.handovers[id])-1, 0)
-}
-
-type move struct {
-	Shard
-	to crdt.RegionID
-}
-
-// handOver flips all shards at once, since each flip waits a second for the sink that does not respond.
-func (w *Watch) handOver(ctx context.Context, moves []move, why string) {
-	errs := lists.Concurrently(moves, func(m move) error { return m.Flip(ctx, m.to) })
-	for i, m := range moves {
-		switch {
-		case errs[i] == nil:
-			w.handovers[m.ID] = append(w.handovers[m.ID], time.Now())
-			w.o.Logger.Warn("the shard was handed over, since this node can't write to a sink", "shard", m.ID, "to", m.to, "reason", why)
-		case ctx.Err() == nil && w.warned.Due(""):
-			w.o.Logger.Warn("this node can't write to a sink, and the shard can't be handed over", "shard", m.ID, "to", m.to,
-				"reason", why, "error", errs[i])
+// healthy returns the regions whose leader of a shard is better off than this node, and can write to one of the stuck outlets.
+func (v verdict) healthy(id keyspace.ShardID, stuck []Outlet) (regions []crdt.RegionID) {
+	for _, r := range v.better {
+		if slices.Contains(r.Shards, id) && slices.ContainsFunc(stuck, r.passes) {
+			regions = append(regions, r.Region)
 		}
 	}
+	slices.Sort(regions)
+	return regions
 }

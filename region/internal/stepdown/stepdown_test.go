@@ -14,7 +14,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/autoflip"
 	"github.com/watershed-db/watershed/region/internal/stall"
 )
 
@@ -49,12 +51,19 @@ func start(t *testing.T) *world {
 	w := &world{owner: "a", done: map[string]int64{}, leads: []keyspace.ShardID{0}}
 	for self, other := range map[crdt.RegionID]crdt.RegionID{"a": "b", "b": "a"} {
 		watch := New(Options{
-			Try:    func(ctx context.Context, o Outlet) error { return w.try(ctx, self, o) },
-			Ask:    func(ctx context.Context, list []Outlet) []Response { return w.ask(ctx, other, list) },
+			Try: func(ctx context.Context, o Outlet) error { return w.try(ctx, self, o) },
+			Ask: func(ctx context.Context, list []Outlet) []Response { return w.ask(ctx, other, list) },
+		})
+		flips := autoflip.New(autoflip.Options{
+			Regions: func() []autoflip.Region { return []autoflip.Region{{ID: other}} },
+			Flip: func(_ context.Context, to crdt.RegionID, _ autoflip.Cause) error {
+				w.flip(to)
+				return nil
+			},
 			Logger: hclog.NewNullLogger(),
 		})
 		t.Cleanup(clock.Beside(t.Context(), watch.Run))
-		t.Cleanup(clock.Beside(t.Context(), func(ctx context.Context) { watch.Follow(ctx, replica{w, self, other}) }))
+		t.Cleanup(clock.Beside(t.Context(), func(ctx context.Context) { watch.Follow(ctx, replica{w, self, flips}) }))
 	}
 	pass(t, time.Minute)
 	return w
@@ -74,8 +83,9 @@ func (w *world) with(do func()) {
 
 // replica is the shard in one region.
 type replica struct {
-	w           *world
-	self, other crdt.RegionID
+	w     *world
+	self  crdt.RegionID
+	flips *autoflip.Shard
 }
 
 func (r replica) Applied() (index uint64) {
@@ -84,18 +94,14 @@ func (r replica) Applied() (index uint64) {
 }
 
 func (r replica) Look() (Shard, bool) {
-	w, self, other := r.w, r.self, r.other
+	w, self := r.w, r.self
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.looks++
 	if w.owner != self {
 		return Shard{}, false
 	}
-	s := Shard{Epoch: uint64(w.flips), Outlets: map[Outlet]string{}, Successors: []crdt.RegionID{other}}
-	s.Flip = func(_ context.Context, to crdt.RegionID) error {
-		w.flip(to)
-		return nil
-	}
+	s := Shard{Epoch: uint64(w.flips), Outlets: map[Outlet]string{}, Flips: r.flips}
 	for _, sink := range []string{"x", "y"} {
 		if w.faults[string(self)+" "+sink] == 0 {
 			w.done[sink]++
@@ -251,6 +257,7 @@ func TestANewOwnerKeepsAShardLongerAfterEachHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t)
 		w.set(faults{"b x": refused})
+		const keepFor = timing.MinOwnership
 		for i, keeps := range []time.Duration{keepFor, keepFor, 2 * keepFor, 4 * keepFor} {
 			w.flip("b")
 			pass(t, keeps-time.Millisecond)
