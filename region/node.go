@@ -319,7 +319,7 @@ func (n *Node) wire() (err error) {
 	if !c.Witness() {
 		first.Lead(leads.Run) // it asks other regions through the server
 	}
-	n.sinkWatch = stepdown.New(stepdown.Options{Try: n.server.TryOutlet, Ask: n.server.TryOutletsElsewhere})
+	n.sinkWatch = stepdown.New(stepdown.Options{Try: n.server.TryOutlet, Ask: n.server.TryOutletsElsewhere, Local: writesToOwnLog})
 	for _, r := range n.local.All() {
 		n.attach(r)
 	}

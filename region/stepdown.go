@@ -88,6 +88,9 @@ func (n *Node) watchSinks(ctx context.Context) {
 	}
 }
 
+// writesToOwnLog implements stepdown.Options.Local.
+func writesToOwnLog(o stepdown.Outlet) bool { return o.Name == job.OutletOf(job.KafkaSink{}) }
+
 // Applied implements stepdown.Source.
 func (s *sender) Applied() uint64 { return s.replica.State().Index }
 

@@ -8,6 +8,8 @@ package transaction
 import (
 	"context"
 	"errors"
+	"sync/atomic"
+	"time"
 )
 
 // Sink takes items of type T in transactions, each with a cursor of type C. Opening one fences the earlier ones of its name.
@@ -23,20 +25,48 @@ type Sink[T, C any] interface {
 var ErrOrder = errors.New("internal error: a sink writer was used before it had fenced earlier writers and read the sink's committed position")
 
 // Writer keeps a Sink to the protocol: Fence, Resume, and then any number of transactions. Every error closes it. The zero
-// value is closed. It is not safe for concurrent use.
+// value is closed. Only Waiting and FailedAt are safe for concurrent use.
 type Writer[T, C any] struct {
 	sink    Sink[T, C] // nil while closed
 	resumed bool
+
+	waiting  atomic.Bool
+	failedAt atomic.Pointer[time.Time]
+}
+
+// Waiting reports whether a call to the sink is in progress.
+func (w *Writer[T, C]) Waiting() bool { return w.waiting.Load() }
+
+// FailedAt returns when a call to the sink last failed, or zero.
+func (w *Writer[T, C]) FailedAt() time.Time {
+	if at := w.failedAt.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}
+
+// call makes a call to the sink.
+func (w *Writer[T, C]) call(do func() error) error {
+	w.waiting.Store(true)
+	defer w.waiting.Store(false)
+	err := do()
+	if err != nil {
+		now := time.Now()
+		w.failedAt.Store(&now)
+	}
+	return w.closeOn(err)
 }
 
 // Fence closes the Writer, and opens the sink anew.
 func (w *Writer[T, C]) Fence(open func() (Sink[T, C], error)) error {
 	w.Close()
-	sink, err := open()
-	if err == nil {
-		w.sink = sink
-	}
-	return err
+	return w.call(func() error {
+		sink, err := open()
+		if err == nil {
+			w.sink = sink
+		}
+		return err
+	})
 }
 
 // Resume reads the cursors and passes them to from, which decides where to continue and may commit already.
@@ -62,8 +92,12 @@ func (w *Writer[T, C]) Cursors(ctx context.Context) ([]C, error) {
 	if w.sink == nil {
 		return nil, ErrOrder
 	}
-	cursors, err := w.sink.Cursors(ctx)
-	return cursors, w.closeOn(err)
+	var cursors []C
+	err := w.call(func() (err error) {
+		cursors, err = w.sink.Cursors(ctx)
+		return err
+	})
+	return cursors, err
 }
 
 // Write adds items to the transaction.
@@ -71,7 +105,7 @@ func (w *Writer[T, C]) Write(ctx context.Context, items []T) error {
 	if !w.resumed {
 		return w.closeOn(ErrOrder)
 	}
-	return w.closeOn(w.sink.Write(ctx, items))
+	return w.call(func() error { return w.sink.Write(ctx, items) })
 }
 
 // Commit commits what was written, which may be nothing, together with a cursor.
@@ -79,7 +113,7 @@ func (w *Writer[T, C]) Commit(ctx context.Context, cursor C) error {
 	if !w.resumed {
 		return w.closeOn(ErrOrder)
 	}
-	return w.closeOn(w.sink.Commit(ctx, cursor))
+	return w.call(func() error { return w.sink.Commit(ctx, cursor) })
 }
 
 // IsOpen reports whether the Writer has fenced its sink, and nothing has failed since.

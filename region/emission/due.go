@@ -29,7 +29,10 @@ func (e *Emission) Due() (list []stall.Observation) {
 				s.Cause = "no region is known to own the shard"
 			}
 			if r, runs := e.runners.Runner(outletID{whole.ID, outlet}); runs {
-				s.Steps = r.steps.Total()
+				s.Steps, s.Waiting = r.steps.Total(), r.outlet.Waiting()
+				if r.failing.Load() {
+					s.FailedAt = r.outlet.FailedAt()
+				}
 			}
 			list = append(list, s)
 		}

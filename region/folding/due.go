@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -79,6 +80,12 @@ func (r *runner) explain(due []stall.Observation) {
 		s.Cause = cmp.Or(s.Cause, strings.TrimPrefix(r.mu.waits[task], task+": "))
 		if steps := r.steps[task]; steps != nil {
 			s.Steps = steps.Total()
+		}
+		if sender, ok := lists.Find(r.senders, func(s *sender) bool { return s.name == task }); ok {
+			s.Waiting = sender.outlet.Waiting()
+			if s.Cause != "" {
+				s.FailedAt = sender.outlet.FailedAt()
+			}
 		}
 	}
 }

@@ -19,6 +19,8 @@ const (
 	DeadLog         Cause = iota // the region's Kafka does not respond
 	FullDisk                     // the region has no room for records
 	UnreachableSink              // a sink fails its connection test
+	LogWrites                    // writes to the region's own Kafka fail or hang, although it passes that test
+	TargetWrites                 // the same at another sink, which the regions may share
 	causes
 )
 
@@ -31,6 +33,8 @@ var holdDowns = [causes]struct{ first, again time.Duration }{
 	DeadLog:         {}, // no shard returns to a region while its log is dead
 	FullDisk:        {0, 30 * time.Second},
 	UnreachableSink: {timing.MinOwnership, timing.MinOwnership},
+	LogWrites:       {timing.MinOwnership, timing.MinOwnership},
+	TargetWrites:    {timing.MinOwnership, 10 * time.Minute}, // if the shard has come back, the fault is the target's own
 }
 
 const (

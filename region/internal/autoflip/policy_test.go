@@ -52,6 +52,7 @@ func TestTheHoldDownDoublesForEachCauseAndEndsAfterACalm(t *testing.T) {
 		}
 	}
 	keeps(UnreachableSink, 5, 5, 10, 20, 40, 80, 160, 320, 640, 1280, 2560, 3600, 3600)
+	keeps(TargetWrites, 5, 600, 1200)
 	keeps(DeadLog, 0, 0, 0)
 	keeps(FullDisk, 0, 30, 60)
 	now = now.Add(3 * time.Hour)

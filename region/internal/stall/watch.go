@@ -61,6 +61,9 @@ type Observation struct {
 	Cause string
 	// Fails says that Cause is a failure, so the part does not just wait for its turn.
 	Fails bool
+	// Waiting says that a call to the sink is in progress. FailedAt is when one last failed, if the rows still wait for that reason.
+	Waiting  bool
+	FailedAt time.Time
 }
 
 func (s *Observation) what() string {

@@ -51,14 +51,17 @@ type Options struct {
 	Try func(context.Context, Outlet) error
 	// Ask has all nodes of the other regions try some outlets, and returns the responses that it gets.
 	Ask func(context.Context, []Outlet) []Response
+	// Local reports whether an outlet writes to the Kafka of whichever region owns the shard.
+	Local func(Outlet) bool
 }
 
 // Watch watches the outlets of one node.
 type Watch struct {
 	o Options
 
-	mu     sync.Mutex
-	shards []followed
+	mu         sync.Mutex
+	shards     []followed
+	downForAll map[Outlet]time.Time // when a stuck outlet last failed the trials of all other regions
 }
 
 // followed is a Source with the result of the last look at it.
@@ -79,6 +82,7 @@ type watched struct {
 type progress struct {
 	done, steps int64
 	stuckFrom   time.Time
+	writes      writes
 }
 
 // New returns a Watch that is not running.
@@ -99,17 +103,37 @@ func (w *Watch) Follow(ctx context.Context, s Source) {
 
 // Run watches until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
-	stuck := make(chan struct{})
-	defer clock.Beside(ctx, func(ctx context.Context) {
-		for clock.Await(ctx, stuck) == nil {
-			w.round(ctx)
-			clock.Sleep(ctx, roundPause)
-		}
-	})()
-	for clock.Sleep(ctx, clock.Next(lookEvery)) {
-		if now := time.Now(); len(stuckOutlets(w.lookAtActive(now), now)) > 0 {
+	stuck, urgent := make(chan struct{}), make(chan struct{}, 1)
+	defer clock.Beside(ctx, func(ctx context.Context) { w.rounds(ctx, stuck, urgent) })()
+	for failed := 0; clock.Sleep(ctx, clock.Next(lookEvery)); {
+		now := time.Now()
+		shards := w.lookAtActive(now)
+		if len(stuckOutlets(shards, now)) > 0 {
 			clock.Wake(stuck)
 		}
+		failing := len(w.failingOutlets(shards))
+		if failing > failed {
+			clock.Wake(urgent)
+		}
+		failed = failing
+	}
+}
+
+// rounds runs a round for each signal, until ctx ends. Only an urgent one cuts the pause after a round short.
+func (w *Watch) rounds(ctx context.Context, stuck, urgent <-chan struct{}) {
+	var ended time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-urgent:
+		case <-stuck:
+			if time.Since(ended) < roundPause {
+				continue
+			}
+		}
+		w.round(ctx)
+		ended = time.Now()
 	}
 }
 
@@ -134,7 +158,7 @@ func (w *Watch) lookAt(now time.Time, wanted func(*followed) bool) (list []watch
 		f.applied = f.source.Applied()
 		if s, owned := f.source.Look(); owned {
 			s.Flips.Owned(s.Epoch)
-			f.last = f.last.next(s, now)
+			f.last = f.last.next(s, now, w.o.Local)
 			list = append(list, f.last)
 		} else {
 			f.last = watched{}
@@ -145,7 +169,7 @@ func (w *Watch) lookAt(now time.Time, wanted func(*followed) bool) (list []watch
 }
 
 // next returns what is known of a shard after another look.
-func (was watched) next(s Shard, now time.Time) watched {
+func (was watched) next(s Shard, now time.Time, local func(Outlet) bool) watched {
 	if was.Epoch != s.Epoch {
 		was = watched{}
 	}
@@ -155,13 +179,17 @@ func (was watched) next(s Shard, now time.Time) watched {
 		if _, owned := s.Outlets[o]; !owned || due.Kind != stall.Rows {
 			continue
 		}
-		p := progress{due.Done, due.Steps, now.Add(stuckAfter)}
+		p := progress{done: due.Done, steps: due.Steps, stuckFrom: now.Add(stuckAfter)}
 		if due.Cause == "" {
 			p.stuckFrom = p.stuckFrom.Add(due.Pace)
 		}
-		if old, ok := was.progress[o]; ok && old.done == p.done && old.steps == p.steps && old.stuckFrom.Before(p.stuckFrom) {
-			p = old
+		if old, ok := was.progress[o]; ok && old.done == p.done && old.steps == p.steps {
+			p.writes = old.writes
+			if old.stuckFrom.Before(p.stuckFrom) {
+				p.stuckFrom = old.stuckFrom
+			}
 		}
+		p.writes = p.writes.next(now, due, local(o))
 		is.progress[o] = p
 	}
 	return is
@@ -203,7 +231,7 @@ func (w *Watch) round(ctx context.Context) {
 	slices.Sort(reasons)
 	// All shards flip at once, since each flip waits a second for the sink that does not respond. The next round repeats those that fail.
 	lists.Concurrently(shards, func(s watched) error {
-		return s.Flips.Report(ctx, autoflip.Fault{Cause: autoflip.UnreachableSink, Detail: strings.Join(reasons, "; "), Healthy: v.healthy(s.ID, stuck)})
+		return s.Flips.Report(ctx, autoflip.Fault{Cause: v.causeOf(stuck), Detail: strings.Join(reasons, "; "), Healthy: v.healthy(s.ID, stuck)})
 	})
 }
 

@@ -26,13 +26,15 @@ type fault int
 const (
 	refused fault = iota + 1
 	hangs
-	rejects // trials pass, and writes fail
+	waits   // trials pass, and the writer makes no call
 	slow    // the same, and trials take 3 s
+	rejects // trials pass, and writes fail
+	blocks  // trials pass, and writes hang
 )
 
 type faults map[string]fault // by region and sink, as in "a x"
 
-// world is the regions a and b with one node each, one shard, and the sinks x and y.
+// world is the regions a and b with one node each, one shard, and the targets x and y, and each region's kafka.
 type world struct {
 	mu      sync.Mutex
 	faults  faults
@@ -51,8 +53,9 @@ func start(t *testing.T) *world {
 	w := &world{owner: "a", done: map[string]int64{}, leads: []keyspace.ShardID{0}}
 	for self, other := range map[crdt.RegionID]crdt.RegionID{"a": "b", "b": "a"} {
 		watch := New(Options{
-			Try: func(ctx context.Context, o Outlet) error { return w.try(ctx, self, o) },
-			Ask: func(ctx context.Context, list []Outlet) []Response { return w.ask(ctx, other, list) },
+			Try:   func(ctx context.Context, o Outlet) error { return w.try(ctx, self, o) },
+			Ask:   func(ctx context.Context, list []Outlet) []Response { return w.ask(ctx, other, list) },
+			Local: func(o Outlet) bool { return o.Name == "kafka" },
 		})
 		flips := autoflip.New(autoflip.Options{
 			Regions: func() []autoflip.Region { return []autoflip.Region{{ID: other}} },
@@ -102,12 +105,18 @@ func (r replica) Look() (Shard, bool) {
 		return Shard{}, false
 	}
 	s := Shard{Epoch: uint64(w.flips), Outlets: map[Outlet]string{}, Flips: r.flips}
-	for _, sink := range []string{"x", "y"} {
-		if w.faults[string(self)+" "+sink] == 0 {
+	for _, sink := range []string{"x", "y", "kafka"} {
+		f := w.faults[string(self)+" "+sink]
+		if f == 0 {
 			w.done[sink]++
 		}
 		s.Outlets[Outlet{Name: sink}] = "job"
-		s.Due = append(s.Due, stall.Observation{Part: stall.Part{Work: stall.Work{Kind: stall.Rows, Subject: sink}}, Done: w.done[sink]})
+		due := stall.Observation{Part: stall.Part{Work: stall.Work{Kind: stall.Rows, Subject: sink}}, Done: w.done[sink]}
+		due.Waiting = f == hangs || f == blocks
+		if f == refused || f == rejects {
+			due.FailedAt = time.Now()
+		}
+		s.Due = append(s.Due, due)
 	}
 	if w.idle {
 		s.Due = nil
@@ -178,7 +187,11 @@ func TestAShardMovesOnceToARegionThatCanWriteMore(t *testing.T) {
 		"hangs":                    {faults{"a x": hangs}, 4 * time.Second},
 		"both sinks hang":          {faults{"a x": hangs, "a y": hangs}, 4 * time.Second},
 		"another is down for both": {faults{"a x": refused, "a y": refused, "b y": refused}, 2 * time.Second},
+		"another is locked":        {faults{"a x": refused, "a y": blocks, "b y": blocks}, 2 * time.Second},
 		"another rejects rows":     {faults{"a x": refused, "a y": rejects, "b y": rejects}, 2 * time.Second},
+		"Kafka rejects writes":     {faults{"a kafka": rejects}, 4500 * time.Millisecond},
+		"writes to Kafka hang":     {faults{"a kafka": blocks}, 4500 * time.Millisecond},
+		"a wrong token":            {faults{"a x": rejects}, 4500 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -217,7 +230,9 @@ func TestAShardStaysIfNoRegionCanWriteMore(t *testing.T) {
 	for name, f := range map[string]faults{
 		"the target is down":        {"a x": refused, "b x": refused},
 		"the target hangs":          {"a x": hangs, "b x": hangs},
-		"the target rejects rows":   {"a x": rejects, "b x": rejects},
+		"the target is locked":      {"a x": blocks, "b x": blocks},
+		"the writer is busy":        {"a kafka": waits},
+		"the other Kafka is down":   {"a kafka": rejects, "b kafka": refused},
 		"the target is slow":        {"a x": slow, "b x": slow},
 		"each reaches one sink":     {"a x": refused, "b y": hangs},
 		"only the other is cut off": {"b x": refused},
@@ -237,10 +252,47 @@ func TestATargetThatReturnsDuringATrialMovesNoShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t)
 		w.set(faults{"a x": refused})
-		w.with(func() { w.asked = func() { w.faults = faults{"a x": rejects} } }) // the writer has yet to try again
+		w.with(func() { w.asked = func() { w.faults = faults{"a x": waits} } }) // the writer has yet to try again
 		pass(t, time.Minute)
 		w.want(t, "a", 0)
 	})
+}
+
+func TestEachRegionTriesATargetThatRejectsRowsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.set(faults{"a x": rejects, "b x": rejects})
+		pass(t, 10*time.Minute)
+		w.want(t, "a", 2)
+		w.set(faults{"a x": refused}) // the hold-down delays no other cause
+		pass(t, 3*time.Second)
+		w.want(t, "b", 3)
+	})
+}
+
+func TestAWriterHasTimeToRecoverFromAnOutageOfAllBrokers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.set(faults{"a kafka": refused, "b kafka": refused})
+		pass(t, time.Minute)
+		w.set(faults{"a kafka": blocks})
+		pass(t, 5*time.Second)
+		w.want(t, "a", 0)
+		pass(t, 5*time.Second)
+		w.want(t, "b", 1)
+	})
+}
+
+func TestOneFailureOrAPauseOfTheProcessIsNoLastingTrouble(t *testing.T) {
+	began := time.Unix(1000, 0)
+	for gap, due := range map[time.Duration]stall.Observation{lookEvery: {FailedAt: began}, time.Minute: {Waiting: true}} {
+		var w writes
+		for i := range time.Duration(20) {
+			if w = w.next(began.Add(i*gap), due, true); w.failing(time.Time{}) {
+				t.Fatalf("%+v is failing after %v", due, i*gap)
+			}
+		}
+	}
 }
 
 func TestOnlyTheShardsOwnLeaderSpeaksForARegion(t *testing.T) {

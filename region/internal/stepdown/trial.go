@@ -50,7 +50,7 @@ func Try(ctx context.Context, within time.Duration, try func(context.Context) er
 // verdict is the result of comparing this node with those of other regions.
 type verdict struct {
 	better []Response       // the nodes that can write to all that this one can, and to more
-	failed map[Outlet]error // the trials that have failed here
+	failed map[Outlet]error // the trials or writes that have failed here
 }
 
 // compare looks for nodes that can write to a stuck outlet which this node can't, and that would stop no other outlet.
@@ -61,7 +61,15 @@ func (w *Watch) compare(ctx context.Context, stuck, rest []Outlet) verdict {
 	passedThere := lists.Filter(stuck, func(o Outlet) bool {
 		return slices.ContainsFunc(v.better, func(r Response) bool { return r.passes(o) })
 	})
+	if len(v.better) > 0 {
+		w.noteDownForAll(stuck, passedThere)
+	}
 	w.tryHere(ctx, passedThere, &v)
+	for o, err := range w.failingOutlets(w.look(time.Now())) {
+		if v.failed[o] == nil {
+			v.failed[o] = err
+		}
+	}
 	v.better = lists.Filter(v.better, func(r Response) bool {
 		return slices.ContainsFunc(stuck, func(o Outlet) bool { return r.passes(o) && v.failed[o] != nil })
 	})
@@ -80,6 +88,20 @@ func (w *Watch) compare(ctx context.Context, stuck, rest []Outlet) verdict {
 		return lists.All(all, func(o Outlet) bool { return r.passes(o) || v.failed[o] != nil })
 	})
 	return v
+}
+
+// noteDownForAll records the stuck outlets that no other region reaches either, and forgets those that are no longer stuck.
+func (w *Watch) noteDownForAll(stuck, passedThere []Outlet) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	down := map[Outlet]time.Time{}
+	for _, o := range stuck {
+		down[o] = w.downForAll[o]
+		if !slices.Contains(passedThere, o) {
+			down[o] = time.Now()
+		}
+	}
+	w.downForAll = down
 }
 
 func (r Response) passes(o Outlet) bool {
