@@ -78,7 +78,7 @@ nodes:
 #listen:
 #  raft: "0.0.0.0:7400"        # Raft, between nodes of the region
 #  grpc: "0.0.0.0:7401"        # clients, other nodes and other regions
-#  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /debug/pprof, and what `http` adds
+#  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /freshz /debug/pprof, and what `http` adds
 #  sql: "0.0.0.0:7403"         # psql and other clients of PostgreSQL (docs/guides/sql-clients.md). Default: $WATERSHED_LISTEN_SQL, or no such port
 
 # The console and the API as JSON on the HTTP port (docs/reference/http.md). They have the rules of the gRPC port: unless `tls.mode` is

@@ -16,18 +16,20 @@ func TestHealthIsReadiness(t *testing.T) {
 	client := healthv1.NewHealthClient(c.conn(0))
 	is := func(page int, health healthv1.HealthCheckResponse_ServingStatus) {
 		t.Helper()
-		until(t, health.String(), func(ctx context.Context) error {
-			answer, err := http.Get("http://" + c.nodes[0].node.HTTP() + "/readyz")
-			if err != nil {
+		for path, service := range map[string]string{"/readyz": "", "/freshz": "fresh"} {
+			until(t, health.String(), func(ctx context.Context) error {
+				answer, err := http.Get("http://" + c.nodes[0].node.HTTP() + path)
+				if err != nil {
+					return err
+				}
+				answer.Body.Close()
+				said, err := client.Check(ctx, &healthv1.HealthCheckRequest{Service: service})
+				if err == nil && (answer.StatusCode != page || said.GetStatus() != health) {
+					err = fmt.Errorf("%s answers %d, gRPC %v", path, answer.StatusCode, said.GetStatus())
+				}
 				return err
-			}
-			answer.Body.Close()
-			said, err := client.Check(ctx, &healthv1.HealthCheckRequest{})
-			if err == nil && (answer.StatusCode != page || said.GetStatus() != health) {
-				err = fmt.Errorf("/readyz answers %d, gRPC %v", answer.StatusCode, said.GetStatus())
-			}
-			return err
-		})
+			})
+		}
 	}
 	is(http.StatusOK, healthv1.HealthCheckResponse_SERVING)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

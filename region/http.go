@@ -32,7 +32,7 @@ func (n *Node) openPages() (err error) {
 			n.httpAPI.ServeHTTP(w, r.WithContext(pace.With(r.Context(), n.readers.Cores)))
 		})
 	}
-	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.blocked, api, n.env.Guard, n.o.Logger)
+	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.server.NotFresh, n.blocked, api, n.env.Guard, n.o.Logger)
 	return err
 }
 

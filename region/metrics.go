@@ -17,5 +17,6 @@ func (n *Node) registerMetrics() {
 			Help: "Free space below which the node takes no new writes."}, func() float64 { return float64(n.disk.Floor()) }))
 	r.Old.MustRegister(metrics.OldShards(router), n.peers.Metrics.Old())
 	r.Shards.MustRegister(metrics.ShardJobs(router), n.peers.Metrics.Shards())
+	n.freshness.Register(r.Now)
 	metrics.RegisterRaft(r.Now, n.host)
 }

@@ -35,6 +35,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/feeding"
+	"github.com/watershed-db/watershed/region/internal/freshness"
 	"github.com/watershed-db/watershed/region/internal/httpapi"
 	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
@@ -162,6 +163,7 @@ type Node struct {
 	foldMetrics     *folding.Metrics
 	stalls          *stall.Board
 	logs            logwatch.Watch
+	freshness       freshness.Monitor
 	objects         objects.Store // of checkpoints; nil without
 	prober          *probe.Prober
 	stopProbing     func() // ends the prober
@@ -305,7 +307,7 @@ func (n *Node) wire() (err error) {
 	first.Lead(n.admission.RecordFoundedRegions)
 	n.owners = newOwners(n.env, n.peers, n.o.Clock)
 	o.Owners = n.owners
-	o.LogWatch = &n.logs
+	o.LogWatch, o.Freshness = &n.logs, &n.freshness
 	o.NotReady, o.Gauges = n.notReady, n.gauges()
 	o.Peers, o.Lag, o.Exchange = n.peers.Server, n.peers.Lag, n.owners.exchange
 	o.Addresses = func(region string) []string { return n.peers.Directory.Addresses(crdt.RegionID(region)) }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -36,7 +37,7 @@ func (n *Node) watchAbsence(r *replica.Replica, peers *peer.Shard, flips *autofl
 	r.Lead(func(ctx context.Context) { absence.Run(ctx, o) })
 }
 
-// watchLogs finds out which logs answer, until ctx ends.
+// watchLogs finds out which logs answer, and from that whether the node is stale, until ctx ends.
 func (n *Node) watchLogs(ctx context.Context) {
 	c := n.o.Config
 	if c.Witness() {
@@ -48,6 +49,7 @@ func (n *Node) watchLogs(ctx context.Context) {
 			o.Others = append(o.Others, crdt.RegionID(r.Name))
 		}
 	}
+	defer clock.Beside(ctx, n.watchFreshness)()
 	n.logs.Run(ctx, o)
 }
 
@@ -70,16 +72,18 @@ func (n *Node) readLogs() ([]string, []log.Partition) {
 }
 
 // askAboutLogs implements logwatch.Options.Ask.
-func (n *Node) askAboutLogs(ctx context.Context, region crdt.RegionID) (out *peerv1.LogsResponse, err error) {
+func (n *Node) askAboutLogs(ctx context.Context, region crdt.RegionID) (*peerv1.LogsResponse, error) {
 	first := n.local.Get(0)
 	st := first.State()
 	if st.Format < format.Absence || st.Removed() || st.Registry().Live() == 0 || !slices.Contains(st.Members(first.Config()), region) {
 		return nil, nil
 	}
-	in := &peerv1.LogsRequest{Hello: workflow.HelloOf(n.o.Config, n.o.Config.Region)}
-	for _, r := range n.local.All() {
-		in.Ends = in.Ends || absence.NeedsEnds(r.State(), region)
-	}
+	needsEnds := func(r *replica.Replica) bool { return absence.NeedsEnds(r.State(), region) }
+	return n.requestLogs(ctx, region, slices.ContainsFunc(n.local.All(), needsEnds))
+}
+
+func (n *Node) requestLogs(ctx context.Context, region crdt.RegionID, ends bool) (out *peerv1.LogsResponse, err error) {
+	in := &peerv1.LogsRequest{Hello: workflow.HelloOf(n.o.Config, n.o.Config.Region), Ends: ends}
 	err = n.server.AtRegion(ctx, string(region), func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
 		out, err = peerv1.NewPeerServiceClient(there).Logs(ctx, in)
 		return err

@@ -66,7 +66,8 @@ func AwaitReturn(ctx context.Context, c config.Config, removed *RemovedError, ve
 	if c.HTTP.API {
 		api = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, why, http.StatusServiceUnavailable) })
 	}
-	pages := service.NewPages(metrics.NewRegistries(version), func() string { return why }, nil, api, guard, logger)
+	unfit := func() string { return why }
+	pages := service.NewPages(metrics.NewRegistries(version), unfit, unfit, nil, api, guard, logger)
 	running, ctx := errgroup.WithContext(ctx)
 	running.Go(func() error { return pages.Serve(guard.HTTP(l)) })
 	if removed.AwaitReturn(ctx, conns, c.Deployment) {

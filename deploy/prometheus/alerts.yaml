@@ -28,6 +28,14 @@ groups:
           summary: "No other node of {{ $labels.region }} hears {{ $labels.peer_node }}."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-down
 
+      - alert: WatershedNodeStale
+        expr: max by (job, region, instance) (watershed_stale) == 1
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} in {{ $labels.region }} serves stale results."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-stale
+
       - alert: WatershedShardWithoutLeader
         expr: min by (job, region, shard) (watershed_shard_leaderless) == 1
         for: 15s

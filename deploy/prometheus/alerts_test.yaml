@@ -20,6 +20,23 @@ tests:
               summary: Shard 0 of a has no leader and takes no writes.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-shard-has-no-leader
 
+  - name: a stale node is named after two minutes, also if its reason changes
+    interval: 1m
+    input_series:
+      - {series: 'watershed_stale{job="w", region="a", instance="a-1", reason="isolated"}', values: "1 1 0 0"}
+      - {series: 'watershed_stale{job="w", region="a", instance="a-1", reason="lagging"}', values: "0 0 1 0"}
+      - {series: 'watershed_stale{job="w", region="b", instance="b-1", reason="lagging"}', values: "0 1 0 0"}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WatershedNodeStale}
+      - eval_time: 2m
+        alertname: WatershedNodeStale
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a, instance: a-1}
+            exp_annotations:
+              summary: a-1 in a serves stale results.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-stale
+      - {eval_time: 3m, alertname: WatershedNodeStale}
+
   - name: work that stalls is named at once, except for a region that can't be reached
     interval: 15s
     input_series:

@@ -79,7 +79,7 @@ func (g *Guard) notePlain(port string, p secure.Peer) {
 // pageRow says who may see a page. Pages not listed here are for operators.
 func pageRow(path string) Row {
 	switch {
-	case path == "/" || path == "/healthz" || path == "/readyz":
+	case path == "/" || path == "/healthz" || path == "/readyz" || path == "/freshz":
 		return Row{Least: Anybody}
 	case path == "/metrics" || path == "/metrics/shards":
 		return Row{Least: secure.Monitor, On: Deployment}

@@ -47,6 +47,7 @@ func (s peerService) Logs(_ context.Context, in *peerv1.LogsRequest) (*peerv1.Lo
 	report := s.o.LogWatch.Of(s.o.RegionID())
 	report.Without = absence.Without(first)
 	report.Away = absence.Declarations(first)
+	report.Progress = s.o.Freshness.Progress()
 	return report.Encode(time.Now(), in.GetEnds()), nil
 }
 

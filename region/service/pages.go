@@ -22,7 +22,7 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
-// Pages serves a node's HTTP port: / lists the pages /metrics, /healthz, /readyz and /debug/pprof.
+// Pages serves a node's HTTP port: / lists the pages /metrics, /healthz, /readyz, /freshz and /debug/pprof.
 type Pages struct {
 	http *http.Server
 	stop context.CancelCauseFunc // ends the contexts of requests
@@ -35,14 +35,15 @@ const contents = `watershed node
 /metrics/shards  what /metrics adds up, for each shard
 /healthz         ok while the process serves
 /readyz          ready, or what the node waits for
+/freshz          fresh, or why clients should use another region
 /debug/pprof/    profiles of the running process
 
 Clients talk to the gRPC port: watershed topology --endpoint HOST:PORT
 `
 
-// NewPages returns a node's pages. ready returns what the node is waiting for before it is ready, or "". held lists what is
-// held up although the node is ready, with or without what may quote data. api serves all other paths, and / to browsers; it may be nil.
-func NewPages(figures *metrics.Registries, ready func() string, held func(withData bool) []string, api http.Handler, guard *access.Guard, logger hclog.Logger) *Pages {
+// NewPages returns a node's pages. ready returns what the node is waiting for before it is ready, and fresh why it is stale, or "".
+// held lists what is held up although the node is ready, with or without what may quote data. api serves all other paths, and / to browsers; it may be nil.
+func NewPages(figures *metrics.Registries, ready, fresh func() string, held func(withData bool) []string, api http.Handler, guard *access.Guard, logger hclog.Logger) *Pages {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, contents) })
 	mux.Handle("GET /metrics", figures.Page())
@@ -58,6 +59,13 @@ func NewPages(figures *metrics.Registries, ready func() string, held func(withDa
 			lines = append(lines, held(data)...)
 		}
 		fmt.Fprintln(w, strings.Join(lines, "\n"))
+	})
+	mux.HandleFunc("GET /freshz", func(w http.ResponseWriter, _ *http.Request) {
+		if why := fresh(); why != "" {
+			http.Error(w, why, http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "fresh")
 	})
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
@@ -81,7 +89,7 @@ func beside(pages, api http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-		own := slices.Contains([]string{"metrics", "healthz", "readyz", "debug"}, first)
+		own := slices.Contains([]string{"metrics", "healthz", "readyz", "freshz", "debug"}, first)
 		if r.URL.Path == "/" {
 			w.Header().Set("Vary", "Accept")
 			own = !strings.Contains(r.Header.Get("Accept"), "text/html")

@@ -14,11 +14,13 @@ type stateService struct {
 
 // Get implements the service.
 func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (*watershedv1.GetResponse, error) {
+	s.warnIfStale(ctx)
 	return s.reads.Get(ctx, in)
 }
 
 // Scan implements the service.
 func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.StateService_ScanServer) error {
+	s.warnIfStale(stream.Context())
 	return s.reads.Scan(in, stream)
 }
 

@@ -37,6 +37,7 @@ import (
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/audit"
+	"github.com/watershed-db/watershed/region/internal/freshness"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
 	"github.com/watershed-db/watershed/region/internal/read"
 	"github.com/watershed-db/watershed/region/internal/stall"
@@ -118,6 +119,7 @@ type Options struct {
 	Lag func(id keyspace.ShardID) []*watershedv1.PeerLag
 	// NotReady returns what the node is waiting for before it is ready, or "".
 	NotReady   func() string
+	Freshness  *freshness.Monitor
 	Logger     hclog.Logger
 	Registerer prometheus.Registerer
 	Readers    *limit.Readers
@@ -177,7 +179,7 @@ func New(o Options) *Server {
 	})
 	s.Auditor = audit.New(o.Audit, s.Workflows, o.Router, o.Registerer)
 	s.Reporter, s.overview = newReporter(s), newOverviewService(s)
-	s.health = newHealthService(func() bool { return s.NotReady() == "" })
+	s.health = newHealthService(map[string]func() string{"": s.NotReady, freshService: s.NotFresh})
 	s.inProcess = newPipes()
 	s.bounds = newBounds(o.Limits, o.Bounds)
 	s.show(o.Bounds)

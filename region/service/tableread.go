@@ -34,6 +34,7 @@ const tablePage = 64
 
 // GetValue implements the service.
 func (s stateService) GetValue(ctx context.Context, in *watershedv1.GetValueRequest) (*watershedv1.GetValueResponse, error) {
+	s.warnIfStale(ctx)
 	e, err := s.table(ctx, in.GetTable())
 	if err != nil {
 		return nil, err
@@ -281,6 +282,7 @@ func (s *Server) fill(ctx context.Context, d table.Def, c *tableCursor) (more bo
 func (s stateService) ScanTable(in *watershedv1.ScanTableRequest, stream watershedv1.StateService_ScanTableServer) error {
 	ctx, cancel := context.WithTimeout(stream.Context(), read.ScanWithin)
 	defer cancel()
+	s.warnIfStale(ctx)
 	e, err := s.table(ctx, in.GetTable())
 	if err != nil {
 		return err

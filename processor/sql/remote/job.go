@@ -10,7 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -208,7 +210,9 @@ func (r *reading) begin(c *watershedv1.Columns) error {
 
 // get reads the rows of one key.
 func (r *reading) get(ctx context.Context, sel *watershedv1.Selection) error {
-	answer, err := r.state.Get(ctx, &watershedv1.GetRequest{Selection: sel}, largeAnswers)
+	var header metadata.MD
+	answer, err := r.state.Get(ctx, &watershedv1.GetRequest{Selection: sel}, largeAnswers, grpc.Header(&header))
+	warnIfStale(r.Scan, header)
 	if status.Code(err) == codes.ResourceExhausted { // more rows than one answer holds
 		return r.stream(ctx, sel)
 	}
@@ -226,6 +230,9 @@ func (r *reading) stream(ctx context.Context, sel *watershedv1.Selection) error 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := r.state.Scan(ctx, &watershedv1.ScanRequest{Selection: sel}, largeAnswers)
+	if err == nil {
+		warnIfStreamStale(r.Scan, stream)
+	}
 	for err == nil {
 		var m *watershedv1.ScanResponse
 		m, err = stream.Recv()

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -103,7 +104,8 @@ type stream struct {
 	end  error
 }
 
-func (s *stream) CloseSend() error { return nil }
+func (s *stream) Header() (metadata.MD, error) { return nil, nil }
+func (s *stream) CloseSend() error             { return nil }
 
 func (s *stream) SendMsg(in any) error {
 	n := s.node

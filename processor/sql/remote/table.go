@@ -9,6 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
@@ -68,7 +71,9 @@ func (t table) scan(ctx context.Context, s query.Scan) error {
 }
 
 func (t table) get(ctx context.Context, key crdt.Value, s query.Scan) error {
-	answer, err := t.state.GetValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: message(key), Page: new(uint32)}, largeAnswers)
+	var header metadata.MD
+	answer, err := t.state.GetValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: message(key), Page: new(uint32)}, largeAnswers, grpc.Header(&header))
+	warnIfStale(s, header)
 	v := answer.GetValue()
 	if err != nil || v == nil {
 		return err
@@ -77,7 +82,7 @@ func (t table) get(ctx context.Context, key crdt.Value, s query.Scan) error {
 		return t.pass(ctx, v, s)
 	}
 	// A counter that was never written is 0 too, but has no row. Only a scan tells them apart.
-	return t.stream(ctx, &watershedv1.ScanTableRequest{Table: t.name, From: message(key), Limit: 1}, func(next *watershedv1.TableValue) error {
+	return t.stream(ctx, s, &watershedv1.ScanTableRequest{Table: t.name, From: message(key), Limit: 1}, func(next *watershedv1.TableValue) error {
 		if k, err := read(next.GetKey(), scalar.Type{Kind: scalar.Any}); err != nil || crdt.Compare(k, key) != 0 {
 			return err
 		}
@@ -98,9 +103,9 @@ func (t table) between(ctx context.Context, low, high crdt.Value, s query.Scan) 
 		}
 		return t.pass(ctx, v, s)
 	}
-	err := t.stream(ctx, &watershedv1.ScanTableRequest{Table: t.name}, each)
+	err := t.stream(ctx, s, &watershedv1.ScanTableRequest{Table: t.name}, each)
 	if errors.Is(err, errBelow) {
-		err = t.stream(ctx, &watershedv1.ScanTableRequest{Table: t.name, From: message(low)}, each)
+		err = t.stream(ctx, s, &watershedv1.ScanTableRequest{Table: t.name, From: message(low)}, each)
 	}
 	if errors.Is(err, errAbove) {
 		return nil
@@ -108,11 +113,14 @@ func (t table) between(ctx context.Context, low, high crdt.Value, s query.Scan) 
 	return err
 }
 
-func (t table) stream(ctx context.Context, in *watershedv1.ScanTableRequest, each func(*watershedv1.TableValue) error) error {
+func (t table) stream(ctx context.Context, s query.Scan, in *watershedv1.ScanTableRequest, each func(*watershedv1.TableValue) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	in.Paged = true
 	stream, err := t.state.ScanTable(ctx, in, largeAnswers)
+	if err == nil {
+		warnIfStreamStale(s, stream)
+	}
 	for err == nil {
 		var m *watershedv1.ScanTableResponse
 		m, err = stream.Recv()

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -84,7 +85,8 @@ type fareScan struct {
 	next int
 }
 
-func (s *fareScan) CloseSend() error { return nil }
+func (s *fareScan) Header() (metadata.MD, error) { return nil, nil }
+func (s *fareScan) CloseSend() error             { return nil }
 
 func (s *fareScan) SendMsg(m any) error {
 	s.sel = m.(*watershedv1.ScanRequest).GetSelection()

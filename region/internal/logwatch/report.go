@@ -3,6 +3,7 @@
 package logwatch
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -33,6 +34,20 @@ type Report struct {
 	Late bool
 	// Without lists the regions of which that one leaves sources out, and Away those that an operator has declared away there.
 	Without, Away []crdt.RegionID
+	// Heard is when another region has responded, and Progress how far the responding node had come.
+	Heard    time.Time
+	Progress Progress
+}
+
+// Progress says how much of the deployment's input a node has applied.
+type Progress struct {
+	Catalog uint64 // its position, which decides what Offsets is the sum of
+	Offsets uint64 // of all sources that the regions replicate. It may wrap around
+}
+
+// Compare returns a negative number if p lags behind other, a positive one if it is ahead, and otherwise 0.
+func (p Progress) Compare(other Progress) int {
+	return cmp.Or(cmp.Compare(p.Catalog, other.Catalog), cmp.Compare(int64(p.Offsets-other.Offsets), 0))
 }
 
 // Ends has the offset at which each of some logs ends.
@@ -74,6 +89,7 @@ func age(now, since time.Time) time.Duration {
 func (r Report) Encode(now time.Time, ends bool) *peerv1.LogsResponse {
 	m := &peerv1.LogsResponse{
 		Up: r.Up, SilentMs: r.Downtime(now).Milliseconds(), Without: lists.Strings(r.Without), Away: lists.Strings(r.Away),
+		Catalog: r.Progress.Catalog, Offsets: r.Progress.Offsets,
 	}
 	for p, since := range r.Silent {
 		m.Logs = append(m.Logs, &peerv1.LogState{Topic: p.Topic, Partition: p.Index, SilentMs: age(now, since).Milliseconds()})
@@ -97,6 +113,7 @@ func decode(now time.Time, m *peerv1.LogsResponse) Report {
 	r := Report{
 		Up: m.GetUp(), Silent: map[log.Partition]time.Time{}, Ends: map[log.Partition]int64{},
 		Without: lists.Map(m.GetWithout(), region), Away: lists.Map(m.GetAway(), region),
+		Heard: now, Progress: Progress{m.GetCatalog(), m.GetOffsets()},
 	}
 	if m.GetSilentMs() > 0 {
 		r.Down = ago(m.GetSilentMs())

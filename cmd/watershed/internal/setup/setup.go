@@ -73,7 +73,7 @@ func Prepare(o Options) (*Plan, error) {
 	if err := b.identify(o.Removed); err != nil {
 		return nil, err
 	}
-	for _, step := range []func() error{b.configure, b.openIssuer, b.addTokens, b.addACLs, b.addMachines, b.addReleases, b.addDesk, b.addRoster} {
+	for _, step := range []func() error{b.configure, b.openIssuer, b.addTokens, b.addACLs, b.addMachines, b.addBalancers, b.addReleases, b.addDesk, b.addRoster} {
 		if err := step(); err != nil {
 			return nil, err
 		}

@@ -1865,12 +1865,16 @@ func (x *LogsRequest) GetEnds() bool {
 }
 
 type LogsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Logs          []*LogState            `protobuf:"bytes,1,rep,name=logs,proto3" json:"logs,omitempty"`
-	Up            bool                   `protobuf:"varint,2,opt,name=up,proto3" json:"up,omitempty"`                             // the cluster has answered the last question
-	SilentMs      int64                  `protobuf:"varint,3,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"` // for how long it has answered none
-	Without       []string               `protobuf:"bytes,4,rep,name=without,proto3" json:"without,omitempty"`                    // regions of which this one leaves sources out
-	Away          []string               `protobuf:"bytes,5,rep,name=away,proto3" json:"away,omitempty"`                          // regions that an operator has declared away
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Logs     []*LogState            `protobuf:"bytes,1,rep,name=logs,proto3" json:"logs,omitempty"`
+	Up       bool                   `protobuf:"varint,2,opt,name=up,proto3" json:"up,omitempty"`                             // the cluster has answered the last question
+	SilentMs int64                  `protobuf:"varint,3,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"` // for how long it has answered none
+	Without  []string               `protobuf:"bytes,4,rep,name=without,proto3" json:"without,omitempty"`                    // regions of which this one leaves sources out
+	Away     []string               `protobuf:"bytes,5,rep,name=away,proto3" json:"away,omitempty"`                          // regions that an operator has declared away
+	// How current the responding node is: the position of its catalog, and the sum of the source offsets that it has applied.
+	// Both are 0 while it is not ready.
+	Catalog       uint64 `protobuf:"varint,6,opt,name=catalog,proto3" json:"catalog,omitempty"`
+	Offsets       uint64 `protobuf:"varint,7,opt,name=offsets,proto3" json:"offsets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1938,6 +1942,20 @@ func (x *LogsResponse) GetAway() []string {
 		return x.Away
 	}
 	return nil
+}
+
+func (x *LogsResponse) GetCatalog() uint64 {
+	if x != nil {
+		return x.Catalog
+	}
+	return 0
+}
+
+func (x *LogsResponse) GetOffsets() uint64 {
+	if x != nil {
+		return x.Offsets
+	}
+	return 0
 }
 
 type LogState struct {
@@ -4632,13 +4650,15 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\fR\x06result\"Q\n" +
 	"\vLogsRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x12\n" +
-	"\x04ends\x18\x02 \x01(\bR\x04ends\"\x9a\x01\n" +
+	"\x04ends\x18\x02 \x01(\bR\x04ends\"\xce\x01\n" +
 	"\fLogsResponse\x12/\n" +
 	"\x04logs\x18\x01 \x03(\v2\x1b.watershed.peer.v1.LogStateR\x04logs\x12\x0e\n" +
 	"\x02up\x18\x02 \x01(\bR\x02up\x12\x1b\n" +
 	"\tsilent_ms\x18\x03 \x01(\x03R\bsilentMs\x12\x18\n" +
 	"\awithout\x18\x04 \x03(\tR\awithout\x12\x12\n" +
-	"\x04away\x18\x05 \x03(\tR\x04away\"m\n" +
+	"\x04away\x18\x05 \x03(\tR\x04away\x12\x18\n" +
+	"\acatalog\x18\x06 \x01(\x04R\acatalog\x12\x18\n" +
+	"\aoffsets\x18\a \x01(\x04R\aoffsets\"m\n" +
 	"\bLogState\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x1b\n" +
