@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/oauth"
 )
 
@@ -41,6 +42,7 @@ type Client struct {
 	rack            rack
 	compression     compression
 	sizes           sizeLimits
+	appender        atomic.Pointer[Producer] // nil, or an idle one for Append
 
 	library            *clientLogger
 	explicit, implicit *shared // the connections of Transactors, with versions 1 and 2 of the transaction protocol
@@ -104,6 +106,24 @@ func (c *Client) Ping(ctx context.Context) error {
 	return nil
 }
 
+// Options returns the brokers, TLS and login, for a client that uses the library directly.
+func (c *Client) Options() ([]kgo.Opt, error) { return c.config.options() }
+
+// Append writes one message outside any transaction, and waits until it is durable.
+func (c *Client) Append(ctx context.Context, m log.Message) (err error) {
+	p := c.appender.Swap(nil)
+	if p == nil {
+		if p, err = NewProducer(c, ProducerConfig{}, c.logger); err != nil {
+			return err
+		}
+	}
+	// A producer that has failed is not kept, since it may hold the id of a deleted topic.
+	if err = p.Produce(ctx, []log.Message{m}); err != nil || !c.appender.CompareAndSwap(nil, p) {
+		p.Close()
+	}
+	return err
+}
+
 // refused reports whether the cluster rejects this client's identity.
 func refused(err error) bool {
 	for _, e := range []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
@@ -118,6 +138,9 @@ func refused(err error) bool {
 
 // Close closes the client's connections, and those of its Transactors. Consumers and Producers have their own.
 func (c *Client) Close() {
+	if p := c.appender.Swap(nil); p != nil {
+		p.Close()
+	}
 	c.explicit.close()
 	c.implicit.close()
 	c.cl.Close()

@@ -1,0 +1,131 @@
+package groups
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/log/kafka"
+)
+
+// markPrefix begins the metadata of a mirror's commits. A consumer's commit replaces it, which tells the two apart.
+const markPrefix = "watershed-mirror:"
+
+// commits are those of one group in one region's topic, by partition.
+type commits map[int32]kafka.Commit
+
+func commitsOn(topic string, all kafka.GroupCommits) commits {
+	c := commits{}
+	for p, commit := range all.Commits {
+		if p.Topic == topic {
+			c[p.Index] = commit
+		}
+	}
+	return c
+}
+
+// own reports whether the group has made any of them itself.
+func (c commits) own() bool { return !c.marked(markPrefix) }
+
+// marked reports whether the metadata of each begins with a prefix.
+func (c commits) marked(prefix string) bool {
+	for _, commit := range c {
+		if !strings.HasPrefix(commit.Metadata, prefix) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c commits) digest() uint64 {
+	var text []byte
+	for _, p := range lists.SortedKeys(c) {
+		text = fmt.Appendf(text, "%d:%d ", p, c[p].Offset)
+	}
+	return xxh3.Hash(text)
+}
+
+// position returns where the group stands in a topic. Without a valid commit, that is a partition's start.
+func (c commits) position(in bounds) offsets {
+	out := in.start.atLeast(nil)
+	for p := range out {
+		if at := c[int32(p)].Offset; at <= in.written.at(p) {
+			out[p] = max(out[p], at)
+		}
+	}
+	return out
+}
+
+// are reports whether a commit of some offsets would change nothing.
+func (c commits) are(to offsets, mark string) bool {
+	for p, at := range to {
+		if c[int32(p)] != (kafka.Commit{Offset: at, Metadata: mark}) {
+			return false
+		}
+	}
+	return true
+}
+
+// trail is what a mirror remembers of a group's way between the two regions. If it is lost, the group can only repeat more rows.
+type trail struct {
+	// Translated says that the group's offsets here are a mirror's.
+	Translated bool `json:"translated,omitempty"`
+	// Arrived says that it has continued from those, and that the origin still has its own commits. Left is their digest, as first seen
+	// after the arrival. The origin's mirror may replace exactly those.
+	Arrived bool   `json:"arrived,omitempty"`
+	Left    uint64 `json:"left,omitempty"`
+	// Read is the sum of the origin's offsets that were last translated. It falls if the group is rewound.
+	Read int64 `json:"read,omitempty"`
+	// Void is the digest of commits from before the origin's topic lost records. They point at other rows now.
+	Void uint64 `json:"void,omitempty"`
+}
+
+// after returns the trail after a look at the commits here, and then at the origin's. Those are nil if they are unknown.
+func (t trail) after(local, origin commits) trail {
+	if !local.own() {
+		t.Translated = len(local) > 0 || (t.Translated && (origin == nil || len(origin) > 0))
+		t.Arrived, t.Left = false, 0
+		return t
+	}
+	if t.Translated {
+		t.Translated, t.Arrived = false, true
+	}
+	switch {
+	case origin == nil:
+	case !origin.own():
+		t.Arrived, t.Left = false, 0
+	case t.Arrived && t.Left == 0:
+		t.Left = origin.digest()
+	}
+	return t
+}
+
+// verdict is what a mirror does about a group.
+type verdict uint8
+
+const (
+	ignore    verdict = iota // it reads in neither region
+	translate                // it reads in the origin
+	keep                     // its position there is unknown, so its translated offsets are only kept valid
+	leave                    // it reads here
+	joined                   // it has members here, which have not committed yet
+	contested                // it has its own commits in both regions, so those here stay unless it is known to have left
+)
+
+func decide(t trail, active bool, local, origin commits) verdict {
+	switch {
+	case local.own() && (!origin.own() || origin.digest() == t.Left):
+		return leave
+	case local.own():
+		return contested
+	case active:
+		return joined
+	case origin.own() && origin.digest() != t.Void:
+		return translate
+	case t.Translated:
+		return keep
+	}
+	return ignore
+}

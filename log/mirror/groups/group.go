@@ -1,0 +1,186 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/watershed-db/watershed/log/kafka"
+)
+
+var (
+	errConflict = errors.New("it has committed in both regions. If it is one application, delete its offsets in the region that it has left; " +
+		"otherwise add it to the mirrors' offsets.except")
+	errMembers = errors.New("it has members in this region, and commits in the other")
+	errVoid    = errors.New("it has not committed since the origin's topic lost records")
+)
+
+// group is one consumer group on one topic.
+type group struct {
+	record
+	reading
+	active  bool // it has members here
+	suspect bool // the origin's topic has lost records since its commits were last seen
+
+	local, origin uint64    // the digests of its commits, as last seen
+	originLeads   bool      // those in the origin have changed last
+	originMoved   time.Time // when they did
+}
+
+// sync brings a group's offsets here up to date. origin is nil if the commits there are unknown.
+func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now time.Time) error {
+	g.note(local, origin, now)
+	t.warn("the keys that a group may have missed can't be restated yet", t.restate(ctx, g, local, now))
+	g.Lag = local.position(t.local).until(t.local.end)
+	switch decide(g.trail, g.active, local, origin) {
+	case ignore:
+		t.forget(g)
+		if origin.own() {
+			return errVoid
+		} else if origin != nil {
+			delete(t.groups, g.Group)
+		}
+		return nil
+	case leave:
+		t.forget(g)
+		g.State, g.UpToDate = Local, now
+		return nil
+	case joined:
+		t.forget(g)
+		if now.Sub(g.originMoved) < StaleAfter && origin.position(t.origin).sum() > g.Read {
+			g.State = Conflict
+			return errMembers
+		}
+		g.State, g.UpToDate = Local, now
+		return nil
+	case keep:
+		return t.keep(ctx, g, local, origin, now)
+	case contested:
+		if left, err := t.hasLeft(ctx, g, local); !left || origin.digest() == g.Void {
+			t.forget(g)
+			g.State = Conflict
+			if t.Upsert && g.To == nil && g.originMoved.Equal(now) {
+				g.From = origin.position(t.origin)
+			}
+			return cmp.Or(err, errConflict)
+		}
+	}
+	return t.translate(ctx, g, local, origin, now)
+}
+
+func (g *group) note(local, origin commits, now time.Time) {
+	g.trail = g.after(local, origin)
+	if origin != nil {
+		if g.suspect && (g.origin == 0 || g.origin == origin.digest()) {
+			g.Void = origin.digest()
+		}
+		if g.origin != 0 && g.origin != origin.digest() {
+			g.originLeads, g.originMoved = true, now
+		}
+		g.origin, g.suspect = origin.digest(), false
+	}
+	g.originLeads = g.originLeads && g.local == local.digest()
+	g.local = local.digest()
+}
+
+// hasLeft reports whether a group with its own commits here has moved to the origin. The origin's mirror must have seen it continue
+// from translated offsets, and it must not have committed here since. Otherwise two applications may be using one name.
+func (t *topic) hasLeft(ctx context.Context, g *group, local commits) (bool, error) {
+	if g.originLeads && matches(t.c.Overwrite, g.Group) {
+		return true, nil
+	}
+	theirs, err := t.theirTrail(ctx, t.Topic, g.Group)
+	return theirs.Left == local.digest(), err
+}
+
+// originMark begins the metadata of the commits for this origin.
+func (t *topic) originMark() string { return markPrefix + string(t.c.Origin) + ":" }
+
+// mark is the whole metadata. It changes when the local topic loses records, which voids the offsets before.
+func (t *topic) mark() string { return fmt.Sprintf("%s%s:%d;", t.originMark(), t.Local.ID, t.Losses) }
+
+// keep holds translated offsets within the topic while they can't advance. A consumer without a valid offset would skip to the end.
+func (t *topic) keep(ctx context.Context, g *group, local, origin commits, now time.Time) error {
+	t.forget(g)
+	if origin != nil && !origin.own() { // it has no newer position
+		g.State, g.UpToDate = "", now
+	}
+	if !local.marked(t.originMark()) {
+		return nil
+	}
+	to := t.local.start
+	if local.marked(t.mark()) {
+		to = local.position(t.local)
+	}
+	if err := t.commit(ctx, g, local, to); err != nil || !origin.own() {
+		return err
+	}
+	return errVoid
+}
+
+func (t *topic) translate(ctx context.Context, g *group, local, origin commits, now time.Time) error {
+	position := origin.position(t.origin)
+	if !local.own() && !local.marked(t.originMark()) && position.sum() == g.Read { // it has moved on to a third region
+		g.State, g.UpToDate = "", now
+		return nil
+	}
+	floor := t.local.start
+	switch {
+	case local.own():
+		// Its own offsets still hold for appends. Of upserts it may since have read older versions, and then needs the last ones again.
+		if !t.Upsert {
+			floor = local.position(t.local)
+		}
+	case local.marked(t.mark()) && position.sum() >= g.Read && position.reaches(g.committed):
+		floor = local.position(t.local)
+	}
+	g.State = Current
+	to, imprecise := t.locate(ctx, g, position, floor, now)
+	if err := t.commit(ctx, g, local, to); err != nil {
+		return err
+	}
+	g.Read = position.sum()
+	if t.Upsert {
+		g.crossing = crossing{position, to}
+	}
+	switch newest := t.Checkpoints.newest(); {
+	case to.reaches(t.local.end), imprecise == nil && newest.Origin.reaches(position):
+		g.UpToDate = now
+		return nil
+	case imprecise == nil && newest.Taken.After(g.UpToDate):
+		g.UpToDate = newest.Taken
+	}
+	return cmp.Or(t.waitsFor, imprecise)
+}
+
+func (t *topic) commit(ctx context.Context, g *group, local commits, to offsets) error {
+	if local.are(to, t.mark()) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	c, err := t.c.Local()
+	if err != nil {
+		return err
+	}
+	// Matching takes time, in which a consumer may have come, committed and gone. The next round then decides again.
+	fresh := c.Commits(ctx, g.Group)[g.Group]
+	if fresh.Err != nil || commitsOn(t.Topic, fresh).digest() != local.digest() {
+		return cmp.Or(fresh.Err, errMembers)
+	}
+	switch err := c.CommitFor(ctx, g.Group, t.Topic, to, t.mark()); {
+	case errors.Is(err, kafka.ErrGroupActive):
+		g.State = Conflict
+		return errMembers
+	case err != nil:
+		return err
+	}
+	if !g.Translated {
+		t.c.Logger.Info("translating a group's offsets", "group", g.Group, "topic", t.Topic)
+	}
+	g.Translated, g.Arrived, g.Left = true, false, 0
+	g.Lag = to.until(t.local.end)
+	return nil
+}
