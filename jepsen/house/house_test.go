@@ -54,6 +54,8 @@ var may = map[string][]string{
 
 	"log/archive": {"crdt", "log", "internal/objects"},
 
+	"region/internal/barrier": {"crdt", "proto", "region/internal/state/outbox", "region/shard"},
+
 	"log/internal/logtest": {"crdt", "log"},
 	"internal/transaction": {},
 
@@ -141,7 +143,7 @@ var may = map[string][]string{
 	"region/workflow": {"processor/plan", "region/internal/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"region/internal/ways", "crdt/wire", "region/residency", "processor/meter", "region/internal/activity", "region/internal/cost", "region/internal/border", "processor/sourcemap", "processor/sqljob", "crdt", "crdt/table", "failover/election", "failover/ownedtable", "internal/objects", "internal/secure", "internal/sinks",
+	"region/service": {"region/internal/barrier", "region/internal/state/outbox", "region/internal/ways", "crdt/wire", "region/residency", "processor/meter", "region/internal/activity", "region/internal/cost", "region/internal/border", "processor/sourcemap", "processor/sqljob", "crdt", "crdt/table", "failover/election", "failover/ownedtable", "internal/objects", "internal/secure", "internal/sinks",
 		"internal/strict", "keyspace", "keyspace/table", "processor/apivalue", "processor/emit", "processor/flush", "processor/job",
 		"processor/plan", "processor/rows", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config", "region/coordinator",
 		"region/emission", "region/group", "region/internal/absence", "region/internal/answer", "region/internal/audit", "region/internal/history",

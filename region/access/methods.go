@@ -13,6 +13,8 @@ type Row struct {
 	OrDeployment secure.Role
 	// From lists the other regions whose nodes may call it, for themselves or for their callers.
 	From Relation
+	// Audited says that calls are logged although the role can otherwise change nothing.
+	Audited bool
 }
 
 // Anybody is the role of a caller who presents no credentials.
@@ -46,6 +48,8 @@ const (
 	probe       = "/watershed.region.v1.ProbeService/"
 	peer        = "/watershed.peer.v1.PeerService/"
 	report      = "/watershed.report.v1.ReportService/"
+	mirror      = "/watershed.mirror.v1.MirrorService/"
+	barrier     = "/watershed.mirror.v1.BarrierService/"
 	health      = "/grpc.health.v1.Health/"
 )
 
@@ -150,6 +154,15 @@ var Methods = map[string]Row{
 	coordinator + "Work":  {Least: secure.Node},
 	probe + "Key":         {Least: secure.Node},
 
+	// A mirror has the role reader. Restate can only make a sink repeat its current rows.
+	mirror + "Sinks":   {Least: secure.Reader},
+	mirror + "Await":   {Least: secure.Reader},
+	mirror + "Restate": {Least: secure.Reader, Audited: true},
+
+	barrier + "Note":      {Least: secure.Node},
+	barrier + "PassShard": {Least: secure.Node},
+	barrier + "Pass":      {Least: secure.Node, From: Holder},
+
 	report + "Node":   {Least: secure.Node},
 	report + "Region": {Least: secure.Node, From: members},
 
@@ -176,7 +189,9 @@ var Methods = map[string]Row{
 }
 
 // audited reports whether calls of the method get a line in the log.
-func (r Row) audited() bool { return r.Least == secure.Editor || r.Least == secure.Operator }
+func (r Row) audited() bool {
+	return r.Audited || r.Least == secure.Editor || r.Least == secure.Operator
+}
 
 // needs describes the least that lets a person or a program in.
 func (r Row) needs() string {

@@ -47,6 +47,7 @@ type runner struct {
 	finishing    atomic.Bool            // it is closing the batch of an ownership that has ended
 	sharesTarget atomic.Bool            // another region has a cursor there
 	report       atomic.Pointer[Report] // never nil
+	progress     atomic.Pointer[progress]
 	watchers     watchers
 	orders       orders
 	rejected     rejections
@@ -201,6 +202,7 @@ func (r *runner) run(ctx context.Context) {
 			continue
 		}
 		s := r.observe(st, g)
+		r.publishProgress(s)
 		a := s.decide()
 		if a.verb == wait {
 			if s.isCalm() {

@@ -65,6 +65,9 @@ func (r Rules) Report(to *watershedv1.Region) {
 // regionOf returns where a target is, or "" if that is unknown.
 func (r Rules) regionOf(target string) string { return cmp.Or(r.targets[target], r.secrets[target]) }
 
+// Keeps reports whether a topic's records must stay in the region.
+func (r Rules) Keeps(topic string) bool { return r.topics.Keeps(topic) }
+
 // CheckTopics returns why the region must not read for a job.
 func (r Rules) CheckTopics(p *plan.Plan) error { return p.CheckResidency(r.region, r.topics.Keeps) }
 

@@ -160,6 +160,7 @@ func (g *grants) reports(all []*reportv1.RegionReport) []*reportv1.RegionReport 
 			}
 			if trial := n.GetTrial(); trial != nil {
 				trial.Obstacles = lists.Filter(trial.Obstacles, g.seesObstacle)
+				trial.Groups = lists.Filter(trial.Groups, func(c *watershedv1.ConsumerGroup) bool { return g.Sees(access.Topics, c.GetTopic()) })
 			}
 		}
 	}

@@ -96,6 +96,9 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 		if coordinates && origin != s.o.RegionID() && !slices.Contains(st.Unreachable, origin) {
 			checks = append(checks, s.mirrorChecks(origin, reading)...)
 		}
+		if coordinates && origin != s.o.RegionID() {
+			checks = append(checks, s.groupChecks(origin, slices.Contains(st.Unreachable, origin))...)
+		}
 	}
 	return checks
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
@@ -193,6 +194,7 @@ func New(o Options) *Server {
 	regionv1.RegisterCheckpointServiceServer(s.grpc, checkpointService{Server: s})
 	regionv1.RegisterCoordinatorServiceServer(s.grpc, coordinatorService{Server: s})
 	regionv1.RegisterProbeServiceServer(s.grpc, probeService{Server: s})
+	mirrorv1.RegisterBarrierServiceServer(s.grpc, barrierService{Server: s})
 	reportv1.RegisterReportServiceServer(s.grpc, reportService{Server: s})
 	peerv1.RegisterPeerServiceServer(s.grpc, peerService{Peers: o.Peers, Exchange: o.Exchange, Server: s})
 	if o.Guard.Mode().TakesTLS() {
@@ -217,6 +219,7 @@ func (s *Server) newPublic(maxMessage int) *grpc.Server {
 	watershedv1.RegisterTableServiceServer(g, tableService{Server: s})
 	watershedv1.RegisterClusterServiceServer(g, clusterService{Server: s, Runner: s.Workflows})
 	watershedv1.RegisterOverviewServiceServer(g, s.overview)
+	mirrorv1.RegisterMirrorServiceServer(g, mirrorService{Server: s})
 	healthv1.RegisterHealthServer(g, s.health)
 	reflection.Register(g)
 	return g

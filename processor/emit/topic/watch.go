@@ -2,6 +2,7 @@ package topic
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -70,6 +71,23 @@ func (o *outlet) Lost() bool {
 	o.watch.mu.Lock()
 	defer o.watch.mu.Unlock()
 	return o.watch.newLoss() != nil
+}
+
+// Verify inspects the topics now, and fails unless they have lost nothing since Watch. It is safe for concurrent use.
+func (o *outlet) Verify(ctx context.Context) error {
+	x := o.watch
+	if x == nil {
+		return nil
+	}
+	found := x.inspect(ctx)
+	for _, t := range x.topics {
+		if _, ok := found[t.name]; !ok {
+			return fmt.Errorf("topic %s can't be looked up", t.name)
+		}
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.newLoss()
 }
 
 // Extent implements emit.Watched.

@@ -105,8 +105,8 @@ func (w *watcher) remove(x *watch) {
 	}
 }
 
-// inspect compares the watched topics with what was known before it asks, since writers go on meanwhile.
-func (w *watcher) inspect(ctx context.Context) {
+// inspect compares the watched topics with what was known before it asks, since writers go on meanwhile. It returns what it has found.
+func (w *watcher) inspect(ctx context.Context) map[string]log.Inspection {
 	earlier, losses := map[string]log.Extent{}, map[string]uint64{}
 	w.mu.Lock()
 	for x := range w.watches {
@@ -130,6 +130,7 @@ func (w *watcher) inspect(ctx context.Context) {
 			t.advance(earlier[name], now.Extent)
 		}
 	}
+	return found
 }
 
 // advance takes an extent that was found to include an earlier one.

@@ -19,6 +19,7 @@ type nodesOfRegion struct {
 	Rows     []nodeRow
 	Findings []*watershedv1.Finding
 	Own      bool // a node drains, rebuilds and checkpoints only in its own region
+	Groups   []groupRow
 }
 
 type nodeRow struct {
@@ -37,7 +38,7 @@ func loadNodes(v *visit) (view, error) {
 	regions := lists.Map(o.Regions, func(r *watershedv1.RegionOverview) nodesOfRegion {
 		all, up = all+len(r.Nodes), up+lists.Count(r.Nodes, (*watershedv1.NodeOverview).GetUp)
 		findings := lists.Filter(answerTo(o, "serving").GetFindings(), func(f *watershedv1.Finding) bool { return f.About.GetRegion() == r.Name })
-		return nodesOfRegion{r, regionState(r), lists.Map(r.Nodes, newNodeRow), findings, r.Name == v.node.Region}
+		return nodesOfRegion{r, regionState(r), lists.Map(r.Nodes, newNodeRow), findings, r.Name == v.node.Region, groupRows(o, r.Name)}
 	})
 	return view{Title: "Nodes", Lead: fmt.Sprintf("%d of %s up.", up, plural(all, "known node")), Data: regions}, nil
 }

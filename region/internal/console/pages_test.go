@@ -35,6 +35,15 @@ func TestTheOverviewSaysWhatIsWrongAndLinksToIt(t *testing.T) {
 	}
 }
 
+func TestARegionListsTheConsumerGroupsThatCouldMoveThere(t *testing.T) {
+	f, o := newFake(t), troubled(8)
+	o.Groups = []*watershedv1.ConsumerGroup{
+		{Region: "eu-west", Origin: "us-east", Group: "billing", Topic: "paid", State: "stale", AgeMs: 90_100, Lag: 12, Detail: "no mirror"},
+	}
+	f.show(o)
+	f.get(nodesPath).expect(t, http.StatusOK, "eu-west", "billing paid us-east Stale no mirror 1m30s 12")
+}
+
 func TestACheckpointIsOfferedOnlyWhereItHasAPlace(t *testing.T) {
 	for _, none := range []bool{false, true} {
 		f, o := newFake(t), troubled(8)

@@ -31,6 +31,7 @@ const (
 	Function    Kind = "function"
 	Source      Kind = "source"
 	Mirror      Kind = "mirror"
+	Offsets     Kind = "offsets"
 	Checkpoints Kind = "checkpoints"
 	Outage      Kind = "outage" // only ever a note
 )
@@ -52,6 +53,7 @@ type Check struct {
 	Action       string // completes "the region can't"
 	OfOwner      bool   // only the owner of a shard needs it
 	Try          func(context.Context) error
+	Report       func(*reportv1.Trial) // nil, or adds what Try has found
 }
 
 // Absent is the error of a Check of something that was never set up, which may be meant. Its text follows the region's name.
@@ -66,6 +68,9 @@ type Logs interface {
 	// TryCopy returns why this node could not continue the partitions of another region's topic from a mirror's copy. found is
 	// false if there is no copy at all.
 	TryCopy(ctx context.Context, of crdt.RegionID, topic string, partitions int32) (found bool, err error)
+	// ConsumerGroups returns what the mirror reports of another region's groups, possibly with an error. found is false if it
+	// translates no offsets.
+	ConsumerGroups(ctx context.Context, deployment string, of crdt.RegionID) (groups []*watershedv1.ConsumerGroup, found bool, err error)
 }
 
 // Trials makes a node's trials, and keeps the last one. It is safe for concurrent use.
@@ -127,6 +132,11 @@ func (t *Trials) Try(ctx context.Context) *reportv1.Trial {
 	}
 	_ = running.Wait() // each has its own result
 	trial := &reportv1.Trial{Obstacles: lists.Filter(found, func(o *watershedv1.Obstacle) bool { return o != nil })}
+	for _, c := range checks {
+		if c.Report != nil {
+			c.Report(trial)
+		}
+	}
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,7 +149,7 @@ func (t *Trials) Try(ctx context.Context) *reportv1.Trial {
 }
 
 func (t *Trials) export(trial *reportv1.Trial) {
-	for _, kind := range []Kind{Sink, Function, Source, Mirror, Checkpoints} {
+	for _, kind := range []Kind{Sink, Function, Source, Mirror, Offsets, Checkpoints} {
 		n := lists.Count(trial.GetObstacles(), func(o *watershedv1.Obstacle) bool { return o.GetCheck() == string(kind) && hinders(o) })
 		t.obstacles.WithLabelValues(string(kind)).Set(float64(n))
 	}

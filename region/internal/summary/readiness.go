@@ -40,6 +40,7 @@ func (s *Summary) readiness(r *region) *watershedv1.RegionReadiness {
 		return 1
 	})
 	out := &watershedv1.RegionReadiness{Region: r.name, State: "ready", Owned: r.view.GetOwned(), Obstacles: first(all, maxObstacles)}
+	out.Groups = first(groupsOf(r), maxGroups)
 	switch {
 	case len(all) == 0:
 	case all[0].GetLevel() == warning:

@@ -95,7 +95,7 @@ func (s *Summary) overview(names []string, most int) *watershedv1.OverviewRespon
 		Links:   s.links, Shards: uint32(s.in.Shards), Owners: s.owners,
 		Jobs: first(s.jobs, most), JobCount: uint32(len(s.jobs)),
 		Tables: first(s.tables, most), TableCount: uint32(len(s.tables)),
-		Events: first(s.events, most), Unknown: first(s.unknown, most),
+		Events: first(s.events, most), Unknown: first(s.unknown, most), Groups: first(groupsOf(s.regions...), most),
 	}
 	for _, j := range s.jobs {
 		if slices.Contains([]string{"replaying", "replaced", "retired"}, j.GetState()) {

@@ -2,12 +2,16 @@ package parts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/mirror"
+	"github.com/watershed-db/watershed/log/mirror/groups"
 	"github.com/watershed-db/watershed/processor/emit"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // Try implements emit.Trier.
@@ -53,6 +57,28 @@ func (k *cluster) TryCopy(ctx context.Context, of crdt.RegionID, topic string, p
 		return false, err
 	}
 	return mirror.NewCopies(client, of).Try(ctx, topic, partitions, time.Now())
+}
+
+// ConsumerGroups implements standby.Logs.
+func (k *cluster) ConsumerGroups(ctx context.Context, deployment string, of crdt.RegionID) (list []*watershedv1.ConsumerGroup, found bool, err error) {
+	if k.pulsar != nil {
+		return nil, false, nil
+	}
+	client, err := k.asKafka()
+	if err != nil {
+		return nil, false, err
+	}
+	now := time.Now()
+	statuses, err := groups.Read(ctx, client, deployment, of, now)
+	if errors.Is(err, groups.ErrOff) || errors.Is(err, log.ErrDenied) { // without translation, no ACL covers its topic
+		return nil, false, nil
+	}
+	for _, s := range statuses {
+		list = append(list, &watershedv1.ConsumerGroup{
+			Group: s.Group, Topic: s.Topic, Origin: string(of), State: string(s.State), AgeMs: s.Age(now).Milliseconds(), Lag: s.Lag, Detail: s.Detail,
+		})
+	}
+	return list, true, err
 }
 
 // tryRead asks Kafka for this node's rights. Pulsar does not list them.

@@ -284,6 +284,118 @@ func (x *AwaitResponse) GetResident() bool {
 	return false
 }
 
+type RestateRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"` // that the group has left
+	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	OriginOffsets []int64                `protobuf:"varint,4,rep,packed,name=origin_offsets,json=originOffsets,proto3" json:"origin_offsets,omitempty"` // by partition: at or below its last commits there
+	LocalOffsets  []int64                `protobuf:"varint,5,rep,packed,name=local_offsets,json=localOffsets,proto3" json:"local_offsets,omitempty"`    // at or above where it has continued here
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestateRequest) Reset() {
+	*x = RestateRequest{}
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestateRequest) ProtoMessage() {}
+
+func (x *RestateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestateRequest.ProtoReflect.Descriptor instead.
+func (*RestateRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RestateRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *RestateRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *RestateRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *RestateRequest) GetOriginOffsets() []int64 {
+	if x != nil {
+		return x.OriginOffsets
+	}
+	return nil
+}
+
+func (x *RestateRequest) GetLocalOffsets() []int64 {
+	if x != nil {
+		return x.LocalOffsets
+	}
+	return nil
+}
+
+type RestateResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestateResponse) Reset() {
+	*x = RestateResponse{}
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestateResponse) ProtoMessage() {}
+
+func (x *RestateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestateResponse.ProtoReflect.Descriptor instead.
+func (*RestateResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{6}
+}
+
 // Barrier is how far a generation has got in one region, from its sources to one outlet.
 type Barrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -298,7 +410,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[5]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -310,7 +422,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[5]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -323,7 +435,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{5}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Barrier) GetGeneration() []byte {
@@ -374,7 +486,7 @@ type Source struct {
 
 func (x *Source) Reset() {
 	*x = Source{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[6]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -386,7 +498,7 @@ func (x *Source) String() string {
 func (*Source) ProtoMessage() {}
 
 func (x *Source) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[6]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -399,7 +511,7 @@ func (x *Source) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Source.ProtoReflect.Descriptor instead.
 func (*Source) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{6}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Source) GetInput() uint32 {
@@ -451,7 +563,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[7]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -463,7 +575,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[7]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -476,7 +588,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{7}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Progress) GetLineage() []byte {
@@ -529,7 +641,7 @@ type Cursor struct {
 
 func (x *Cursor) Reset() {
 	*x = Cursor{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[8]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +653,7 @@ func (x *Cursor) String() string {
 func (*Cursor) ProtoMessage() {}
 
 func (x *Cursor) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[8]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +666,7 @@ func (x *Cursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cursor.ProtoReflect.Descriptor instead.
 func (*Cursor) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{8}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Cursor) GetOutlet() string {
@@ -611,7 +723,7 @@ type NoteRequest struct {
 
 func (x *NoteRequest) Reset() {
 	*x = NoteRequest{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[9]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -623,7 +735,7 @@ func (x *NoteRequest) String() string {
 func (*NoteRequest) ProtoMessage() {}
 
 func (x *NoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[9]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -636,7 +748,7 @@ func (x *NoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRequest.ProtoReflect.Descriptor instead.
 func (*NoteRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{9}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *NoteRequest) GetDeployment() string {
@@ -677,7 +789,7 @@ type NoteResponse struct {
 
 func (x *NoteResponse) Reset() {
 	*x = NoteResponse{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[10]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -689,7 +801,7 @@ func (x *NoteResponse) String() string {
 func (*NoteResponse) ProtoMessage() {}
 
 func (x *NoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[10]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -702,7 +814,7 @@ func (x *NoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteResponse.ProtoReflect.Descriptor instead.
 func (*NoteResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{10}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NoteResponse) GetSources() []*Source {
@@ -731,7 +843,7 @@ type PassRequest struct {
 
 func (x *PassRequest) Reset() {
 	*x = PassRequest{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[11]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +855,7 @@ func (x *PassRequest) String() string {
 func (*PassRequest) ProtoMessage() {}
 
 func (x *PassRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[11]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +868,7 @@ func (x *PassRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassRequest.ProtoReflect.Descriptor instead.
 func (*PassRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{11}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PassRequest) GetHello() *v1.Hello {
@@ -802,7 +914,7 @@ type PassShardRequest struct {
 
 func (x *PassShardRequest) Reset() {
 	*x = PassShardRequest{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[12]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -814,7 +926,7 @@ func (x *PassShardRequest) String() string {
 func (*PassShardRequest) ProtoMessage() {}
 
 func (x *PassShardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[12]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -827,7 +939,7 @@ func (x *PassShardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassShardRequest.ProtoReflect.Descriptor instead.
 func (*PassShardRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{12}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PassShardRequest) GetDeployment() string {
@@ -889,7 +1001,7 @@ type PassShardResponse struct {
 
 func (x *PassShardResponse) Reset() {
 	*x = PassShardResponse{}
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[13]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +1013,7 @@ func (x *PassShardResponse) String() string {
 func (*PassShardResponse) ProtoMessage() {}
 
 func (x *PassShardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[13]
+	mi := &file_watershed_mirror_v1_mirror_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,7 +1026,7 @@ func (x *PassShardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassShardResponse.ProtoReflect.Descriptor instead.
 func (*PassShardResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{13}
+	return file_watershed_mirror_v1_mirror_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PassShardResponse) GetIndex() uint64 {
@@ -950,7 +1062,14 @@ const file_watershed_mirror_v1_mirror_proto_rawDesc = "" +
 	"\rAwaitResponse\x126\n" +
 	"\apending\x18\x01 \x03(\v2\x1c.watershed.mirror.v1.BarrierR\apending\x12\x1b\n" +
 	"\twaits_for\x18\x02 \x01(\tR\bwaitsFor\x12\x1a\n" +
-	"\bresident\x18\x03 \x01(\bR\bresident\"\xc5\x01\n" +
+	"\bresident\x18\x03 \x01(\bR\bresident\"\xa0\x01\n" +
+	"\x0eRestateRequest\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12%\n" +
+	"\x0eorigin_offsets\x18\x04 \x03(\x03R\roriginOffsets\x12#\n" +
+	"\rlocal_offsets\x18\x05 \x03(\x03R\flocalOffsets\"\x11\n" +
+	"\x0fRestateResponse\"\xc5\x01\n" +
 	"\aBarrier\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -1009,10 +1128,11 @@ const file_watershed_mirror_v1_mirror_proto_rawDesc = "" +
 	"\x06verify\x18\a \x01(\bR\x06verify\"F\n" +
 	"\x11PassShardResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1b\n" +
-	"\twaits_for\x18\x02 \x01(\tR\bwaitsFor2\xaf\x01\n" +
+	"\twaits_for\x18\x02 \x01(\tR\bwaitsFor2\x85\x02\n" +
 	"\rMirrorService\x12N\n" +
 	"\x05Sinks\x12!.watershed.mirror.v1.SinksRequest\x1a\".watershed.mirror.v1.SinksResponse\x12N\n" +
-	"\x05Await\x12!.watershed.mirror.v1.AwaitRequest\x1a\".watershed.mirror.v1.AwaitResponse2\x87\x02\n" +
+	"\x05Await\x12!.watershed.mirror.v1.AwaitRequest\x1a\".watershed.mirror.v1.AwaitResponse\x12T\n" +
+	"\aRestate\x12#.watershed.mirror.v1.RestateRequest\x1a$.watershed.mirror.v1.RestateResponse2\x87\x02\n" +
 	"\x0eBarrierService\x12K\n" +
 	"\x04Note\x12 .watershed.mirror.v1.NoteRequest\x1a!.watershed.mirror.v1.NoteResponse\x12L\n" +
 	"\x04Pass\x12 .watershed.mirror.v1.PassRequest\x1a\".watershed.mirror.v1.AwaitResponse\x12Z\n" +
@@ -1030,49 +1150,53 @@ func file_watershed_mirror_v1_mirror_proto_rawDescGZIP() []byte {
 	return file_watershed_mirror_v1_mirror_proto_rawDescData
 }
 
-var file_watershed_mirror_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_watershed_mirror_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_watershed_mirror_v1_mirror_proto_goTypes = []any{
 	(*SinksRequest)(nil),      // 0: watershed.mirror.v1.SinksRequest
 	(*SinksResponse)(nil),     // 1: watershed.mirror.v1.SinksResponse
 	(*Sink)(nil),              // 2: watershed.mirror.v1.Sink
 	(*AwaitRequest)(nil),      // 3: watershed.mirror.v1.AwaitRequest
 	(*AwaitResponse)(nil),     // 4: watershed.mirror.v1.AwaitResponse
-	(*Barrier)(nil),           // 5: watershed.mirror.v1.Barrier
-	(*Source)(nil),            // 6: watershed.mirror.v1.Source
-	(*Progress)(nil),          // 7: watershed.mirror.v1.Progress
-	(*Cursor)(nil),            // 8: watershed.mirror.v1.Cursor
-	(*NoteRequest)(nil),       // 9: watershed.mirror.v1.NoteRequest
-	(*NoteResponse)(nil),      // 10: watershed.mirror.v1.NoteResponse
-	(*PassRequest)(nil),       // 11: watershed.mirror.v1.PassRequest
-	(*PassShardRequest)(nil),  // 12: watershed.mirror.v1.PassShardRequest
-	(*PassShardResponse)(nil), // 13: watershed.mirror.v1.PassShardResponse
-	(*v1.Hello)(nil),          // 14: watershed.peer.v1.Hello
+	(*RestateRequest)(nil),    // 5: watershed.mirror.v1.RestateRequest
+	(*RestateResponse)(nil),   // 6: watershed.mirror.v1.RestateResponse
+	(*Barrier)(nil),           // 7: watershed.mirror.v1.Barrier
+	(*Source)(nil),            // 8: watershed.mirror.v1.Source
+	(*Progress)(nil),          // 9: watershed.mirror.v1.Progress
+	(*Cursor)(nil),            // 10: watershed.mirror.v1.Cursor
+	(*NoteRequest)(nil),       // 11: watershed.mirror.v1.NoteRequest
+	(*NoteResponse)(nil),      // 12: watershed.mirror.v1.NoteResponse
+	(*PassRequest)(nil),       // 13: watershed.mirror.v1.PassRequest
+	(*PassShardRequest)(nil),  // 14: watershed.mirror.v1.PassShardRequest
+	(*PassShardResponse)(nil), // 15: watershed.mirror.v1.PassShardResponse
+	(*v1.Hello)(nil),          // 16: watershed.peer.v1.Hello
 }
 var file_watershed_mirror_v1_mirror_proto_depIdxs = []int32{
 	2,  // 0: watershed.mirror.v1.SinksResponse.sinks:type_name -> watershed.mirror.v1.Sink
-	5,  // 1: watershed.mirror.v1.AwaitRequest.pending:type_name -> watershed.mirror.v1.Barrier
-	5,  // 2: watershed.mirror.v1.AwaitResponse.pending:type_name -> watershed.mirror.v1.Barrier
-	6,  // 3: watershed.mirror.v1.Barrier.sources:type_name -> watershed.mirror.v1.Source
-	7,  // 4: watershed.mirror.v1.Barrier.shards:type_name -> watershed.mirror.v1.Progress
-	8,  // 5: watershed.mirror.v1.Progress.cursors:type_name -> watershed.mirror.v1.Cursor
-	6,  // 6: watershed.mirror.v1.NoteResponse.sources:type_name -> watershed.mirror.v1.Source
-	7,  // 7: watershed.mirror.v1.NoteResponse.progress:type_name -> watershed.mirror.v1.Progress
-	14, // 8: watershed.mirror.v1.PassRequest.hello:type_name -> watershed.peer.v1.Hello
-	5,  // 9: watershed.mirror.v1.PassRequest.barriers:type_name -> watershed.mirror.v1.Barrier
-	6,  // 10: watershed.mirror.v1.PassShardRequest.sources:type_name -> watershed.mirror.v1.Source
-	7,  // 11: watershed.mirror.v1.PassShardRequest.progress:type_name -> watershed.mirror.v1.Progress
+	7,  // 1: watershed.mirror.v1.AwaitRequest.pending:type_name -> watershed.mirror.v1.Barrier
+	7,  // 2: watershed.mirror.v1.AwaitResponse.pending:type_name -> watershed.mirror.v1.Barrier
+	8,  // 3: watershed.mirror.v1.Barrier.sources:type_name -> watershed.mirror.v1.Source
+	9,  // 4: watershed.mirror.v1.Barrier.shards:type_name -> watershed.mirror.v1.Progress
+	10, // 5: watershed.mirror.v1.Progress.cursors:type_name -> watershed.mirror.v1.Cursor
+	8,  // 6: watershed.mirror.v1.NoteResponse.sources:type_name -> watershed.mirror.v1.Source
+	9,  // 7: watershed.mirror.v1.NoteResponse.progress:type_name -> watershed.mirror.v1.Progress
+	16, // 8: watershed.mirror.v1.PassRequest.hello:type_name -> watershed.peer.v1.Hello
+	7,  // 9: watershed.mirror.v1.PassRequest.barriers:type_name -> watershed.mirror.v1.Barrier
+	8,  // 10: watershed.mirror.v1.PassShardRequest.sources:type_name -> watershed.mirror.v1.Source
+	9,  // 11: watershed.mirror.v1.PassShardRequest.progress:type_name -> watershed.mirror.v1.Progress
 	0,  // 12: watershed.mirror.v1.MirrorService.Sinks:input_type -> watershed.mirror.v1.SinksRequest
 	3,  // 13: watershed.mirror.v1.MirrorService.Await:input_type -> watershed.mirror.v1.AwaitRequest
-	9,  // 14: watershed.mirror.v1.BarrierService.Note:input_type -> watershed.mirror.v1.NoteRequest
-	11, // 15: watershed.mirror.v1.BarrierService.Pass:input_type -> watershed.mirror.v1.PassRequest
-	12, // 16: watershed.mirror.v1.BarrierService.PassShard:input_type -> watershed.mirror.v1.PassShardRequest
-	1,  // 17: watershed.mirror.v1.MirrorService.Sinks:output_type -> watershed.mirror.v1.SinksResponse
-	4,  // 18: watershed.mirror.v1.MirrorService.Await:output_type -> watershed.mirror.v1.AwaitResponse
-	10, // 19: watershed.mirror.v1.BarrierService.Note:output_type -> watershed.mirror.v1.NoteResponse
-	4,  // 20: watershed.mirror.v1.BarrierService.Pass:output_type -> watershed.mirror.v1.AwaitResponse
-	13, // 21: watershed.mirror.v1.BarrierService.PassShard:output_type -> watershed.mirror.v1.PassShardResponse
-	17, // [17:22] is the sub-list for method output_type
-	12, // [12:17] is the sub-list for method input_type
+	5,  // 14: watershed.mirror.v1.MirrorService.Restate:input_type -> watershed.mirror.v1.RestateRequest
+	11, // 15: watershed.mirror.v1.BarrierService.Note:input_type -> watershed.mirror.v1.NoteRequest
+	13, // 16: watershed.mirror.v1.BarrierService.Pass:input_type -> watershed.mirror.v1.PassRequest
+	14, // 17: watershed.mirror.v1.BarrierService.PassShard:input_type -> watershed.mirror.v1.PassShardRequest
+	1,  // 18: watershed.mirror.v1.MirrorService.Sinks:output_type -> watershed.mirror.v1.SinksResponse
+	4,  // 19: watershed.mirror.v1.MirrorService.Await:output_type -> watershed.mirror.v1.AwaitResponse
+	6,  // 20: watershed.mirror.v1.MirrorService.Restate:output_type -> watershed.mirror.v1.RestateResponse
+	12, // 21: watershed.mirror.v1.BarrierService.Note:output_type -> watershed.mirror.v1.NoteResponse
+	4,  // 22: watershed.mirror.v1.BarrierService.Pass:output_type -> watershed.mirror.v1.AwaitResponse
+	15, // 23: watershed.mirror.v1.BarrierService.PassShard:output_type -> watershed.mirror.v1.PassShardResponse
+	18, // [18:24] is the sub-list for method output_type
+	12, // [12:18] is the sub-list for method input_type
 	12, // [12:12] is the sub-list for extension type_name
 	12, // [12:12] is the sub-list for extension extendee
 	0,  // [0:12] is the sub-list for field type_name
@@ -1089,7 +1213,7 @@ func file_watershed_mirror_v1_mirror_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_mirror_v1_mirror_proto_rawDesc), len(file_watershed_mirror_v1_mirror_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

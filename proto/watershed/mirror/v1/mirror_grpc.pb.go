@@ -21,8 +21,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	MirrorService_Sinks_FullMethodName = "/watershed.mirror.v1.MirrorService/Sinks"
-	MirrorService_Await_FullMethodName = "/watershed.mirror.v1.MirrorService/Await"
+	MirrorService_Sinks_FullMethodName   = "/watershed.mirror.v1.MirrorService/Sinks"
+	MirrorService_Await_FullMethodName   = "/watershed.mirror.v1.MirrorService/Await"
+	MirrorService_Restate_FullMethodName = "/watershed.mirror.v1.MirrorService/Restate"
 )
 
 // MirrorServiceClient is the client API for MirrorService service.
@@ -35,6 +36,8 @@ type MirrorServiceClient interface {
 	Sinks(ctx context.Context, in *SinksRequest, opts ...grpc.CallOption) (*SinksResponse, error)
 	// Await notes how far this region has written a topic, and waits a moment for another region to get as far.
 	Await(ctx context.Context, in *AwaitRequest, opts ...grpc.CallOption) (*AwaitResponse, error)
+	// Restate has this region write again the keys of an upsert topic that a group may hold in outdated versions, having moved here.
+	Restate(ctx context.Context, in *RestateRequest, opts ...grpc.CallOption) (*RestateResponse, error)
 }
 
 type mirrorServiceClient struct {
@@ -65,6 +68,16 @@ func (c *mirrorServiceClient) Await(ctx context.Context, in *AwaitRequest, opts 
 	return out, nil
 }
 
+func (c *mirrorServiceClient) Restate(ctx context.Context, in *RestateRequest, opts ...grpc.CallOption) (*RestateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RestateResponse)
+	err := c.cc.Invoke(ctx, MirrorService_Restate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // MirrorServiceServer is the server API for MirrorService service.
 // All implementations must embed UnimplementedMirrorServiceServer
 // for forward compatibility.
@@ -75,6 +88,8 @@ type MirrorServiceServer interface {
 	Sinks(context.Context, *SinksRequest) (*SinksResponse, error)
 	// Await notes how far this region has written a topic, and waits a moment for another region to get as far.
 	Await(context.Context, *AwaitRequest) (*AwaitResponse, error)
+	// Restate has this region write again the keys of an upsert topic that a group may hold in outdated versions, having moved here.
+	Restate(context.Context, *RestateRequest) (*RestateResponse, error)
 	mustEmbedUnimplementedMirrorServiceServer()
 }
 
@@ -90,6 +105,9 @@ func (UnimplementedMirrorServiceServer) Sinks(context.Context, *SinksRequest) (*
 }
 func (UnimplementedMirrorServiceServer) Await(context.Context, *AwaitRequest) (*AwaitResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Await not implemented")
+}
+func (UnimplementedMirrorServiceServer) Restate(context.Context, *RestateRequest) (*RestateResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Restate not implemented")
 }
 func (UnimplementedMirrorServiceServer) mustEmbedUnimplementedMirrorServiceServer() {}
 func (UnimplementedMirrorServiceServer) testEmbeddedByValue()                       {}
@@ -148,6 +166,24 @@ func _MirrorService_Await_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _MirrorService_Restate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).Restate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_Restate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).Restate(ctx, req.(*RestateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // MirrorService_ServiceDesc is the grpc.ServiceDesc for MirrorService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -162,6 +198,10 @@ var MirrorService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Await",
 			Handler:    _MirrorService_Await_Handler,
+		},
+		{
+			MethodName: "Restate",
+			Handler:    _MirrorService_Restate_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

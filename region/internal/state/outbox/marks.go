@@ -65,6 +65,14 @@ func (o *State) LastView() uint64 {
 	return o.marks.view
 }
 
+// SentChanges reports whether all changes up to an index have been sent, in the windows that the cursors have passed.
+func (o *State) SentChanges(index uint64) bool {
+	if o.Feeds > 0 && o.Fed == (Cursor{}) { // its next round replaces everything
+		return false
+	}
+	return o.Pending == 0 || (o.Dirty() == 0 && o.marks.sent >= index)
+}
+
 // OnlyGrown reports whether all that has changed since the last batch is records that the points tell from the earlier ones.
 func (o *State) OnlyGrown() bool { return o.marks.altered <= o.marks.sent && o.Dirty() == 0 }
 

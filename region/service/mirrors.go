@@ -1,0 +1,119 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/keyspace"
+	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
+	"github.com/watershed-db/watershed/region/internal/barrier"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+// mirrorService tells the region's mirrors what they need to translate the offsets of consumer groups.
+type mirrorService struct {
+	mirrorv1.UnimplementedMirrorServiceServer
+	*Server
+}
+
+// topicWriter is a generation that writes a flat topic in every region.
+type topicWriter struct {
+	generation    crdt.GenerationID
+	outlet, topic string
+	upsert        bool
+}
+
+func topicWriters(st *shard.State) (list []topicWriter) {
+	for _, g := range st.Generations() {
+		if g.Regional() || !g.Sends() {
+			continue
+		}
+		for outlet, box := range g.Outboxes() {
+			for _, sink := range g.Plan.Emit.SinksOf(outlet) {
+				if t := sinks.TraitsOf(sink); t.Topic != "" && t.Flat != nil && g.Plan.Emit.EveryRegion && box.Serves() {
+					list = append(list, topicWriter{g.ID, outlet, t.Topic, t.Flat.Upsert})
+				}
+			}
+		}
+	}
+	return list
+}
+
+// Sinks implements the service.
+func (s mirrorService) Sinks(context.Context, *mirrorv1.SinksRequest) (*mirrorv1.SinksResponse, error) {
+	if err := s.refuseWitness(); err != nil {
+		return nil, err
+	}
+	if why := s.NotReady(); why != "" { // it may not know all jobs yet
+		return nil, status.Errorf(codes.Unavailable, "node %s is not ready: %s", s.o.Node, why)
+	}
+	out := new(mirrorv1.SinksResponse)
+	for _, w := range topicWriters(s.o.Router.State(0)) {
+		if !slices.ContainsFunc(out.Sinks, func(x *mirrorv1.Sink) bool { return x.GetTopic() == w.topic }) {
+			out.Sinks = append(out.Sinks, &mirrorv1.Sink{Topic: w.topic, Upsert: w.upsert})
+		}
+	}
+	return out, nil
+}
+
+// Await implements the service.
+func (s mirrorService) Await(ctx context.Context, in *mirrorv1.AwaitRequest) (out *mirrorv1.AwaitResponse, err error) {
+	if err := s.refuseWitness(); err != nil {
+		return nil, err
+	}
+	if in.GetRegion() == s.o.Region {
+		return nil, status.Errorf(codes.InvalidArgument, "node %s is in the origin %s: the mirror's endpoints must be nodes of its own region", s.o.Node, s.o.Region)
+	}
+	pass := &mirrorv1.PassRequest{Hello: workflow.HelloOf(s.o.Config, s.o.Region), Topic: in.GetTopic(), Verify: in.GetVerify(), Barriers: in.GetPending()}
+	if len(pass.Barriers) == 0 {
+		if pass.Barriers, err = s.noteBarriers(ctx, in.GetTopic()); err != nil {
+			return nil, err
+		}
+	}
+	err = s.AtRegion(ctx, in.GetRegion(), func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
+		out, err = mirrorv1.NewBarrierServiceClient(there).Pass(ctx, pass)
+		return err
+	})
+	return out, err
+}
+
+// Restate implements the service.
+func (s mirrorService) Restate(ctx context.Context, in *mirrorv1.RestateRequest) (*mirrorv1.RestateResponse, error) {
+	if err := s.refuseWitness(); err != nil {
+		return nil, err
+	}
+	return new(mirrorv1.RestateResponse), s.restate(ctx, in.GetTopic(), in.GetRegion(), in.GetOriginOffsets(), in.GetLocalOffsets())
+}
+
+// noteBarriers returns a barrier for each generation that writes a topic.
+func (s *Server) noteBarriers(ctx context.Context, topic string) (list []*mirrorv1.Barrier, err error) {
+	st := s.o.Router.State(0)
+	for _, w := range topicWriters(st) {
+		if w.topic != topic {
+			continue
+		}
+		request := func(id keyspace.ShardID) *mirrorv1.NoteRequest {
+			return &mirrorv1.NoteRequest{Deployment: s.o.Deployment, Shard: uint32(id), Generation: w.generation[:], Outlet: w.outlet}
+		}
+		notes, err := atAllLeaders(ctx, s, request, barrierService.Note, mirrorv1.BarrierServiceClient.Note)
+		if err != nil {
+			return nil, err
+		}
+		b := barrier.Join(w.generation, w.outlet, notes)
+		if !barrier.Agrees(st, w.generation, b) {
+			return nil, status.Errorf(codes.FailedPrecondition, "the job that writes topic %s is being changed", topic)
+		}
+		list = append(list, b)
+	}
+	if len(list) == 0 {
+		return nil, status.Errorf(codes.NotFound, "no job writes flat rows to topic %.250q in every region", topic)
+	}
+	return list, nil
+}
