@@ -82,6 +82,10 @@ steps:
     seconds: 120
     e2e: [archive, checkpoint, lostall, manual, mirror, mirroracls, procedure, runbook, split]
     paths: [log/archive, log/mirror, region/backup, region/checkpoint, docs/operations, docs/runbook.md]
+  - name: e2e-groups
+    seconds: 200
+    e2e: [groups]
+    paths: [log/mirror/groups, region/internal/barrier, region/service/barrier.go, cmd/watershed/internal/setup/acls.go, docs/guides/consumer-failover.md]
   - name: e2e-nodes
     seconds: 90
     e2e: [badconditions, cut, devnodes, diskcorruption, diskfull, diskhang, elastic, grow, node, nodereplacement, placement]

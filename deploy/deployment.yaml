@@ -44,6 +44,7 @@ logins:
 
 # Settings of deploy/mirror.yaml, or false for a region that copies nothing. With archive.url the mirror also writes the archive.
 # `renewed` has a list for each origin, by its name. Default: it copies the topics of all jobs from all other regions
+# From edition 2027 on it translates the offsets of consumer groups, unless `offsets` is false.
 mirror: {replication: 3}
 
 # Variables of nodes and mirrors. They are printed, so keep secrets in files. Default: none

@@ -78,6 +78,15 @@ archives:
 topics: [ride-requests, driver-pings]
 endpoints: ["10.1.1.1:7401", "10.1.1.2:7401"]
 
+# Translates the offsets of the origins' consumer groups on the jobs' sink topics, so that a group can move to this region:
+# docs/guides/consumer-failover.md. It needs `endpoints`, which must be nodes of this region. `offsets: {}` is enough. Default: off
+offsets:
+  interval: 1s                # how often. Default: 1s
+  groups: ["*"]               # names, or prefixes followed by *. Default: all
+  except: ["cache-*"]         # list the names that separate applications use in different regions. Default: none
+  overwrite: [billing]        # groups that are translated again after they were active in two regions at once. Default: none
+  only: false                 # true: don't copy the topics that jobs read. Default: false
+
 # The replication factor of new copies; 0 is the cluster's default. Default: 0
 replication: 3
 

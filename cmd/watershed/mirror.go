@@ -24,6 +24,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/archive"
 	"github.com/watershed-db/watershed/log/mirror"
+	"github.com/watershed-db/watershed/log/mirror/groups"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -45,7 +46,8 @@ func newMirror() *cobra.Command {
 			"the copies, the region can continue to read the partitions of a lost region. Topic rides of us-east becomes\n" +
 			"us-east.rides. While a region of origin is unreachable, its records come from another region's copy, if that has more\n" +
 			"of them. With `archives`, it also writes the region's own topics as Parquet files to a directory or an object store.\n" +
-			"Jobs read them wherever Kafka has deleted records. deploy/mirror.yaml describes every field of the configuration file.",
+			"Jobs read them wherever Kafka has deleted records. With `offsets`, it translates the offsets of the origins' consumer\n" +
+			"groups, so that they can move to this region. deploy/mirror.yaml describes every field of the configuration file.",
 		Example: "  watershed mirror --config /etc/watershed/mirror.yaml",
 		Args:    exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -100,6 +102,7 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 			renewed[r.Topic] = r.TopicID()
 		}
 		from := &originTopics{topicList: topics, origin: o.Region, logger: logger}
+		from.onlyNamed = c.Offsets != nil && c.Offsets.Only
 		mirrors = append(mirrors, mirror.New(mirror.Config{
 			Name: c.Deployment, From: clusters[i], Others: slices.Concat(clusters[:i], clusters[i+1:]), To: crdt.RegionID(c.Region),
 			Topics: from.toCopy, Renewed: renewed, Replicas: int16(c.Replication), Interval: c.Interval.D(), Heartbeat: c.Heartbeat.D(),
@@ -111,7 +114,13 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 		return err
 	}
 	defer closeArchives()
-	stop, err := serveMirrors(c.HTTP, mirrors, writers, guard, logger)
+	local := mirror.NewCluster(crdt.RegionID(c.Region))
+	translators, closeTranslators, err := newTranslators(c, local, clusters, guard, logger)
+	if err != nil {
+		return err
+	}
+	defer closeTranslators()
+	stop, err := serveMirrors(c.HTTP, mirrors, writers, translators, guard, logger)
 	if err != nil {
 		return err
 	}
@@ -121,6 +130,7 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 		return ended(ctx, fmt.Errorf("region %s: %w", c.Region, err))
 	}
 	defer to.Close()
+	local.Connect(to)
 	var dialing, running sync.WaitGroup
 	for i, cluster := range clusters {
 		dialing.Go(func() { dial(ctx, cluster, logs[i], logger) })
@@ -138,6 +148,9 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	}
 	for _, w := range writers {
 		running.Go(func() { w.Run(ctx, to) })
+	}
+	for _, t := range translators {
+		running.Go(func() { t.Run(ctx) })
 	}
 	running.Wait()
 	return nil
@@ -193,12 +206,13 @@ func dial(ctx context.Context, c *mirror.Cluster, of regionLog, logger hclog.Log
 }
 
 // serveMirrors serves metrics and health until stop is called.
-func serveMirrors(address string, mirrors mirror.Mirrors, writers archive.Writers, guard *access.Guard, logger hclog.Logger) (stop func(), err error) {
+func serveMirrors(address string, mirrors mirror.Mirrors, writers archive.Writers, translators groups.Translators, guard *access.Guard, logger hclog.Logger,
+) (stop func(), err error) {
 	if address == "" {
 		return func() {}, nil
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(mirrors, writers, guard)
+	registry.MustRegister(mirrors, writers, translators, guard)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, r *http.Request) {

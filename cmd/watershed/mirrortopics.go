@@ -73,6 +73,7 @@ func (t *topicList) toArchive(region string) func(context.Context) ([]string, er
 type originTopics struct {
 	*topicList
 	origin    string
+	onlyNamed bool // the jobs' topics are left out
 	logger    hclog.Logger
 	residency *config.Residency // as the origin has last told it; nil before that
 	warned    clock.LogLimiter
@@ -88,7 +89,7 @@ func (o *originTopics) toCopy(ctx context.Context) ([]string, error) {
 		if len(sources) > 0 && !slices.ContainsFunc(sources, ofOrigin) { // only other regions have the topic
 			return false
 		}
-		return !scope.Regional && (o.residency != nil || slices.ContainsFunc(j.GetSources(), ofOrigin))
+		return !o.onlyNamed && !scope.Regional && (o.residency != nil || slices.ContainsFunc(j.GetSources(), ofOrigin))
 	})
 	return slices.DeleteFunc(topics, func(topic string) bool {
 		stays := o.residency != nil && o.residency.Keeps(topic)

@@ -25,6 +25,20 @@ type readinessJSON struct {
 	State     string         `json:"state"` // ready, unready or unknown
 	Owned     uint32         `json:"owned"`
 	Obstacles []obstacleJSON `json:"obstacles"`
+	Groups    []groupJSON    `json:"groups,omitempty"`
+}
+
+// groupJSON is a consumer group of another region, on one topic.
+type groupJSON struct {
+	Group  string `json:"group"`
+	Topic  string `json:"topic"`
+	Origin string `json:"origin"`
+	State  string `json:"state"` // current, stale, local or conflict
+	AgeMs  int64  `json:"age_ms"`
+	Lag    int64  `json:"lag"`
+	Detail string `json:"detail,omitempty"`
+
+	region string
 }
 
 type obstacleJSON struct {
@@ -38,7 +52,11 @@ type obstacleJSON struct {
 }
 
 func newReadinessJSON(r *watershedv1.RegionReadiness) readinessJSON {
-	out := readinessJSON{r.GetRegion(), r.GetState(), r.GetOwned(), []obstacleJSON{}}
+	out := readinessJSON{r.GetRegion(), r.GetState(), r.GetOwned(), []obstacleJSON{}, nil}
+	for _, g := range r.GetGroups() {
+		out.Groups = append(out.Groups,
+			groupJSON{g.GetGroup(), g.GetTopic(), g.GetOrigin(), g.GetState(), g.GetAgeMs(), g.GetLag(), g.GetDetail(), r.GetRegion()})
+	}
 	for _, o := range r.GetObstacles() {
 		out.Obstacles = append(out.Obstacles,
 			obstacleJSON{o.GetCheck(), o.GetLevel(), o.GetJob(), o.GetSubject(), o.GetText(), o.GetNodes(), o.GetBlocksFlip()})
@@ -51,7 +69,8 @@ func newRegionReady() *cobra.Command {
 		Use: "ready [REGION...]", Short: "Check whether each region is ready for a failover",
 		Long: "Have every node test what its region needs to take over: the sinks' targets, UDFs, Kafka permissions, the mirror's\n" +
 			"copies and the checkpoint store. No row is written. The exit status is 0 if all regions (or those that you name) are\n" +
-			"ready, and 1 otherwise. A region without a mirror or without checkpoints gets a note, and counts as ready.",
+			"ready, and 1 otherwise. A region without a mirror or without checkpoints gets a note, and counts as ready.\n" +
+			"If mirrors translate the offsets of consumer groups, a second table shows how current each group's are.",
 		Example: "  watershed region ready --endpoint 127.0.0.1:7401\n" +
 			"  watershed region ready eu-west --output json",
 		Args: cobra.ArbitraryArgs,
@@ -95,6 +114,9 @@ func printReadiness(w io.Writer, f output.Format, list []readinessJSON) error {
 	if err != nil || f != output.Table {
 		return err
 	}
+	if err := printGroups(w, list); err != nil {
+		return err
+	}
 	var lines []string
 	for _, r := range list {
 		for _, o := range r.Obstacles {
@@ -106,6 +128,20 @@ func printReadiness(w io.Writer, f output.Format, list []readinessJSON) error {
 		}
 	}
 	return output.Text(w, lines...)
+}
+
+func printGroups(w io.Writer, list []readinessJSON) error {
+	groups := slices.Concat(lists.Map(list, func(r readinessJSON) []groupJSON { return r.Groups })...)
+	if len(groups) == 0 {
+		return nil
+	}
+	if _, err := fmt.Fprintln(w); err != nil {
+		return err
+	}
+	return output.List(w, output.Table, groups, []string{"GROUP", "TOPIC", "FROM", "TO", "OFFSETS", "AGE", "LAG"}, func(g groupJSON) []any {
+		age := time.Duration(g.AgeMs) * time.Millisecond
+		return []any{g.Group, g.Topic, g.Origin, g.region, g.State, age.Round(time.Second).String(), g.Lag}
+	})
 }
 
 // checkReady refuses a flip after which rows would wait, and warns of the region's other obstacles. A check that can't be made stops

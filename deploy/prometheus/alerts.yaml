@@ -263,6 +263,16 @@ groups:
           summary: "The copies of {{ $labels.origin }} in {{ $labels.region }} lack records."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-mirror-is-behind
 
+      - alert: WatershedGroupOffsetsStale
+        expr: >-
+          max by (job, region, origin, group) (watershed_mirror_group_age_seconds) > 60
+          or max by (job, region, origin) (watershed_mirror_offsets_failing) == 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Consumers that move from {{ $labels.origin }} to {{ $labels.region }} would find no current offsets."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-consumer-groups-offsets-are-stale
+
   # These need the mirrors that write an archive to be scraped.
   - name: watershed-archive
     rules:

@@ -540,6 +540,29 @@ tests:
               summary: "The copy of b/rides in a has stopped for good."
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-copy-of-another-regions-topic-has-stopped
 
+  - name: offsets are stale when a group's are old, or the mirror can't find the groups
+    interval: 1m
+    input_series:
+      - {series: 'watershed_mirror_offsets_failing{job="w", region="a", instance="a-1", origin="b"}', values: "1x12 0x30"}
+      - {series: 'watershed_mirror_group_age_seconds{job="w", region="a", instance="a-1", origin="b", group="billing", topic="paid"}', values: "2x20 0+60x20"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: WatershedGroupOffsetsStale}
+      - {eval_time: 20m, alertname: WatershedGroupOffsetsStale}
+      - eval_time: 11m
+        alertname: WatershedGroupOffsetsStale
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, origin: b}
+            exp_annotations:
+              summary: "Consumers that move from b to a would find no current offsets."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-consumer-groups-offsets-are-stale
+      - eval_time: 35m
+        alertname: WatershedGroupOffsetsStale
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, origin: b, group: billing}
+            exp_annotations:
+              summary: "Consumers that move from b to a would find no current offsets."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-consumer-groups-offsets-are-stale
+
   - name: a mirror is behind when it lags, or has never reached its origin
     interval: 1m
     input_series:

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,8 @@ type Mirror struct {
 	// there are only archives with topics of their own.
 	Topics    []string `yaml:"topics,omitempty"`
 	Endpoints []string `yaml:"endpoints,omitempty"`
+	// Offsets turns on the translation of consumer groups' offsets.
+	Offsets *Offsets `yaml:"offsets,omitempty"`
 	// Replication of created topics; 0 is the cluster's default.
 	Replication int `yaml:"replication,omitempty"`
 	// Interval is how long records are gathered for a transaction, Heartbeat how often a copy hears of its origin's end.
@@ -39,6 +42,17 @@ type Mirror struct {
 	// TLS is for the pages and the calls to Endpoints, Access for the pages.
 	TLS    *Security `yaml:"tls,omitempty"`
 	Access *Access   `yaml:"access,omitempty"`
+}
+
+// Offsets says for which of the origins' consumer groups a mirror translates offsets. Its lists have names, or prefixes followed by *.
+type Offsets struct {
+	Interval Duration `yaml:"interval,omitempty"`
+	Groups   []string `yaml:"groups,omitempty"` // all if it is empty
+	Except   []string `yaml:"except,omitempty"`
+	// Overwrite lists groups that are one application, so their own commits may be replaced even after they were active in two regions.
+	Overwrite []string `yaml:"overwrite,omitempty"`
+	// Only says that the topics that jobs read are not copied.
+	Only bool `yaml:"only,omitempty"`
 }
 
 // Origin is a region that topics are copied from.
@@ -114,6 +128,9 @@ func MirrorFromTree(filename string, root *yaml.Node) (Mirror, error) {
 		for i := range m.Archives {
 			or(&m.Archives[i].Interval, Duration(5*time.Minute))
 		}
+		if m.Offsets != nil {
+			or(&m.Offsets.Interval, Duration(time.Second))
+		}
 		return m.problems()
 	})
 	if err != nil {
@@ -164,6 +181,9 @@ func (m Mirror) problems() []problem {
 	k.refuse(needed && len(m.Topics) == 0 && len(m.Endpoints) == 0, "topics", "topics, or endpoints from which to get the jobs' topics", "is empty")
 	k.topics("topics", m.Topics)
 	k.addresses("endpoints", m.Endpoints)
+	if m.Offsets != nil {
+		k.offsets(m)
+	}
 	between(k, "replication", m.Replication, 0, 100)
 	between(k, "interval", m.Interval.D(), time.Millisecond, time.Minute)
 	between(k, "heartbeat", m.Heartbeat.D(), 10*time.Millisecond, time.Minute)
@@ -171,6 +191,23 @@ func (m Mirror) problems() []problem {
 	k.security(m.TLS, m.Access)
 	k.log(m.Log)
 	return k.list
+}
+
+func (k *checker) offsets(m Mirror) {
+	k.refuse(len(m.Endpoints) == 0, "offsets", "endpoints too, since only the nodes know how far the sinks are", "is given without endpoints")
+	fromKafka := slices.ContainsFunc(m.Origins, func(o Origin) bool { return o.Pulsar == nil })
+	k.refuse(m.Pulsar != nil || !fromKafka, "offsets", "a Kafka in this region and in an origin", "is given, but there is nothing to translate")
+	between(k, "offsets.interval", m.Offsets.Interval.D(), 50*time.Millisecond, 10*time.Second)
+	k.groups("offsets.groups", m.Offsets.Groups)
+	k.groups("offsets.except", m.Offsets.Except)
+	k.groups("offsets.overwrite", m.Offsets.Overwrite)
+}
+
+func (k *checker) groups(path string, patterns []string) {
+	for i, p := range patterns {
+		malformed := p == "" || strings.Contains(strings.TrimSuffix(p, "*"), "*")
+		k.refuse(malformed, fmt.Sprintf("%s[%d]", path, i), "a consumer group's name, or a prefix followed by *", "is %q", p)
+	}
 }
 
 func (k *checker) topics(path string, names []string) {

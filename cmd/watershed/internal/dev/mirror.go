@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
@@ -17,13 +18,13 @@ const (
 	archiveInterval = config.Duration(2 * time.Second)
 )
 
-// mirrors lists the pairs of regions to copy topics between: in both directions if Options.Mirror is set. A region that is paired
-// with itself archives its topics.
+// mirrors lists the pairs of regions to copy topics between: in both directions if Options.Mirror or Offsets is set. A region
+// that is paired with itself archives its topics.
 func (d *Deployment) mirrors() (pairs [][2]*regionLayout) {
 	for i := range d.layout.Regions {
 		for j := range d.layout.Regions {
 			from, to := &d.layout.Regions[i], &d.layout.Regions[j]
-			if (i != j && d.options.Mirror || i == j && d.options.Archive != "") && !from.Witness && !to.Witness {
+			if (i != j && (d.options.Mirror || d.options.Offsets) || i == j && d.options.Archive != "") && !from.Witness && !to.Witness {
 				pairs = append(pairs, [2]*regionLayout{from, to})
 			}
 		}
@@ -49,6 +50,9 @@ func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 	} else {
 		c.Origins = []config.Origin{{Region: from.Name}}
 		c.Origins[0].Kafka, c.Origins[0].Pulsar = d.logOf(from)
+		if (d.options.Offsets || !d.options.Edition.Before(edition.Of2027)) && c.Pulsar == nil && c.Origins[0].Pulsar == nil {
+			c.Offsets = &config.Offsets{Only: !d.options.Mirror}
+		}
 	}
 	c.Endpoints = lists.Map(to.Nodes, func(n nodeLayout) string { return local(n.GRPC) })
 	dir := filepath.Join(d.options.Data, to.Name, name)

@@ -49,6 +49,8 @@ type Options struct {
 	TLS bool
 	// Mirror copies the topics that jobs read between all regions, in both directions.
 	Mirror bool
+	// Offsets translates the offsets of consumer groups between all regions. From edition 2027 on, Mirror implies it.
+	Offsets bool
 	// Archive is where each region archives the topics that jobs read: a folder, which is created, or as Checkpoints. Default: nowhere
 	Archive string
 	// Checkpoints is where the regions keep checkpoints, as in config.Checkpoints.URL. Empty means that they make none.

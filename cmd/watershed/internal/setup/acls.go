@@ -13,6 +13,7 @@ import (
 
 const (
 	drillTopics = "drill-*"
+	drillGroups = "drill-*"
 	toRead      = "Read DescribeConfigs"
 	toWrite     = "Read Write DescribeConfigs"
 )
@@ -136,8 +137,22 @@ func (b *builder) acls(r *region, who principals) []acl {
 			acl{"allow", who.Drill, "topic", lists.Map(b.origins(r), func(o *region) string { return o.Name + "." + drillTopics }), "Delete"},
 			acl{"allow", who.Nodes, "transactional-id", []string{"watershed-mirror-" + b.Deployment + "-*"}, "Write Describe"})
 	}
+	offsetTopics := []string{"watershed-offsets." + b.Deployment + ".*"}
+	if groups := b.translatedGroups(r); groups != nil {
+		list = append(list,
+			acl{"allow", who.Nodes, "topic", offsetTopics, toWrite + " Create"},
+			acl{"allow", who.Nodes, "group", groups, "Read"}, // which a commit takes
+			acl{"allow", who.Drill, "group", []string{drillGroups}, "Read Delete"})
+	}
 	if b.mirrored(r) {
 		wanted := slices.Concat(r.Topics.Read, r.Topics.Copies, []string{drillTopics})
+		if groups := slices.Concat(lists.Map(b.others(r), b.translatedGroups)...); len(groups) > 0 {
+			slices.Sort(groups)
+			wanted = slices.Concat(wanted, r.Topics.Write, offsetTopics)
+			list = append(list,
+				acl{"allow", who.Mirror, "group", slices.Compact(groups), "Describe"},
+				acl{"allow", who.Mirror, "topic", r.Topics.Write, "Describe"}) // also those that it may not read
+		}
 		if len(copies) > 1 { // a third region completes its copies from this one's
 			wanted = append(wanted, copies...)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
@@ -164,6 +165,33 @@ func (b *builder) mirrored(r *region) bool {
 	return slices.ContainsFunc(b.regions, func(other *region) bool { return slices.Contains(b.origins(other), r) })
 }
 
+// offsets returns that section of a region's mirror, or nil if it translates none. Edition 2027 turns it on, and false turns it off.
+func (b *builder) offsets(r *region) *yaml.Node {
+	hasKafka := func(r *region) bool { return r.config().Pulsar == nil }
+	switch own := member(member(r.tree, "mirror"), "offsets"); {
+	case !hasKafka(r) || !slices.ContainsFunc(b.origins(r), hasKafka):
+		return nil
+	case own == nil && r.config().Edition.Before(edition.Of2027), own != nil && own.Value == "false":
+		return nil
+	case own == nil || own.Value == "true":
+		return mapping("interval", "1s")
+	default:
+		return own
+	}
+}
+
+// translatedGroups returns the patterns of the consumer groups whose offsets a region's mirror translates.
+func (b *builder) translatedGroups(r *region) []string {
+	offsets := b.offsets(r)
+	if offsets == nil {
+		return nil
+	}
+	if named := member(offsets, "groups"); named != nil && len(named.Content) > 0 {
+		return append(lists.Map(named.Content, func(n *yaml.Node) string { return n.Value }), drillGroups)
+	}
+	return []string{"*"}
+}
+
 // mirrorFile returns the file of a mirror beside a node, or nil if it would have nothing to do.
 func (b *builder) mirrorFile(r *region, n *node, endpoints []string) *yaml.Node {
 	own := member(r.tree, "mirror")
@@ -183,7 +211,10 @@ func (b *builder) mirrorFile(r *region, n *node, endpoints []string) *yaml.Node 
 	if url := n.config.Archive.URL; url != "" {
 		file = merge(file, mapping("archives", []config.MirrorArchive{{URL: url}}))
 	}
-	file = placed(merge(file, without(own, "renewed")), r.tree)
+	if offsets := b.offsets(r); offsets != nil {
+		file = merge(file, mapping("offsets", offsets))
+	}
+	file = placed(merge(file, without(without(own, "renewed"), "offsets")), r.tree)
 	if len(origins) == 0 && member(file, "archives") == nil {
 		return nil
 	}

@@ -220,6 +220,26 @@ func TestAFileWithoutAnEditionIsToldSo(t *testing.T) {
 	}
 }
 
+func TestTheEditionTurnsOnTheTranslationOfOffsets(t *testing.T) {
+	d := newDesk(t)
+	expect := func(translates, allGroups bool, edits ...string) {
+		t.Helper()
+		d.run(edits...)
+		file, acls := contents(t, d.Out+"/nodes/us-east-1/mirror.yaml"), contents(t, d.Out+"/acls.sh")
+		if strings.Contains(file, "offsets:") != translates || strings.Contains(acls, "watershed-offsets") != translates ||
+			strings.Contains(acls, "--group '*'") != allGroups {
+			t.Errorf("after %q:\n%s\n%s", edits, file, acls)
+		}
+	}
+	expect(true, true)
+	expect(false, false, "edition: 2027\n", "")
+	d.Edition = "2027"
+	expect(true, true)
+	expect(false, false, "{replication: 3}", "{offsets: false}")
+	expect(true, false, "{offsets: false}", "{offsets: {groups: [billing]}}")
+	d.refuses("a prefix followed by *", "[billing]", `["*-prod"]`)
+}
+
 func TestOnlyANewDeploymentGetsTheDefaultNumberOfShards(t *testing.T) {
 	t.Parallel()
 	fresh, existing := newDesk(t), newDesk(t)
@@ -322,9 +342,14 @@ func TestTheScriptGrantsARegionsRights(t *testing.T) {
 		"allow watershed prefixed us-east. Write Create Alter AlterConfigs",
 		"allow d'rill $HOME prefixed us-east.drill- Delete",
 		"allow watershed prefixed --transactional-id watershed-mirror-rides- Write Describe",
+		"allow watershed prefixed watershed-offsets.rides. Read Write DescribeConfigs Create",
+		"allow watershed literal --group * Read",
+		"allow d'rill $HOME prefixed --group drill- Read Delete",
+		"allow mirror literal --group * Describe",
+		"allow mirror prefixed results- Describe",
 		"deny mirror literal customers customers.copy Read",
 		"allow mirror literal requests Read DescribeConfigs",
-		"allow mirror prefixed orders- drill- Read DescribeConfigs",
+		"allow mirror prefixed orders- drill- results- watershed-offsets.rides. Read DescribeConfigs",
 	)
 }
 

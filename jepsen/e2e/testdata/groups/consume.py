@@ -1,0 +1,14 @@
+"""Prints a number of records with librdkafka, and commits. Arguments: brokers, group, auto.offset.reset, number, topics."""
+import sys
+
+from confluent_kafka import Consumer
+
+brokers, group, reset, number, *topics = sys.argv[1:]
+consumer = Consumer({"bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": reset})
+consumer.subscribe(topics)
+for _ in range(int(number)):
+    record = consumer.poll()
+    if record.error():
+        sys.exit(str(record.error()))
+    print((record.key() or b"null").decode(), (record.value() or b"null").decode(), sep="\t")
+consumer.close()
