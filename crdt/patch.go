@@ -108,6 +108,9 @@ func (p *Patch) AppendHeader(b []byte) []byte {
 	return wire.AppendBytes(append(b, byte(KindText)), h)
 }
 
+// EmptyPatchHeader returns a header without operands and gaps, which only marks its version. It is for Watershed's own packages.
+func EmptyPatchHeader() []byte { return wire.AppendBytes([]byte{byte(KindText)}, patchMark+"\x00") }
+
 // Gap returns the gap of an item, or nil.
 func (p *Patch) Gap(item int) *Gap {
 	if i, found := slices.BinarySearchFunc(p.Gaps, item, func(g Gap, item int) int { return g.Item - item }); found {

@@ -47,6 +47,7 @@ type version struct {
 	// logged says that since is when a delete was written, because its own time is missing or may be that of the row before it.
 	logged bool
 	nulled bool // see Decision.Nulled
+	marked bool // it deletes only because of where; see plan.Patching.MarksFiltered
 	// patch is the header of its crdt.Patch. filtered says that it deletes only because of where, and keeps its values.
 	patch    []byte
 	filtered bool
@@ -104,7 +105,7 @@ func (k *evaluator) openTable(body *plan.Select, source crdt.Source, layout deco
 
 // judgeVersion is judge for a table. A job's start does not apply: a row counts however long ago it was written.
 func (k *evaluator) judgeVersion(r *log.Record, l *evaluation) Decision {
-	l.version.sweeping, l.version.patch, l.version.filtered = sweeping{}, nil, false
+	l.version.sweeping, l.version.patch, l.version.filtered, l.version.marked = sweeping{}, nil, false, false
 	k.patcher.reset()
 	deletes, err := k.seeVersion(r, l)
 	if err != nil {
@@ -261,6 +262,7 @@ func (k *evaluator) evaluateVersion(l *evaluation, deletes, rejected bool) (reas
 	if reason = k.primaryKey(l); reason != "" {
 		return reason
 	}
+	l.version.marked = rejected && !deletes && k.patcher != nil && k.patcher.MarksFiltered
 	if rejected {
 		k.keepFiltered(l)
 	} else if !deletes {
@@ -415,6 +417,9 @@ func (o *Operator) versionCell() []byte {
 	}
 	if !deletes || (o.version.filtered && o.rank != oldKeyRank) {
 		c.Values, c.Patch = crdt.AppendValues(c.Values, o.args...), o.version.patch
+	}
+	if o.version.marked && o.rank != oldKeyRank && len(c.Patch) == 0 {
+		c.Patch = filteredMark
 	}
 	k.values = c.Values
 	c.Since = o.version.since

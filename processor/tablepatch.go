@@ -111,11 +111,11 @@ func (k *evaluator) findMissing(w *writer) {
 // addPatch gives a version whose values are kept its operands and gaps. It returns why the record is invalid, or nothing.
 func (k *evaluator) addPatch(l *evaluation) (reason string) {
 	of := k.patcher
-	if of == nil || (!of.any && of.Operands == nil) {
+	if of == nil || (!of.any && len(of.Reads) == len(of.Kept)) {
 		return ""
 	}
 	p := &of.patch
-	p.Items, p.Operands, p.Gaps = append(p.Items[:0], l.args...), len(of.Operands), p.Gaps[:0]
+	p.Items, p.Operands, p.Gaps = append(p.Items[:0], l.args...), len(of.Reads)-len(of.Kept), p.Gaps[:0]
 	for _, f := range of.Operands {
 		v := k.row.Values[f]
 		if v.Kind() == crdt.KindBig {
@@ -125,6 +125,14 @@ func (k *evaluator) addPatch(l *evaluation) (reason string) {
 			v, _ = crdt.ParseDecimal(v.Text()) // null if it is unusable
 		}
 		p.Items = append(p.Items, expr.Item(v))
+	}
+	for _, f := range of.WhereReads {
+		if v := k.row.Values[f]; v.IsUnusable() && of.defersWhere() {
+			return k.input.Fields[f].Name + " holds " + v.Text()
+		}
+	}
+	for _, c := range of.Conditions {
+		p.Items = append(p.Items, plan.Outcome(c.Program.Eval(k.row.Values)))
 	}
 	for i, reads := range of.Reads {
 		if why := of.omits(reads...); why != given && !of.Mixed[i] {
@@ -152,6 +160,9 @@ func (k *evaluator) keepFiltered(l *evaluation) {
 	}
 	l.version.filtered = k.checkSize(l.args) == "" && k.addPatch(l) == ""
 }
+
+// filteredMark is the header of a version that Where rejects, if it keeps no values.
+var filteredMark = crdt.EmptyPatchHeader()
 
 func (k *evaluator) valueOrNull(p *expr.Program) crdt.Value {
 	v, err := k.value(p)

@@ -160,7 +160,7 @@ func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (go
 
 func TestPlaceholdersGiveTheRowsThatWholeUpdatesGive(t *testing.T) {
 	const events = "{as: e, topic: e, format: json, time: {field: ts, unit: s}, key: [id]}"
-	for _, where := range []string{"", ", where: k > 0", `, where: 'k > 1 || x != "a"'`} {
+	for _, where := range []string{"", ", where: k > 0", `, where: 'k > 1 || x != "a"'`, `, where: '!(x == "a" || k == 1 && y != "bb")'`} {
 		table := "topic: t, table: true, " + debeziumTable + "format: json" + where
 		for name, file := range map[string]string{
 			"select": `select: {x: 'upper(x ?? "-")', both: "concat(k, y)"}, sources: [{` + table + "}]",
@@ -181,6 +181,42 @@ func TestPlaceholdersGiveTheRowsThatWholeUpdatesGive(t *testing.T) {
 					}
 				}
 			}
+		}
+	}
+}
+
+func filteredTable(t *testing.T, where, values string) *versions {
+	const file = "{name: t, select: {%s}, sources: [{topic: t, table: true, %s format: json, where: '%s'}]}"
+	return &versions{t: t, job: parseJob(t, fmt.Sprintf(file, values, debeziumTable, where))}
+}
+
+func TestAFieldThatOnlyTheFilterReadsIsNotStored(t *testing.T) {
+	for _, where := range []string{`x != "secret-b"`, `n > 0 && !(x == "secret-b")`, `x != y`} {
+		for x, want := range map[string]string{"secret-a": "1=2", "secret-b": "1=-"} {
+			v := filteredTable(t, where, "n: n")
+			v.read("a", updates(`"n":1,"y":"secret-b","x":"`+x+`"`, `"n":2,"y":"secret-b","x":`+toast)...).want(want)
+			for _, d := range v.deltas {
+				if strings.Contains(string(d.Cell), "secret") {
+					t.Errorf("where %s stores %q", where, d.Cell)
+				}
+			}
+			crossing := v.job.First().Stage().Plan.Crossing()[0]
+			if !strings.Contains(crossing, "; n as single values;") || !strings.Contains(crossing, "also of the rows that are filtered out") {
+				t.Errorf("where %s: %s", where, crossing)
+			}
+		}
+	}
+}
+
+func TestAConditionOverSeveralColumnsIsComputedAgainOrReported(t *testing.T) {
+	for values, stored := range map[string]bool{"n: n, x: x": true, "n: n": false} {
+		v := filteredTable(t, "len(x) > n", values)
+		v.read("a", updates(`"n":1,"x":"abc"`, `"n":5,"x":`+toast)...).rewind()
+		span, told, stays := job.Everything(), false, false
+		span.Caveat = func(c rows.Caveat, _ int64) { told = c == rows.UnknownValue }
+		v.check(v.job.Rows(span, v, func(*job.Row) error { stays = true; return nil }))
+		if stays == stored || told == stored {
+			t.Errorf("select %s: the row stays: %v; with a caveat: %v", values, stays, told)
 		}
 	}
 }

@@ -39,6 +39,15 @@ func Given(p *Program, slots map[*Node]int) *Program {
 	return out
 }
 
+// Condition returns the program of a part of p that is true, false or null. p must come from Checker.Check.
+func Condition(p *Program, part *Node) *Program {
+	if part == p.tree {
+		return p
+	}
+	c := *p.compiler
+	return &Program{source: p.source, place: p.place, tree: part, eval: c.truth(c.compile(part)), bare: -1, compiler: p.compiler}
+}
+
 // settings returns a compiler with the same rules, which keeps nothing of the job's file alive.
 func (c *compiler) settings() *compiler {
 	kept := *c

@@ -16,6 +16,7 @@ func (m *Match) compareFilters(stored facts) {
 	narrows := lists.All(old, func(was *expr.Node) bool {
 		return slices.ContainsFunc(changed, func(is *expr.Node) bool { return m.implies(is, was) })
 	})
+	m.Widens = !narrows
 	if narrows && lists.All(changed, func(n *expr.Node) bool { return slices.Contains(passed, m.new.fingerprint(n)) }) {
 		return
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 const (
@@ -45,25 +47,26 @@ func replaced(file, old, with string) [2]string {
 
 // exact has the changes after which the state follows from the old one.
 var exact = map[string][2]string{
-	"dropped, renamed and reordered": {totals("aggregates: {a: sum(n), b: max(city), c: distinct(n)}"), totals("aggregates: {x: distinct(n), b: sum(n)}")},
-	"names that change places":       {totals("aggregates: {a: sum(n), b: sum(price)}"), totals("aggregates: {a: sum(price), b: sum(n)}")},
-	"a count of all records":         {totals("aggregates: {a: sum(n)}"), totals("aggregates: {a: sum(n), b: count()}")},
-	"parts of a deviation":           {totals("aggregates: {a: stddev(price)}"), totals("aggregates: {a: avg(price), b: sum(price), c: count(price)}")},
-	"an average from its parts":      {totals("aggregates: {a: count(n), b: sum(n)}"), totals("aggregates: {c: avg(n)}")},
-	"another quantile":               replaced(totals("aggregates: {a: 'quantile(n, 0.5)'}"), "0.5", "0.9"),
-	"a shorter ranking":              {totals("aggregates: {a: 'topn(row(city, n, id), price, 5)'}"), totals("aggregates: {a: 'topn(row(id, n * 2), price, 2)'}")},
-	"fewer members of the last row":  replaced(totals("aggregates: {a: 'last(row(city, n))'}"), "city, n))", "n, k))"),
-	"a filter on the key":            {totals("where: n > 2, aggregates: {a: sum(n)}"), totals("where: k != 3 && n > 2, aggregates: {a: sum(n)}")},
-	"more digits":                    replaced(totals("aggregates: {a: sum(price), b: max(price)}"), "(6,2)", "(12,4)"),
-	"another watermark delay":        replaced(totals("out_of_orderness: 1s, aggregates: {a: sum(n)}"), "1s", "1m"),
-	"aggregates of stored records":   {unique("aggregates: {a: sum(n), b: max(city)}"), unique("aggregates: {a: sum(n * 3 + k), b: count(), c: 'argmax(n, city)', d: {of: count(), where: n > 4}}")},
-	"a stored product":               {unique("aggregates: {a: sum(n * price)}"), unique("aggregates: {a: sum(price * n * 2)}")},
-	"a narrower range":               replaced(unique("where: n > 2 && city != 'c1', aggregates: {a: sum(n)}"), "n > 2", "n >= 5"),
-	"an integer becomes a decimal":   replaced(unique("aggregates: {a: sum(n)}"), "n: int", "n: 'decimal(18,1)'"),
-	"the sides of a join swap":       {joined(e, r, "a: e.n, b: e.note, c: r.n"), joined(r, e+", where: n > 3", "c: r.n, a: e.n")},
-	"a table leaves its join":        {joined(e, r, "a: e.n, b: r.city, c: r.n"), rowsOf("", "x: n + 1, y: city")},
-	"a filter on an unchanged value": {rowsOf("", "a: city, b: n"), rowsOf(`, where: 'city != "c1"'`, "a: upper(city), b: 'city + string(n)'")},
-	"a table gains a filter":         {rowsOf("", "a: city, b: n"), rowsOf(", where: n > 4", "a: k + 1")},
+	"dropped, renamed and reordered":         {totals("aggregates: {a: sum(n), b: max(city), c: distinct(n)}"), totals("aggregates: {x: distinct(n), b: sum(n)}")},
+	"names that change places":               {totals("aggregates: {a: sum(n), b: sum(price)}"), totals("aggregates: {a: sum(price), b: sum(n)}")},
+	"a count of all records":                 {totals("aggregates: {a: sum(n)}"), totals("aggregates: {a: sum(n), b: count()}")},
+	"parts of a deviation":                   {totals("aggregates: {a: stddev(price)}"), totals("aggregates: {a: avg(price), b: sum(price), c: count(price)}")},
+	"an average from its parts":              {totals("aggregates: {a: count(n), b: sum(n)}"), totals("aggregates: {c: avg(n)}")},
+	"another quantile":                       replaced(totals("aggregates: {a: 'quantile(n, 0.5)'}"), "0.5", "0.9"),
+	"a shorter ranking":                      {totals("aggregates: {a: 'topn(row(city, n, id), price, 5)'}"), totals("aggregates: {a: 'topn(row(id, n * 2), price, 2)'}")},
+	"fewer members of the last row":          replaced(totals("aggregates: {a: 'last(row(city, n))'}"), "city, n))", "n, k))"),
+	"a filter on the key":                    {totals("where: n > 2, aggregates: {a: sum(n)}"), totals("where: k != 3 && n > 2, aggregates: {a: sum(n)}")},
+	"more digits":                            replaced(totals("aggregates: {a: sum(price), b: max(price)}"), "(6,2)", "(12,4)"),
+	"another watermark delay":                replaced(totals("out_of_orderness: 1s, aggregates: {a: sum(n)}"), "1s", "1m"),
+	"aggregates of stored records":           {unique("aggregates: {a: sum(n), b: max(city)}"), unique("aggregates: {a: sum(n * 3 + k), b: count(), c: 'argmax(n, city)', d: {of: count(), where: n > 4}}")},
+	"a stored product":                       {unique("aggregates: {a: sum(n * price)}"), unique("aggregates: {a: sum(price * n * 2)}")},
+	"a narrower range":                       replaced(unique("where: n > 2 && city != 'c1', aggregates: {a: sum(n)}"), "n > 2", "n >= 5"),
+	"an integer becomes a decimal":           replaced(unique("aggregates: {a: sum(n)}"), "n: int", "n: 'decimal(18,1)'"),
+	"the sides of a join swap":               {joined(e, r, "a: e.n, b: e.note, c: r.n"), joined(r, e+", where: n > 3", "c: r.n, a: e.n")},
+	"a table leaves its join":                {joined(e, r, "a: e.n, b: r.city, c: r.n"), rowsOf("", "x: n + 1, y: city")},
+	"a filter on an unchanged value":         {rowsOf("", "a: city, b: n"), rowsOf(`, where: 'city != "c1"'`, "a: upper(city), b: 'city + string(n)'")},
+	"a filter on a field that is not stored": replaced(rowsOf(`, where: 'city != "c1" && n > 1'`, "a: n"), "a: n", "a: n + 1"),
+	"a table gains a filter":                 {rowsOf("", "a: city, b: n"), rowsOf(", where: n > 4", "a: k + 1")},
 }
 
 // inexact has the other changes, each with what is added or why nothing can be kept.
@@ -130,6 +133,11 @@ type state struct {
 
 // readTo returns the state once a plan has read each of its topics up to an offset.
 func (s state) readTo(t *testing.T, p *plan.Plan, end int64) state {
+	t.Helper()
+	return s.readFrom(t, p, recordAt, end)
+}
+
+func (s state) readFrom(t *testing.T, p *plan.Plan, recordAt func(topic string, offset int64) log.Record, end int64) state {
 	t.Helper()
 	batcher, after := processor.NewBatcher(p, crdt.GenerationID{}, "a", 1), state{slices.Clone(s.cells), crdt.Frontier{}}
 	for _, in := range p.Sources() {
@@ -281,5 +289,36 @@ func TestEachAddedAggregateCountsFromItsOwnCutover(t *testing.T) {
 	}
 	if want := [3]int64{40, 200, 300}; counts != want {
 		t.Errorf("counts %v; want %v", counts, want)
+	}
+}
+
+func TestAnUnchangedValueKeepsARowOnItsSideOfAChangedFilter(t *testing.T) {
+	update := func(_ string, offset int64) log.Record {
+		city := []string{"c0", "__debezium_unavailable_value"}[min(offset, 1)]
+		return log.Record{Offset: offset, Timestamp: offset + 1, Value: fmt.Appendf(nil, `{"op":"u","after":{"k":1,"n":%d,"city":%q}}`, offset, city)}
+	}
+	for _, c := range []struct {
+		old, changed, values string
+		passes, guessed      bool
+	}{
+		{`n >= 0`, `!(city == "c1")`, "a: n", true, true},
+		{`n >= 0`, `!(city == "c1" || n < 0)`, "a: n", true, true},
+		{`n >= 0`, `!(city == "c1" || n > 1)`, "a: n", false, true},
+		{`n >= 0`, `!(len(city) < n)`, "a: n, b: city", true, true},
+		{`city != "c1"`, `city != "c1"`, "a: n, b: city", true, false},
+		{`city != "c0"`, `!(city in ["c0", "c1"] || n < 0)`, "a: n", false, true},
+	} {
+		old, changed, _ := load(t, [2]string{rowsOf(", where: '"+c.old+"'", "a: n"), rowsOf(", where: '"+c.changed+"'", c.values)})
+		for copied := int64(1); copied <= 2; copied++ {
+			got := state{}.readFrom(t, old, update, copied).converted(t, old, changed, []int{0}).readFrom(t, after(old, changed, []int{0}, 2), update, 3)
+			var cell record.Cell
+			check(t, cell.Read(got.cells[0].Cell))
+			patcher := rows.NewPatcher(changed.ReaderOf(0))
+			guessed, err := patcher.Resolve(&cell)
+			check(t, err)
+			if rows.Deletes(&cell) == c.passes || guessed != c.guessed {
+				t.Errorf("%+v, copied at offset %d: deleted %v, guessed %v", c, copied, rows.Deletes(&cell), guessed)
+			}
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Fit says how well the state of an old input serves a new one. A lower Fit is better.
@@ -39,6 +40,7 @@ type Match struct {
 	Dropped   []string // the old aggregates that nothing carries on
 	// Caveat is empty, or says how the old input may have read some records otherwise than the new one would.
 	Caveat string
+	Widens bool // the new filter may pass records that the old one rejects
 
 	old, new side
 	differs  bool     // the two are not Identical
@@ -46,6 +48,7 @@ type Match struct {
 	values   []recipe // of an input that stores records
 	columns  []column // of one that stores accumulators
 	patching *patching
+	patcher  rows.Patcher // of the old input
 }
 
 // side is one input of a plan.
@@ -126,7 +129,7 @@ func match(old, changed *plan.Plan, from, to int) *Match {
 	} else {
 		m.planColumns()
 	}
-	m.differs = m.differs || m.Caveat != "" || m.old.index != m.new.index || !slices.Equal(m.old.evaluated(), m.new.evaluated())
+	m.differs = m.differs || m.Caveat != "" || m.old.index != m.new.index || m.differsInItems()
 	switch {
 	case m.Why != "":
 	case !m.differs:

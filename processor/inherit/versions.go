@@ -16,20 +16,22 @@ const sweepItems = 2
 // patching is a Match's extra state if the new input is a table whose updates may leave values out.
 type patching struct {
 	*plan.Patching
-	items []recipe // its values, and then its operands
+	items      []recipe // its values, and then its operands
+	conditions []condition
 	// resolves says that a reader would evaluate something of a version with gaps that the converted version lacks the fields for.
 	resolves bool
 }
 
 // planPatches finds the recipes of the new input's operands. Only these may use the old operands, which not every version has.
 func (m *Match) planPatches(known facts) {
+	m.patcher = rows.NewPatcher(m.old.stage, m.old.index)
 	changed := m.new.stage.Patching(m.new.index)
 	if changed == nil {
 		return
 	}
 	field := func(slot int) *expr.Node { return &expr.Node{Op: expr.Field, Slot: slot} }
 	old := m.old.stage.Patching(m.old.index)
-	m.differs = m.differs || old == nil || old.KeepsFiltered != changed.KeepsFiltered
+	m.differs = m.differs || old == nil || old.MarksFiltered != changed.MarksFiltered
 	for i := 0; old != nil && i < len(old.Operands); i++ {
 		m.learn(known, field(old.Operands[i]), itemFact(len(old.Kept)+i))
 	}
@@ -43,6 +45,8 @@ func (m *Match) planPatches(known facts) {
 		value := m.new.typed(field(slot), f).value
 		m.patching.items = append(m.patching.items, recipe{reads: []int{f.item}, eval: func(s stored) (crdt.Value, error) { return value(s), nil }})
 	}
+	m.planConditions(old, known)
+	complete = complete && !slices.ContainsFunc(m.patching.conditions, func(c condition) bool { return len(c.missing) > 0 || (c.Joint && m.differsInItems()) })
 	m.patching.resolves = !complete && (m.new.Where != nil || slices.Contains(changed.Mixed, true))
 }
 
@@ -56,7 +60,9 @@ func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) err
 	if s.old.FollowsSweeps && len(old.Items) >= sweepItems {
 		head, old.Items = crdt.AppendValues(nil, old.Items[:sweepItems]...), old.Items[sweepItems:]
 	}
-	if err := s.resolve(&cell, &old); err != nil {
+	exists := !rows.Deletes(&cell) || cell.Patch != nil // though the old filter may reject it
+	passed, err := s.resolve(&cell, &old)
+	if err != nil {
 		return err
 	}
 	hasValues := !rows.Deletes(&cell) || len(old.Items) > 0
@@ -68,7 +74,10 @@ func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) err
 	}
 	cell.Patch, cell.Values = nil, nil
 	if !rows.Deletes(&cell) || (hasValues && s.patching != nil && s.patching.KeepsFiltered) {
-		cell.SetPatch(s.convertPatch(&old))
+		cell.SetPatch(s.convertPatch(&old, passed))
+	}
+	if exists && rows.Deletes(&cell) && cell.Patch == nil && s.patching != nil && s.patching.MarksFiltered {
+		cell.Patch = crdt.EmptyPatchHeader()
 	}
 	cell.Values = append(head, cell.Values...)
 	converted, err := withSpanOf(encoded, cell.AppendTo(nil, s.new.stage.Schema()), cell.Copies)
@@ -76,27 +85,29 @@ func (s *slotRecords) convertVersion(name, encoded []byte, cell record.Cell) err
 	return err
 }
 
-// resolve gives a version with gaps its final values, and takes the gaps away, unless a reader of the new input can do that.
-func (s *slotRecords) resolve(cell *record.Cell, p *crdt.Patch) error {
-	if len(p.Gaps) == 0 || (s.patching != nil && (!s.patching.resolves || p.Open() != nil)) {
-		return nil
+// resolve gives a version with gaps its final values, and takes the gaps away, unless a reader of the new input can do that. It reports
+// whether the old input has the version as a row.
+func (s *slotRecords) resolve(cell *record.Cell, p *crdt.Patch) (passed bool, err error) {
+	if len(p.Gaps) == 0 {
+		return !rows.Deletes(cell), nil
 	}
-	patcher := rows.NewPatcher(s.old.stage, s.old.index)
-	if _, err := patcher.Resolve(cell); err != nil {
-		return err
+	resolved := *cell
+	if _, err := s.patcher.Resolve(&resolved); err != nil {
+		return false, err
 	}
+	if s.patching != nil && (!s.patching.resolves || p.Open() != nil) {
+		return !rows.Deletes(&resolved), nil
+	}
+	*cell = resolved
 	values, err := cell.AppendValues(nil)
 	copy(p.Items, values)
 	p.Gaps = nil
-	return err
+	return !rows.Deletes(cell), err
 }
 
 // defersFilter reports whether the new filter reads a gap, and so is left to the reader.
 func (s *slotRecords) defersFilter(old *crdt.Patch) bool {
-	return s.patching != nil && slices.ContainsFunc(s.patching.WhereReads, func(field int) bool {
-		item := s.patching.ItemOf[field]
-		return item >= 0 && gapOf(old, s.patching.items[item]) != nil
-	})
+	return s.patching != nil && slices.ContainsFunc(s.patching.conditions, func(c condition) bool { return gapOf(old, c.recipe) != nil })
 }
 
 // gapOf returns a gap among the items that a recipe reads, or nil.
@@ -110,10 +121,14 @@ func gapOf(p *crdt.Patch, r recipe) *crdt.Gap {
 }
 
 // convertPatch computes the new items. One that is made of a gap is a gap too.
-func (s *slotRecords) convertPatch(old *crdt.Patch) *crdt.Patch {
+func (s *slotRecords) convertPatch(old *crdt.Patch, passed bool) *crdt.Patch {
 	out, recipes := &crdt.Patch{}, s.values
 	if s.patching != nil {
-		out.Operands, recipes = len(s.patching.Operands), s.patching.items
+		recipes = slices.Clone(s.patching.items)
+		for _, c := range s.patching.conditions {
+			recipes = append(recipes, c.outcome(passed))
+		}
+		out.Operands = len(recipes) - len(s.values)
 	}
 	own := stored{s.key, slices.Clone(old.Items)} // as the version's record had them
 	for _, g := range old.Gaps {

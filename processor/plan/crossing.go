@@ -66,16 +66,17 @@ func (s *Stage) crossing(input int) string {
 		}
 	}
 	add("in keys", in.fieldsIn(in.Key))
-	how := "as single values"
-	if p := s.Patching(input); p != nil {
-		single = append(single, in.Where)
-		if p.KeepsFiltered {
-			how += ", also of the rows that are filtered out"
-		}
-	}
-	add(how, in.fieldsIn(single))
+	add("as single values", in.fieldsIn(single))
 	add("in totals", in.fieldsIn(summed))
-	return "from " + cmp.Or(in.CopyOf, in.Topic) + " these cross regions: " + strings.Join(append(parts, "counts and event times"), "; ")
+	parts = append(parts, "counts and event times")
+	patching := s.Patching(input)
+	if patching != nil && len(patching.Conditions) > 1 {
+		parts = append(parts, "which of the filter's conditions a row meets")
+	}
+	if patching != nil && patching.KeepsFiltered {
+		parts = append(parts, "all that also of the rows that are filtered out")
+	}
+	return "from " + cmp.Or(in.CopyOf, in.Topic) + " these cross regions: " + strings.Join(parts, "; ")
 }
 
 // keptOf returns the expressions of an input whose single values, or their hashes, may be in a slot, and those that are only added up.

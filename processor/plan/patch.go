@@ -21,20 +21,24 @@ func MayPatch(in Input) bool {
 }
 
 // Patching says what the versions of a table keep, so that an update may leave fields out (crdt.Patch). Their items are the values of
-// Kept, and then those of Operands.
+// Kept, then those of Operands, and then the outcomes of Conditions.
 //
-// An expression over one field is unchanged if that field is. One over several, and Where, have to be computed again, from their fields.
+// An expression over one field is unchanged if that field is. One over several has to be computed again from its fields, and Where from
+// its Conditions.
 type Patching struct {
-	Kept     []*expr.Program
-	Operands []int // the Fields that are needed for that, unless they are among Kept
-	// Reads has by item the Fields that it is made of, and WhereReads those of Where.
+	Kept       []*expr.Program
+	Operands   []int // the Fields that are needed for that, unless they are among Kept
+	Conditions []Condition
+	Where      *expr.Program // over the outcomes of Conditions; nil without any
+	// Reads has by item the Fields that it is made of, and WhereReads those of the input's Where.
 	Reads      [][]int
 	WhereReads []int
-	Mixed      []bool // by item: it reads several fields
+	Mixed      []bool // by item: it is one of Kept, and reads several fields
 	Omissible  []bool // by field
 	ItemOf     []int  // by field: the item that is its value, or -1
-	// KeepsFiltered says that a version which Where rejects keeps its items, since a later one may pass, and need them.
-	KeepsFiltered bool
+	// MarksFiltered says that a version which Where rejects can be told from a delete. KeepsFiltered says that it also keeps its items,
+	// since a later one may pass, and need them.
+	MarksFiltered, KeepsFiltered bool
 }
 
 // Patching returns nil for an input that has no Patches.
@@ -45,25 +49,15 @@ func (s *Stage) Patching(input int) *Patching {
 	in := &s.Inputs[input]
 	p := &Patching{Kept: s.Selection().Kept[input], Omissible: in.omissible(), ItemOf: slices.Repeat([]int{-1}, len(in.Fields))}
 	var needed []int
-	need := func(fields []int) {
-		if slices.ContainsFunc(fields, func(f int) bool { return p.Omissible[f] }) {
-			needed = append(needed, fields...)
-		}
-	}
 	for i, kept := range p.Kept {
 		reads := expr.Slots(kept)
-		mixed := slices.ContainsFunc(reads, func(f int) bool { return in.Fields[f].Column() != in.Fields[reads[0]].Column() })
+		mixed := in.spansColumns(reads)
 		p.Reads, p.Mixed = append(p.Reads, reads), append(p.Mixed, mixed)
 		if f, bare := kept.Bare(); bare {
 			p.ItemOf[f] = i
-		} else if mixed {
-			need(reads)
+		} else if mixed && p.mayOmit(reads) {
+			needed = append(needed, reads...)
 		}
-	}
-	if in.Where != nil {
-		p.WhereReads = expr.Slots(in.Where)
-		need(p.WhereReads)
-		p.KeepsFiltered = in.Envelope == Debezium && in.KeepsDeletes
 	}
 	for _, f := range needed {
 		if p.ItemOf[f] < 0 {
@@ -71,7 +65,23 @@ func (s *Stage) Patching(input int) *Patching {
 			p.Operands, p.Reads, p.Mixed = append(p.Operands, f), append(p.Reads, []int{f}), append(p.Mixed, false)
 		}
 	}
+	if in.Where != nil {
+		p.WhereReads = expr.Slots(in.Where)
+		p.MarksFiltered, p.KeepsFiltered = in.KeepsDeletes, in.KeepsDeletes && in.Envelope == Debezium
+	}
+	if p.mayOmit(p.WhereReads) {
+		p.splitWhere(in)
+	}
 	return p
+}
+
+func (p *Patching) mayOmit(fields []int) bool {
+	return slices.ContainsFunc(fields, func(f int) bool { return p.Omissible[f] })
+}
+
+// spansColumns reports whether some fields belong to several columns.
+func (in *Input) spansColumns(fields []int) bool {
+	return slices.ContainsFunc(fields, func(f int) bool { return in.Fields[f].Column() != in.Fields[fields[0]].Column() })
 }
 
 // Column returns the name of the field, or of the one whose time it is.

@@ -28,8 +28,8 @@ var caveatTexts = [CaveatKinds]string{
 		"unless it names a time of its own (WATERMARK in SQL); a join without a lookup reads its current rows",
 	SlowJoin: "a join compares more than a million pairs of records for one key, so its rows are right but may be slow to come: " +
 		"join on more equal columns, or within a window or an interval of event time",
-	UnknownValue: "an update has Debezium's placeholder for an unchanged value, and the job has no earlier value of that row, so it is null: " +
-		"take a new snapshot of the table, or give it REPLICA IDENTITY FULL",
+	UnknownValue: "an update has Debezium's placeholder for an unchanged value, and the job has no earlier value of that row, so it is null, " +
+		"or the table's filter keeps its last outcome: take a new snapshot of the table, or give it REPLICA IDENTITY FULL",
 }
 
 // String says what is missing, and what to do.

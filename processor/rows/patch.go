@@ -17,6 +17,7 @@ type Patcher struct {
 	plan   *plan.Patching // nil until a version needs it
 	patch  crdt.Patch
 	fields []crdt.Value
+	truths []crdt.Value // of the filter's conditions
 }
 
 // NewPatcher returns the Patcher of one of a stage's inputs.
@@ -38,7 +39,9 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 		return false, err
 	}
 	unknown = slices.ContainsFunc(p.patch.Gaps, func(g crdt.Gap) bool { return !g.Filled && !g.Optional })
-	if p.hasGap(p.plan.WhereReads) && p.eval(p.stage.Inputs[p.input].Where) != crdt.Bool(true) {
+	passes, guessed := p.passes()
+	unknown = unknown || guessed
+	if !passes {
 		MakeDelete(c)
 		return unknown, nil
 	}
@@ -49,6 +52,32 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 	}
 	c.Values = crdt.AppendValues(nil, p.patch.Values()...)
 	return unknown, nil
+}
+
+// passes evaluates the input's Where, unless the worker could. guessed says that the outcome of a condition is not known.
+func (p *Patcher) passes() (passes, guessed bool) {
+	if !slices.ContainsFunc(p.plan.Conditions, func(c plan.Condition) bool { return p.patch.Gap(c.Item) != nil }) {
+		return true, false
+	}
+	p.truths = p.truths[:0]
+	for _, c := range p.plan.Conditions {
+		truth, assumed := plan.Truth(p.patch.Items[c.Item])
+		if gap := p.patch.Gap(c.Item); gap != nil && gap.Filled && c.Joint {
+			assumed = slices.ContainsFunc(p.plan.Reads[c.Item], p.lacks)
+			if !assumed {
+				truth = plan.Outcome(c.Program.Eval(p.fields))
+			}
+		}
+		p.truths, guessed = append(p.truths, truth), guessed || assumed
+	}
+	v, err := p.plan.Where.Eval(p.truths)
+	return err == nil && v == crdt.Bool(true), guessed
+}
+
+// lacks reports whether a field's value is unknown. An inherited null may be from before the job stored the field.
+func (p *Patcher) lacks(field int) bool {
+	item := p.plan.ItemOf[field]
+	return item < 0 || (p.patch.Gap(item) != nil && p.fields[field].IsNull())
 }
 
 // loadFields sets the fields that are among the patch's items.

@@ -82,7 +82,7 @@ type version struct {
 	record.Cell
 	old      bool
 	keepsOld bool // it leaves a value unchanged that an old version has
-	filtered bool // it is a delete only because the filter rejects it; see plan.Patching.KeepsFiltered
+	filtered bool // it is a delete only because the filter rejects it; see plan.Patching.MarksFiltered
 }
 
 func compareVersions(a, b version) int {
@@ -155,7 +155,7 @@ func (w *versionWalk) appendVersion(versions []version) ([]version, error) {
 	if err := v.ReadPatch(&patch); err != nil {
 		return nil, err
 	}
-	v.filtered = w.stage.Inputs[w.input].Envelope == plan.Debezium && rows.Deletes(&v.Cell) && len(patch.Items) > 0
+	v.filtered = rows.Deletes(&v.Cell) && v.Patch != nil
 	v.keepsOld = slices.ContainsFunc(patch.Gaps, func(g crdt.Gap) bool { return g.Filled && rows.OffsetOf(&record.Cell{Offset: g.Offset}) < before })
 	return append(versions, v), nil
 }

@@ -52,7 +52,7 @@ func (c Change) lossOf(in Input) (loss, error) {
 		l.what = fmt.Sprintf("Kafka has deleted the records of %d of the table's rows", needed)
 		if needed == 0 {
 			l.until, l.what = crdt.MinTime, ""
-			l.unchecked = forgetsFiltered(c.Serving.Plan, in.From)
+			l.unchecked = c.forgetsFiltered(in)
 		}
 	}
 	for _, origin := range c.Serving.Origins() {
@@ -68,11 +68,13 @@ func (c Change) lossOf(in Input) (loss, error) {
 	return l, nil
 }
 
-// forgetsFiltered reports whether a table's state can't tell the rows that its filter rejects from deleted ones.
-func forgetsFiltered(p *plan.Plan, source int) bool {
-	stage, input := p.ReaderOf(source)
+// forgetsFiltered reports whether a table's state may not tell the rows that its filter rejects from deleted ones. A copy may come from
+// a generation that could not.
+func (c Change) forgetsFiltered(in Input) bool {
+	stage, input := c.Serving.Plan.ReaderOf(in.From)
 	patching := stage.Patching(input)
-	return stage.Inputs[input].Where != nil && (patching == nil || !patching.KeepsFiltered)
+	copied := c.State.Registry().Inheritance(c.Serving.ID).Converts(in.From)
+	return stage.Inputs[input].Where != nil && (patching == nil || !patching.MarksFiltered || (copied && in.Widens))
 }
 
 // deletedUntil returns a time after every deleted event that a replay would miss in a partition.
