@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -171,5 +172,18 @@ func TestAMessageLeavesTheUsersTextAlone(t *testing.T) {
 	_, _, err := parse("stages.v2.sql", fileOf("SELECT count(*) FROM a; CREATE SINK FROM v WITH (kafka.topic = 'stages.eu.sources[0] x')"))
 	if got := fmt.Sprint(err); !strings.HasPrefix(got, "stages.v2.sql:2:") || !strings.Contains(got, `"stages.eu.sources[0] x"`) {
 		t.Error(got)
+	}
+}
+
+func TestACastGivesItsPlacesToTheProductOfAJoinedSum(t *testing.T) {
+	_, j, err := parse("x.sql", `CREATE SOURCE u (k BIGINT, n BIGINT, p DECIMAL(8,2), ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (format = 'json');
+CREATE MATERIALIZED VIEW v (PRIMARY KEY (k)) AS SELECT a.k, CAST(price + price * greatest(units - 1, 0) AS DECIMAL(12,2)) AS amount
+FROM (SELECT k, sum(n) AS units FROM u GROUP BY k) a JOIN (SELECT k, max(p) AS price FROM u GROUP BY k) b ON a.k = b.k;`)
+	file := filepath.Join(t.TempDir(), "u.jsonl")
+	if err = errors.Join(err, os.WriteFile(file, []byte(`{"k":1,"n":2,"p":5.5,"ts":"2026-01-01 00:00:00"}`), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if got := rowsOf(t, j, "u", file); !strings.Contains(got, `"amount":11.00`) {
+		t.Errorf("got %s", got)
 	}
 }

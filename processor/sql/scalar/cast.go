@@ -285,6 +285,8 @@ func (t *translator) asNumber(x Expr, to Type) Expr {
 		return Call("int", to, Call("round", x.Type, x))
 	case to.Kind == Int:
 		return Call("int", to, decimal(x, 0))
+	case to.Kind == Decimal && to.Scale >= 0 && x.Type.unscaled:
+		return decimal(x, to.Scale)
 	case to.Kind == Float || to.Scale >= 0:
 		return convert(x, to)
 	case from == Int:

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 func (t *translator) unary(e *sql.Unary, want Type) Expr {
@@ -178,6 +179,9 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 		typ = x.Type.places(aggregate.QuotientPlaces)
 	case e.Op == "*" && typ.Kind == Decimal:
 		typ = x.Type.places(y.Type.Scale)
+	}
+	if typ.Kind == Decimal && t.version.Has(translation.CastTotals) {
+		typ.unscaled = x.Type.total || y.Type.total || x.Type.unscaled || y.Type.unscaled
 	}
 	return Infix(x, e.Op, y, typ)
 }

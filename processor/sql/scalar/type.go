@@ -40,6 +40,7 @@ type Type struct {
 	date     bool // a Time that is a date to PostgreSQL
 	narrow   bool // an Int of at most 32 bits to PostgreSQL, whose sum is a bigint
 	total    bool // an Int that is a numeric to PostgreSQL, as a sum of bigints is: it may pass 64 bits, and / keeps the fraction
+	unscaled bool // a Decimal that is computed from a total, so a job file may not know its scale
 	tally    bool // an Int that is a count, or a sum of narrow ones: a float holds it
 	wide     bool // a Float that is a decimal where a float would lose units, as an average of bigints is
 	interval bool // a Text that times.IntervalText has written
@@ -159,6 +160,7 @@ func common(a, b Type) (Type, bool) {
 	both.date = a.date && b.date
 	both.narrow = a.narrow && b.narrow
 	both.total = b.Kind == Int && (a.total || b.total)
+	both.unscaled = a.unscaled || b.unscaled
 	if a.Kind == Decimal {
 		both.Scale = max(a.Scale, b.Scale)
 	}

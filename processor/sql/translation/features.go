@@ -58,6 +58,7 @@ const (
 const (
 	Recorded      Feature = 7 // a job records the version of its translation
 	Batching      Feature = 7 // Flink's intervals for buffers and mini-batches are followed
+	CastTotals    Feature = 7 // a cast gives its places to a decimal that is computed from a sum of integers
 	KeylessTables Feature = 7 // Flink's table of changes without a primary key is a multiset
 	ReplacedReads Feature = 7 // a table's startup mode, read_uncommitted and EARLY_FIRE are reported, and not rejected
 )
