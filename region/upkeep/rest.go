@@ -30,6 +30,7 @@ type rest struct {
 	registry         *registry.Registry
 
 	vouched time.Time // by the wall clock: the runtime's own one stands still while the machine sleeps
+	away    bool      // the region's idle flags may be stale
 }
 
 // look reports whether the shard or its peers' reports have changed. Call it before a round reads them, so that no change is missed.

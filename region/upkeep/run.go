@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
@@ -57,6 +58,8 @@ const (
 	// steadyFor is how long a shard must have been led without a break for a new leader to trust the idle flags of its own
 	// region's sources: earlier leaders have by then cleared the stale ones.
 	steadyFor = 30 * time.Second
+	// forgetAtOnce bounds the jobs whose idle flags are being cleared.
+	forgetAtOnce = 64
 	// pinRounds is how many rounds apart the pins are looked at.
 	pinRounds = 10
 	// warnEvery is how many trims must fail in a row for a warning. One fails with any change of leader.
@@ -90,22 +93,12 @@ func Run(ctx context.Context, o Options) {
 	defer clock.Beside(ctx, func(ctx context.Context) { clean(ctx, o, logger) })() // it may read for long, and the rounds must not pause
 	d := &Decider{UnreachableAfter: o.UnreachableAfter, CheckEvery: o.CheckEvery}
 	pins, pinned, pinsStale := &pinner{replica: o.Replica}, time.Time{}, false
-	away := o.LeaderUptime != nil && o.LeaderUptime() < steadyFor
-	for r := (&rest{o: o, vouched: time.Now().Round(0)}); ctx.Err() == nil; r.pause(ctx, d.Due()) {
-		now := time.Now().Round(0)
-		away = away || now.Sub(r.vouched) > o.UnreachableAfter // the process was paused: nobody heard of this region
-		r.vouched = now
-		err := error(nil)
-		if away {
-			err = forget(ctx, o)
-			away = err != nil
-		}
-		if err == nil {
-			o.Peers.Vouch(now, o.UnreachableAfter)
-		}
+	r := &rest{o: o, vouched: time.Now().Round(0), away: o.LeaderUptime != nil && o.LeaderUptime() < steadyFor}
+	for ; ctx.Err() == nil; r.pause(ctx, d.Due()) {
+		err := r.vouch(ctx)
 		pinsStale = r.look() || pinsStale
 		if err == nil {
-			err = runOnce(ctx, o, d, logger)
+			err = runOnce(ctx, o, d, r.vouch, logger)
 		}
 		if err == nil && pinsStale && d.reached(o.Now(), pinned.Add(pinRounds*o.Every)) {
 			pinned, err = o.Now(), pin(ctx, o, pins)
@@ -138,18 +131,39 @@ func clean(ctx context.Context, o Options, logger hclog.Logger) {
 	}
 }
 
-// forget clears the idle flags of this region's sources from before it was away, since those sources may have been written
-// to. Workers set the flags again where they still hold.
-func forget(ctx context.Context, o Options) error {
-	for _, c := range clearOwnIdle(o.Replica.State(), o.Replica.Config().Self) {
-		within, cancel := context.WithTimeout(ctx, proposeWithin)
-		_, err := o.Replica.Propose(within, c) // refused where a source has moved, which took its flag away
-		cancel()
-		if err != nil {
+// vouch declares this region's idle flags valid. If the region was away, it clears them first.
+func (r *rest) vouch(ctx context.Context) error {
+	now := time.Now().Round(0)
+	r.away = r.away || now.Sub(r.vouched) > r.o.UnreachableAfter // the process was paused: nobody heard of this region
+	r.vouched = now
+	if r.away {
+		if err := forget(ctx, r.o); err != nil {
 			return err
 		}
+		r.away = false
+		// Without flags nothing can be stale, however long that took.
+		if now = time.Now().Round(0); len(clearOwnIdle(r.o.Replica.State(), r.o.Replica.Config().Self)) == 0 {
+			r.vouched = now
+		}
 	}
+	r.o.Peers.Vouch(r.vouched, r.o.UnreachableAfter)
 	return nil
+}
+
+// forget clears the idle flags of this region's sources from before it was away, since those sources may have been written
+// to. Workers set the flags again where they still hold. One job after the other could take so long that it looks like another pause.
+func forget(ctx context.Context, o Options) error {
+	ctx, cancel := context.WithTimeout(ctx, proposeWithin)
+	defer cancel()
+	var proposals errgroup.Group
+	proposals.SetLimit(forgetAtOnce)
+	for _, c := range clearOwnIdle(o.Replica.State(), o.Replica.Config().Self) {
+		proposals.Go(func() error {
+			_, err := o.Replica.Propose(ctx, c) // refused where a source has moved, which took its flag away
+			return err
+		})
+	}
+	return proposals.Wait()
 }
 
 // pin brings the other regions' pins up to date.
@@ -165,8 +179,9 @@ func pin(ctx context.Context, o Options, p *pinner) error {
 	return err
 }
 
-// runOnce looks at the shard and proposes what is to be done.
-func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error {
+// runOnce looks at the shard and proposes what is to be done. It vouches after each proposal: with many jobs and a slow log a round takes
+// long, and peers get no summaries while nobody vouches.
+func runOnce(ctx context.Context, o Options, d *Decider, vouch func(context.Context) error, logger hclog.Logger) error {
 	s := &Observation{Peers: o.Peers.Reports(), State: o.Replica.State(), Joining: o.Peers.Joining(),
 		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter), Registry: o.Registry(), Alone: o.Alone()}
 	s.Self = o.Replica.Config().Self
@@ -203,6 +218,9 @@ func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) er
 		}
 		if res.Code == shard.Malformed {
 			return fmt.Errorf("%T: %s", c, res.Reason)
+		}
+		if err := vouch(ctx); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -189,3 +189,26 @@ func TestRegionsForgetSessions(t *testing.T) {
 		w.Await("the sessions to be forgotten", func() bool { x := r.Replica.State().Tables(); return x.Kept == 0 && x.Floor > 0 })
 	}
 }
+
+// watchedReplica notes when its last proposal has ended.
+type watchedReplica struct {
+	upkeep.Replica
+	proposed time.Time
+}
+
+func (r *watchedReplica) Propose(ctx context.Context, c shard.Command) (shard.Result, error) {
+	defer func() { r.proposed = time.Now() }()
+	return r.Replica.Propose(ctx, c)
+}
+
+func TestClearingIdleFlagsSlowlyIsNotTakenForAnotherPause(t *testing.T) {
+	w := peertest.New(t, peertest.Options{}, "a")
+	r, j, quiet := w.Region("a"), peertest.NewJob(t, 1, peertest.File()), peertest.Source("a", 0)
+	r.Must(j.Add, j.Sources("a", 1), j.Step(quiet, "x", 0, 10, "k"),
+		&shard.Idle{Generation: j.ID, Idle: true, Sources: []shard.SourceMark{{Source: quiet, Mark: peertest.Point(quiet, "x", 10).Mark()}}})
+	replica := &watchedReplica{Replica: r.Replica}
+	vouched, err := upkeep.VouchAfterAPause(t.Context(), upkeep.Options{Replica: replica, Peers: r.Shard, UnreachableAfter: time.Second})
+	if err != nil || replica.proposed.IsZero() || vouched.Before(replica.proposed) {
+		t.Errorf("it has cleared the flags at %v, and vouches as of %v: %v", replica.proposed, vouched, err)
+	}
+}
