@@ -417,6 +417,11 @@ func (k registered) resultOf(file *sqljob.File, answer *watershedv1.ApplyJobResp
 }
 
 func (k registered) printApplications(cmd *cobra.Command, f output.Format, done []applyResult) error {
+	for _, a := range done {
+		if a.Replaced == nil { // or its switch has said so
+			warnUnreplicated(cmd, a.name(), a.Missing)
+		}
+	}
 	if f == output.Table && len(done) == 0 {
 		return nil
 	}
@@ -457,6 +462,7 @@ func (k registered) deletes(cmd *cobra.Command) *cobra.Command {
 		if !answer.GetExisted() {
 			return fmt.Errorf("there is no %s %q", k.noun, args[0])
 		}
+		warnUnreplicated(cmd, args[0], answer.GetMissing())
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, struct {
 				named

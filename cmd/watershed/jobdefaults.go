@@ -48,6 +48,7 @@ func newJobDefaults() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("job defaults: %w", err)
 		}
+		warnUnreplicated(cmd, "job defaults", answer.GetMissing())
 		d := defaultsJSON{
 			Unreachable: answer.GetUnreachable(), Changed: answer.GetChanged(), Jobs: append([]string{}, answer.GetJobs()...),
 			Folds: append([]string{}, answer.GetFolds()...), Missing: append([]string{}, answer.GetMissing()...),

@@ -102,6 +102,7 @@ func (k registered) setsRate(cmd *cobra.Command, in *watershedv1.SetRateRequest)
 		if in.Rate != nil && *in.Rate == 0 {
 			r.State = "paused"
 		}
+		warnUnreplicated(cmd, in.Name, r.Missing)
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, r)
 		}

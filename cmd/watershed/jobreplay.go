@@ -161,6 +161,7 @@ func newJobReplay() *cobra.Command {
 		}
 		r := newReplayJSON(answer, file)
 		r.Warnings = append(r.Warnings, file.Warnings...)
+		warnUnreplicated(cmd, r.Replay, r.Missing)
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, r)
 		}

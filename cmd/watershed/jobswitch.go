@@ -133,6 +133,7 @@ func switchJob(ctx context.Context, cmd *cobra.Command, c *client.Client, in *wa
 	if err != nil {
 		return switchResult{}, fmt.Errorf("switch %s: %w", in.GetName(), err)
 	}
+	warnUnreplicated(cmd, in.GetName(), answer.GetMissing())
 	r := switchResult{Job: in.GetName(), After: output.TimeOrNull(answer.GetAfterMs()), Changed: answer.GetChanged(), Correction: answer.GetCorrection(),
 		Missing: append([]string{}, answer.GetMissing()...), Warnings: append([]string{}, answer.GetWarnings()...), ByOffset: answer.GetByOffset()}
 	if timeline := answer.GetLineage().GetTimeline(); len(timeline) > 0 {

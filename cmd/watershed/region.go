@@ -82,7 +82,7 @@ func printMissing(w io.Writer, missing []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintf(w, "watershed: %s will learn of it later\n", strings.Join(missing, ", "))
+	_, err := fmt.Fprintf(w, "watershed: %s will learn of it later; until then, a takeover of the catalog may undo it\n", strings.Join(missing, ", "))
 	return err
 }
 

@@ -188,6 +188,7 @@ func showSealed(cmd *cobra.Command, f output.Format, answer *watershedv1.SealSou
 	for _, region := range answer.GetMissing() {
 		warn("region %s has yet to hear of it", region)
 	}
+	warnUnreplicated(cmd, "seal", answer.GetMissing())
 	if err := printSealed(cmd.OutOrStdout(), f, list); err != nil || len(failed) == 0 {
 		return err
 	}

@@ -116,6 +116,9 @@ func applyTables(ctx context.Context, cmd *cobra.Command, c *client.Client, f ou
 }
 
 func printTableApplications(cmd *cobra.Command, f output.Format, done []tableApplyResult) error {
+	for _, a := range done {
+		warnUnreplicated(cmd, a.Table, a.Missing)
+	}
 	if f == output.Table && len(done) == 0 {
 		return nil
 	}
@@ -181,6 +184,7 @@ func newTableDrop() *cobra.Command {
 		if !answer.GetExisted() {
 			return fmt.Errorf("there is no table %q", args[0])
 		}
+		warnUnreplicated(cmd, args[0], answer.GetMissing())
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, struct {
 				Table   string   `json:"table"`

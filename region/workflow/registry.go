@@ -120,14 +120,16 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 }
 
 // AwaitEntry waits until every region that answers is up to an entry of the registry. position returns the entry's position, 0 while this
-// node does not have it. Spread names the regions that are up to it, and the others.
+// node does not have it. It names the regions that are up to it, and the others. The entry is durable only if none is missing, since
+// any of them may take over the registry.
 func (w *Runner) AwaitEntry(ctx context.Context, position func(*registry.Registry) uint64) (done, missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, enteredWithin)
 	defer cancel()
-	var at uint64
+	var at, epoch uint64
 	own := w.awaitRegistry(ctx, func(r *registry.Registry) bool {
 		if at == 0 {
 			at = position(r)
+			epoch = r.EpochAt(at)
 		}
 		return at != 0 && w.Calls.Settled(ctx, at)
 	})
@@ -138,8 +140,9 @@ func (w *Runner) AwaitEntry(ctx context.Context, position func(*registry.Registr
 		}
 		return at != 0 && w.awaitOther(ctx, r.Name, at), nil
 	})
+	stands := w.registry().Holds(epoch, at) // or a successor's entry has taken its position, and the answers are about that one
 	for i, r := range regions {
-		if answers[i].Value {
+		if answers[i].Value && stands {
 			done = append(done, r.Name)
 		} else {
 			missing = append(missing, r.Name)

@@ -34,3 +34,21 @@ func TestARegionWithAnotherOwnersEntryLacksThisOne(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEntryThatIsTakenBackDuringTheWaitIsInNoRegion(t *testing.T) {
+	w := newWorld(t, "b")
+	if _, err := w.Propose(t.Context(), 0, &registry.RegisterTable{Epoch: 2<<16 | 2, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}}); err != nil {
+		t.Fatal(err)
+	}
+	deposed := newWorld(t, "b")
+	if _, err := deposed.Propose(t.Context(), 0, &registry.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "u", Type: table.Set, MaxBytes: 1}}); err != nil {
+		t.Fatal(err)
+	}
+	done, missing := deposed.AwaitEntry(t.Context(), func(r *registry.Registry) uint64 {
+		deposed.machines = w.machines // the successor's registry arrives
+		return r.Position()
+	})
+	if len(done) != 0 || len(missing) != 2 {
+		t.Errorf("the entry is said to be in %v, and not in %v", done, missing)
+	}
+}

@@ -40,7 +40,7 @@ type changeAnswer interface {
 // withRemarks adds the regions that have not heard of a change to its outcome, and the warnings.
 func withRemarks(outcome string, answer changeAnswer) string {
 	if missing := answer.GetMissing(); len(missing) > 0 {
-		outcome += " Not yet in " + strings.Join(missing, ", ") + ", which can't be reached and will follow."
+		outcome += " Not yet in " + strings.Join(missing, ", ") + ", which can't be reached and will follow. Until then, a takeover of the catalog may undo the change."
 	}
 	for _, w := range answer.GetWarnings() {
 		outcome += " " + sentence(strings.TrimSuffix(w, ".")) + "."

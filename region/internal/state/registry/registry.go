@@ -85,6 +85,14 @@ func (r *Registry) Holds(epoch, position uint64) bool {
 	return position == 0 || position <= r.Position() && r.entries[position-1].Epoch == epoch
 }
 
+// EpochAt returns the epoch of the entry at a position, 0 if there is none.
+func (r *Registry) EpochAt(position uint64) uint64 {
+	if position == 0 || position > r.Position() {
+		return 0
+	}
+	return r.entries[position-1].Epoch
+}
+
 // PositionOf returns the position of the entry with an id, 0 if the registry does not have it.
 func (r *Registry) PositionOf(id crdt.GenerationID) uint64 {
 	if position := binary.BigEndian.Uint64(id[8:]); r.Holds(binary.BigEndian.Uint64(id[:8]), position) {
