@@ -103,3 +103,66 @@ func TestALargeCopyStaysWithinMemoryWhileTheJobServes(t *testing.T) {
 		t.Errorf("that is more than its memory of %d MiB", *copyMemory)
 	}
 }
+
+func TestACopyOutlivesALeaderThatIsKilledInItsMiddle(t *testing.T) {
+	t.Parallel()
+	const (
+		accounts, noteBytes = 8000, 4000
+		script              = `CREATE SOURCE usage (account BIGINT, units BIGINT, note TEXT) WITH (format = 'json');
+CREATE MATERIALIZED VIEW totals AS SELECT account, sum(units) AS units, max(note) AS note %s FROM usage GROUP BY account;`
+	)
+	c := &changingScript{}
+	c.dev = startDev(t, t.TempDir(), "--regions", east, "--nodes", "3", "--shards", "1", "--partitions", "1", "--job", c.file(t, fmt.Sprintf(script, "")))
+	broker, err := kgo.NewClient(kgo.SeedBrokers(c.Regions[east].Kafka...))
+	noError(t, err)
+	defer broker.Close()
+	write := func(note string) {
+		for account := range accounts {
+			broker.Produce(t.Context(), &kgo.Record{Topic: "usage", Value: fmt.Appendf(nil, `{"account":%d,"units":3,"note":%q}`, account, note)}, nil)
+		}
+		noError(t, broker.Flush(t.Context()))
+	}
+	allHave := func(condition string) {
+		t.Helper()
+		await(t, 3*time.Minute, "all rows to have "+condition, func() (bool, string) {
+			r := watershed(t, nil, append([]string{"sql", "SELECT count(*) AS n FROM totals WHERE " + condition}, c.endpoint(east)...)...)
+			return strings.Contains(string(r.stdout), fmt.Sprintf(`"n":%d}`, accounts)), string(r.stdout) + string(r.stderr)
+		})
+	}
+	write(strings.Repeat("x", noteBytes))
+	allHave("units = 3")
+	_, err = kadm.NewClient(broker).DeleteRecords(t.Context(), kadm.Offsets{"usage": {0: {Topic: "usage", At: accounts}}})
+	noError(t, err)
+	changed := c.file(t, fmt.Sprintf(script, ", count(*) AS records"))
+	await(t, 5*time.Minute, "a kill in the first half of a copy", func() (bool, string) { return c.killLeaderInACopy(t, changed, accounts*noteBytes/2) })
+	write("")
+	c.until(east, "job", "apply", changed, "--replace")
+	allHave(fmt.Sprint("units = 6 AND records = 2 AND length(note) = ", noteBytes))
+}
+
+// killLeaderInACopy changes the job totals, and kills the leader of its shard once that has copied some bytes, but at most limit. If it
+// misses that moment, it takes the change back.
+func (d *dev) killLeaderInACopy(t *testing.T, file string, limit uint64) (killed bool, progress string) {
+	leader := (&loadedDeployment{deployment: d.deployment, t: t}).leader(east, 0)
+	node, err := client.New(d.Regions[east].GRPC)
+	noError(t, err)
+	defer node.Close()
+	var begun struct{ Replay string }
+	noError(t, json.Unmarshal(must(t, append([]string{"job", "replay", "totals", "--job", file}, d.endpoint(east)...)...), &begun))
+	d.until(east, "job", "pause", begun.Replay) // it still copies, and tells its progress without first measuring a rate
+	var copied uint64
+	await(t, settleWithin, "the copy to begin", func() (bool, string) {
+		shown, err := node.ShowJobBriefly(t.Context(), begun.Replay)
+		p := shown.GetJob().GetProgress()
+		copied, progress = p.GetCopy().GetBytes(), jobview.Describe(p)
+		return copied > 0 || p.GetCaughtUp(), fmt.Sprint(progress, err)
+	})
+	if copied == 0 || copied > limit {
+		d.until(east, "job", "delete", begun.Replay)
+		return false, progress
+	}
+	d.kill(east, leader)
+	t.Logf("the leader was killed at: %s", progress)
+	d.until(east, "job", "resume", begun.Replay)
+	return true, progress
+}
