@@ -122,9 +122,12 @@ func bySource(list []Source) map[crdt.Source]Source {
 	return out
 }
 
-// assign takes over a new assignment of the same job file. It returns false if the file is another one.
+// assign takes over a new assignment of the same job file. It returns false if the file is another one, or a source's cutover is.
 func (f *feeder) assign(a Assigned) bool {
-	if !bytes.Equal(f.file, a.File) {
+	moved := func(s Source) bool {
+		return f.job.Predecessor != nil && f.job.Predecessor.Cutover[s.ID] != a.Cutover[s.ID]
+	}
+	if !bytes.Equal(f.file, a.File) || slices.ContainsFunc(a.Sources, moved) {
 		return false
 	}
 	f.limiter.setRate(time.Now(), a.Rate)

@@ -99,6 +99,7 @@ type Assigned struct {
 	Sides  Sides
 	// Predecessor loads the generation whose state this one has converted. It is nil if there is none.
 	Predecessor func() (*plan.Predecessor, error)
+	Cutover     map[crdt.Source]int64 // the Predecessor's
 }
 
 // load returns the plan that the records are evaluated by.
@@ -328,7 +329,7 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 			w.logger.Error("the assigned job cannot be read", "generation", fmt.Sprintf("%x", a.Generation), "error", err)
 			continue
 		}
-		if f != nil { // the file is another one with the same meaning
+		if f != nil { // the file is another one with the same meaning, or the cutover has moved
 			f.stop()
 		}
 		f = newFeeder(w, j, a)

@@ -313,7 +313,9 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
 		}
-		w.Predecessor = predecessorOf(j.GetAncestors())
+		if err := setPredecessor(&w, j.GetAncestors()); err != nil {
+			return nil, err
+		}
 		groups, read := map[crdt.RegionID][]worker.Source{}, map[crdt.Source]worker.EmptyRange{}
 		rates := map[crdt.RegionID]float64{}
 		if copy(w.Generation[:], j.GetGeneration()) != len(w.Generation) {
@@ -353,17 +355,17 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 	return out, nil
 }
 
-// predecessorOf returns worker.Assigned.Predecessor. An assignment comes again and again, and is seldom worth parsing its files.
-func predecessorOf(encoded []byte) func() (*plan.Predecessor, error) {
+// setPredecessor decodes a generation's ancestors. An assignment comes again and again, and is seldom worth parsing their files.
+func setPredecessor(w *worker.Assigned, encoded []byte) error {
 	if len(encoded) == 0 {
 		return nil
 	}
-	return func() (*plan.Predecessor, error) {
-		r := registry.Reader{Reader: wire.Reader{B: encoded}}
-		ancestors := r.Ancestors()
-		if err := r.Done(); err != nil {
-			return nil, err
-		}
-		return registry.Predecessor(ancestors)
+	r := registry.Reader{Reader: wire.Reader{B: encoded}}
+	ancestors := r.Ancestors()
+	if err := r.Done(); err != nil || len(ancestors) == 0 {
+		return err
 	}
+	w.Cutover = ancestors[0].Cutover()
+	w.Predecessor = func() (*plan.Predecessor, error) { return registry.Predecessor(ancestors) }
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -83,10 +84,12 @@ func (s *Shard) copyOriginal(ctx context.Context, id crdt.GenerationID, origin c
 	if err := cells.all(snap, original, origin); err != nil {
 		return fmt.Errorf("copy cells: %w", err) // the next Begin drops the copy
 	}
+	var failures uint32
 	if cells.conversion != nil && cells.conversion.Failures > 0 {
+		failures = uint32(min(cells.conversion.Failures, math.MaxInt32))
 		s.logger.Warn("an expression of the changed job fails on stored records: such events do not count, and such values of a table are null",
 			"job", g.Name, "origin", origin, "records", cells.conversion.Failures)
 	}
-	return c.Switch(ctx, &shard.Install{Chunks: c.Chunks,
+	return c.Switch(ctx, &shard.Install{Chunks: c.Chunks, Failures: failures,
 		Install: crdt.Install{Generation: id, Origin: origin, Copy: c.Number, To: snap.CopiedPoints(g, original, origin), Horizon: horizon}})
 }

@@ -52,6 +52,11 @@ func isPredecessor(st *shard.State, l *registry.Lineage, id crdt.GenerationID) b
 		if g == nil || part.CopyOf != id {
 			continue
 		}
+		for _, c := range l.InheritanceOf(part.ID).Copiers { // its copy may yet be lost, and have to be made again
+			if (!c.Done || (c.By != c.Origin && !g.Declared(c.Origin))) && !st.Regions().Removed(c.Origin) && !g.Regional() {
+				return true
+			}
+		}
 		cutover := l.InheritanceOf(part.ID).Cutover
 		for source, at := range g.Points() {
 			if offset, _ := cutover.Of(source); at.Offset < offset && !st.Regions().Removed(source.Region) {

@@ -26,6 +26,7 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -401,6 +402,7 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			out.Job = s.describe(ref, s.states(), stands)
 			out.Job.Progress = progress
 			out.Job.Additions = s.additionsOf(ctx, ref.lineage, e.Generation)
+			warn(out.Job, switching.ConversionWarnings(ref.lineage, e.Generation)...)
 			if warning, _ := s.o.Coordinator.ReadsNothing(e.Generation); warning != "" && len(s.Workflows.Holders()) > 1 {
 				warn(out.Job, warning)
 			}

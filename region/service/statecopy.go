@@ -14,13 +14,17 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/switching"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/workflow"
 )
 
 const (
 	// cutoverEvery is how often a region looks whether its shards have made their copies, and cutoverWithin bounds one look.
 	cutoverEvery, cutoverWithin = 200 * time.Millisecond, 30 * time.Second
+	// recoverEvery is how often a region asks the others for the converted state that it waits for.
+	recoverEvery = time.Second
 )
 
 // copyStatus returns how far a shard is with the copy that a generation begins as.
@@ -59,14 +63,21 @@ func (s *Server) copyProgress(ctx context.Context, g registry.Generation) *water
 	return out
 }
 
-// RecordCutovers enters the cutover of each origin whose state this region converts, once all its shards have. It is a task of shard 0's
-// leader. changed returns a channel that is closed when that shard has applied its next command.
+// RecordCutovers enters the cutover of each origin whose state this region converts, once all its shards have. It also takes over the
+// conversion of its own state if another region has lost that. It is a task of shard 0's leader. changed returns a channel that is closed
+// when that shard has applied its next command.
 func (s *Server) RecordCutovers(ctx context.Context, changed func() <-chan struct{}) {
-	var settled *registry.Registry // leaves nothing to record
+	defer clock.Beside(ctx, func(ctx context.Context) { s.whileDue(ctx, changed, recoverEvery, s.recoverCopies) })() // it waits for other regions
+	s.whileDue(ctx, changed, cutoverEvery, s.recordCutovers)
+}
+
+// whileDue calls attempt for each new registry, and again while it reports that something is due, until ctx ends.
+func (s *Server) whileDue(ctx context.Context, changed func() <-chan struct{}, every time.Duration, attempt func(context.Context, *registry.Registry) bool) {
+	var settled *registry.Registry // leaves nothing to do
 	for ctx.Err() == nil {
 		next, reg := changed(), s.o.Router.State(0).Registry()
-		if reg != settled && s.recordCutovers(ctx, reg) {
-			clock.Sleep(ctx, cutoverEvery)
+		if reg != settled && attempt(ctx, reg) {
+			clock.Sleep(ctx, every)
 			continue
 		}
 		settled = reg
@@ -74,12 +85,31 @@ func (s *Server) RecordCutovers(ctx context.Context, changed func() <-chan struc
 	}
 }
 
+// recoverCopies looks for the state that other regions have converted for this one, and reports whether any has yet to arrive.
+func (s *Server) recoverCopies(ctx context.Context, reg *registry.Registry) (due bool) {
+	ctx, cancel := context.WithTimeout(ctx, cutoverWithin)
+	defer cancel()
+	for _, l := range reg.Lineages() {
+		for _, h := range l.Inheritances {
+			c := h.CopierOf(s.o.RegionID())
+			if !c.Lost && (c.By == c.Origin || !c.Done || len(s.copied(ctx, h.Generation, c.Origin).Shards) == s.o.Router.Shards()) {
+				continue
+			}
+			due = true
+			if err := s.Workflows.RecoverCopy(ctx, l, h.Generation); err != nil {
+				s.o.Logger.Debug("it is not known yet whether a converted state is lost", "job", l.Job, "error", err)
+			}
+		}
+	}
+	return due
+}
+
 // recordCutovers makes one attempt at each that is due, and reports whether any is.
 func (s *Server) recordCutovers(ctx context.Context, reg *registry.Registry) (due bool) {
 	for _, l := range reg.Lineages() {
 		for _, h := range l.Inheritances {
 			for _, c := range h.Copiers {
-				if c.Done || c.By != s.o.RegionID() {
+				if c.Done || c.Lost || c.By != s.o.RegionID() {
 					continue
 				}
 				due = true
@@ -103,15 +133,16 @@ func (s *Server) recordCutover(ctx context.Context, job string, id crdt.Generati
 			return err
 		}
 	}
-	cutover, done := s.copiedOffsets(ctx, id, origin)
-	if !done {
+	copied := s.copied(ctx, id, origin)
+	if !copied.done {
 		return nil
 	}
+	copier := registry.Copier{Origin: origin, By: s.o.RegionID(), Failures: copied.Failures}
 	_, err := s.Workflows.EditLineage(ctx, job, func(l *registry.Lineage, _ *registry.Generation) error {
 		// A restored original may be behind its own cutover, before which its additions must not count.
 		part, _ := l.Generation(id)
 		earlier := lists.Filter(l.InheritanceOf(part.CopyOf).Cutover, func(at registry.LogOffset) bool { return at.Log.Region == origin })
-		if l.Hold != nil || !l.CutOverCopy(id, origin, cutover.Max(earlier), time.Now().UnixMilli()) {
+		if l.Hold != nil || !l.CutOverCopy(id, copier, copied.offsets.Max(earlier), time.Now().UnixMilli()) {
 			return errNoEdit
 		}
 		return nil
@@ -119,17 +150,25 @@ func (s *Server) recordCutover(ctx context.Context, job string, id crdt.Generati
 	return err
 }
 
-// copiedOffsets returns the greatest offsets at which the shards have copied an origin, and whether all have.
-func (s *Server) copiedOffsets(ctx context.Context, id crdt.GenerationID, origin crdt.RegionID) (greatest registry.Offsets, done bool) {
+// copiedOrigin is what this region's shards have of an origin's converted state.
+type copiedOrigin struct {
+	switching.Conversion
+	done    bool             // all have what they are to get
+	offsets registry.Offsets // the greatest at which they have copied it
+}
+
+// copied asks the shards' leaders.
+func (s *Server) copied(ctx context.Context, id crdt.GenerationID, origin crdt.RegionID) copiedOrigin {
 	shards := keyspace.Shards(s.o.Router.Shards())
 	stands, _ := s.atLeaders(ctx, id, shards, true)
+	out, extent := copiedOrigin{done: true}, switching.Nowhere()
 	for _, shardID := range shards {
 		copied := stands[shardID].GetCopy()
 		r := registry.Reader{Reader: wire.Reader{B: copied.GetOffsets()}}
-		greatest = greatest.Max(r.Offsets())
-		if r.Done() != nil || !slices.Contains(copied.GetDone(), string(origin)) {
-			return nil, false
-		}
+		out.offsets = out.offsets.Max(lists.Filter(r.Offsets(), func(at registry.LogOffset) bool { return at.Log.Region == origin }))
+		out.done = out.done && r.Done() == nil && slices.Contains(copied.GetDone(), string(origin))
+		extent = extent.Merge(workflow.DecodeExtent(stands[shardID].GetExtent()))
 	}
-	return lists.Filter(greatest, func(at registry.LogOffset) bool { return at.Log.Region == origin }), true
+	out.Conversion = extent.ConversionOf(origin)
+	return out
 }

@@ -167,12 +167,14 @@ func (c *StageAbandon) ReadBody(r *registry.Reader) {
 }
 
 func (c *Install) AppendBody(b []byte) []byte {
-	b = appendSourceMarks(appendUvarint(b, uint64(c.Chunks)), c.Confirmed)
+	counts := uint64(c.Failures)<<32 | uint64(c.Chunks) // without failures, these are the bytes of every format
+	b = appendSourceMarks(appendUvarint(b, counts), c.Confirmed)
 	return c.AppendTo(b)
 }
 
 func (c *Install) ReadBody(r *registry.Reader) {
-	c.Chunks, c.Confirmed = r.Uint32(), readSourceMarks(r)
+	counts := r.Uvarint()
+	c.Failures, c.Chunks, c.Confirmed = uint32(counts>>32), uint32(counts), readSourceMarks(r)
 	x, err := crdt.DecodeInstall(r.Rest())
 	if r.Check(err); err == nil {
 		c.Install = *x

@@ -53,7 +53,7 @@ func examples(tb testing.TB) []Command {
 		&StageBegin{id, "a"},
 		&StageChunk{id, "a", 3, 9, deltas},
 		&StageAbandon{id, "a", 3},
-		&Install{install, 2, marks},
+		&Install{install, 2, marks, 0},
 		&outbox.Batch{Generation: id, N: 4, Partial: true, To: 70},
 		&outbox.Done{Generation: id, N: 4, Index: 1234, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}, {End: crdt.MaxTime, Key: keyOf("l")}}},
 		&registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.BuiltinsOf(j)},

@@ -181,6 +181,8 @@ type Install struct {
 	// Confirmed are this shard's marks that the sender, or this region's copy of the log, has found on the way to
 	// Install.To.
 	Confirmed []SourceMark
+	// Failures is inherit.Conversion.Failures of a copy that was converted. It is 0 before format.Inheritance.
+	Failures uint32
 }
 
 // RegistryCopy copies the owner's registry entries, in order of position.

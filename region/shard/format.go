@@ -30,6 +30,9 @@ func commandFormat(c Command) byte {
 	if tellsOfQuery(c) {
 		return format.WholeJoins
 	}
+	if x, ok := c.(*Install); ok && x.Failures > 0 {
+		return format.Inheritance
+	}
 	if delivers(c) {
 		return format.Delivery
 	}

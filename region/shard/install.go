@@ -158,7 +158,7 @@ func (a *applier) install(c *Install) {
 	a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: c.Origin, Copy: origin.copy, UpTo: crdt.MaxTime})
 	origin.copy, origin.staged, origin.declared = c.Copy, nil, true
 	if !a.st.Inheritance(g).CopierOf(c.Origin).Done {
-		origin.copiedAt = registry.OffsetsOf(c.To)
+		origin.copiedAt, origin.failures = registry.OffsetsOf(c.To), uint64(c.Failures)
 	}
 	for _, sp := range sortedPoints(c.To) {
 		a.move(g, sp.Source, sp.Point)

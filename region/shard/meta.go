@@ -152,7 +152,7 @@ func (origin *originState) appendHead(b []byte) []byte {
 		b = wire.AppendList(wire.AppendNumbers(b, origin.eras.Kept, origin.inEra), origin.eras.Pins, Pin.append)
 	}
 	if converted { // since format.Inheritance
-		b = origin.copiedAt.AppendTo(wire.AppendBool(b, origin.beganEmpty))
+		b = appendUvarint(origin.copiedAt.AppendTo(wire.AppendBool(b, origin.beganEmpty)), origin.failures)
 	}
 	return b
 }
@@ -167,7 +167,7 @@ func (origin *originState) readHead(r *registry.Reader) {
 		origin.eras.Kept, origin.inEra, origin.eras.Pins = r.Uvarint(), r.Uvarint(), readPins(r)
 	}
 	if r.Err == nil && len(r.B) > 0 {
-		origin.beganEmpty, origin.copiedAt = r.Bool(), r.Offsets()
+		origin.beganEmpty, origin.copiedAt, origin.failures = r.Bool(), r.Offsets(), r.Uvarint()
 	}
 }
 

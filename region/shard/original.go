@@ -14,7 +14,7 @@ import (
 // copy equals what reading the log would give: both generations begin at the same points, and give each record the same outcome, at least
 // up to the cutover.
 func (s *State) Original(g *Generation, origin crdt.RegionID) *Generation {
-	if g == nil || g.hasRead(origin) || (g.origins[origin] != nil && g.origins[origin].beganEmpty) {
+	if g == nil || g.HasConverted(origin) {
 		return nil
 	}
 	mine, _ := s.part(g)
@@ -88,6 +88,19 @@ func (g *Generation) CopiedAt(origin crdt.RegionID) registry.Offsets {
 	return registry.OffsetsOf(g.OriginPoints(origin))
 }
 
+// HasConverted reports whether the shard has got an origin's converted state, or had none to get.
+func (g *Generation) HasConverted(origin crdt.RegionID) bool {
+	return g.hasRead(origin) || (g.origins[origin] != nil && g.origins[origin].beganEmpty)
+}
+
+// ConversionFailures returns Install.Failures of the copy that the shard has made of an origin.
+func (g *Generation) ConversionFailures(origin crdt.RegionID) uint64 {
+	if o := g.origins[origin]; o != nil {
+		return o.failures
+	}
+	return 0
+}
+
 // AwaitingCopy yields the generations and origins that have an Original, and that are this region's to copy.
 func (s *State) AwaitingCopy(self crdt.RegionID) iter.Seq2[crdt.GenerationID, crdt.RegionID] {
 	return func(yield func(crdt.GenerationID, crdt.RegionID) bool) {
@@ -115,7 +128,8 @@ func (s *State) Copies(self crdt.RegionID, g *Generation, origin crdt.RegionID) 
 		return false
 	}
 	if h := s.Inheritance(g); len(h.Copiers) > 0 {
-		return h.CopierOf(origin).By == self && !s.passedCutover(g, original, origin)
+		c := h.CopierOf(origin)
+		return c.By == self && (c.Done || !c.Lost) && !s.passedCutover(g, original, origin)
 	}
 	return origin == self || (s.Format >= format.History && s.Missed(origin))
 }

@@ -306,7 +306,7 @@ func (w *chainWorld) install(x *chainShard, origin, to int) {
 		number := w.must(x, &StageBegin{w.id, source.Region}).Copy
 		w.must(x, &StageChunk{w.id, source.Region, number, 0, deltas})
 		w.must(x, &Install{crdt.Install{Generation: w.id, Origin: source.Region, Copy: number, To: crdt.Frontier{source: next}, Horizon: crdt.MinTime},
-			1, []SourceMark{{source, at.Mark()}}})
+			1, []SourceMark{{source, at.Mark()}}, 0})
 		w.stats["installs"]++
 	}
 }

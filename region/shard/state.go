@@ -83,6 +83,7 @@ type originState struct {
 
 	beganEmpty bool             // see beginsEmpty
 	copiedAt   registry.Offsets // see CopiedAt
+	failures   uint64           // see ConversionFailures
 }
 
 // staged is a copy that is being filled.

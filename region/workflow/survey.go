@@ -123,7 +123,15 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 func EncodeExtent(x switching.Extent) *peerv1.Extent {
 	return &peerv1.Extent{Closed: x.Closed, Watermark: x.Watermark, Final: x.Final, Horizon: x.Horizon, WholeFrom: x.WholeFrom, Folded: x.Folded,
 		Due: x.Due, Shown: x.Shown, Sent: x.Sent, Senders: x.Senders, Lacks: lists.Map(x.Lacks, encodeLack),
-		Read: lists.Map(x.Read, encodeOffset), Newest: x.Newest, Short: x.Short}
+		Read: lists.Map(x.Read, encodeOffset), Newest: x.Newest, Short: x.Short, Conversions: lists.Map(x.Conversions, encodeConversion)}
+}
+
+func encodeConversion(c switching.Conversion) *peerv1.Conversion {
+	return &peerv1.Conversion{Origin: string(c.Origin), Shards: c.Shards, Continued: c.Continued, Failures: c.Failures}
+}
+
+func decodeConversion(m *peerv1.Conversion) switching.Conversion {
+	return switching.Conversion{Origin: crdt.RegionID(m.GetOrigin()), Shards: m.GetShards(), Continued: m.GetContinued(), Failures: m.GetFailures()}
 }
 
 func encodeOffset(at registry.LogOffset) *peerv1.LogOffset {
@@ -150,5 +158,6 @@ func decodeLack(m *peerv1.Lack) switching.Lack {
 func DecodeExtent(m *peerv1.Extent) switching.Extent {
 	return switching.Extent{Closed: m.GetClosed(), Watermark: m.GetWatermark(), Final: m.GetFinal(), Horizon: m.GetHorizon(),
 		Due: m.GetDue(), WholeFrom: m.GetWholeFrom(), Folded: m.GetFolded(), Shown: m.GetShown(), Sent: m.GetSent(), Senders: m.GetSenders(),
-		Lacks: lists.Map(m.GetLacks(), decodeLack), Read: lists.Map(m.GetRead(), decodeOffset), Newest: m.GetNewest(), Short: m.GetShort()}
+		Lacks: lists.Map(m.GetLacks(), decodeLack), Read: lists.Map(m.GetRead(), decodeOffset), Newest: m.GetNewest(), Short: m.GetShort(),
+		Conversions: lists.Map(m.GetConversions(), decodeConversion)}
 }

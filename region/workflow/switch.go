@@ -209,6 +209,9 @@ func (w *Runner) forecast(ctx context.Context, l registry.Lineage, h registry.Ho
 
 // check makes all checks of a switch.
 func (w *Runner) check(ctx context.Context, l registry.Lineage, h registry.Hold, force bool) (d switching.Decision, err error) {
+	if lost := switching.LostState(l, h.To); lost != "" {
+		return d, refuse("%s", lost)
+	}
 	v, err := w.survey(ctx, l, h.Without)
 	if err != nil {
 		return d, err
@@ -238,7 +241,7 @@ func (w *Runner) check(ctx context.Context, l registry.Lineage, h registry.Hold,
 		d.Warnings = append(d.Warnings, stuck.Error())
 	}
 	warnings, err := w.Calls.CheckFit(ctx, l, h.To, d.Correction)
-	d.Warnings = append(d.Warnings, warnings...)
+	d.Warnings = slices.Concat(d.Warnings, warnings, switching.ConversionWarnings(l, h.To))
 	return d, err
 }
 

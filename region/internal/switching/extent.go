@@ -25,6 +25,8 @@ type Extent struct {
 	Read   registry.Offsets // the greatest; only under a hold that is ByOffset
 	Newest int64            // the end of the last window that those records have rows in
 	Short  bool             // a copy has yet to read records from before a cutover
+
+	Conversions []Conversion
 }
 
 // NotBegun is the WholeFrom of a generation that has yet to decide where it begins to read.
@@ -49,5 +51,6 @@ func (a Extent) Merge(b Extent) Extent {
 		Horizon: max(a.Horizon, b.Horizon), WholeFrom: max(a.WholeFrom, b.WholeFrom), Folded: min(a.Folded, b.Folded),
 		Due: min(a.Due, b.Due), Shown: max(a.Shown, b.Shown), Sent: min(a.Sent, b.Sent), Senders: slices.Compact(senders), Lacks: lacks,
 		Read: a.Read.Max(b.Read), Newest: max(a.Newest, b.Newest), Short: a.Short || b.Short,
+		Conversions: mergeConversions(a.Conversions, b.Conversions),
 	}
 }

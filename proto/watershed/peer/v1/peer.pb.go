@@ -4172,6 +4172,7 @@ type Extent struct {
 	Read          []*LogOffset           `protobuf:"bytes,12,rep,name=read,proto3" json:"read,omitempty"`
 	Newest        int64                  `protobuf:"zigzag64,13,opt,name=newest,proto3" json:"newest,omitempty"`
 	Short         bool                   `protobuf:"varint,14,opt,name=short,proto3" json:"short,omitempty"`
+	Conversions   []*Conversion          `protobuf:"bytes,15,rep,name=conversions,proto3" json:"conversions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4304,6 +4305,82 @@ func (x *Extent) GetShort() bool {
 	return false
 }
 
+func (x *Extent) GetConversions() []*Conversion {
+	if x != nil {
+		return x.Conversions
+	}
+	return nil
+}
+
+// Conversion is a switching.Conversion.
+type Conversion struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Origin        string                 `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	Shards        []uint32               `protobuf:"varint,2,rep,packed,name=shards,proto3" json:"shards,omitempty"`
+	Continued     bool                   `protobuf:"varint,3,opt,name=continued,proto3" json:"continued,omitempty"`
+	Failures      uint64                 `protobuf:"varint,4,opt,name=failures,proto3" json:"failures,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Conversion) Reset() {
+	*x = Conversion{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Conversion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Conversion) ProtoMessage() {}
+
+func (x *Conversion) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Conversion.ProtoReflect.Descriptor instead.
+func (*Conversion) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *Conversion) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *Conversion) GetShards() []uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+func (x *Conversion) GetContinued() bool {
+	if x != nil {
+		return x.Continued
+	}
+	return false
+}
+
+func (x *Conversion) GetFailures() uint64 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
 // LogOffset is a registry.LogOffset.
 type LogOffset struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4318,7 +4395,7 @@ type LogOffset struct {
 
 func (x *LogOffset) Reset() {
 	*x = LogOffset{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4330,7 +4407,7 @@ func (x *LogOffset) String() string {
 func (*LogOffset) ProtoMessage() {}
 
 func (x *LogOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4343,7 +4420,7 @@ func (x *LogOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogOffset.ProtoReflect.Descriptor instead.
 func (*LogOffset) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{61}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *LogOffset) GetRegion() string {
@@ -4397,7 +4474,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4409,7 +4486,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4422,7 +4499,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{62}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -4834,7 +4911,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x18\n" +
 	"\alineage\x18\x03 \x01(\fR\alineage\"E\n" +
 	"\x0eSurveyResponse\x123\n" +
-	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\x8a\x03\n" +
+	"\aextents\x18\x01 \x03(\v2\x19.watershed.peer.v1.ExtentR\aextents\"\xcb\x03\n" +
 	"\x06Extent\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\x12R\x06closed\x12\x1c\n" +
 	"\twatermark\x18\x02 \x01(\x12R\twatermark\x12\x14\n" +
@@ -4851,7 +4928,14 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05lacks\x18\v \x03(\v2\x17.watershed.peer.v1.LackR\x05lacks\x120\n" +
 	"\x04read\x18\f \x03(\v2\x1c.watershed.peer.v1.LogOffsetR\x04read\x12\x16\n" +
 	"\x06newest\x18\r \x01(\x12R\x06newest\x12\x14\n" +
-	"\x05short\x18\x0e \x01(\bR\x05short\"\x91\x01\n" +
+	"\x05short\x18\x0e \x01(\bR\x05short\x12?\n" +
+	"\vconversions\x18\x0f \x03(\v2\x1d.watershed.peer.v1.ConversionR\vconversions\"v\n" +
+	"\n" +
+	"Conversion\x12\x16\n" +
+	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x16\n" +
+	"\x06shards\x18\x02 \x03(\rR\x06shards\x12\x1c\n" +
+	"\tcontinued\x18\x03 \x01(\bR\tcontinued\x12\x1a\n" +
+	"\bfailures\x18\x04 \x01(\x04R\bfailures\"\x91\x01\n" +
 	"\tLogOffset\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1c\n" +
@@ -4900,7 +4984,7 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*Hello)(nil),             // 0: watershed.peer.v1.Hello
 	(*Removed)(nil),           // 1: watershed.peer.v1.Removed
@@ -4963,9 +5047,10 @@ var file_watershed_peer_v1_peer_proto_goTypes = []any{
 	(*SurveyRequest)(nil),     // 58: watershed.peer.v1.SurveyRequest
 	(*SurveyResponse)(nil),    // 59: watershed.peer.v1.SurveyResponse
 	(*Extent)(nil),            // 60: watershed.peer.v1.Extent
-	(*LogOffset)(nil),         // 61: watershed.peer.v1.LogOffset
-	(*Lack)(nil),              // 62: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),     // 63: watershed.v1.SinkRepair
+	(*Conversion)(nil),        // 61: watershed.peer.v1.Conversion
+	(*LogOffset)(nil),         // 62: watershed.peer.v1.LogOffset
+	(*Lack)(nil),              // 63: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),     // 64: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -5006,58 +5091,59 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	50, // 35: watershed.peer.v1.SinkRequest.tail:type_name -> watershed.peer.v1.SinkTail
 	0,  // 36: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
 	52, // 37: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	63, // 38: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	64, // 38: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
 	0,  // 39: watershed.peer.v1.LogStartsRequest.hello:type_name -> watershed.peer.v1.Hello
 	57, // 40: watershed.peer.v1.LogStartsResponse.starts:type_name -> watershed.peer.v1.LogStart
 	0,  // 41: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
 	60, // 42: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	62, // 43: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	61, // 44: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
-	2,  // 45: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	7,  // 46: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	10, // 47: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	13, // 48: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	15, // 49: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	19, // 50: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	21, // 51: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	32, // 52: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	23, // 53: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	26, // 54: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
-	55, // 55: watershed.peer.v1.PeerService.LogStarts:input_type -> watershed.peer.v1.LogStartsRequest
-	29, // 56: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
-	34, // 57: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	37, // 58: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	40, // 59: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	42, // 60: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	45, // 61: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	49, // 62: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	53, // 63: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	58, // 64: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	4,  // 65: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	8,  // 66: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	11, // 67: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	14, // 68: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	18, // 69: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	20, // 70: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	22, // 71: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	33, // 72: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	24, // 73: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	27, // 74: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
-	56, // 75: watershed.peer.v1.PeerService.LogStarts:output_type -> watershed.peer.v1.LogStartsResponse
-	30, // 76: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
-	36, // 77: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	38, // 78: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	41, // 79: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	43, // 80: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	46, // 81: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	51, // 82: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	54, // 83: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	59, // 84: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	65, // [65:85] is the sub-list for method output_type
-	45, // [45:65] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	63, // 43: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	62, // 44: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
+	61, // 45: watershed.peer.v1.Extent.conversions:type_name -> watershed.peer.v1.Conversion
+	2,  // 46: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	7,  // 47: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	10, // 48: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	13, // 49: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	15, // 50: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	19, // 51: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	21, // 52: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	32, // 53: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	23, // 54: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	26, // 55: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
+	55, // 56: watershed.peer.v1.PeerService.LogStarts:input_type -> watershed.peer.v1.LogStartsRequest
+	29, // 57: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	34, // 58: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	37, // 59: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	40, // 60: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	42, // 61: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	45, // 62: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	49, // 63: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	53, // 64: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	58, // 65: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	4,  // 66: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	8,  // 67: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	11, // 68: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	14, // 69: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	18, // 70: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	20, // 71: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	22, // 72: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	33, // 73: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	24, // 74: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	27, // 75: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
+	56, // 76: watershed.peer.v1.PeerService.LogStarts:output_type -> watershed.peer.v1.LogStartsResponse
+	30, // 77: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	36, // 78: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	38, // 79: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	41, // 80: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	43, // 81: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	46, // 82: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	51, // 83: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	54, // 84: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	59, // 85: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	66, // [66:86] is the sub-list for method output_type
+	46, // [46:66] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -5074,7 +5160,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   63,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -37,6 +37,11 @@ type InheritedInput struct {
 type Copier struct {
 	Origin, By crdt.RegionID
 	Done       bool
+	// Lost says that no region has the converted state of some shard any more. If the Copier is still Done, it can't be converted again.
+	// Otherwise its cutover is retracted, and nobody converts until every region knows that.
+	Lost bool
+	// Failures counts the stored records on which an expression of the new plan has failed.
+	Failures uint64
 }
 
 // Addition is something that an input has computed only since a cutover.
@@ -111,18 +116,38 @@ func (h Inheritance) DatedAdditions() []Addition {
 	})
 }
 
-// CutOverCopy records a generation's cutover in an origin, and reports whether that was still to do. The Lineage must be a clone.
-func (l *Lineage) CutOverCopy(id crdt.GenerationID, origin crdt.RegionID, at Offsets, now int64) bool {
-	for i := range l.Inheritances {
-		h := &l.Inheritances[i]
-		if c := h.CopierOf(origin); h.Generation == id && !c.Done {
-			h.Copiers = slices.Clone(h.Copiers)
-			h.Copiers[slices.Index(h.Copiers, c)].Done = true
-			h.Cutover, h.At = h.Cutover.Max(at), max(h.At, now)
-			return true
+// SetCopier replaces a generation's Copier of the same origin. The Lineage must be a clone.
+func (l *Lineage) SetCopier(id crdt.GenerationID, c Copier) {
+	for i, h := range l.Inheritances {
+		if at := slices.Index(h.Copiers, h.CopierOf(c.Origin)); h.Generation == id && at >= 0 {
+			l.Inheritances[i].Copiers = slices.Replace(slices.Clone(h.Copiers), at, at+1, c)
 		}
 	}
-	return false
+}
+
+// CutOverCopy records a generation's cutover in a Copier's origin, and reports whether that was still its to do. The Lineage must be a clone.
+func (l *Lineage) CutOverCopy(id crdt.GenerationID, c Copier, at Offsets, now int64) bool {
+	before := l.InheritanceOf(id)
+	if before.CopierOf(c.Origin) != (Copier{Origin: c.Origin, By: c.By}) {
+		return false
+	}
+	c.Done = true
+	l.SetCopier(id, c)
+	cutover, since := before.Cutover.Max(at), max(before.At, now)
+	for i := range l.Inheritances {
+		h := &l.Inheritances[i]
+		if h.Generation == id {
+			h.Cutover, h.At = cutover, since
+			continue
+		}
+		h.Additions = slices.Clone(h.Additions)
+		for k := range h.Additions { // a later generation may have inherited additions with a cutover that has now moved
+			if a := &h.Additions[k]; a.Since == before.At && slices.Equal(a.Cutover, before.Cutover) {
+				a.Cutover, a.Since = cutover, since
+			}
+		}
+	}
+	return true
 }
 
 // Ancestor is a generation whose state another has converted.
@@ -199,7 +224,8 @@ func (h Inheritance) appendTo(b []byte) []byte {
 		return wire.AppendBool(binary.AppendVarint(b, int64(in.From)), in.Converted)
 	})
 	b = wire.AppendList(b, h.Copiers, func(c Copier, b []byte) []byte {
-		return wire.AppendBool(wire.AppendBytes(wire.AppendBytes(b, c.Origin), c.By), c.Done)
+		b = wire.AppendBytes(wire.AppendBytes(b, c.Origin), c.By)
+		return binary.AppendUvarint(wire.AppendBool(wire.AppendBool(b, c.Done), c.Lost), c.Failures)
 	})
 	b = binary.AppendVarint(h.Cutover.AppendTo(b), h.At)
 	b = wire.AppendList(b, h.Additions, func(a Addition, b []byte) []byte {
@@ -212,7 +238,7 @@ func (h Inheritance) appendTo(b []byte) []byte {
 func (r *Reader) inheritance() (h Inheritance) {
 	h.Generation = r.Take16()
 	h.Inputs = wire.List(&r.Reader, math.MaxUint16, func() InheritedInput { return InheritedInput{r.index(), r.Bool()} }, nil)
-	h.Copiers = wire.List(&r.Reader, math.MaxUint16, func() Copier { return Copier{r.Region(), r.Region(), r.Bool()} }, nil)
+	h.Copiers = wire.List(&r.Reader, math.MaxUint16, func() Copier { return Copier{r.Region(), r.Region(), r.Bool(), r.Bool(), r.Uvarint()} }, nil)
 	h.Cutover, h.At = r.Offsets(), r.Varint()
 	h.Additions = wire.List(&r.Reader, MaxAdditions, func() Addition {
 		return Addition{r.index(), r.index(), r.Text(MaxWhat), r.Varint(), r.Offsets()}

@@ -24,7 +24,7 @@ func inheritingLineage() Lineage {
 func TestACutoverIsRecordedOnceAndSurvivesItsEncoding(t *testing.T) {
 	before := inheritingLineage()
 	l := before.Clone()
-	if !l.CutOverCopy(l.At, "a", Offsets{{usageLog, 7}}, 9) || l.CutOverCopy(l.At, "a", Offsets{{usageLog, 8}}, 10) {
+	if !l.CutOverCopy(l.At, Copier{Origin: "a", By: "a", Failures: 2}, Offsets{{usageLog, 7}}, 9) || l.CutOverCopy(l.At, Copier{Origin: "a", By: "a", Failures: 2}, Offsets{{usageLog, 8}}, 10) {
 		t.Fatal("only the first cutover of an origin counts")
 	}
 	r := Reader{Reader: wire.Reader{B: l.AppendTo(nil)}}
