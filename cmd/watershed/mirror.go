@@ -95,20 +95,7 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	for _, r := range c.Relays {
 		clusters, logs = append(clusters, mirror.NewCluster(crdt.RegionID(r.Region))), append(logs, regionLog{r.Kafka, r.Pulsar})
 	}
-	var mirrors mirror.Mirrors
-	for i, o := range c.Origins {
-		renewed := make(map[string]log.TopicID)
-		for _, r := range o.Renewed {
-			renewed[r.Topic] = r.TopicID()
-		}
-		from := &originTopics{topicList: topics, origin: o.Region, logger: logger}
-		from.onlyNamed = c.Offsets != nil && c.Offsets.Only
-		mirrors = append(mirrors, mirror.New(mirror.Config{
-			Name: c.Deployment, From: clusters[i], Others: slices.Concat(clusters[:i], clusters[i+1:]), To: crdt.RegionID(c.Region),
-			Topics: from.toCopy, Renewed: renewed, Replicas: int16(c.Replication), Interval: c.Interval.D(), Heartbeat: c.Heartbeat.D(),
-			Logger: logger,
-		}))
-	}
+	mirrors := newMirrors(c, clusters, topics, logger)
 	writers, closeArchives, err := openArchives(ctx, c, topics, logger)
 	if err != nil {
 		return err
@@ -154,6 +141,25 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	}
 	running.Wait()
 	return nil
+}
+
+// newMirrors returns one for each origin. The clusters are those of the origins, and then of the relays.
+func newMirrors(c config.Mirror, clusters []*mirror.Cluster, topics *topicList, logger hclog.Logger) mirror.Mirrors {
+	var mirrors mirror.Mirrors
+	for i, o := range c.Origins {
+		renewed := make(map[string]log.TopicID)
+		for _, r := range o.Renewed {
+			renewed[r.Topic] = r.TopicID()
+		}
+		from := &originTopics{topicList: topics, origin: o.Region, logger: logger}
+		from.onlyNamed = c.Offsets != nil && c.Offsets.Only
+		mirrors = append(mirrors, mirror.New(mirror.Config{
+			Name: c.Deployment, From: clusters[i], Others: slices.Concat(clusters[:i], clusters[i+1:]), To: crdt.RegionID(c.Region),
+			Topics: from.toCopy, Renewed: renewed, Replicas: int16(c.Replication), Interval: c.Interval.D(), Heartbeat: c.Heartbeat.D(),
+			Logger: logger,
+		}))
+	}
+	return mirrors
 }
 
 // openArchives returns a writer for each archive, and a function that closes their connections.

@@ -32,10 +32,13 @@ func (s *Server) groupChecks(origin crdt.RegionID, lost bool) []standby.Check {
 		return err
 	}
 	report := func(trial *reportv1.Trial) {
+		named := map[[2]string]bool{} // one group stands for all of a topic that are in its state
 		for _, g := range groups {
 			g.Region, g.Detail = s.o.Region, summary.Clip(g.GetDetail())
 			trial.Groups = append(trial.Groups, g)
-			if o := groupObstacle(g); o != nil && !lost {
+			key := [...]string{g.GetTopic(), g.GetState()}
+			if o := groupObstacle(g); o != nil && !lost && !named[key] {
+				named[key] = true
 				trial.Obstacles = append(trial.Obstacles, o)
 			}
 		}

@@ -73,7 +73,8 @@ func (s mirrorService) Await(ctx context.Context, in *mirrorv1.AwaitRequest) (ou
 	}
 	pass := &mirrorv1.PassRequest{Hello: workflow.HelloOf(s.o.Config, s.o.Region), Topic: in.GetTopic(), Verify: in.GetVerify(), Barriers: in.GetPending()}
 	if len(pass.Barriers) == 0 {
-		if pass.Barriers, err = s.noteBarriers(ctx, in.GetTopic()); err != nil {
+		pass.Barriers, err = s.noteBarriers(ctx, in.GetTopic())
+		if err != nil {
 			return nil, err
 		}
 	}

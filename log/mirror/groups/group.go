@@ -27,6 +27,7 @@ type group struct {
 	local, origin uint64    // the digests of its commits, as last seen
 	originLeads   bool      // those in the origin have changed last
 	originMoved   time.Time // when they did
+	localMoved    time.Time
 }
 
 // sync brings a group's offsets here up to date. origin is nil if the commits there are unknown.
@@ -45,7 +46,10 @@ func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now t
 		return nil
 	case leave:
 		t.forget(g)
-		g.State, g.UpToDate = Local, now
+		g.State = Local
+		if origin != nil { // else it may have moved there
+			g.UpToDate = now
+		}
 		return nil
 	case joined:
 		t.forget(g)
@@ -58,7 +62,7 @@ func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now t
 	case keep:
 		return t.keep(ctx, g, local, origin, now)
 	case contested:
-		if left, err := t.hasLeft(ctx, g, local); !left || origin.digest() == g.Void {
+		if left, err := t.hasLeft(ctx, g, local, now); !left || origin.digest() == g.Void {
 			t.forget(g)
 			g.State = Conflict
 			if t.Upsert && g.To == nil && g.originMoved.Equal(now) {
@@ -81,15 +85,21 @@ func (g *group) note(local, origin commits, now time.Time) {
 		}
 		g.origin, g.suspect = origin.digest(), false
 	}
+	if g.local != 0 && g.local != local.digest() {
+		g.localMoved = now
+	}
 	g.originLeads = g.originLeads && g.local == local.digest()
 	g.local = local.digest()
 }
 
 // hasLeft reports whether a group with its own commits here has moved to the origin. The origin's mirror must have seen it continue
 // from translated offsets, and it must not have committed here since. Otherwise two applications may be using one name.
-func (t *topic) hasLeft(ctx context.Context, g *group, local commits) (bool, error) {
+func (t *topic) hasLeft(ctx context.Context, g *group, local commits, now time.Time) (bool, error) {
 	if g.originLeads && matches(t.c.Overwrite, g.Group) {
 		return true, nil
+	}
+	if now.Sub(g.localMoved) < slack { // a consumer that assigns its own partitions is no member, and shows only by its commits
+		return false, nil
 	}
 	theirs, err := t.theirTrail(ctx, t.Topic, g.Group)
 	return theirs.Left == local.digest(), err

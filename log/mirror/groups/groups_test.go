@@ -69,8 +69,8 @@ func TestAGroupThatHasCaughtUpMovesBackAndForthWithoutRepeats(t *testing.T) {
 			w.flow(100)
 			c.finish(to, 0)
 			w.pass(2)
-			to.other.restart()
-			w.pass(3)
+			to.restart()
+			w.pass(6)
 			to.wantState(Local)
 		}
 	})
@@ -140,21 +140,19 @@ func TestAGroupThatCantBeMatchedIsStale(t *testing.T) {
 func TestTwoApplicationsWithOneNameKeepTheirOwnOffsets(t *testing.T) {
 	eachForm(t, func(w *world, first *consumer) {
 		second := &consumer{rows: maps.Clone(first.rows), newest: maps.Clone(first.newest)}
-		w.us.members["app"] = true
-		for range 2 {
+		for range 2 { // they assign their partitions themselves, so the group has no members
 			w.flow(50)
 			first.finish(w.us, 0)
 			second.finish(w.eu, 0)
 			w.pass(3)
 		}
-		clear(w.us.members)
 		for range 2 { // each is stopped for a while
 			w.flow(50)
 			second.finish(w.eu, 0)
-			w.pass(5)
+			w.pass(10)
 			w.flow(50)
 			first.finish(w.us, 0)
-			w.pass(5)
+			w.pass(10)
 		}
 		w.eu.wantState(Conflict)
 		w.us.wantState(Conflict)
@@ -216,7 +214,7 @@ func TestCommitsThatOutliveTheirTopicAreNotTranslated(t *testing.T) {
 		w.us.recreate()
 		w.us.commits = old
 		w.flow(1000)
-		w.pass(5)
+		w.pass(10)
 		c.finish(w.eu, 0)
 	})
 }
@@ -251,7 +249,7 @@ func TestOneMirrorTranslatesTheChosenGroupsAndAnotherStandsBy(t *testing.T) {
 			stop[m] = clock.Beside(t.Context(), m.Run)
 		}
 		for range all {
-			time.Sleep(2 * StaleAfter)
+			clock.Sleep(t.Context(), 2*StaleAfter) // in virtual time
 			synctest.Wait()
 			w.now = time.Now()
 			w.eu.wantState(Current)

@@ -19,6 +19,8 @@ const (
 	fewRecords = 2000
 	// maxMatched bounds the records that a Translator holds for matching, at about 100 bytes each.
 	maxMatched = 1_000_000
+	// leastReserved leaves room for the later versions of upserts, however few records are unread.
+	leastReserved = 50_000
 	// A fetch asks for recordBytes for each record that it lacks, up to fetchBytes.
 	recordBytes, fetchBytes = 512, 512 << 10
 	fetchesAtOnce           = 16
@@ -66,6 +68,13 @@ func (t *topic) forget(g *group) {
 	g.reading = reading{}
 }
 
+// reserve takes room for up to n records, for which other topics compete, and returns how much it has got.
+func (t *Translator) reserve(n int64) int {
+	excess := min(max(t.held.Add(n)-int64(t.maxMatched), 0), n)
+	t.held.Add(-excess)
+	return int(n - excess)
+}
+
 func (t *topic) release(g *group) {
 	t.held.Add(-int64(g.matcher.size()))
 	g.matcher = matcher{}
@@ -93,10 +102,10 @@ func (t *topic) locate(ctx context.Context, g *group, position, floor offsets, n
 		}
 		return to, nil
 	}
-	held := g.matcher.size()
-	room := t.maxMatched - int(t.held.Load()) + held
+	unread := g.seen.until(ahead[min(len(ahead)-1, 1)].Origin)
+	room := g.matcher.size() + t.reserve(max(4*unread, leastReserved))
 	g.final, imprecise = t.match(ctx, g, to, ahead, room)
-	t.held.Add(int64(g.matcher.size() - held))
+	t.held.Add(int64(g.matcher.size() - room))
 	to = to.atLeast(g.matcher.local.start())
 	if imprecise == nil {
 		g.matched, g.with = to, ahead.newest().Taken

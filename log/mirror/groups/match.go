@@ -86,7 +86,8 @@ func (w *window) count(e entry, n int32) {
 		if hash == 0 {
 			continue
 		}
-		if w.counts[hash] += n; w.counts[hash] == 0 {
+		w.counts[hash] += n
+		if w.counts[hash] == 0 {
 			delete(w.counts, hash)
 		}
 	}

@@ -70,7 +70,8 @@ func (m *term) run(ctx context.Context) {
 			err = cmp.Or(err, m.findGroups(ctx, round%rescanRounds == 0))
 		}
 		m.mu.Lock()
-		if m.err = err; err == nil {
+		m.err = err
+		if err == nil {
 			m.found = time.Now()
 		}
 		m.mu.Unlock()

@@ -114,7 +114,8 @@ func (t *topic) checkpoint(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("compare the progress of the sinks: %w", err)
 	}
-	if t.next.Origin, err = highWatermarks(ctx, t.c.Remote, t.Topic); err != nil {
+	t.next.Origin, err = highWatermarks(ctx, t.c.Remote, t.Topic)
+	if err != nil {
 		return err
 	}
 	t.Checkpoints = append(slices.Clip(t.Checkpoints), t.next).thinned(maxCheckpoints)
