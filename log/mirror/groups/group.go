@@ -22,6 +22,7 @@ type group struct {
 	record
 	reading
 	active  bool // it has members here
+	gone    bool // it has no commits to translate any more
 	suspect bool // the origin's topic has lost records since its commits were last seen
 
 	local, origin uint64    // the digests of its commits, as last seen
@@ -40,9 +41,8 @@ func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now t
 		t.forget(g)
 		if origin.own() {
 			return errVoid
-		} else if origin != nil {
-			delete(t.groups, g.Group)
 		}
+		g.gone = origin != nil
 		return nil
 	case leave:
 		t.forget(g)

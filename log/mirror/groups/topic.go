@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
@@ -13,6 +16,12 @@ import (
 
 // The origin may never pass a barrier, as when a source is sealed below it. So one is given up after some time, which doubles.
 const firstPatience, lastPatience = 10 * time.Second, 10 * time.Minute
+
+const (
+	// barrierCalls is how often a round waits at a barrier. A job with several stages may need a call for each.
+	barrierCalls = 3
+	groupsAtOnce = 8
+)
 
 // bounds are those of a topic's partitions. Between end and written, transactions are open.
 type bounds struct{ start, end, written offsets }
@@ -30,7 +39,7 @@ type pairing struct {
 	Resident bool `json:"resident,omitempty"`
 }
 
-// topic translates the offsets of one topic's groups. It belongs to one goroutine.
+// topic translates the offsets of one topic's groups. It belongs to one goroutine, and does not change while its groups are synced.
 type topic struct {
 	*Translator
 	pairing
@@ -60,20 +69,26 @@ func (t *topic) round(ctx context.Context, names []string, now time.Time) {
 	here, there := commitsIn(ctx, t.c.Local, names), commitsIn(ctx, t.c.Remote, names)
 	originErr, localErr := t.observeOrigin(ctx), t.observeLocal(ctx)
 	active := activeIn(ctx, t.c.Local, names)
-	for _, name := range names {
-		g := t.groups[name]
+	var running errgroup.Group
+	running.SetLimit(groupsAtOnce)
+	for name, g := range t.groups {
 		g.active = active[name]
 		var origin commits
 		unknown := cmp.Or(originErr, there[name].Err)
 		if unknown == nil {
 			origin = commitsOn(t.Topic, there[name])
 		}
-		err := cmp.Or(localErr, here[name].Err)
-		if err == nil {
-			err = t.sync(ctx, g, commitsOn(t.Topic, here[name]), origin, now)
-		}
-		t.explain(g, cmp.Or(err, unknown), now)
+		running.Go(func() error {
+			err := cmp.Or(localErr, here[name].Err)
+			if err == nil {
+				err = t.sync(ctx, g, commitsOn(t.Topic, here[name]), origin, now)
+			}
+			t.explain(g, cmp.Or(err, unknown), now)
+			return nil
+		})
 	}
+	_ = running.Wait() // each group has its own error
+	maps.DeleteFunc(t.groups, func(_ string, g *group) bool { return g.gone })
 }
 
 // explain records why a group is not up to date, and logs it once that has lasted.
@@ -90,7 +105,7 @@ func (t *topic) explain(g *group, why error, now time.Time) {
 
 // checkpoint begins or continues a barrier. A topic without new records needs none, so an idle job costs the nodes nothing.
 func (t *topic) checkpoint(ctx context.Context, now time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout)
 	defer cancel()
 	if patience := cmp.Or(t.patience, firstPatience); t.barrier != nil && now.Sub(t.next.Taken) > patience {
 		t.barrier, t.patience = nil, min(2*patience, lastPatience)
@@ -107,6 +122,9 @@ func (t *topic) checkpoint(ctx context.Context, now time.Time) error {
 		t.barrier = t.c.Nodes.Barrier(t.Topic, !t.verified)
 	}
 	passage, err := t.barrier(ctx)
+	for call := 1; call < barrierCalls && err == nil && passage.WaitsFor != ""; call++ {
+		passage, err = t.barrier(ctx)
+	}
 	if err == nil && passage.WaitsFor != "" {
 		return fmt.Errorf("%s has not caught up with this region: it waits for %s", t.c.Origin, passage.WaitsFor)
 	}
