@@ -36,7 +36,7 @@ func (n *Node) emission(id keyspace.ShardID) *emission.Emission {
 func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
 	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Scans: n.scans, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
 		AskOwner: n.server.AskOwner, Beginning: n.beginning, Budget: &n.beats, BatchMemory: n.batchMemory, CalendarMemory: n.totalsMemory,
-		SinkMemory: n.bufferMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
+		AwaitRegion: n.server.AwaitRegion, SinkMemory: n.bufferMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
 }
 
 // beginning implements emission.Config.Beginning. It covers the ids of the topics, since one that was made anew begins at 0 again.

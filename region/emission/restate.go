@@ -58,8 +58,7 @@ func placeOf(g *shard.OutletView, topic string) int {
 
 // deletesRows reports whether a later record can remove one of a stage's rows.
 func deletesRows(stage *plan.Stage) bool {
-	windows, aggregates := stage.Body.(*plan.Windows)
-	return !aggregates || windows.Having != nil || outbox.Sweeps(stage) || stage.Window.Kind == keyspace.Session
+	return stage.Aggregation().Having != nil || outbox.Sweeps(stage) || stage.Window.Kind == keyspace.Session
 }
 
 // regionHealth is what restatements need to know of the other regions. It is empty if the outlet has no topics to restate.
@@ -141,6 +140,14 @@ func (p *pass) restating() *outbox.Restatement {
 		return nil
 	}
 	return p.restatement
+}
+
+func (r *runner) askRestatement(ctx context.Context, st *shard.State, x *outbox.Restatement) error {
+	err := r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairRestate, Restatement: *x})
+	if err == nil {
+		r.logger.Info("a region is unavailable: keys that only it deletes will be restated when it returns", "job", r.job, "topic", x.Topic, "region", x.Region)
+	}
+	return err
 }
 
 func (r *runner) beginRestatement(ctx context.Context, st *shard.State, g *shard.OutletView, x *outbox.Restatement) {

@@ -43,7 +43,7 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView,
 	case settlePass:
 		return r.settlePass(ctx, st, g)
 	case askRestatement:
-		return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairRestate, Restatement: *a.restatement})
+		return r.askRestatement(ctx, st, a.restatement)
 	case beginRestatement:
 		r.beginRestatement(ctx, st, g, a.restatement)
 	case skipRestatement:

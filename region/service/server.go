@@ -152,6 +152,7 @@ type Server struct {
 
 	ownerRequests ownerRequests
 	rowCounts     rowCounts
+	regionWaits   sync.Map // a *sharedWait by topic and region
 }
 
 // ErrPortInUse says that another process listens on one of this node's addresses.
