@@ -37,6 +37,9 @@ type table struct {
 	scope    string     // keeps the rows and sweeps of a regional job apart from other regions'; else empty
 	life     int64      // with FollowsRebuilds: the incarnation of the topic, in the bits above an epoch; else 0
 	identity []byte     // of another job's row
+
+	region crdt.RegionID // of the source
+	source []byte        // scratch, for a rows.Revision
 }
 
 // version is what orders a record among the versions of its row: see rows.VersionCell.
@@ -51,6 +54,7 @@ type version struct {
 	// patch is the header of its crdt.Patch. filtered says that it deletes only because of where, and keeps its values.
 	patch    []byte
 	filtered bool
+	revision rows.Revision
 	sweeping
 }
 
@@ -59,7 +63,7 @@ const oldKeyRank = -1
 
 // openTable makes the evaluator read the versions of a table.
 func (k *evaluator) openTable(body *plan.Select, source crdt.Source, layout decode.Layout) (err error) {
-	t := &table{join: body.Join, ownTimes: plan.HasOwnTimes(k.input)}
+	t := &table{join: body.Join, region: source.Region, ownTimes: plan.HasOwnTimes(k.input)}
 	if t.ownTimes {
 		t.class = rows.VersionClass(&source)
 	}
@@ -134,6 +138,9 @@ func (k *evaluator) judgeVersion(r *log.Record, l *evaluation) Decision {
 	l.moves = v.Time != crdt.MinTime
 	l.version.nulled = false
 	k.dateVersion(r, &l.version, v.Time, deletes, rejected)
+	if k.input.RanksRevisions {
+		l.version.revision = revisionIn(r.Headers)
+	}
 	v.Reason = k.evaluateVersion(l, deletes, rejected)
 	if v.Reason != "" {
 		v.Outcome = crdt.Invalid
@@ -414,6 +421,10 @@ func (o *Operator) versionCell() []byte {
 	c := rows.VersionCell(o.version.major, o.version.minor, deletes, k.values[:0])
 	if o.input.FollowsSweeps && !o.version.sweeps {
 		o.version.Mark(&c)
+	}
+	if t := o.table; o.input.RanksRevisions && o.version.revision != (rows.Revision{}) {
+		t.source = o.version.revision.AppendSource(t.source[:0], t.region)
+		c.Source = t.source
 	}
 	if !deletes || (o.version.filtered && o.rank != oldKeyRank) {
 		c.Values, c.Patch = crdt.AppendValues(c.Values, o.args...), o.version.patch

@@ -104,11 +104,13 @@ func (s *sender) Look() (stepdown.Shard, bool) {
 		ID: s.replica.Shard(), Epoch: uint64(st.Epoch()), Outlets: map[stepdown.Outlet]string{}, Due: s.due(), Flips: s.flips,
 	}
 	for _, g := range st.Generations() {
-		if g.Plan.Emit.EveryRegion || g.Regional() || !g.Plan.Needs().Shards {
+		if g.Regional() || !g.Plan.Needs().Shards {
 			continue
 		}
 		for _, sink := range g.Plan.Emit.Sinks {
-			shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: job.OutletOf(sink)}] = g.Name
+			if outlet := job.OutletOf(sink); g.OwnerWrites(outlet) {
+				shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: outlet}] = g.Name
+			}
 		}
 	}
 	return shard, true

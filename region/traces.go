@@ -42,7 +42,7 @@ func (n *Node) traceCommand(id keyspace.ShardID, c shard.Command, r shard.Result
 	if here := n.local.Get(id); here != nil {
 		st := here.State()
 		g := st.Generation(a.Generation)
-		sends = g != nil && st.Emits(g)
+		sends = g != nil && st.EmitsAny(g)
 	}
 	n.env.Tracer.Committed(trace.Commit{Advance: &a.Advance, Shard: uint32(id), Index: r.Index, Took: took, Sends: sends})
 }

@@ -61,6 +61,7 @@ const (
 	Editions    = 18 // a job records its edition and its translation
 	Evolution   = 18 // jobs pin the versions that follow changes of their sources
 	LargeRows   = 18 // a row may have more than 1 MiB
+	SinkWriters = 18 // each sink says which regions write it, and upserts say which revisions are comparable
 	WholeJoins  = 18 // jobs pin the versions in which a join keeps all its rows
 )
 

@@ -18,6 +18,9 @@ const (
 	WindowEnd   = "window_end"
 )
 
+// RowsForm is the form of a sink that is not flat: its rows have their windows, keys and versions.
+const RowsForm = "rows"
+
 // Flat describes the rows of a sink that gets some columns, and nothing else.
 type Flat struct {
 	// Upsert says that a row replaces the one with its Key. That key is then the row's name: it has all members of the row's key, the bounds
@@ -113,10 +116,14 @@ func (f *Flat) keyHas(member string) bool {
 	return slices.ContainsFunc(f.Key, func(c FlatColumn) bool { return c.From == member })
 }
 
-// parseFlat reads the fields form, columns and key of a sink, and returns nil without a form. only lists all fields that need one.
+// parseFlat reads the fields form, columns and key of a sink, and returns nil without one of the flat forms. only lists all fields that need one.
 func parseFlat(m map[string]Field, j *Job, forms []string, only ...string) *Flat {
 	form := m["form"]
-	if !form.Given() {
+	var chosen string
+	if form.Given() {
+		chosen = form.Choice(append(forms, RowsForm)...)
+	}
+	if !form.Given() || chosen == RowsForm {
 		for _, name := range only {
 			if m[name].Given() {
 				m[name].FailAtName("the form "+strings.Join(forms, " or ")+" beside it", "%s is only for flat rows", m[name].Path())
@@ -124,7 +131,7 @@ func parseFlat(m map[string]Field, j *Job, forms []string, only ...string) *Flat
 		}
 		return nil
 	}
-	f := &Flat{Upsert: form.Choice(forms...) == "upsert"}
+	f := &Flat{Upsert: chosen == "upsert"}
 	if j.Columns() == nil { // a mistake is reported
 		return f
 	}

@@ -163,7 +163,7 @@ func (s KafkaSink) parseEncoding(m map[string]Field, j *Job) {
 	case s.Format == recordformat.Protobuf:
 		m["format"].Fail("json or avro", "flat rows can't be Protobuf")
 	case f.Upsert && !j.EveryRegion:
-		m["form"].Fail("every-region as emit.from", "upserts can't come from the owner alone: the topics of two regions have no last record in common")
+		m["form"].Fail("every-region as emit.from, or as the sink's from", "upserts can't come from the owner alone: the topics of two regions have no last record in common")
 	case f.Upsert && s.ByShard():
 		m["partition_by"].Fail("key", "upserts can't be partitioned by shard: a split would move keys")
 	case f.Columns == nil || f.KeyFormat == "json" || f.KeyFormat == "avro":
@@ -192,7 +192,7 @@ func (s KafkaSink) parseCorrections(f Field, j *Job) {
 	case s.Flat.Upsert:
 		f.FailAtName("the form append beside it", "%s is only for appends: an upsert replaces the row that it corrects", f.Path())
 	case s.Flat.RejectsCorrections && !j.EveryRegion:
-		f.Fail("every-region as emit.from", "a row can't be appended once by the owner alone: the next owner writes to another topic")
+		f.Fail("every-region as emit.from, or as the sink's from", "a row can't be appended once by the owner alone: the next owner writes to another topic")
 	}
 }
 

@@ -50,7 +50,7 @@ type Job struct {
 	Sources []string // the topics that it reads
 	// Keys and Values name the members of a row's key, and its values. Members are the others in a row's JSON, such as window_end.
 	Keys, Values, Members []string
-	// Staged says that the rows are those of a later stage, and EveryRegion that each region sends them.
+	// Staged says that the rows are those of a later stage, and EveryRegion that each region sends them to this sink.
 	Staged, EveryRegion bool
 	// Selects says that the last member of the key is row. It is known with Columns.
 	Selects bool

@@ -47,7 +47,7 @@ func parseWebhook(f Field, j *Job) described {
 		}
 	}
 	if j.Staged && j.EveryRegion {
-		f.Fail("a global job with emit.from: owner, or another kind of sink", "%s has no cursor, from which a restored region could count on the revisions of a job with stages", f.Path())
+		f.Fail("a global job with emit.from: owner, or another kind of sink, or owner as this sink's from", "%s has no cursor, from which a restored region could count on the revisions of a job with stages", f.Path())
 	}
 	if dead := m["dead_letters"]; dead.Given() {
 		m := dead.Fields("topic", "attempts")

@@ -94,7 +94,7 @@ func TestAPilotGrowsToFiveReplicasAlthoughNodesDie(t *testing.T) {
 	kafka, _ := broker(t, "")
 	c := found(t, kafka.ListenAddrs()[0], 4, "", "")
 	m1 := c.nodes[0]
-	flow, file := newFlow(t, kafka.ListenAddrs()[0], 1), strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
+	flow, file := newFlow(t, kafka.ListenAddrs()[0], 1), strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows, form: rows, from: owner}}", 1)
 	c.apply(east, writeJob(t, file))
 	writes := writeKeys(t, "keys", m1.GRPC)
 	goesOn := func() { t.Helper(); flow.goesOn(); writes.goesOn() }
@@ -154,7 +154,7 @@ func TestOneOfTwoRegionsGrowsToThreeReplicasUnderLoad(t *testing.T) {
 	us.start()
 	eu.start()
 	flow, farFlow := newFlow(t, usKafka.ListenAddrs()[0], 1), newFlowIn(t, west, euKafka.ListenAddrs()[0], 2)
-	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
+	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows, form: rows, from: owner}}", 1)
 	us.apply(east, writeJob(t, file))
 	writes, farWrites := writeKeys(t, "near", m1.GRPC), writeKeys(t, "far", far.GRPC)
 	goesOn := func() { t.Helper(); flow.goesOn(); writes.goesOn(); farWrites.goesOn() }
@@ -209,7 +209,7 @@ func TestAPilotOnMachinesGrowsThroughInit(t *testing.T) {
 	x.run(install)
 	x.before = "source rides/env\n"
 	x.run("grep -E '^memory: [0-9]+MiB # half' " + m.root(m.host(1)) + "/etc/watershed/node.yaml")
-	flow, file := newFlow(t, kafka.ListenAddrs()[0], 1), strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
+	flow, file := newFlow(t, kafka.ListenAddrs()[0], 1), strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows, form: rows, from: owner}}", 1)
 	x.run("watershed job apply " + writeJob(t, file))
 	flow.goesOn()
 
@@ -285,7 +285,7 @@ func TestTheChartGrowsFromOnePodToThreeReplicas(t *testing.T) {
 	sync := strings.TrimSpace(strings.NewReplacer("upgrade --install", "template --namespace watershed", " --create-namespace", "").Replace(x.install)) + " | kubectl apply --filename -"
 	x.run(sync, x.settle)
 	x.available(1)
-	flow, file := newFlow(t, kafka.ListenAddrs()[0], 1), strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
+	flow, file := newFlow(t, kafka.ListenAddrs()[0], 1), strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows, form: rows, from: owner}}", 1)
 	x.run("kubectl exec watershed-0 -- watershed job apply --timeout 1m " + writeJob(t, file))
 	flow.goesOn()
 

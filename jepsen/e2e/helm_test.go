@@ -59,7 +59,7 @@ func TestTheChartLosesNoMajorityAndNoRow(t *testing.T) {
 	x.available(3)
 	x.kubelet.Fewest("watershed")
 	flow := newFlow(t, kafka.ListenAddrs()[0], 1)
-	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
+	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows, form: rows, from: owner}}", 1)
 	x.run("kubectl exec watershed-0 -- watershed job apply --timeout 1m " + writeJob(t, file))
 	flow.goesOn()
 
@@ -150,7 +150,7 @@ func TestTheChartsReleasesFormOneDeployment(t *testing.T) {
 	newFlow(t, us.ListenAddrs()[0], 1)
 	createTopic(t, cl, "events", killsPartitions)
 	createTopic(t, cl, "rows", 3)
-	x.run("source rides/env; watershed job apply " + writeJob(t, strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)))
+	x.run("source rides/env; watershed job apply " + writeJob(t, strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows, form: rows, from: owner}}", 1)))
 	receives(t, cl, "us-east.events", `"ts"`)
 	x.eventually("source rides/env; watershed region ready", west)
 }

@@ -59,7 +59,7 @@ var may = map[string][]string{
 	"log/internal/logtest": {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"processor/inherit", "processor/rowheader", "processor/sourcemap", "processor/rows", "processor/record", "processor/times", "processor/decimal", "processor/expr", "internal/recordformat", "processor/plan", "internal/schema", "crdt", "crdt/wire", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone", "internal/strict"},
+	"processor":         {"internal/sinks", "processor/inherit", "processor/rowheader", "processor/sourcemap", "processor/rows", "processor/record", "processor/times", "processor/decimal", "processor/expr", "internal/recordformat", "processor/plan", "internal/schema", "crdt", "crdt/wire", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone", "internal/strict"},
 	"processor/fold":    {"processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
 	"processor/job":     {"processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
@@ -186,7 +186,7 @@ var may = map[string][]string{
 	"failover/drill":      {"internal/strict"},
 	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
-	"cmd/watershed": {"processor/sql/dialect", "processor/fold", "processor/encode", "processor/rowquery", "log/archive", "processor/jobview", "processor/output", "processor/sqljob", "processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
+	"cmd/watershed": {"processor/plan", "processor/guarantee", "processor/sql/dialect", "processor/fold", "processor/encode", "processor/rowquery", "log/archive", "processor/jobview", "processor/output", "processor/sqljob", "processor/catalog", "processor/dump", "internal/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
 		"cmd/watershed/...", "processor/sql/query", "processor/sql/remote", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"region/config", "failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"processor/output", "cmd/watershed/internal/player", "jepsen/oracle", "jepsen/versions"},
@@ -196,7 +196,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor", "processor/decode", "processor/job"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
-	"processor/sqljob":                {"processor/sql/translation", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
+	"processor/sqljob":                {"internal/sinks", "processor/sql/translation", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
 	"processor/sql/dialect":           {"processor/sql/translation", "processor/sql/bind", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/meaning", "processor/sql/scalar"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "processor/sql/scalar", "internal/strict", "processor/output"},
 	"processor/output":                {"crdt", "proto", "processor/apivalue"},
@@ -219,8 +219,9 @@ var may = map[string][]string{
 
 	"processor/rowquery": {"processor/output", "internal/strict", "proto", "proto/client"},
 
-	"processor/apivalue": {"crdt", "processor/plan", "proto"},
-	"processor/jobview":  {"crdt", "internal/sinks", "processor/output", "processor/plan", "internal/strict", "keyspace", "proto"},
+	"processor/apivalue":  {"crdt", "processor/plan", "proto"},
+	"processor/guarantee": {"internal/sinks", "internal/strict", "keyspace", "processor/plan", "processor/sourcemap"},
+	"processor/jobview":   {"processor/guarantee", "crdt", "internal/sinks", "processor/output", "processor/plan", "internal/strict", "keyspace", "proto"},
 
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat", "internal/schema"},
@@ -232,7 +233,7 @@ var may = map[string][]string{
 	"processor/sql/scalar":  {"processor/sql/translation", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":       {"crdt", "processor/plan"},
 	"processor/pairing":     {"processor/plan"},
-	"processor/rows":        {"processor/frame", "processor/pairing", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
+	"processor/rows":        {"crdt/wire", "processor/frame", "processor/pairing", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
 	"processor/decimal":     {"crdt"},
 	"processor/expr":        {"processor/times", "internal/zone", "crdt", "processor/decimal", "internal/strict"},
 	"processor/deadletter":  {"crdt", "log"},
@@ -428,7 +429,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"region/internal/summary", "region/internal/history", "processor/times", "region/internal/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"processor/guarantee", "region/internal/summary", "region/internal/history", "processor/times", "region/internal/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -460,7 +461,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "processor", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
+	pure := []string{"processor/guarantee", "region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "processor", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

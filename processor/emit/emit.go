@@ -45,6 +45,11 @@ type Spec struct {
 	Epoch uint64
 	// Sinks are the job's sinks that share the outlet: one, or all Kafka topics.
 	Sinks []job.Sink
+	// SharedTarget says that only the owner writes the target, although the job names every region; see plan.Plan.FallsBackToOwner.
+	// Other regions may not know that yet, so Open fences their outlets too, and they then get ErrTaken.
+	SharedTarget bool
+	// Series, if set, returns the value of the header rowheader.Series, or nil.
+	Series func() []byte
 	// Homes is set if every region writes the same rows. Its result changes as regions are added and removed.
 	Homes func() Homes
 	// Steps, if set, hears of each row that a sink has taken whose Write is slow, so that a long Write is not taken for one that hangs.
@@ -74,7 +79,7 @@ type Opener interface {
 	// Open returns the only outlet of an ID, region and target: when it has returned, no earlier one can commit. Each of them has a
 	// cursor of its own.
 	//
-	// A target that regions can share also keeps the highest epoch of each ID, unless the job emits from every region. Open raises
+	// A target that regions can share also keeps the highest epoch of each ID, unless every region writes it. Open raises
 	// it. Open and Commit fail with an EpochError under a lower epoch.
 	//
 	// Open fails with ErrShape if the target can't accept the job's rows.
@@ -135,6 +140,8 @@ var (
 	ErrFenced = log.ErrFenced
 	// ErrShape says that the target can't take the job's rows until someone changes one of the two.
 	ErrShape = errors.New("the sink can't write, because the target does not fit the job's rows")
+	// ErrTaken is the ErrShape of an outlet that NeedsOwnTarget, and finds another region there.
+	ErrTaken = fmt.Errorf("%w", ErrShape)
 	// ErrLossy is an ErrShape that no change of the job mends: the target has a property by which it would lose rows.
 	ErrLossy = fmt.Errorf("%w. The sink's table would lose some rows, so change the table's definition", ErrShape)
 )

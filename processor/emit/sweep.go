@@ -58,14 +58,23 @@ func (s *Spec) AppendShard(b []byte, row *job.Row) []byte {
 	return append(b, `"}`...)
 }
 
-// NeedsOwnTarget reports whether no other region may write these rows to the same target. Regions number the revisions of a later stage
-// differently, so only an epoch could rank the rows of two. And the rows of a regional job would replace each other.
-func (s Spec) NeedsOwnTarget() bool {
-	return s.Epoch != 0 && s.Stage.Plan.Emit.EveryRegion && (s.Staged() || s.Stage.Plan.Scope.Regional)
+// EveryRegion reports whether every region writes the outlet's rows, and not only the owner.
+func (s Spec) EveryRegion() bool {
+	return !s.SharedTarget && s.Stage.Plan.Emit.FromEveryRegion(job.OutletOf(s.Sinks[0]))
 }
 
-// TargetTaken returns the error of an outlet that NeedsOwnTarget, and finds another region there.
+// Exclusive reports whether no other region may write these rows to the same target. Regions number the revisions of a later stage
+// differently, so only an epoch could rank the rows of two. And the rows of a regional job would replace each other.
+func (s Spec) Exclusive() bool { return s.EveryRegion() && (s.Staged() || s.Stage.Plan.Scope.Regional) }
+
+// NeedsOwnTarget reports whether the outlet writes rows that are Exclusive.
+func (s Spec) NeedsOwnTarget() bool { return s.Epoch != 0 && s.Exclusive() }
+
+// FencesOthers reports whether the outlet writes rows to a SharedTarget.
+func (s Spec) FencesOthers() bool { return s.Epoch != 0 && s.SharedTarget }
+
+// TargetTaken returns ErrTaken with the other region's name.
 func TargetTaken(region string) error {
 	return fmt.Errorf("%w: region %s writes to the same target, but each region computes its own version of this job's rows and needs its own table or path. "+
-		"Under `targets` in the configuration of this region's nodes, point the sink's target to a destination that no other region uses", ErrShape, region)
+		"Unless the job is regional, set the sink's `from` to owner. Or, under `targets` in this region's configuration, name a destination that no other region uses", ErrTaken, region)
 }

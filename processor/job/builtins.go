@@ -66,6 +66,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"show", 1, 8},
 	{"sink.filtered", 1, 5},
 	{"sink.global", 1, 5},
+	{sinkRulesPin, 1, format.SinkWriters},
 	{"sink.session", 1, 5},
 	{"stage_time", 1, format.RevisedSQL},
 	{"stages", 1, 10},

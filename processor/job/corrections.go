@@ -56,6 +56,7 @@ var corrections = []correction{
 	{builtinRow{plan.DeliveryPin, 1, format.Delivery}, "rows wait for the end of their slice of time", (*Job).waitsForSlices},
 	{builtinRow{plan.OpenWindowsPin, 1, format.WholeJoins}, "queries lack open windows unless a sink gets early rows", (*Job).hidesOpenWindows},
 	{builtinRow{plan.PatchesPin, 1, format.Evolution}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, plan.MayPatch) }},
+	{builtinRow{plan.UpsertRevisionsPin, 1, format.SinkWriters}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, j.mergesUpserts) }},
 	{builtinRow{plan.LargeRowsPin, 1, format.LargeRows}, "", func(j *Job) bool { return j.Pipe == nil || !j.Needs().Verbatim }},
 	{sqlCorrected, "a computed number loses its type, and a sum beyond 64 bits its digits", computesNumbers},
 	{sqlCorrected, "a quotient loses places", cutsQuotient},

@@ -49,21 +49,6 @@ func (j *Job) hidesOpenWindows() bool {
 	return j.wiring.IsFed() && j == j.Last() && plan.HidesOpenWindows(lists.Map(j.Stages(), (*Job).stage))
 }
 
-// cutEarly takes the member early out of a sink, since all kinds have it. It returns the sink without it.
-func cutEarly(sink strict.Pair) (rest, early strict.Pair) {
-	if sink.Value.Kind != yaml.MappingNode {
-		return sink, early
-	}
-	for i := 0; i+1 < len(sink.Value.Content); i += 2 {
-		if members := sink.Value.Content; members[i].Value == "early" {
-			without := *sink.Value
-			without.Content = slices.Concat(members[:i], members[i+2:])
-			return strict.Pair{Key: sink.Key, Value: &without}, strict.Pair{Key: members[i], Value: members[i+1]}
-		}
-	}
-	return sink, early
-}
-
 // early reads whether a sink gets rows that are not final. Sinks that share an outlet get the same rows.
 func (p *parser) early(m strict.Pair, at *yaml.Node, what string, s Sink) {
 	j, traits, outlet := p.job, sinks.TraitsOf(s), sinks.OutletOf(s)

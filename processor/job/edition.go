@@ -13,17 +13,6 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// editionDefault is the value that an option has from some edition on, unless the job's file sets it.
-type editionDefault struct {
-	since edition.Edition
-	path  string // such as emit.sinks.kafka.form: it holds for each item of a list, and only within mappings that the file has
-	value string
-}
-
-// editionDefaults is all that editions change, the newest edition first. docs/reference/jobs.md has the same table.
-// The rows of a released edition never change.
-var editionDefaults []editionDefault
-
 // EditionOf returns the edition that a job's pins record, for Watershed's own packages.
 func EditionOf(pins []Pinned) edition.Edition { return versionsOf(pins).edition() }
 
@@ -45,7 +34,7 @@ func (v versions) edition() edition.Edition {
 // edition returns the edition that the job's file names, or else the one that it has pinned.
 func (j *Job) edition() edition.Edition { return cmp.Or(j.namedEdition, j.versions.edition()) }
 
-// readEdition returns the edition that a file names, or "". It writes the defaults of the job's edition into the file's tree.
+// readEdition returns the edition that a file names, or "". It notes the one that chooses the job's defaults.
 func (p *parser) readEdition(root *yaml.Node) (named edition.Edition) {
 	if n := memberOf(root, "edition"); n != nil {
 		named = edition.Edition(n.Value)
@@ -53,26 +42,45 @@ func (p *parser) readEdition(root *yaml.Node) (named edition.Edition) {
 			p.Fail(n, "2027 or none", "edition is %q", strict.Shorten(n.Value))
 		}
 	}
-	for _, d := range editionDefaults {
-		if !cmp.Or(named, p.job.versions.edition()).Before(d.since) {
-			setDefault(root, d.path, d.value)
-		}
-	}
+	p.edition = cmp.Or(named, p.job.versions.edition())
 	return named
 }
 
-func setDefault(n *yaml.Node, path, value string) {
-	name, rest, nested := strings.Cut(path, ".")
-	switch member := memberOf(n, name); {
-	case n.Kind == yaml.SequenceNode:
-		for _, item := range n.Content {
-			setDefault(item, path, value)
-		}
-	case nested && member != nil:
-		setDefault(member, rest, value)
-	case !nested && member == nil && n.Kind == yaml.MappingNode:
-		for _, text := range []string{name, value} {
-			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: text, Line: n.Line, Column: n.Column})
+// withDefaults returns a Kafka sink with the form and the corrections that the job's edition chooses. It takes only values with which
+// the sink is valid, so no edition makes a file invalid. A regional job keeps the form rows, which its readers need.
+func (p *parser) withDefaults(item sinkItem) sinkItem {
+	if item.kind.Name != KafkaKind || p.edition.Values(edition.KafkaForm) == nil || !p.job.hasRows() || !p.accepts(item) {
+		return item
+	}
+	if item.option("form") == "" && !p.job.where.Regional {
+		for _, form := range p.edition.Values(edition.KafkaForm) {
+			formed := p.withCorrections(item.with("form", form))
+			if p.accepts(formed) && (form != "append" || formed.option("corrections") == "reject") {
+				return formed
+			}
 		}
 	}
+	return p.withCorrections(item)
+}
+
+func (p *parser) withCorrections(item sinkItem) sinkItem {
+	if item.option("form") != "append" || item.option("corrections") != "" {
+		return item
+	}
+	rows := plan.PropertiesOf(lists.Map(p.job.Stages(), (*Job).stage))[p.job.number]
+	early := item.early.Given() && isTrue(item.early.Value)
+	once := !early && rows.SentOnce(p.job.Emit.Partial && !item.unreachable.Given())
+	for _, value := range p.edition.Values(edition.KafkaCorrections) {
+		if chosen := item.with("corrections", value); (once || value != "reject") && p.accepts(chosen) {
+			return chosen
+		}
+	}
+	return item
+}
+
+// accepts reports whether a sink is valid, and the file before it. It reports no mistake.
+func (p *parser) accepts(item sinkItem) bool {
+	errs, unfit, written := p.Errs, p.job.unfit, p.written
+	defer func() { p.Errs, p.job.unfit, p.written = errs, unfit, written }()
+	return p.parseSink(item) != nil && len(p.Errs) == 0
 }

@@ -77,6 +77,7 @@ type Job struct {
 	show           []int            // as in plan.Windows
 	clamps         []plan.Clamp     // the same
 	sourcesAt      map[int]position // in the file, by input
+	hasSinkRules   bool             // see sinkRulesPin
 	namedEdition   edition.Edition  // "" unless the file has one
 	saysIdleAfter  []int            // the inputs for which the file does
 	foldAt         position

@@ -15,6 +15,7 @@ func (j *Job) settleJobRows() {
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
 		in.UniqueRows = unique
+		in.RanksRevisions = j.versions.has(plan.UpsertRevisionsPin) && j.mergesUpserts(*in)
 		in.FollowsRebuilds = j.versions.has(rebuildsPin) && j.isOneRegionsRows(*in)
 	}
 }
@@ -25,3 +26,8 @@ func (j *Job) isOneRegionsRows(in Input) bool {
 }
 
 func readsOneRegionsRows(j *Job) bool { return slices.ContainsFunc(j.Inputs, j.isOneRegionsRows) }
+
+// mergesUpserts reports whether an input keeps one current row of all regions' upserts. A temporal join keeps each by its time.
+func (j *Job) mergesUpserts(in Input) bool {
+	return in.Envelope == plan.Upsert && plan.HasOwnTimes(&in) && !j.where.Regional && (j.join() == nil || j.join().Kind != plan.Lookup)
+}

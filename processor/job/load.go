@@ -1,6 +1,7 @@
 package job
 
 import (
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -56,3 +57,8 @@ func BuiltinsOf(p *plan.Plan) []Pinned { return sortedPins(p.Review.Uses) }
 
 // VersionsOf returns all versions that a plan was loaded with, for Watershed's own packages.
 func VersionsOf(p *plan.Plan) []Pinned { return sortedPins(p.Versions) }
+
+// LoadIn is LoadEither for a new job of a deployment with an edition, for Watershed's own packages.
+func LoadIn(e edition.Edition, filename string, src []byte) (*plan.Plan, error) {
+	return Load(filename, src, WithEdition(Announced(), e))
+}

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -84,6 +84,7 @@ type parser struct {
 	written []string  // topics
 	chosen  plan.Emit // has the early of each outlet so far, also where it is the default
 	schemas schemaFiles
+	edition edition.Edition
 }
 
 func newParser(filename string, src []byte, v versions) *parser {
@@ -295,12 +296,6 @@ func (p *parser) emit(n *yaml.Node) {
 		e.Waits = !e.Partial
 	}
 	if s := m["sinks"]; s.Given() {
-		for i, item := range p.Items(s.Value, "emit.sinks", "a list such as [{kafka: {topic: out}}]") {
-			if i == MaxSinks {
-				p.Fail(item, "", "more than %d sinks", MaxSinks)
-				break
-			}
-			p.sink(item, fmt.Sprintf("emit.sinks[%d]", i))
-		}
+		p.sinks(s.Value, m["from"].Given())
 	}
 }

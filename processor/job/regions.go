@@ -61,11 +61,11 @@ func (p *parser) regions(m strict.Pair) {
 
 // everyRegion reads emit.from.
 func (p *parser) everyRegion(from strict.Pair) bool {
-	said := p.choice(from, "emit.from", "owner", "every-region")
-	if said == "owner" && p.job.where.Regional {
+	said := p.choice(from, "emit.from", fromOwner, fromEveryRegion)
+	if said == fromOwner && p.job.where.Regional {
 		p.Fail(from.Value, "no emit.from", "emit.from is owner, but each region emits its own rows of a regional job")
 	}
-	return said == "every-region" || p.job.where.Regional
+	return said == fromEveryRegion || p.job.where.Regional
 }
 
 // PinsAScope reports whether the versions that a job has pinned are those of a regional one.

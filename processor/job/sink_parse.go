@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,39 +18,112 @@ import (
 // maxTarget bounds the Target of a sink: it is part of the outlet's name, which shards store.
 const maxTarget = 1024
 
-// sink reads an item of emit.sinks, with the parser of its kind.
-func (p *parser) sink(n *yaml.Node, what string) {
+// sinkItem is an item of emit.sinks.
+type sinkItem struct {
+	node *yaml.Node
+	what string
+	kind *sinks.Kind
+	// The options that all kinds have are not among the fields, which the kind reads.
+	fields, early, from, unreachable strict.Pair
+}
+
+func (i sinkItem) path(option string) string { return i.what + "." + i.kind.Name + "." + option }
+
+// option returns the text of one of the fields, or "".
+func (i sinkItem) option(name string) string {
+	return cmp.Or(memberOf(i.fields.Value, name), new(yaml.Node)).Value
+}
+
+// with returns the sink with one more field.
+func (i sinkItem) with(name, value string) sinkItem {
+	n := *i.fields.Value
+	for _, text := range []string{name, value} {
+		n.Content = append(slices.Clip(n.Content), &yaml.Node{Kind: yaml.ScalarNode, Value: text, Line: n.Line, Column: n.Column})
+	}
+	i.fields.Value = &n
+	return i
+}
+
+// cut takes an option out of the fields.
+func (i *sinkItem) cut(name string) strict.Pair {
+	n := *i.fields.Value
+	for at := 0; n.Kind == yaml.MappingNode && at+1 < len(n.Content); at += 2 {
+		if members := n.Content; members[at].Value == name {
+			n.Content = slices.Concat(members[:at], members[at+2:])
+			i.fields.Value = &n
+			return strict.Pair{Key: members[at], Value: members[at+1]}
+		}
+	}
+	return strict.Pair{}
+}
+
+// sinks reads emit.sinks. saysFrom says that the file has emit.from.
+func (p *parser) sinks(n *yaml.Node, saysFrom bool) {
+	var items []sinkItem
+	for i, item := range p.Items(n, "emit.sinks", "a list such as [{kafka: {topic: out}}]") {
+		if i == MaxSinks {
+			p.Fail(item, "", "more than %d sinks", MaxSinks)
+			break
+		}
+		items = append(items, p.sinkItems(item, fmt.Sprintf("emit.sinks[%d]", i))...)
+	}
+	p.topicWriters(lists.Filter(items, func(i sinkItem) bool { return i.kind.Name == KafkaKind }), saysFrom)
+	for _, item := range items {
+		p.sink(item)
+	}
+	plan.WaitForAppends(&p.job.Emit)
+}
+
+// sinkItems returns a sink for each kind that an item names. Only one is valid.
+func (p *parser) sinkItems(n *yaml.Node, what string) (items []sinkItem) {
 	names := lists.Map(sinks.Kinds, func(k *sinks.Kind) string { return k.Name })
 	slices.Sort(names)
 	m := p.Fields(n, what, names...)
 	if len(m) != 1 && n.Kind == yaml.MappingNode && len(n.Content) != 2 {
 		p.Fail(n, "one of "+strings.Join(names, ", "), "%s specifies %d sink types", what, len(m))
 	}
-	j := p.job.forSinks()
-	bound, hides := lists.Find(p.job.valueNames(), plan.IsBound)
-	j.Columns = p.sinkColumns
 	for _, name := range names {
-		if !m[name].Given() {
-			continue
-		}
-		kind := sinks.Named(name)
-		fields, early := cutEarly(m[name])
-		switch s := kind.Parse(sinkField{p, n, what, name, fields}, j); {
-		case s == nil:
-		case hides && (sinks.TraitsOf(s).Flat == nil || slices.ContainsFunc(sinks.TraitsOf(s).Flat.Columns, sinks.FlatColumn.IsBound)):
-			p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", bound)
-		case len(s.Target()) > maxTarget:
-			p.Fail(n, fmt.Sprintf("at most %d bytes", maxTarget), "the target of %s has a name of %d bytes", what, len(s.Target()))
-		case !kind.SharesOutlet && slices.Contains(p.job.Emit.Outlets(), OutletOf(s)):
-			p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, OutletOf(s))
-		default:
-			p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
-			p.early(early, n, what+"."+name+".early", s)
-			if flat := sinks.TraitsOf(s).Flat; flat != nil && !flat.Upsert {
-				plan.WaitForAppends(&p.job.Emit)
-			}
+		if m[name].Given() {
+			item := sinkItem{node: n, what: what, kind: sinks.Named(name), fields: m[name]}
+			item.early, item.from, item.unreachable = item.cut("early"), item.cut("from"), item.cut("unreachable")
+			items = append(items, item)
 		}
 	}
+	return items
+}
+
+// sink adds a sink to the job.
+func (p *parser) sink(item sinkItem) {
+	if item.from.Given() || item.unreachable.Given() || item.option("form") == sinks.RowsForm {
+		p.job.hasSinkRules = true
+	}
+	s := p.parseSink(p.withDefaults(item))
+	if s == nil {
+		return
+	}
+	p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
+	p.early(item.early, item.node, item.path("early"), s)
+	p.sinkWriters(item, s)
+	p.sinkWaits(item, s)
+}
+
+// parseSink reads a sink with the parser of its kind. It returns nil if the job can't have it.
+func (p *parser) parseSink(item sinkItem) Sink {
+	j, n, what := p.job.forSinks(), item.node, item.what
+	j.Columns, j.EveryRegion = p.sinkColumns, p.fromEveryRegion(item)
+	bound, hides := lists.Find(p.job.valueNames(), plan.IsBound)
+	switch s := item.kind.Parse(sinkField{p, n, what, item.kind.Name, item.fields}, j); {
+	case s == nil:
+	case hides && (sinks.TraitsOf(s).Flat == nil || slices.ContainsFunc(sinks.TraitsOf(s).Flat.Columns, sinks.FlatColumn.IsBound)):
+		p.Fail(n, "another name for it, or a sink with a form", "%s is computed here, and sinks get the %[1]s of each row's own window", bound)
+	case len(s.Target()) > maxTarget:
+		p.Fail(n, fmt.Sprintf("at most %d bytes", maxTarget), "the target of %s has a name of %d bytes", what, len(s.Target()))
+	case !item.kind.SharesOutlet && slices.Contains(p.job.Emit.Outlets(), OutletOf(s)):
+		p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, OutletOf(s))
+	default:
+		return s
+	}
+	return nil
 }
 
 // boundsOf has sinks.Job.Bounds for each kind of windows.
@@ -60,9 +134,9 @@ var boundsOf = map[keyspace.WindowKind][][]string{
 	keyspace.Session:    {{sinks.WindowStart, sinks.WindowEnd}},
 }
 
-// forSinks returns what a kind of sink may know of the job, without Columns.
+// forSinks returns what a kind of sink may know of the job, without Columns and EveryRegion.
 func (j *Job) forSinks() *sinks.Job {
-	s := &sinks.Job{Name: j.Name, Keys: j.KeyNames, Values: j.valueNames(), Members: rowMembers, Staged: j.revises(), EveryRegion: j.Emit.EveryRegion,
+	s := &sinks.Job{Name: j.Name, Keys: j.KeyNames, Values: j.valueNames(), Members: rowMembers, Staged: j.revises(),
 		Sources: lists.Map(j.Sources(), func(in Input) string { return in.Topic }), Versions: j.versions, Delivers: j.delivers()}
 	s.Selects = len(j.Inputs) > 0 && len(j.KeyNames) > len(j.Inputs[0].Key)
 	s.Bounds = boundsOf[j.Window.Kind]

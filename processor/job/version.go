@@ -66,6 +66,9 @@ func (j *Job) uses() map[string]uint16 {
 	for _, p := range WithEdition(j.SyntaxPins(), j.edition()) {
 		used[p.Name] = p.Version
 	}
+	if j.hasSinkRules {
+		used[sinkRulesPin] = 1
+	}
 	if j.bySource { // its sinks may have changed since
 		used[plan.SourceOrderPin] = j.versions.of(plan.SourceOrderPin)
 	}

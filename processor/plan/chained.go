@@ -13,9 +13,12 @@ import (
 // UniqueRowsPin is pinned by a job whose aggregates deduplicate other jobs' rows by their headers. See Input.UniqueRows.
 const UniqueRowsPin = "unique_rows"
 
-// FixedEpochPin is pinned by a job that every region has always emitted. The epoch in its topics does not follow the owners of its shards.
+// FixedEpochPin is pinned by a job whose topics every region has always written. The epoch in its topics does not follow the owners of its shards.
 // A job never gains it, and loses it once an owner emits its rows or those of a replay, since no later row could outrank those.
 const FixedEpochPin = "fixed_epoch"
+
+// UpsertRevisionsPin is pinned by a job whose tables rank another job's upserts by their revisions. See Input.RanksRevisions.
+const UpsertRevisionsPin = "upsert_revisions"
 
 // SkipsDuplicates reports whether an input leaves a row that every region writes to the row's home region. A table and `unique` merge
 // duplicates anyway, and a regional job reads only one topic.

@@ -33,6 +33,8 @@ type Delivery struct {
 	Once bool
 	// SkipsAbsent says that rows don't wait for sources that can't be read, whatever the deployment has chosen.
 	SkipsAbsent bool
+	// Waits says that the outlet gets no partial rows, even if the job's other outlets do.
+	Waits bool
 	// Prompt says that batches follow each other as closely as the node's budget allows.
 	Prompt bool
 	// Every is the least time between two batches of a global window's changes, in ms.
@@ -56,6 +58,23 @@ func (p *Plan) AnyDelivery(test func(Delivery) bool) bool {
 		}
 	}
 	return false
+}
+
+// WaitsForTime reports whether any of the job's windows or rows wait for a watermark.
+func (p *Plan) WaitsForTime() bool {
+	hasWindows := func(s *Stage) bool { return s.Window.Kind != keyspace.Global }
+	return p.needs.Owner || p.holdsRows || (p.needs.Time && slices.ContainsFunc(p.Stages, hasWindows))
+}
+
+// NeedsWatermark reports whether an outlet gets no new rows while the watermark stands still.
+func (p *Plan) NeedsWatermark(outlet string) bool {
+	switch d := p.DeliveryOf(outlet); {
+	case !p.WaitsForTime(), p.SendsAhead(), d.Early, d.SkipsAbsent:
+		return false
+	case d.ByRow:
+		return d.Holds
+	}
+	return true
 }
 
 // ByArrival reports whether all the job's events are timed by their arrival.
@@ -93,7 +112,7 @@ func (p *Plan) planDelivery() {
 
 func (p *Plan) deliveryOf(outlet string) Delivery {
 	last, all := p.Last(), p.Emit.SinksOf(outlet)
-	d := Delivery{Every: last.Trigger.Every}
+	d := Delivery{Every: last.Trigger.Every, Waits: p.Emit.waiting[outlet]}
 	if !p.delivers {
 		return d
 	}

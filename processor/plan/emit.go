@@ -9,7 +9,7 @@ import (
 
 // Emit says how rows leave a job.
 type Emit struct {
-	EveryRegion bool // else the owner alone
+	EveryRegion bool // else the owner alone; a sink may say otherwise, see FromEveryRegion
 	// Partial says that windows fire without unreachable regions, PartialAfter milliseconds after they could have fired
 	// with them; otherwise they wait.
 	Partial      bool
@@ -21,12 +21,38 @@ type Emit struct {
 
 	unasked bool            // it Waits, and the file does not say so
 	early   map[string]bool // by outlet, if the file says whether it gets early results
+	from    map[string]bool // by outlet, if its sinks say whether every region writes them
+	waiting map[string]bool // the outlets that wait for all regions, whatever the job does
 }
 
-// WaitForAppends makes a job wait for all regions unless its file has chosen otherwise. A partial row comes again, and a consumer of
-// appended rows would count both.
+// FromEveryRegion reports whether every region writes the rows of an outlet. Otherwise the owner of each shard does.
+func (e Emit) FromEveryRegion(outlet string) bool {
+	if every, chosen := e.from[outlet]; chosen {
+		return every
+	}
+	return e.EveryRegion
+}
+
+// ChooseFrom notes whether every region writes an outlet. It returns false if the opposite is chosen already.
+func ChooseFrom(e *Emit, outlet string, everyRegion bool) bool {
+	return choose(&e.from, outlet, everyRegion)
+}
+
+// ChooseWaiting makes an outlet wait for all regions.
+func ChooseWaiting(e *Emit, outlet string) { choose(&e.waiting, outlet, true) }
+
+// FallsBackToOwner reports whether an outlet that every region would write is left to the owner if its target turns out to be shared.
+// Regions number the versions of such a job's rows differently, so a target can have only one writer.
+func (p *Plan) FallsBackToOwner(outlet string) bool {
+	_, chosen := p.Emit.from[outlet]
+	return !chosen && p.SendsBeside(outlet) && p.Revises() && outlet != p.Emit.TopicOutlet()
+}
+
+// WaitForAppends makes a job with appends wait for all regions unless its file has chosen otherwise. A partial row comes again, and a
+// consumer of appended rows would count both. If the topics wait by themselves, the job's other sinks need not.
 func WaitForAppends(e *Emit) {
-	if !e.Partial && !e.Waits {
+	othersGoOn := e.waiting[e.TopicOutlet()] && len(e.waiting) < len(e.Outlets())
+	if e.Appends() && !e.Partial && !e.Waits && !othersGoOn {
 		e.Waits, e.unasked = true, true
 	}
 }
@@ -35,14 +61,16 @@ func WaitForAppends(e *Emit) {
 func (p *Plan) SaysUnreachable() bool { return p.Emit.Partial || (p.Emit.Waits && !p.Emit.unasked) }
 
 // ChooseEarly notes whether an outlet gets early results. It returns false if the opposite is chosen already.
-func ChooseEarly(e *Emit, outlet string, early bool) bool {
-	if chosen, ok := e.early[outlet]; ok {
-		return chosen == early
+func ChooseEarly(e *Emit, outlet string, early bool) bool { return choose(&e.early, outlet, early) }
+
+func choose(byOutlet *map[string]bool, outlet string, value bool) bool {
+	if chosen, ok := (*byOutlet)[outlet]; ok {
+		return chosen == value
 	}
-	if e.early == nil {
-		e.early = map[string]bool{}
+	if *byOutlet == nil {
+		*byOutlet = map[string]bool{}
 	}
-	e.early[outlet] = early
+	(*byOutlet)[outlet] = value
 	return true
 }
 
@@ -84,6 +112,16 @@ func (e Emit) Topics() (topics []string) {
 		}
 	}
 	return topics
+}
+
+// TopicOutlet returns the outlet that writes all Topics, or "" if there are none.
+func (e Emit) TopicOutlet() string {
+	for _, s := range e.Sinks {
+		if sinks.TraitsOf(s).Topic != "" {
+			return sinks.OutletOf(s)
+		}
+	}
+	return ""
 }
 
 // TopicsByShard returns those of Topics that need a partition for each shard.

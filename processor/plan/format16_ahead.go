@@ -12,7 +12,7 @@ import (
 func (p *Plan) SendsAhead() bool {
 	s := p.Last()
 	ofOneRecord := len(p.Stages) == 1 && s.Stateless && s.Window.Kind == keyspace.Tumbling
-	return !p.delivers && ofOneRecord && p.Emit.EveryRegion && len(p.Emit.Sinks) > 0 && lists.All(p.Emit.Sinks, appends)
+	return !p.delivers && ofOneRecord && p.Emit.FromEveryRegion(p.Emit.TopicOutlet()) && len(p.Emit.Sinks) > 0 && lists.All(p.Emit.Sinks, appends)
 }
 
 func appends(s sinks.Sink) bool {

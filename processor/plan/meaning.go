@@ -62,6 +62,12 @@ func (p *Plan) describe() description {
 		if p.Emit.early != nil {
 			d.inPlace("emit.sinks.early", "%v", p.Emit.early)
 		}
+		if p.Emit.from != nil {
+			d.inPlace("emit.sinks.from", "%v", p.Emit.from)
+		}
+		if p.Emit.waiting != nil {
+			d.inPlace("emit.sinks.unreachable", "%v", p.Emit.waiting)
+		}
 		d.inPlace("side_outputs", "%s", p.describeOutputs(SetAside))
 	}
 	return d

@@ -58,8 +58,10 @@ func (s Scope) describe(d *description) {
 	}
 }
 
-// SendsBeside reports whether other regions send the same rows at the same time, perhaps to the same target.
-func (p *Plan) SendsBeside() bool { return p.Emit.EveryRegion && !p.Scope.Regional }
+// SendsBeside reports whether other regions send the rows of an outlet at the same time, perhaps to the same target.
+func (p *Plan) SendsBeside(outlet string) bool {
+	return p.Emit.FromEveryRegion(outlet) && !p.Scope.Regional
+}
 
 // CheckResidency returns why a region must not read for the job, given which of its topics have to stay there. stays may be nil.
 func (p *Plan) CheckResidency(region crdt.RegionID, stays func(topic string) bool) error {

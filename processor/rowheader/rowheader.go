@@ -20,6 +20,10 @@ const (
 	Complete = "complete"
 	Row      = "row"
 
+	// Series is on the upserts that every region writes, if their revisions count records. Two regions' versions of a row can be
+	// compared by these counts if they have the same series.
+	Series = "series"
+
 	// Duplicate is on a row that every region writes, in all regions but the row's home. Its value is the topic's Address.
 	Duplicate = "duplicate"
 

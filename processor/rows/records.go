@@ -41,6 +41,9 @@ func (r *Records) Next() bool {
 	r.err = r.take()
 	if r.err == nil && r.Cell.IsVersion() {
 		r.err = r.mergeVersions()
+		if HasRevision(&r.Cell) { // it is no part of the row's order
+			r.Cell.Source = anySource
+		}
 		return r.err == nil
 	}
 	for r.ahead = r.from.Next(); r.ahead && r.err == nil; r.ahead = r.from.Next() {

@@ -68,17 +68,19 @@ func VersionClass(s *crdt.Source) uint16 {
 	return (first + uint16(s.Partition)) << 1
 }
 
-// Version finds the one that counts among some versions of a row. Within a source that is the last in the log. Between sources the
-// greatest own time wins. The zero Version has none.
+// Version finds the one that counts among some versions of a row. Within a source that is the last in the log. Between sources it
+// is the Winner. The zero Version has none.
 type Version struct {
 	sources []lastVersion
 	copies  uint64
+	cells   []*record.Cell // scratch
 }
 
 // lastVersion is that of one source.
 type lastVersion struct {
-	class uint16
-	cell  record.Cell // owns its bytes
+	class  uint16
+	cell   record.Cell // owns its bytes
+	source []byte      // memory for a Revision
 }
 
 // Reset empties v for another row.
@@ -114,27 +116,28 @@ func (v *Version) Merge(class uint16, cell []byte) error {
 	}
 	*held = record.Cell{Values: append(borrowed.Release(held.Values), c.Values...), Patch: slices.Clone(c.Patch), Time: c.Time, Offset: c.Offset,
 		Source: anySource, Since: held.Since}
+	if last := &v.sources[i]; HasRevision(&c) {
+		last.source = append(last.source[:0], c.Source...)
+		held.Source = last.source
+	}
 	return nil
 }
 
 // Cell returns the version that counts, with the Copies of all, or nil if there is none. It is valid until v changes.
 func (v *Version) Cell() *record.Cell {
-	var best *record.Cell
-	for i := range v.sources {
-		if c := &v.sources[i].cell; best == nil || Supersedes(c, best) {
-			best = c
-			best.Copies = v.copies
-		}
+	if len(v.sources) == 0 {
+		return nil
 	}
+	v.cells = v.cells[:0]
+	for i := range v.sources {
+		v.cells = append(v.cells, &v.sources[i].cell)
+	}
+	best := v.cells[Winner(v.cells...)]
+	best.Copies = v.copies
 	for i := range v.sources {
 		if c := &v.sources[i].cell; c != best {
 			inherit(best, c, false)
 		}
 	}
 	return best
-}
-
-// Supersedes reports whether the last version of one source counts instead of another source's.
-func Supersedes(c, other *record.Cell) bool {
-	return c.Since > other.Since || (c.Since == other.Since && c.Offset < other.Offset)
 }

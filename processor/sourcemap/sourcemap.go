@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"sort"
+
+	"github.com/watershed-db/watershed/internal/edition"
 )
 
 // Map is the source map of a job file. A nil Map is that of a file which was written in YAML: its methods leave messages as they are.
@@ -21,6 +23,8 @@ type Map struct {
 	Dates []string  `json:"dates,omitempty"` // the members of rows that are dates; a job file knows only times
 
 	Version string `json:"version,omitempty"` // of the translation; "" from builds before format 18
+	// Edition is the one whose defaults the translation has spelled out, if any.
+	Edition edition.Edition `json:"edition,omitempty"`
 }
 
 // Place is a line and a column, both from 1.

@@ -23,7 +23,7 @@ type Deployment struct {
 	LacksDelivery func(j *plan.Plan) (bool, error)
 	// Accepts reports whether the nodes' build and format allow j's file for a new generation.
 	Accepts func(j *plan.Plan) (bool, error)
-	// Edition returns that of the nodes. It is asked only if an earlier release alone accepts the SQL of j, and may be nil.
+	// Edition returns the one that j has there unless its file names one. It is asked only if j's translation depends on it, and may be nil.
 	Edition func(j *plan.Plan) (edition.Edition, error)
 }
 
@@ -128,6 +128,10 @@ func (r result) latestCandidate(corrected *File) (c candidate, ok bool) {
 }
 
 func (d Deployment) open(r result) (*File, error) {
+	r, err := d.inEdition(r)
+	if err != nil {
+		return nil, err
+	}
 	corrected, refusal := r.openNewest()
 	earlier, differ := r.latestCandidate(corrected)
 	if !differ {

@@ -40,9 +40,10 @@ type File struct {
 	Columns   []Column // if the view declares them, or a primary key
 	OnlyOrder bool     // as of a dialect.Translation
 
-	keyJobs []sinkKey
-	version version
-	report  []dialect.Note // of the whole text in that version, and of its own plan
+	keyJobs     []sinkKey
+	version     version
+	hasDefaults bool           // an edition has set options of its sinks
+	report      []dialect.Note // of the whole text in that version, and of its own plan
 }
 
 // IsSQL reports whether a file's name says that it holds SQL.
@@ -67,6 +68,7 @@ func OpenAll(name string, written []byte, beside func(name string) ([]byte, erro
 func OpenAllIn(e edition.Edition, name string, written []byte, beside func(name string) ([]byte, error)) ([]*File, error) {
 	d := Deployment{}.WithEdition(e)
 	return openEach(context.Background(), name, written, beside, func(r result) (*File, error) {
+		r.edition = e
 		f, refusal := r.openNewest()
 		return d.orReleased(r, f, refusal)
 	})
@@ -83,6 +85,10 @@ func OpenInAnyVersion(name string, written []byte, beside func(name string) ([]b
 		if earlier, ok := r.latestCandidate(f); ok {
 			return earlier.File, nil
 		}
+		r.edition = edition.Newest
+		if later, err := r.openNewest(); err == nil && later.hasDefaults {
+			return later, nil
+		}
 		return f, refusal
 	})
 }
@@ -94,6 +100,9 @@ type result struct {
 	beside           func(name string) ([]byte, error)
 	kept             string  // the text without its passwords
 	key              sinkKey // nil, unless it is a key job of the view with that name
+
+	edition  edition.Edition // unless the view names one
+	defaults sinkDefaults    // those that open is trying
 }
 
 // openEach returns what open makes of each result, or the first mistake of each.
@@ -155,16 +164,17 @@ func mergedReport(files []*File) []string {
 // openNewest returns the translation that a new job gets.
 func (r result) openNewest() (*File, error) { return r.open(newest) }
 
-func (r result) open(v version) (*File, error) {
+// openWithDefaults is open with one choice of defaults. It also returns the script, if the text has been read.
+func (r result) openWithDefaults(v version) (*File, *script, error) {
 	f, s, err := r.openTimed(v, timing{})
 	if s == nil || !s.mayGainByEventTime() || (err == nil && isValid(f)) {
-		return f, err
+		return f, s, err
 	}
-	timed, _, errOfTimed := r.openTimed(v, timing{keeps: true})
+	timed, ofTimed, errOfTimed := r.openTimed(v, timing{keeps: true})
 	if err == nil && (errOfTimed != nil || !isValid(timed)) {
-		return f, nil
+		return f, s, nil
 	}
-	return timed, errOfTimed
+	return timed, ofTimed, errOfTimed
 }
 
 // isValid reports whether a new job can have a file.
@@ -173,7 +183,7 @@ func isValid(f *File) bool {
 	return err == nil && p.Review.Unfit == nil
 }
 
-// openTimed is open with one choice of timing. It also returns the script, if the text has been read.
+// openTimed is openWithDefaults with one choice of timing.
 func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error) {
 	var t *dialect.Translation
 	s, root, err := r.translate(func() (s *script, err error) {
@@ -184,6 +194,7 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 			return nil, err
 		}
 		s.timing = chosen
+		s.setDefaults(r.defaults)
 		return s, t.CheckNames(r.ctx, s.job())
 	})
 	if err != nil {
@@ -194,6 +205,10 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder, version: v}
 	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)))
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
+	f.hasDefaults = r.defaults != sinkDefaults{}
+	if f.hasDefaults {
+		source.Edition = r.edition
+	}
 	f.Text = source.Attach(job.Bundle(text, r.beside), job.MaxFileBytes)
 	if declares(s.view) {
 		f.Columns = lists.Map(s.outputs, func(o output) Column { return o.Column })

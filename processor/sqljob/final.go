@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -79,7 +80,7 @@ func (s *script) sendOnClose(root *node) error {
 			fields.add(bare(at, "early", "false"))
 		}
 		appends := fields.name == "kafka" && c.Option("form").Text == "append"
-		if appends && fields.part("corrections") == nil && emit.part("from").value == "every-region" {
+		if appends && fields.part("corrections") == nil && cmp.Or(s.topicsFrom(), s.viewOption("emit.from"), "every-region") == "every-region" {
 			fields.add(text(at, "corrections", "reject"))
 			s.appendsOnce = append(s.appendsOnce, c)
 		}

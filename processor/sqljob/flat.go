@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sql/translation"
@@ -86,14 +87,28 @@ func (s *script) output(name sql.Name) output {
 	return o
 }
 
-// sendEverywhere gives each region its own whole topic, if the job has a flat one and its view does not say otherwise.
+// sendEverywhere gives each region its own whole topic, if the job has a flat one and does not say otherwise.
 func (s *script) sendEverywhere(root *node) {
+	if s.topicsFrom() != "" {
+		return
+	}
 	for _, c := range s.sinks {
-		if emit := root.part("emit"); optionAt(c.Options, "kafka.form") != nil && emit.part("from") == nil {
+		form := optionAt(c.Options, "kafka.form")
+		if emit := root.part("emit"); form != nil && form.Text != sinks.RowsForm && emit.part("from") == nil {
 			emit.add(text(c, "from", "every-region"))
 			emit.order("from", "*")
 		}
 	}
+}
+
+// topicsFrom returns the option from of the view's Kafka sinks, or "".
+func (s *script) topicsFrom() string {
+	for _, c := range s.sinks {
+		if from := optionAt(c.Options, "kafka.from"); from != nil {
+			return from.Text
+		}
+	}
+	return ""
 }
 
 // node returns the column's entry in a sink's columns.

@@ -29,6 +29,7 @@ type script struct {
 	stages    []*stage // once the view is planned
 
 	appendsOnce []*sql.CreateSink // the sinks that reject corrections, once they are written
+	formless    []*sql.CreateSink // those that leave their form to the edition
 
 	declared *sql.CreateView // the view before chooseKey
 	jobKey   sinkKey         // nil unless the script is that of a key job

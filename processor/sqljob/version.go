@@ -73,7 +73,7 @@ func Outdated(ctx context.Context, file []byte) []string {
 	if err != nil {
 		return nil
 	}
-	r := result{ctx: ctx, file: source.File, text: source.SQL, name: running.Name, beside: schemasOf(file)}
+	r := result{ctx: ctx, file: source.File, text: source.SQL, edition: source.Edition, name: running.Name, beside: schemasOf(file)}
 	if v, ok := r.runningAs(running, source.Version); !ok || v == newest || r.isVariant(file) {
 		return nil
 	}
@@ -86,7 +86,7 @@ func Retranslate(ctx context.Context, running *plan.Plan) *plan.Plan {
 	if source.Text() == "" {
 		return nil
 	}
-	f, err := result{ctx: ctx, file: source.File, text: source.SQL, name: running.Name, beside: schemasOf(running.File)}.openNewest()
+	f, err := result{ctx: ctx, file: source.File, text: source.SQL, edition: source.Edition, name: running.Name, beside: schemasOf(running.File)}.openNewest()
 	if err != nil {
 		return nil
 	}

@@ -75,6 +75,9 @@ func (w writers) formWarnings(j *plan.Plan) (warnings []string) {
 			warnings = append(warnings, needsEnvelope("rows"))
 		case sink.Flat != nil && sink.Flat.Upsert && in.Envelope != plan.Upsert:
 			warnings = append(warnings, needsEnvelope("upsert"))
+		case sink.Flat != nil && in.Envelope == plan.JobRows:
+			warnings = append(warnings, fmt.Sprintf("topic %s has the flat rows of job %s, which %s can't read: read it as an ordinary source, or give that job's sink %s",
+				in.Topic, writer.Name, in.SourceMap.Say("envelope: rows"), writer.SourceMap().Either("form: rows", "kafka.form = 'rows'")))
 		case in.UniqueRows && j.TTL == 0 && j.Last().Window.Kind == keyspace.Global:
 			warnings = append(warnings, fmt.Sprintf("topic %s has the rows of job %s. To count each once, this job stores about 70 bytes for each of them, "+
 				"and a global window never drops those", in.Topic, writer.Name))
@@ -108,7 +111,9 @@ func (w writers) withoutDeduplication(j *plan.Plan) (chains []chain) {
 func (w writers) sendingTo(topic string) []*plan.Plan {
 	topics := w.pipedInto(topic)
 	feeds := func(s sinks.Sink) bool { return slices.Contains(topics, sinks.TraitsOf(s).Topic) }
-	return lists.Filter(w.jobs, func(j *plan.Plan) bool { return j.SendsBeside() && slices.ContainsFunc(j.Emit.Sinks, feeds) })
+	return lists.Filter(w.jobs, func(j *plan.Plan) bool {
+		return j.SendsBeside(j.Emit.TopicOutlet()) && slices.ContainsFunc(j.Emit.Sinks, feeds)
+	})
 }
 
 // pipedInto returns a topic, and all topics whose duplicates pipes forward to it.
@@ -147,7 +152,31 @@ func (w writers) duplicateWarnings(j *plan.Plan) []string {
 			"and are missing if it is removed before they are read. Any from before format %d count once for each region. %s",
 			c.writer, c.topic, format.Chains, w.remedy(j, ""))
 	})
-	return append(warnings, w.pipeWarnings(j)...)
+	return slices.Concat(warnings, w.pipeWarnings(j), w.rankWarnings(j))
+}
+
+// rankWarnings tells of tables that take the latest version of any region, which may come from one that was cut off.
+func (w writers) rankWarnings(j *plan.Plan) (warnings []string) {
+	if w.regions < 2 || j.Scope.Regional {
+		return nil
+	}
+	for _, in := range j.Sources() {
+		writer, _ := w.of(in.Topic)
+		if !in.Table || writer == nil || !writer.SendsBeside(writer.Emit.TopicOutlet()) {
+			continue
+		}
+		remedy := fmt.Sprintf("With %s each region reads only its own copy of the topic, but also only its own records of other topics", in.SourceMap.Say("scope: region"))
+		switch stage, _ := j.ReaderOf(in.Index); {
+		case writer.Revises() || stage.Needs().Versions:
+		case in.Envelope == plan.Upsert && !in.RanksRevisions:
+			remedy = fmt.Sprintf("With format %d in force, a replay corrects that: watershed job replay %s --job FILE", format.SinkWriters, j.Name)
+		default:
+			continue
+		}
+		warnings = append(warnings, fmt.Sprintf("when a region returns, its stale rows of job %s in topic %s may briefly take this job's results backwards. %s (docs/reference/chains.md)",
+			writer.Name, in.Topic, remedy))
+	}
+	return slices.Compact(warnings)
 }
 
 // pipeWarnings tells of pipes that bring a job the same rows in several named regions. They mark no duplicates, since a row's home region

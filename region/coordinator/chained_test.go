@@ -41,6 +41,11 @@ func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
 		pipe("other", "events", ", scope: region, regions: [a, b]"),
 	}
 	writer := load("in", ", emit: {from: every-region, sinks: [{kafka: {topic: log, form: append}}, {kafka: {topic: last, form: upsert}}, {kafka: {topic: ranked}}]}")
+	table := func(topic, rest string, pins ...job.Pinned) *plan.Plan {
+		return parse("{name: table, sources: [{topic: "+topic+", format: json, table: true, envelope: upsert, key: [k]}], select: {n: n}"+rest+"}", pins...)
+	}
+	expiring := parse(`{name: recent, sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {global: true, every: 1s},
+  ttl: 1d, emit: {sinks: [{kafka: {topic: recent, form: upsert}}]}}`)
 	for _, c := range []struct {
 		reader  *plan.Plan
 		regions int
@@ -62,8 +67,13 @@ func TestAReaderIsToldHowToCountAnotherJobsRowsOnce(t *testing.T) {
 		{load("other", ""), 2, format.Chains, ""},
 		{load("last", ""), 2, format.Chains, "envelope: upsert"},
 		{load("ranked", ""), 2, format.Chains, "envelope: rows"},
+		{table("last", ""), 2, format.SinkWriters, ""},
+		{table("last", "", job.Pinned{Name: plan.UpsertRevisionsPin}), 2, format.SinkWriters, "watershed job replay table"},
+		{table("recent", ""), 2, format.SinkWriters, "With scope: region"},
+		{table("recent", ""), 1, format.SinkWriters, ""},
+		{table("recent", ", scope: region"), 2, format.SinkWriters, ""},
 	} {
-		w := writers{jobs: append([]*plan.Plan{writer, filter}, pipes...), regions: c.regions, format: c.format}
+		w := writers{jobs: append([]*plan.Plan{writer, filter, expiring}, pipes...), regions: c.regions, format: c.format}
 		got := strings.Join(append(w.formWarnings(c.reader), w.duplicateWarnings(c.reader)...), "\n")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s in %d regions at format %d: %q, want %q", c.reader.Name, c.regions, c.format, got, c.want)

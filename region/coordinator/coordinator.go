@@ -11,8 +11,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -366,11 +368,16 @@ func addGeneration(e registry.Entry) shard.Command {
 
 // outdated reports whether a shard's generation needs updateGeneration.
 func outdated(g *shard.Generation, e registry.Entry) bool {
-	return !slices.Equal(g.Plan.File, e.File) || registry.HasFixedEpoch(g.Pinned) != registry.HasFixedEpoch(e.Pinned)
+	return !slices.Equal(g.Plan.File, e.File) || registry.HasFixedEpoch(g.Pinned) != registry.HasFixedEpoch(e.Pinned) ||
+		job.EditionOf(g.Pinned) != job.EditionOf(e.Pinned)
 }
 
 func updateGeneration(e registry.Entry) shard.Command {
-	return &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning, FixedEpoch: registry.HasFixedEpoch(e.Pinned)}
+	c := &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning, FixedEpoch: registry.HasFixedEpoch(e.Pinned)}
+	if own := job.EditionOf(e.Pinned); own != edition.None {
+		c.Edition = own
+	}
+	return c
 }
 
 func addSources(id crdt.GenerationID, origin crdt.RegionID, decided []registry.Decided) shard.Command {

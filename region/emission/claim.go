@@ -25,6 +25,10 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView
 		if newer := new(emit.EpochError); errors.As(err, &newer) {
 			return r.raise(ctx, st, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
 		}
+		if errors.Is(err, emit.ErrTaken) && st.Format >= format.SinkWriters && g.Plan.FallsBackToOwner(r.sink) {
+			r.logger.Info("another region writes to the sink's target too, so only the shard's owner writes there from now on", "job", g.Name)
+			return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairShared})
+		}
 		return err
 	}
 	emits := func(ctx context.Context) error {
@@ -33,7 +37,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView
 		}
 		st = r.e.c.Replica.State()
 		g = r.in(st)
-		if g == nil || !st.Emits(g.Generation) {
+		if g == nil || !st.Emits(g) {
 			return errors.New("this region no longer writes the job's rows to its sinks. That is expected after a failover to another region or after the job is deleted, and needs no action")
 		}
 		return nil

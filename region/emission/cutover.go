@@ -80,7 +80,7 @@ func awaitsLastBatch(st *shard.State, g *shard.OutletView) bool {
 	pending := &g.Outbox.PendingRepair
 	return pending.Causes.Has(outbox.Corrected) && g.Outbox.Open == nil && slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
 		open := sibling.Outbox.Open
-		return open != nil && open.Index < pending.Asked && st.Emits(sibling.Generation)
+		return open != nil && open.Index < pending.Asked && st.Emits(sibling)
 	})
 }
 
@@ -123,7 +123,7 @@ func (r *runner) awaitsPredecessors(st *shard.State, g *shard.OutletView) bool {
 	var left int64
 	var grace time.Duration
 	for _, old := range st.SinkSiblings(g) {
-		if !old.Spec.BySource || !old.Outbox.Serves() || !st.Emits(old.Generation) {
+		if !old.Spec.BySource || !old.Outbox.Serves() || !st.Emits(old) {
 			continue
 		}
 		if hasUnsent(old) && !awaitsLastBatch(st, old) {

@@ -159,7 +159,7 @@ func lacksEpoch(st *shard.State, g *shard.OutletView) error {
 	switch {
 	case st.Epoch() == 0:
 		return errNoEpoch
-	case !g.Plan.Emit.EveryRegion && !st.EpochConfirmed():
+	case !g.EveryRegion() && !st.EpochConfirmed():
 		return errNoQuorum
 	}
 	return nil

@@ -16,16 +16,17 @@ func (e *Emission) Due() (list []stall.Observation) {
 	owner, _ := st.Owner()
 	ownerless := !st.Owns() && !st.Removed() && (owner == "" || owner == e.c.Replica.Config().Self)
 	for _, whole := range st.Generations() {
-		if !st.Emits(whole) && !(ownerless && whole.Sends()) {
-			continue
-		}
-		for outlet := range whole.Outboxes() {
+		for outlet, box := range whole.Outboxes() {
+			emits := st.EmitsBy(whole, box)
+			if !emits && !(ownerless && whole.Sends()) {
+				continue
+			}
 			s, due := dueRows(whole.For(outlet), outlet)
 			if !due || unstarted(st, whole.For(outlet)) {
 				continue
 			}
 			s.Cause = e.reasons.of(outletID{whole.ID, outlet})
-			if !st.Emits(whole) {
+			if !emits {
 				s.Cause = "no region is known to own the shard"
 			}
 			if r, runs := e.runners.Runner(outletID{whole.ID, outlet}); runs {

@@ -171,7 +171,7 @@ func (e *Emission) wanted() (list []outletID) {
 	st := e.c.Replica.State()
 	for _, g := range st.Generations() {
 		for outlet, box := range g.Outboxes() {
-			if st.Emits(g) || box.Open != nil {
+			if st.EmitsBy(g, box) || box.Open != nil {
 				list = append(list, outletID{g.ID, outlet})
 			}
 		}
@@ -186,7 +186,7 @@ func (r *runner) overtakenByReturn() bool {
 		return false
 	}
 	st := r.e.c.Replica.State()
-	g := st.Generation(r.id)
+	g := r.in(st)
 	return g != nil && st.Emits(g)
 }
 

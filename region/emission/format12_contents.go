@@ -121,7 +121,7 @@ func ofOtherShard(c *shard.Config, object []byte) bool {
 // readBack keeps a region whose state is an old copy from repeating a version that its sink has. It reports whether it could
 // read which those are. Otherwise the rows must come under a higher epoch than last, that of the sink's cursor.
 func (r *runner) readBack(ctx context.Context, st *shard.State, g *shard.OutletView, last uint64) (bool, error) {
-	if g.Plan.Emit.EveryRegion {
+	if g.EveryRegion() {
 		last = 0 // its epoch is not this region's to raise
 	}
 	outlet := r.outlet.Sink()

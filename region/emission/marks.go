@@ -11,7 +11,7 @@ import (
 )
 
 // hasMarks reports whether a batch reads all that has changed, page by page, and not a list of dirty rows.
-func hasMarks(g *shard.OutletView) bool { return outbox.HasMarks(g.Spec, g.Delivery) }
+func hasMarks(g *shard.OutletView) bool { return outbox.HasMarks(g.Spec, g.Outbox.Outlet, g.Delivery) }
 
 // correctAll sends what the marks name, and the rows that the plan releases. The batch sends the windows after from whole.
 func (w *writer) correctAll(snap *shard.Snapshot, from, full int64) error {

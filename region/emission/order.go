@@ -39,7 +39,10 @@ func (e *Emission) Order(o Order) (list []Report) {
 	for _, outlet := range o.Outlets {
 		n := outletID{o.Generation, outlet}
 		g := n.in(st)
-		if g == nil || !st.Emits(g.Generation) {
+		if g != nil && g.Outbox.SharedTarget && !st.Emits(g) && !g.Dormant() { // the caller expects an answer from every region
+			list = append(list, Report{Sink: outlet, State: Done})
+		}
+		if g == nil || !st.Emits(g) {
 			continue
 		}
 		report := Report{State: Running}

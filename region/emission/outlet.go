@@ -28,7 +28,7 @@ func (n outletID) command(c outbox.Command) shard.Command { return outbox.To(n.s
 func (e *Emission) spec(g *shard.OutletView, outlet string, epoch election.Epoch) emit.Spec {
 	c := e.c.Replica.Config()
 	return emit.Spec{Region: string(c.Self), Stage: g.Spec, Generation: g.ID, Shard: uint32(c.Shard), Shards: c.Shards,
-		Epoch: uint64(epoch), Sinks: g.Plan.Emit.SinksOf(outlet)}
+		Epoch: uint64(epoch), Sinks: g.Plan.Emit.SinksOf(outlet), SharedTarget: g.Outbox.SharedTarget}
 }
 
 // fence opens the outlet, which fences all other writers.
@@ -36,8 +36,9 @@ func (r *runner) fence(ctx context.Context, g *shard.OutletView, epoch election.
 	spec := r.e.spec(g, r.sink, epoch)
 	spec.Steps = &r.steps
 	spec.Rejected = r.rejected.add
-	if g.Plan.SendsBeside() {
+	if g.SendsBeside() {
 		spec.Homes = r.e.homes
+		spec.Series = func() []byte { return series(r.e.c.Replica.State(), r.id) }
 	}
 	err := r.outlet.Fence(func() (transaction.Sink[job.Row, string], error) { return r.e.c.Sinks.Open(ctx, spec) })
 	if err == nil {

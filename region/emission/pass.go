@@ -208,7 +208,7 @@ func (r *runner) replace(ctx context.Context, st *shard.State, g *shard.OutletVi
 	o := &g.Outbox
 	c := &outbox.Repair{Step: outbox.RepairReplace, Asked: o.PendingRepair.Asked, Unreadable: r.attempts.unread != nil}
 	sameRank := o.PendingRepair.Causes.Has(outbox.Requested|outbox.OldState) && !o.PendingRepair.Causes.Has(outbox.NewOwner)
-	if c.Unreadable && sameRank && !outbox.Sweeps(g.Spec) && !g.Plan.SendsBeside() {
+	if c.Unreadable && sameRank && !outbox.Sweeps(g.Spec) && !g.SendsBeside() {
 		c.Count = o.Count + 1
 	}
 	if err := r.proposeRepair(ctx, st, c); err != nil {

@@ -17,8 +17,8 @@ func (e *Emission) Hold(ctx context.Context) (release func(), err error) {
 
 // needsNoOwner reports whether every region sends the runner's rows.
 func (r *runner) needsNoOwner() bool {
-	g := r.e.c.Replica.State().Generation(r.id)
-	return g != nil && g.Plan.Emit.EveryRegion
+	g := r.in(r.e.c.Replica.State())
+	return g != nil && g.EveryRegion()
 }
 
 // quiesce stops a runner, and makes sure that nothing is in flight to its sink.
@@ -43,5 +43,5 @@ func quiesce(ctx context.Context, r *runner, stop func()) error {
 // inherits says that the region has yet to learn what the owner before has sent by the outlet.
 func (n outletID) inherits(st *shard.State) bool {
 	g := n.in(st)
-	return g != nil && st.Emits(g.Generation) && g.Outbox.From != ""
+	return g != nil && st.Emits(g) && g.Outbox.From != ""
 }

@@ -2,6 +2,8 @@ package emission
 
 import (
 	"cmp"
+	"fmt"
+	"hash/crc32"
 	"math"
 	"slices"
 	"time"
@@ -23,7 +25,7 @@ import (
 // writesOwnTopics reports whether an outlet writes such topics, in a format that has these rules.
 func writesOwnTopics(st *shard.State, g *shard.OutletView) bool {
 	isTopic := func(s job.Sink) bool { return sinks.OutletOf(s) == g.Outbox.Outlet && sinks.TraitsOf(s).Topic != "" }
-	return st.Format >= format.Chains && g.Plan.Emit.EveryRegion && slices.ContainsFunc(g.Plan.Emit.Sinks, isTopic)
+	return st.Format >= format.Chains && g.EveryRegion() && slices.ContainsFunc(g.Plan.Emit.Sinks, isTopic)
 }
 
 // rowEpoch returns the epoch that an outlet sends rows under, given the highest one in its sink's cursors. Regions hear of a new owner at
@@ -102,4 +104,13 @@ func restates(st *shard.State, g *shard.OutletView) bool {
 	// A revision that counts records would be no higher the second time, which only consumers of upserts ignore.
 	flat := lists.All(g.Plan.Emit.SinksOf(g.Outbox.Outlet), func(s job.Sink) bool { return sinks.TraitsOf(s).Flat != nil })
 	return causes.Has(outbox.Removed) && (flat || outbox.Sweeps(g.Spec))
+}
+
+// series returns the header rowheader.Series of a generation's upserts, or nil if their revisions don't count records.
+// Another generation may count fewer records, and so may the regions that remain after a removal. So each begins another series.
+func series(st *shard.State, id crdt.GenerationID) []byte {
+	if g := st.Generation(id); g == nil || g.Plan.Revises() || st.Format < format.SinkWriters {
+		return nil
+	}
+	return fmt.Appendf(nil, "%x.%d", crc32.ChecksumIEEE(id[:]), st.Regions().Removals())
 }

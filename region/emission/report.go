@@ -119,10 +119,13 @@ var noReport Report
 func (e *Emission) Repairs(id crdt.GenerationID) (list []Report) {
 	st := e.c.Replica.State()
 	g := st.Generation(id)
-	if g == nil || !st.Emits(g) {
+	if g == nil {
 		return nil
 	}
 	for outlet, box := range g.Outboxes() {
+		if !st.EmitsBy(g, box) {
+			continue
+		}
 		var report Report
 		if r, runs := e.runners.Runner(outletID{id, outlet}); runs {
 			report = r.report.Load().current()

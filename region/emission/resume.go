@@ -66,14 +66,14 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 		c.Count = e.last.Count
 	}
 	// Records that come again make rows dirty, and batches send those unread, at ranks that the sink has. Stages have cursor.Base for that.
-	if sameEpoch && c.Causes.Has(outbox.OldState) && e.mayReplay(g) && !outbox.Sweeps(g.Spec) && !g.Plan.SendsBeside() {
+	if sameEpoch && c.Causes.Has(outbox.OldState) && e.mayReplay(g) && !outbox.Sweeps(g.Spec) && !g.SendsBeside() {
 		c.Count++
 	}
 	// A regional job's topic has gone with its cursor, and may have had more than a checkpoint knows. Each restore has a higher member number.
 	if e.last == nil && c.Causes.Has(outbox.LostCommits) && g.Regional() && writesOwnTopics(st, g) {
 		c.Count = o.Count + uint64(st.Ownership().Incarnation)
 	}
-	inherited := !sameEpoch && o.Written == 0 && o.Partial > crdt.MinTime && !g.Plan.Emit.EveryRegion
+	inherited := !sameEpoch && o.Written == 0 && o.Partial > crdt.MinTime && !g.EveryRegion()
 	if c.Causes == 0 && inherited && sinks.KindOf(o.Outlet).FailsOver {
 		c.Causes = outbox.Flipped
 	}
@@ -87,7 +87,7 @@ func (e *evidence) sent(g *shard.OutletView) (end int64, shared bool) {
 		end = e.last.Sent
 	}
 	for _, c := range e.others {
-		if c.Tells && !g.Plan.Emit.EveryRegion {
+		if c.Tells && !g.EveryRegion() {
 			end = max(end, c.Sent)
 			shared = true
 		}
@@ -204,7 +204,7 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 // probe writes the cursor again, which fails if the sink has lost it. Where all regions write the same rows to one target, it also takes
 // over a rank that another region's repair has raised, or the target would ignore this region from then on.
 func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.OutletView) error {
-	if err := r.write(ctx, r.cursor); err != nil || !g.Plan.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
+	if err := r.write(ctx, r.cursor); err != nil || !g.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
 		return err
 	}
 	others, err := r.otherCursors(ctx)

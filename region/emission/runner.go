@@ -195,7 +195,7 @@ func (r *runner) run(ctx context.Context) {
 		changed := r.e.c.Replica.Changed()
 		st := r.e.c.Replica.State()
 		g := r.in(st)
-		if g == nil || !st.Emits(g.Generation) {
+		if g == nil || !st.Emits(g) {
 			if !r.end(ctx, g) || !awaitChange(ctx, changed) {
 				return
 			}
@@ -332,7 +332,7 @@ func (r *runner) finish(ctx context.Context, g *shard.OutletView) error {
 	}
 	st := r.e.c.Replica.State()
 	g = r.in(st)
-	if g == nil || st.Emits(g.Generation) || g.Outbox.Open == nil {
+	if g == nil || st.Emits(g) || g.Outbox.Open == nil {
 		return nil
 	}
 	if r.cursor.N != g.Outbox.Last {
@@ -353,7 +353,7 @@ func (r *runner) finish(ctx context.Context, g *shard.OutletView) error {
 
 // othersSentMore reports whether another region may have sent more than this one knows.
 func (r *runner) othersSentMore(g *shard.OutletView) bool {
-	return !g.Plan.Emit.EveryRegion && r.peers().Shown(g.Generation) > g.Outbox.Theirs
+	return !g.EveryRegion() && r.peers().Shown(g.Generation) > g.Outbox.Theirs
 }
 
 // idle waits for a change.

@@ -43,7 +43,7 @@ func fences(err error) bool {
 func (r *runner) awaitsSibling(st *shard.State, g *shard.OutletView) bool {
 	return r.awaitsSwitch(st, g) || st.AwaitsSibling(g) || slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
 		other, runs := r.e.runners.Runner(outletID{sibling.ID, r.sink})
-		return st.Emits(sibling.Generation) && (!runs || other.mustFence(st, sibling))
+		return st.Emits(sibling) && (!runs || other.mustFence(st, sibling))
 	})
 }
 

@@ -133,7 +133,7 @@ func (w *simWorld) compareRows(what string, rows map[simRow]simSent) {
 func (w *simWorld) wantNoDifferences() {
 	for _, r := range w.regions {
 		for id, x := range r.runners {
-			if g := x.in(r.State()); w.t.Failed() || !r.State().Emits(g.Generation) || (w.ofSessions() && len(w.switches) > 0) {
+			if g := x.in(r.State()); w.t.Failed() || !r.State().Emits(g) || (w.ofSessions() && len(w.switches) > 0) {
 				continue
 			}
 			if got := x.dryRun(w.t.Context(), &order{}); got.State != Done || got.Missing+got.Different+got.Extra > 0 {

@@ -131,11 +131,11 @@ func (r *simRegion) send(v *simVersion) bool {
 	switch flying := r.flying[v.id]; {
 	case flying != nil && flying.runner == x:
 		r.land(v)
-	case !st.Emits(g.Generation) && g.Outbox.Open == nil:
+	case !st.Emits(g) && g.Outbox.Open == nil:
 		x.outlet.Close()
 		x.dropPass()
 		return false
-	case !st.Emits(g.Generation):
+	case !st.Emits(g):
 		err = x.finish(ctx, g)
 	case g.Outbox.From != "":
 		if r.w.rng.IntN(2) == 0 { // a step can't wait for that
@@ -177,7 +177,7 @@ func (r *simRegion) Shown(g *shard.Generation) int64 {
 	if r.w.cut {
 		return crdt.MinTime
 	}
-	return r.other.State().Generation(g.ID).Shown()
+	return r.other.State().Generation(g.ID).ShownByOwners()
 }
 
 // Yielded implements Others.

@@ -131,7 +131,7 @@ type simOutlet struct {
 }
 
 func (o *simOutlet) heedsEpochs() bool {
-	return o.r.w.sink == oneTable && o.spec.Epoch > 0 && !o.spec.Stage.Plan.Emit.EveryRegion
+	return o.r.w.sink == oneTable && o.spec.Epoch > 0 && !o.spec.EveryRegion()
 }
 
 func (o *simOutlet) checkEpoch() error {

@@ -70,7 +70,7 @@ func (r *runner) newSinkDiff(st *shard.State, g *shard.OutletView, without []crd
 	s := &sinkDiff{r: r, g: g, epoch: uint64(r.epoch(st, g)), after: g.Horizon, ahead: crdt.MinTime, sent: r.watchers.add(g.Outbox.Partial)}
 	s.differences.Dir = r.e.c.Scans.Dir
 	others := r.otherRegions(st)
-	if g.Plan.Emit.EveryRegion {
+	if g.EveryRegion() {
 		s.beside = r.sharesTarget.Load() && len(others) > 0
 	} else if !r.sharesTarget.Load() {
 		s.regions = slices.DeleteFunc(others, func(region crdt.RegionID) bool { return slices.Contains(without, region) })

@@ -86,7 +86,7 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.OutletView) error {
 		changed := r.e.c.Replica.Changed()
 		st := r.e.c.Replica.State()
 		why := lacksEpoch(st, g)
-		if why == nil || !st.Emits(g.Generation) {
+		if why == nil || !st.Emits(g) {
 			return nil
 		}
 		r.setWaitReason(why)

@@ -67,7 +67,7 @@ func (r echoRun) canWait(cfg *shard.Config, told summaries, st *shard.State) boo
 	for _, s := range told.list {
 		g := st.Generation(s.Generation)
 		floor, ok := st.Floor(cfg, g)
-		if !ok || floor < s.Floor || g.Shown() != s.Shown || sentOf(st, g) != s.Sent {
+		if !ok || floor < s.Floor || g.ShownByOwners() != s.Shown || sentOf(st, g) != s.Sent {
 			return false
 		}
 	}

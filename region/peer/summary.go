@@ -45,7 +45,7 @@ type Summary struct {
 // summaryOf returns a shard's summary; the caller fills in the floor. old is the one before, or nil.
 func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID, old *Summary) *Summary {
 	s := &Summary{Generation: g.ID, from: g, Horizon: g.Horizon, Watermark: g.Watermark, Floor: crdt.MinTime,
-		Sent: sentOf(st, g), Shown: g.Shown(), Yielded: st.Yielded(g)}
+		Sent: sentOf(st, g), Shown: g.ShownByOwners(), Yielded: st.Yielded(g)}
 	s.Declared = lists.Filter(g.Origins(), g.Declared)
 	if old != nil && old.from == g {
 		s.Points, s.Idle = old.Points, old.Idle
@@ -65,7 +65,7 @@ func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID, old *Su
 
 // sentOf returns Summary.Sent.
 func sentOf(st *shard.State, g *shard.Generation) int64 {
-	if st.Owns() && st.Emits(g) {
+	if st.Owns() && st.EmitsAny(g) {
 		return g.Sent()
 	}
 	return crdt.MinTime

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/watershed-db/watershed/internal/edition"
@@ -19,4 +20,17 @@ func (s jobService) withEdition(pins []job.Pinned, name string, inForce uint32) 
 			"Run `watershed upgrade --to %[3]d`, and then set the edition in the %[1]s's file", s.kind(), chosen, format.Editions)}
 	}
 	return job.WithEdition(pins, chosen), nil
+}
+
+// editionOf returns the edition that a job has here unless its file names one. Without one it returns the node's compatibility, if any.
+func (s jobService) editionOf(ctx context.Context, name string) edition.Edition {
+	chosen := s.o.EditionChoice().Value()
+	live, runs := s.o.Router.State(0).Registry().Serving(name)
+	switch own := job.EditionOf(live.Pinned); {
+	case own != edition.None:
+		return own
+	case edition.None.Before(chosen) && (runs || s.Workflows.CommonFormat(ctx) < format.Editions):
+		return edition.None
+	}
+	return chosen
 }

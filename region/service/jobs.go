@@ -48,10 +48,17 @@ const forwarded = "watershed-forwarded"
 // check parses a job file and asks the log about its topics.
 func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.Plan, findings) {
 	name = cmp.Or(name, s.kind()+".yaml")
-	j, err := s.parse(ctx, name, file)
-	if err == nil {
-		err = j.Review.Unsaid
+	parsed, err := s.parse(ctx, name, file)
+	if err != nil {
+		return nil, findingsOf(err)
 	}
+	j, found := s.checkParsed(ctx, name, parsed)
+	found.job = parsed.Name
+	return j, found
+}
+
+func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) (*plan.Plan, findings) {
+	err := j.Review.Unsaid
 	if err != nil {
 		return nil, findingsOf(err)
 	}
@@ -149,7 +156,7 @@ func (s jobService) validate(ctx context.Context, name string, file []byte) (*wa
 	}
 	out := &watershedv1.ValidateJobResponse{Problems: found.problems, Warnings: found.warnings}
 	out.Findings = &watershedv1.Findings{Uncallable: found.uncallable, Starting: found.reason == reasonStarting,
-		TooNew: &found.tooNew, LacksDelivery: found.lacksDelivery, Edition: string(s.o.EditionChoice().Value())}
+		TooNew: &found.tooNew, LacksDelivery: found.lacksDelivery, Edition: string(s.editionOf(ctx, found.job))}
 	if j != nil {
 		out.Name = j.Name
 		out.Crossing = found.crossing

@@ -37,7 +37,7 @@ func topicWriters(st *shard.State) (list []topicWriter) {
 		}
 		for outlet, box := range g.Outboxes() {
 			for _, sink := range g.Plan.Emit.SinksOf(outlet) {
-				if t := sinks.TraitsOf(sink); t.Topic != "" && t.Flat != nil && g.Plan.Emit.EveryRegion && box.Serves() {
+				if t := sinks.TraitsOf(sink); t.Topic != "" && t.Flat != nil && box.EveryRegion(g.Plan) && box.Serves() {
 					list = append(list, topicWriter{g.ID, outlet, t.Topic, t.Flat.Upsert})
 				}
 			}

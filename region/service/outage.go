@@ -71,7 +71,7 @@ func (s clusterService) RegionAway(ctx context.Context, in *watershedv1.RegionAw
 	out := &watershedv1.RegionAwayResponse{From: s.o.Region, Shards: s.stranded(ctx, region)}
 	out.Jobs, out.Folds = namesOfJobs(first, func(j *plan.Plan) bool {
 		concerned := !j.Scope.Regional || region == s.o.RegionID()
-		return concerned && absence.Stops(j) && !absence.ChoiceOf(j, first.Registry().Defaults()).Partial
+		return concerned && absence.Stops(j) && (!absence.ChoiceOf(j, first.Registry().Defaults()).Partial || absence.HasWaitingSinks(j))
 	})
 	return out, nil
 }
@@ -117,7 +117,7 @@ func (s *Server) stranded(ctx context.Context, region crdt.RegionID) []uint32 {
 
 // sinksWait reports whether a generation's rows wait for sources that are left out.
 func sinksWait(g *shard.Generation) bool {
-	return g.Sends() && !g.SendsPartial() && absence.Stops(g.Plan)
+	return g.Sends() && ((!g.SendsPartial() && absence.Stops(g.Plan)) || (!g.Absence.Excused && absence.HasWaitingSinks(g.Plan)))
 }
 
 // outageOf returns what shard 0 leaves out of a generation, or nil.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -78,7 +79,7 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 		}
 		reading = append(reading, g)
 		first := len(checks)
-		checks = append(checks, s.sinkChecks(ref, g.Plan)...)
+		checks = append(checks, s.sinkChecks(ref, g)...)
 		if coordinates && st.Serves(g) {
 			checks = append(checks, s.outageChecks(ref.name(), g.Plan)...)
 		}
@@ -103,15 +104,15 @@ func (s *Server) takeoverChecks() (checks []standby.Check) {
 	return checks
 }
 
-func (s *Server) sinkChecks(ref jobRef, j *plan.Plan) []standby.Check {
+func (s *Server) sinkChecks(ref jobRef, g *shard.Generation) []standby.Check {
 	if s.o.TrySink == nil || ref.isPipe() {
 		return nil
 	}
-	return lists.Map(j.Emit.Sinks, func(sink job.Sink) standby.Check {
+	return lists.Map(g.Plan.Emit.Sinks, func(sink job.Sink) standby.Check {
 		name := sink.Kind() + ":" + sink.Target()
-		spec := s.trialSpec(ref, j, sink)
+		spec := s.trialSpec(ref, g.Plan, sink)
 		return standby.Check{
-			Kind: standby.Sink, Job: ref.name(), Subject: name, OfOwner: !j.Emit.EveryRegion,
+			Kind: standby.Sink, Job: ref.name(), Subject: name, OfOwner: g.OwnerWrites(job.OutletOf(sink)),
 			Action: fmt.Sprintf("write the rows of %s to %s", ref.name(), name),
 			Try:    func(ctx context.Context) error { return s.o.TrySink(ctx, spec) },
 		}
@@ -124,6 +125,8 @@ func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink job.Sink) emit.Spec {
 		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
 		Shard: uint32(s.o.Shards - 1), Shards: s.o.Shards, Sinks: []job.Sink{sink},
 	}
+	// Another region in the target is no obstacle if the owner would take it over.
+	spec.SharedTarget = s.o.Router.State(0).Format >= format.SinkWriters && j.FallsBackToOwner(job.OutletOf(sink))
 	if shared, ok := sharing.In(s.o.Router.State(0), ref.lineage).Sink(spec.Generation, job.OutletOf(sink)); ok {
 		spec.Began = shared.Began
 	}

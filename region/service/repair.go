@@ -38,7 +38,7 @@ const (
 	repairExamples = 5
 )
 
-// repairOrder is the part of a request that is about one generation.
+// repairOrder is the part of a request that is about one outlet of a generation.
 type repairOrder struct {
 	*peerv1.RepairOrder
 	everyRegion bool
@@ -58,6 +58,7 @@ func (s lifecycleService) Repair(in *watershedv1.RepairRequest, stream grpc.Serv
 		for _, order := range orders {
 			s.pollRepair(ctx, order, regions, out)
 		}
+		out.Unchecked = slices.Compact(out.Unchecked)
 		if len(out.Unchecked) == 0 {
 			answered = time.Now()
 		}
@@ -95,7 +96,7 @@ func (before blockages) giveUp(list []*watershedv1.SinkRepair, now time.Time) bl
 	return after
 }
 
-// repairOrders checks a request. It returns an order for each generation with sinks, and the regions to give them to.
+// repairOrders checks a request. It returns an order for each outlet of each generation, and the regions to give them to.
 func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrder, regions []string, err error) {
 	first := s.o.Router.Replica(0)
 	st := first.State()
@@ -121,9 +122,9 @@ func (s *Server) repairOrders(in *watershedv1.RepairRequest) (orders []repairOrd
 		outlets := lists.Filter(g.Plan.Emit.Outlets(), func(outlet string) bool {
 			return slices.Contains([]string{"", outlet, sinks.KindOf(outlet).Name}, in.GetSink())
 		})
-		if len(outlets) > 0 {
-			order := &peerv1.RepairOrder{Id: rand.Text(), Generation: g.ID[:], DryRun: in.GetDryRun(), Without: in.GetWithout(), Outlets: outlets}
-			orders = append(orders, repairOrder{order, g.Plan.Emit.EveryRegion})
+		for _, outlet := range outlets {
+			order := &peerv1.RepairOrder{Id: rand.Text(), Generation: g.ID[:], DryRun: in.GetDryRun(), Without: in.GetWithout(), Outlets: []string{outlet}}
+			orders = append(orders, repairOrder{order, g.Plan.Emit.FromEveryRegion(outlet)})
 		}
 	}
 	switch slices.Sort(all); {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -28,7 +29,7 @@ func (s jobService) translate(ctx context.Context, name string, text []byte) ([]
 		live, _ := s.o.Router.State(0).Registry().Serving(j.Name)
 		return sqljob.LacksDelivery(live.Pinned), nil
 	}
-	d = d.WithEdition(s.o.EditionChoice().Value())
+	d.Edition = func(j *plan.Plan) (edition.Edition, error) { return s.editionOf(ctx, j.Name), nil }
 	if s.replay {
 		d.Running = nil
 	}

@@ -105,10 +105,10 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 			x.Watermark = crdt.MinTime
 		}
 	}
-	if st.Emits(g) {
-		x.Sent = g.Finished()
+	if st.EmitsAny(g) {
+		x.Sent = st.Finished(g)
 	}
-	if st.Emits(g) || !g.Sends() {
+	if st.EmitsAll(g) || !g.Sends() {
 		x.Senders = []uint32{uint32(r.Shard())}
 	}
 	if g.Plan.Needs().Owner && addFold(&x, r, g, st.Lineage(g).Timeline) != nil {

@@ -20,6 +20,8 @@ type Absence struct {
 	Sources []crdt.Source   // of other regions; sorted
 	// Sinks says that sinks get partial windows even if the job's file does not ask for them.
 	Sinks bool
+	// Excused says that even the sinks which wait by themselves get them, since an operator has declared those regions away.
+	Excused bool
 }
 
 // Empty reports whether no source is left out.
@@ -45,21 +47,26 @@ func (x Absence) Origins() []crdt.RegionID {
 
 // Equal reports whether both say the same.
 func (x Absence) Equal(o Absence) bool {
-	return x.Sinks == o.Sinks && slices.Equal(x.Regions, o.Regions) && slices.Equal(x.Sources, o.Sources)
+	return x.Sinks == o.Sinks && x.Excused == o.Excused && slices.Equal(x.Regions, o.Regions) && slices.Equal(x.Sources, o.Sources)
 }
+
+// The bits of an Absence's last byte.
+const sinksFlag, excusedFlag = 1, 2
 
 func (x Absence) appendTo(b []byte) []byte {
 	b = registry.AppendRegions(b, x.Regions)
 	b = wire.AppendList(b, x.Sources, func(s crdt.Source, b []byte) []byte { return crdt.AppendSource(b, s) })
-	return wire.AppendBool(b, x.Sinks)
+	return append(b, wire.Flag(x.Sinks, sinksFlag)|wire.Flag(x.Excused, excusedFlag))
 }
 
 func readAbsence(r *registry.Reader) Absence {
-	return Absence{
+	x := Absence{
 		Regions: r.Regions(),
 		Sources: wire.List(&r.Reader, registry.MaxSources, r.Source, crdt.CompareSources),
-		Sinks:   r.Bool(),
 	}
+	flags := r.UvarintTo(sinksFlag | excusedFlag)
+	x.Sinks, x.Excused = flags&sinksFlag != 0, flags&excusedFlag != 0
+	return x
 }
 
 // Absent replaces the Absence of a generation.
@@ -163,7 +170,7 @@ func (g *Generation) SendsPartial() bool { return g.Plan.Emit.Partial || g.Absen
 
 // TakesPartial is SendsPartial for the view of one sink.
 func (g *StageView) TakesPartial() bool {
-	return g.SendsPartial() || g.Delivery.Early || g.Delivery.SkipsAbsent
+	return (g.SendsPartial() && !g.Delivery.Waits) || g.Absence.Excused || g.Delivery.Early || g.Delivery.SkipsAbsent
 }
 
 // Closed returns the time up to which the stage's windows are due for sinks.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -68,8 +69,11 @@ func (c *AddGeneration) ReadBody(r *registry.Reader) {
 
 func (c *UpdateGeneration) AppendBody(b []byte) []byte {
 	b = append(wire.AppendBytes(append(b, c.ID[:]...), c.File), c.Meaning[:]...)
-	if c.FixedEpoch {
-		b = wire.AppendBool(b, true)
+	if c.FixedEpoch || c.Edition != "" {
+		b = wire.AppendBool(b, c.FixedEpoch)
+	}
+	if c.Edition != "" {
+		b = wire.AppendBytes(b, c.Edition)
 	}
 	return b
 }
@@ -80,7 +84,12 @@ func (c *UpdateGeneration) ReadBody(r *registry.Reader) {
 		return
 	}
 	c.FixedEpoch = r.Bool()
-	if !c.FixedEpoch {
+	if len(r.B) > 0 {
+		c.Edition = edition.Edition(r.Text(registry.MaxName))
+		if !edition.None.Before(c.Edition) {
+			r.Fail("unknown edition %q", c.Edition)
+		}
+	} else if !c.FixedEpoch {
 		r.Fail("a generation without a fixed epoch has the field for one")
 	}
 }

@@ -43,7 +43,7 @@ func examples(tb testing.TB) []Command {
 	tableEntry := registry.Entry{Epoch: 1, Position: 3, Op: registry.TableAdded, Generation: id, Name: "drivers", File: []byte("f"), Table: drivers.Def}
 	return append([]Command{
 		&AddGeneration{id, "count", []byte("file"), [32]byte{1, 2}, job.BuiltinsOf(j)},
-		&UpdateGeneration{id, []byte("file"), [32]byte{3}, false},
+		&UpdateGeneration{id, []byte("file"), [32]byte{3}, false, ""},
 		&DropGeneration{id},
 		&AddSources{id, "a", points},
 		&Advance{advance},
@@ -75,7 +75,8 @@ func examples(tb testing.TB) []Command {
 		verdictExamples()[0], verdictExamples()[1], &PinMarks{id, "b", []MarkNumber{{s, 0}, {t, 70_000}}},
 		&outbox.Repair{Generation: id, Epoch: 2<<16 | 1, Step: outbox.RepairAsk, Asked: 3, Causes: outbox.NewOwner, Count: 4, Full: 5, Partial: 6, UpTo: 7, Shown: 8, Away: true},
 		&Expire{id, []crdt.Slot{{Time: -5, Key: []byte{2}}, {Time: crdt.MaxTime, Key: []byte{1}}}},
-		&Recall{id, []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 3)}}, []Winner{{[]byte{1}, "b", 40_000, 5, -6, -8}}},
+		&Recall{id, []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 3)}}, []Winner{{[]byte{1}, "b", 40_000, 5, -6, -8, nil},
+			{[]byte{2}, "b", 40_000, 5, -6, -8, crdt.AppendSource(nil, s)}}},
 		&Hide{id, -5},
 		&Trim{id, "b", [][]byte{{1}, {2, 3}}},
 		&PinEras{id, "a", "b", 300, false})...)...)

@@ -106,12 +106,10 @@ func (s *State) unsent(g *StageView) int64 {
 			sent = min(sent, box.Sent())
 		}
 		return sent
-	case s.Emits(g.Generation):
-		return g.released()
 	case g.Spec.Number > 0 && g.Sends(): // where another region sends a later stage, the cursors follow it
-		return g.Sent()
+		return min(g.Sent(), s.released(g.Generation))
 	}
-	return crdt.MaxTime
+	return s.released(g.Generation)
 }
 
 // neededByNext returns the highest horizon of a stage that all its readers allow.

@@ -33,6 +33,9 @@ func commandFormat(c Command) byte {
 	if x, ok := c.(*Install); ok && x.Failures > 0 {
 		return format.Inheritance
 	}
+	if followsSinkRules(c) {
+		return format.SinkWriters
+	}
 	if delivers(c) {
 		return format.Delivery
 	}
@@ -89,6 +92,17 @@ func delivers(c Command) bool {
 	return outbox.Delivering(c)
 }
 
+// followsSinkRules reports whether a command needs format.SinkWriters.
+func followsSinkRules(c Command) bool {
+	switch c := c.(type) {
+	case *UpdateGeneration:
+		return c.Edition != ""
+	case *Absent:
+		return c.Absence.Excused
+	}
+	return outbox.SharesTarget(c)
+}
+
 // checkPins refuses pins of a format that is not in force.
 func (s *State) checkPins(name string, pins []job.Pinned) error {
 	if f := registry.FormatOf(pins); f > s.Format {
@@ -140,7 +154,7 @@ func (a *applier) raiseFormat(c *Raise) {
 	beginsRepairs := a.st.Format < format.Repair && c.Format >= format.Repair
 	a.st.Format = c.Format
 	for _, g := range a.st.Generations() {
-		if beginsRepairs && a.st.Emits(g) {
+		if beginsRepairs && a.st.EmitsAny(g) {
 			for box := range a.outboxes(a.edit(g.ID)) {
 				box.BeginRepairs()
 			}

@@ -2,10 +2,12 @@ package shard
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -58,11 +60,11 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	case g.Meaning != c.Meaning:
 		a.end(Refused, "another meaning is another generation")
 		return
-	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch:
+	case bytes.Equal(g.Plan.File, c.File) && registry.HasFixedEpoch(g.Pinned) == c.FixedEpoch && job.EditionOf(g.Pinned) == cmp.Or(c.Edition, edition.None):
 		a.end(Duplicate, "")
 		return
 	}
-	pins := registry.SetFixedEpoch(g.Pinned, c.FixedEpoch)
+	pins := job.WithEdition(registry.SetFixedEpoch(g.Pinned, c.FixedEpoch), c.Edition)
 	j, err := job.Load(g.Name, bytes.Clone(c.File), pins)
 	if err != nil {
 		a.end(Malformed, "%v", err)
@@ -99,6 +101,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 			box.Revise()  // what changed meanwhile was not marked
 			box.Until = 0 // or for another owner
 		}
+		box.FollowWriters(before)
 		box.FollowKeyTypes(before.Emit.SinksOf(box.Outlet))
 	}
 	a.Set(fileKey(g.ID), j.File)

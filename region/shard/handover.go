@@ -92,9 +92,9 @@ func (s *Snapshot) Handover(id crdt.GenerationID, outlet string, epoch uint64, a
 // one Shown for all outlets. If a handover named less, the next owner would treat the difference as new, and retract hidden
 // rows a second time.
 func (g *Generation) maxShown() int64 {
-	most := g.Shown()
+	most := g.ShownByOwners()
 	for _, box := range g.Outboxes() {
-		if box.Open != nil {
+		if box.Open != nil && !box.EveryRegion(g.Plan) {
 			most = max(most, box.Open.To)
 		}
 	}

@@ -6,10 +6,45 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
-// Emits reports whether this region sends the rows of a generation to sinks by an outbox. A fold has none.
-func (s *State) Emits(g *Generation) bool {
-	return (s.Owns() || g.Plan.Emit.EveryRegion && !s.removed) && g.Sends() && !g.Dormant()
+// Emits reports whether this region sends the rows of an outlet by its outbox. A fold has none.
+func (s *State) Emits(g *OutletView) bool { return s.EmitsBy(g.Generation, &g.Outbox) }
+
+// EmitsBy is Emits for one of a generation's Outboxes.
+func (s *State) EmitsBy(g *Generation, box *outbox.State) bool {
+	return (s.Owns() || box.EveryRegion(g.Plan) && !s.removed) && g.Sends() && !g.Dormant()
 }
+
+// EmitsAny reports whether this region Emits for any outlet of a generation.
+func (s *State) EmitsAny(g *Generation) bool {
+	return g.anyOutbox(func(box *outbox.State) bool { return s.EmitsBy(g, box) })
+}
+
+// EmitsAll reports whether it does for all of them.
+func (s *State) EmitsAll(g *Generation) bool { return s.EmitsAny(g) && (s.Owns() || !g.NeedsOwner()) }
+
+// NeedsOwner reports whether only the shard's owner writes some sink of the generation.
+func (g *Generation) NeedsOwner() bool {
+	return g.anyOutbox(func(box *outbox.State) bool { return !box.EveryRegion(g.Plan) })
+}
+
+// sentByEveryRegion reports whether every region writes some sink of the generation.
+func (g *Generation) sentByEveryRegion() bool {
+	return g.anyOutbox(func(box *outbox.State) bool { return box.EveryRegion(g.Plan) })
+}
+
+// OwnerWrites reports whether only the shard's owner writes an outlet, which may be that of a fold.
+func (g *Generation) OwnerWrites(outlet string) bool {
+	if box := g.outboxes.Find(outlet); box != nil {
+		return !box.EveryRegion(g.Plan)
+	}
+	return !g.Plan.Emit.FromEveryRegion(outlet)
+}
+
+// EveryRegion reports whether every region writes the outlet, and not only the shard's owner.
+func (g *OutletView) EveryRegion() bool { return g.Outbox.EveryRegion(g.Plan) }
+
+// SendsBeside reports whether other regions send the same rows at the same time, perhaps to the same target.
+func (g *OutletView) SendsBeside() bool { return g.EveryRegion() && !g.Regional() }
 
 // Sends reports whether any region sends the rows of a generation to sinks.
 func (g *Generation) Sends() bool { return len(g.Plan.Emit.Sinks) > 0 && g.Plan.Needs().Queries }
@@ -18,18 +53,21 @@ func (g *Generation) Sends() bool { return len(g.Plan.Emit.Sinks) > 0 && g.Plan.
 func (a *applier) outbox(whole *Generation, box *outbox.State) *outbox.Step {
 	g := whole.Stage(whole.readBy(box))
 	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Stage: g.Spec, Seams: a.st.seams(g.Source()), Sources: g, Index: a.index, Horizon: g.Horizon,
-		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.Emits(g.Generation) && !box.Unused, Epoch: a.st.Epoch(),
+		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: box.Feeds > 0 || a.st.EmitsBy(whole, box) && !box.Unused, Owns: a.st.Owns(), Epoch: a.st.Epoch(),
 		Format: a.st.Format, Delivery: g.Plan.DeliveryOf(box.Outlet), Held: a.st.Held(whole), AwaitsCutover: a.st.AwaitsCutover(whole)}
 }
 
 // changeOwner adapts the outboxes when the region becomes the shard's owner or ceases to be it. former is the owner before.
 func (a *applier) changeOwner(former crdt.RegionID) {
 	for _, g := range a.st.Generations() {
-		if !g.Sends() || g.Plan.Emit.EveryRegion {
+		if !g.Sends() || !g.NeedsOwner() {
 			continue
 		}
 		g = a.edit(g.ID)
 		for _, box := range g.Outboxes() {
+			if box.EveryRegion(g.Plan) {
+				continue
+			}
 			if s := a.outbox(g, box); a.st.Owns() {
 				s.Succeed(former, former == a.cfg.Self)
 			} else {

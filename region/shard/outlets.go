@@ -27,23 +27,44 @@ func (g *Generation) Sent() int64 {
 	return sent
 }
 
-// Finished is like Sent, but counts nothing as sent while the rows that a lost owner has left in a shared sink are yet to be searched for.
-func (g *Generation) Finished() int64 {
+func (g *Generation) anyOutbox(test func(*outbox.State) bool) bool {
 	for _, box := range g.Outboxes() {
-		if box.Doubt != 0 {
-			return crdt.MinTime
+		if test(box) {
+			return true
 		}
 	}
-	return g.released()
+	return false
 }
 
-// released is like Sent, but also waits for repairs that have only rows to retract.
-func (g *Generation) released() int64 {
-	released := g.Sent()
+// Finished is like released, but counts nothing as sent while the rows that a lost owner has left in a shared sink are yet to be searched for.
+func (s *State) Finished(g *Generation) int64 {
+	if g.anyOutbox(func(box *outbox.State) bool { return box.Doubt != 0 && s.EmitsBy(g, box) }) {
+		return crdt.MinTime
+	}
+	return s.released(g)
+}
+
+// released is Sent for the sinks that this region writes. It also waits for repairs that have only rows to retract.
+func (s *State) released(g *Generation) int64 {
+	released := int64(crdt.MaxTime)
 	for _, box := range g.Outboxes() {
-		released = min(released, box.Repaired())
+		if s.EmitsBy(g, box) {
+			released = min(released, box.Sent(), box.Repaired())
+		}
 	}
 	return released
+}
+
+// ShownByOwners is Shown for the sinks that only the owner writes. Regions tell it each other, and the owner takes a rise for rows of
+// a predecessor, which need a repair.
+func (g *Generation) ShownByOwners() int64 {
+	shown := int64(crdt.MinTime)
+	for i := range g.outboxes {
+		if box := &g.outboxes[i]; box.Feeds == 0 && !box.EveryRegion(g.Plan) {
+			shown = max(shown, box.Shown)
+		}
+	}
+	return shown
 }
 
 // Shown returns the window end up to which anyone may have sent rows to any sink.

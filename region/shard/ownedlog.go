@@ -103,7 +103,7 @@ func (a *applier) resume(change func()) {
 	former, _ := a.st.Owner()
 	var silent []*Generation
 	for _, g := range a.st.Generations() {
-		if g.Plan.Emit.EveryRegion && !a.st.Emits(g) {
+		if g.sentByEveryRegion() && !a.st.EmitsAny(g) {
 			silent = append(silent, g)
 		}
 	}
@@ -112,7 +112,7 @@ func (a *applier) resume(change func()) {
 		a.changeOwner(former)
 	}
 	for _, g := range silent {
-		if a.st.Emits(g) {
+		if a.st.EmitsAny(g) {
 			g = a.edit(g.ID)
 			a.rewind(g, g.Stages()-1)
 		}

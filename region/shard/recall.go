@@ -37,10 +37,19 @@ type Winner struct {
 	Class  uint16
 	// As in record.Cell.
 	Since, Time, Offset int64
+	Source              []byte // nil unless it has a rows.Revision
 }
 
+// withSource is set in the encoded class of a Winner that has a Source.
+const withSource = 1 << 16
+
 func (w Winner) appendTo(b []byte) []byte {
-	b = appendUvarint(wire.AppendBytes(wire.AppendBytes(b, w.Key), w.Origin), uint64(w.Class))
+	b = wire.AppendBytes(wire.AppendBytes(b, w.Key), w.Origin)
+	if w.Source == nil {
+		b = appendUvarint(b, uint64(w.Class))
+	} else {
+		b = append(appendUvarint(b, uint64(w.Class)|withSource), w.Source...)
+	}
 	return appendVarint(appendVarint(appendVarint(b, w.Since), w.Time), w.Offset)
 }
 
@@ -52,7 +61,13 @@ func (c *Recall) ReadBody(r *registry.Reader) {
 	c.Generation = r.Take16()
 	c.Points = r.SourcePoints()
 	c.Winners = wire.List(&r.Reader, ExpireSlots, func() Winner {
-		return Winner{r.Bytes(keyspace.MaxUserKey), r.Region(), uint16(r.UvarintTo(1<<16 - 1)), r.Varint(), r.Varint(), r.Varint()}
+		w := Winner{Key: r.Bytes(keyspace.MaxUserKey), Origin: r.Region()}
+		class := r.UvarintTo(2*withSource - 1)
+		if class&withSource != 0 {
+			w.Source = crdt.AppendSource(nil, r.Source())
+		}
+		w.Class, w.Since, w.Time, w.Offset = uint16(class), r.Varint(), r.Varint(), r.Varint()
+		return w
 	}, func(a, b Winner) int { return bytes.Compare(a.Key, b.Key) })
 }
 
@@ -88,7 +103,7 @@ func (s *Snapshot) Winners(g *Generation, from, before []byte, most int) (c *Rec
 			continue
 		}
 		if v := winnerOf(held); v.cell.Since <= g.Horizon {
-			c.Winners = append(c.Winners, Winner{bytes.Clone(slot.Key), v.origin, v.class, v.cell.Since, v.cell.Time, v.cell.Offset})
+			c.Winners = append(c.Winners, v.asWinner(slot.Key))
 			size += len(slot.Key)
 		}
 	}
@@ -116,13 +131,15 @@ func (w *expiryWalk) versions(slot crdt.Slot) (held []heldVersion) {
 }
 
 func winnerOf(held []heldVersion) heldVersion {
-	best := held[0]
-	for _, v := range held[1:] {
-		if rows.Supersedes(&v.cell, &best.cell) {
-			best = v
-		}
+	return held[rows.Winner(lists.Map(held, func(v heldVersion) *record.Cell { return &v.cell })...)]
+}
+
+func (v heldVersion) asWinner(key []byte) Winner {
+	w := Winner{Key: bytes.Clone(key), Origin: v.origin, Class: v.class, Since: v.cell.Since, Time: v.cell.Time, Offset: v.cell.Offset}
+	if rows.HasRevision(&v.cell) {
+		w.Source = v.cell.Source
 	}
-	return best
+	return w
 }
 
 // lackedBy returns what a row's versions lack of the winner, as a cell to add to its slot.
@@ -138,10 +155,13 @@ func (w Winner) lackedBy(held []heldVersion, horizon int64) (cell record.Cell, o
 	} else {
 		cell = rows.VersionCell(^w.Time, ^w.Offset>>1, true, nil)
 		ok = cell.IsVersion() && cell.Offset == w.Offset // the winner is that delete
+		if w.Source != nil {
+			cell.Source = w.Source
+		}
 	}
 	cell.Since = w.Since
 	best := winnerOf(held)
-	return cell, ok && rows.Supersedes(&cell, &best.cell)
+	return cell, ok && rows.Winner(&best.cell, &cell) == 1
 }
 
 // lacked returns what a Recall adds to each origin.

@@ -132,7 +132,7 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 	e := election.EpochOf(1, 1)
 	w.do(Applied, &ownedlog.Change{Command: election.Command{Kind: election.Append, Write: election.Write{Epoch: e,
 		Prev: election.EntryID{Epoch: e, Position: 1}, Last: 4, Confirmed: 2}}, Entries: [][]byte{put(1), put(2), put(3)}})
-	emits := func() bool { st := w.m.State(); return st.Emits(st.Generation(w.id)) }
+	emits := func() bool { st := w.m.State(); return st.EmitsAny(st.Generation(w.id)) }
 	if !w.m.State().Owns() || !emits() {
 		t.Fatal("it owns nothing from the start")
 	}

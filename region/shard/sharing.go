@@ -30,7 +30,7 @@ func (s *State) AwaitsSibling(g *OutletView) bool { return s.awaitsSibling(g.ID,
 
 func (s *State) awaitsSibling(id crdt.GenerationID, box *outbox.State) bool {
 	return slices.ContainsFunc(s.siblings(id, box), func(g *OutletView) bool {
-		return g.Outbox.Void || g.Outbox.From != "" && s.Emits(g.Generation)
+		return g.Outbox.Void || g.Outbox.From != "" && s.Emits(g)
 	})
 }
 
@@ -45,7 +45,7 @@ func (s *State) Yielded(g *Generation) uint64 {
 		return 0
 	}
 	for _, box := range g.Outboxes() {
-		if box.Open != nil {
+		if box.Open != nil && !(box.EveryRegion(g.Plan) && g.NeedsOwner()) { // the next owner does not continue such a sink
 			return 0
 		}
 	}
@@ -73,7 +73,7 @@ func (s *State) neededByOthers(g *StageView) int64 {
 	}
 	for _, box := range g.Outboxes() {
 		for _, sibling := range s.siblings(g.ID, box) {
-			if s.Emits(sibling.Generation) {
+			if s.Emits(sibling) {
 				needed = min(needed, sibling.Outbox.Retracted(g.Spec))
 			}
 		}

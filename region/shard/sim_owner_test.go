@@ -238,9 +238,9 @@ func (r *ownerRegion) emit(other *ownerRegion) bool {
 	st, g := r.m.State(), r.generation()
 	o := g.Outbox
 	switch {
-	case !st.Emits(g.Generation) && o.Open == nil:
+	case !st.Emits(g) && o.Open == nil:
 		return false
-	case !st.Emits(g.Generation) && (r.batch == nil || !r.batch.written):
+	case !st.Emits(g) && (r.batch == nil || !r.batch.written):
 		r.must(&outbox.Unsent{Generation: r.w.id, N: o.Last})
 		r.batch = nil
 	case o.From != "":

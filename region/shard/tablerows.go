@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -47,7 +48,7 @@ func (s *Snapshot) OldRows(g *Generation, source int, before registry.Offsets) (
 		if stage.Needs().Versions { // the newest version of a row comes first
 			key, _ = record.Cut(key)
 		}
-		winner := slices.MaxFunc(versions, compareVersions)
+		winner := versions[rows.Winner(lists.Map(versions, func(v version) *record.Cell { return &v.Cell })...)]
 		if winner.old && !rows.Deletes(&winner.Cell) && !bytes.Equal(key, lastRow) {
 			count.Current++
 		}
@@ -83,13 +84,6 @@ type version struct {
 	old      bool
 	keepsOld bool // it leaves a value unchanged that an old version has
 	filtered bool // it is a delete only because the filter rejects it; see plan.Patching.MarksFiltered
-}
-
-func compareVersions(a, b version) int {
-	if rows.Supersedes(&a.Cell, &b.Cell) {
-		return 1
-	}
-	return -1
 }
 
 // versionWalk walks over the versions that one origin has of a table.
@@ -146,6 +140,7 @@ func (w *versionWalk) appendVersion(versions []version) ([]version, error) {
 	if err := v.Read(w.it.Cell()); err != nil || (class&rows.Override != 0 && !rows.Deletes(&v.Cell)) {
 		return versions, err
 	}
+	v.Source = bytes.Clone(v.Source)
 	before := w.before[class&^rows.Override]
 	v.old = rows.OffsetOf(&v.Cell) < before
 	if w.stage.Inputs[w.input].Envelope == plan.JobRows { // its versions have ranks in place of offsets

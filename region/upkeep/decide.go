@@ -347,7 +347,7 @@ func peersOf(g *shard.Generation, peers []peer.View) []peer.View {
 // sender reports whether the region that sends a generation's rows is known, and its floor with it. While a shard changes
 // hands the old owner allows any horizon again, and the new one has not yet reported what remains to be sent.
 func (s *Observation) sender(g *shard.Generation) bool {
-	return !g.Sends() || g.Plan.Emit.EveryRegion || s.State.Emits(g) || slices.ContainsFunc(s.Peers, func(p peer.View) bool {
+	return !g.Sends() || !g.NeedsOwner() || s.State.EmitsAll(g) || slices.ContainsFunc(s.Peers, func(p peer.View) bool {
 		told := p.Told[g.ID]
 		return told != nil && told.Sent > crdt.MinTime
 	})

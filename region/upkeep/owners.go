@@ -13,12 +13,12 @@ func (d *Decider) followOwners(s *Observation) (list []shard.Command) {
 		return nil
 	}
 	for _, g := range s.State.Generations() {
-		if !outbox.Sweeps(g.Plan.Last()) || s.State.Emits(g) {
+		if !outbox.Sweeps(g.Plan.Last()) || s.State.EmitsAll(g) {
 			continue
 		}
 		sent := min(s.ownerSent(g), g.Result().Watermark)
 		for outlet, box := range g.Outboxes() {
-			if box.Open == nil && sent > box.Sent() && sent < outbox.GlobalEnd-1 {
+			if !s.State.EmitsBy(g, box) && box.Open == nil && sent > box.Sent() && sent < outbox.GlobalEnd-1 {
 				c := &outbox.Inherit{Generation: g.ID, Epoch: s.State.Epoch(), Step: outbox.InheritCursors, Full: sent, Partial: sent}
 				list, d.followed = append(list, outbox.To(outlet, c)), s.Now
 			}

@@ -68,9 +68,28 @@ func ownTargets(c *contract) {
 	c.must(c.send(c.open(spec), "1", first))
 	theirs := spec
 	theirs.Region = "b"
-	if _, err := c.Opener().Open(c.Context(), theirs); !errors.Is(err, emit.ErrShape) {
-		c.Errorf("Open in a second region returns %v, want ErrShape", err)
+	if _, err := c.Opener().Open(c.Context(), theirs); !errors.Is(err, emit.ErrTaken) {
+		c.Errorf("Open in a second region returns %v, want ErrTaken", err)
 	}
-	c.wantCursor(c.open(spec), "1")
+	if trier, ok := c.Opener().(emit.Trier); ok {
+		c.must(trier.Try(c.Context(), spec))
+		if err := trier.Try(c.Context(), theirs); !errors.Is(err, emit.ErrTaken) {
+			c.Errorf("Try in a second region returns %v, want ErrTaken", err)
+		}
+	}
+	former := c.open(spec)
+	c.wantCursor(former, "1")
 	c.want(first)
+
+	theirs.SharedTarget = true
+	second := of("3/8", version(0, "y", 1))
+	c.must(c.send(c.open(theirs), "1", second))
+	if err := c.send(former, "2", of("3/8", version(0, "z", 6))); !errors.Is(err, emit.ErrFenced) {
+		c.Errorf("after the owner has opened the target, its first writer gets %v, want ErrFenced", err)
+	}
+	former.Close()
+	if _, err := c.Opener().Open(c.Context(), spec); !errors.Is(err, emit.ErrTaken) {
+		c.Errorf("the first writer's next Open returns %v, want ErrTaken", err)
+	}
+	c.want(first, second)
 }

@@ -101,7 +101,7 @@ func (o *outlet) staging() string {
 
 // checkEpoch refuses an epoch below the head's, and otherwise raises the head's to it.
 func (o *outlet) checkEpoch(h *head) error {
-	if o.spec.Epoch == 0 || o.spec.Stage.Plan.Emit.EveryRegion {
+	if o.spec.Epoch == 0 || o.spec.EveryRegion() {
 		return nil
 	}
 	if h.Epoch > o.spec.Epoch {
@@ -131,9 +131,12 @@ func (o *outlet) open(ctx context.Context) error {
 		return err
 	}
 	err = o.update(ctx, alwaysReady, func(h *head) error {
-		for region := range h.Regions {
-			if region != o.spec.Region && o.spec.NeedsOwnTarget() {
-				return fmt.Errorf("%s: %w", o.sink.Target(), emit.TargetTaken(region))
+		if err := o.checkAlone(h); err != nil && o.spec.NeedsOwnTarget() {
+			return err
+		}
+		if o.spec.FencesOthers() {
+			for region, w := range h.Regions {
+				h.Regions[region] = writer{Token: o.token, Cursor: w.Cursor}
 			}
 		}
 		h.Regions[o.spec.Region] = writer{Token: o.token, Cursor: h.Regions[o.spec.Region].Cursor}
@@ -143,6 +146,16 @@ func (o *outlet) open(ctx context.Context) error {
 		return err
 	}
 	return o.store.Delete(ctx, left)
+}
+
+// checkAlone fails if another region has opened the sink.
+func (o *outlet) checkAlone(h *head) error {
+	for region := range h.Regions {
+		if region != o.spec.Region {
+			return fmt.Errorf("%s: %w", o.sink.Target(), emit.TargetTaken(region))
+		}
+	}
+	return nil
 }
 
 // MinInterval implements emit.MinInterval.

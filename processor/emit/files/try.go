@@ -19,6 +19,9 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 	if err != nil {
 		return err
 	}
+	if err := (&outlet{store: s, spec: spec, sink: sink}).tryAlone(ctx); errors.Is(err, emit.ErrTaken) { // the trial below finds the other faults
+		return err
+	}
 	if f, ok := s.(folder); ok {
 		return f.try(sink.Path + "/_watershed/staged")
 	}
@@ -31,6 +34,22 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 		o.forget(sink)
 	}
 	return err
+}
+
+// tryAlone is checkAlone for rows that are exclusive. Unlike load, it moves no file.
+func (o *outlet) tryAlone(ctx context.Context) error {
+	if !o.spec.Exclusive() {
+		return nil
+	}
+	body, _, err := o.store.Get(ctx, o.headKey(), maxHead)
+	if err != nil {
+		return err
+	}
+	h, err := parseHead(body)
+	if err != nil {
+		return err
+	}
+	return o.checkAlone(&h)
 }
 
 // try creates and removes a hidden file in a folder below this one, or in the nearest above it that exists.

@@ -18,7 +18,7 @@ const cursorsColumns = `outlet text, sink text, region text, epoch bigint NOT NU
 	written_at timestamptz, PRIMARY KEY (outlet, sink, region)`
 
 // shared reports whether the outlet heeds the epochs of other regions.
-func (o *outlet) shared() bool { return o.spec.Epoch != 0 && !o.spec.Stage.Plan.Emit.EveryRegion }
+func (o *outlet) shared() bool { return o.spec.Epoch != 0 && !o.spec.EveryRegion() }
 
 // key returns the arguments $1 to $3 of the statements here, and more.
 func (o *outlet) key(more ...any) []any {
@@ -37,7 +37,8 @@ func (o *outlet) queueFence(b *pgx.Batch) {
 	}
 	// The transaction of a node that was stopped or cut off stays open, with its locks.
 	b.Queue(`SELECT pg_terminate_backend(a.pid) FROM `+cursors+` c JOIN pg_stat_activity a ON a.backend_xid = c.xmax
-		WHERE c.outlet = $1 AND c.sink = $2 AND (c.region = $5 OR c.region = '' AND $3) AND a.usename = current_user AND `+current, args(o.spec.Region)...)
+		WHERE c.outlet = $1 AND c.sink = $2 AND (c.region = $5 OR c.region = '' AND $3 OR $6) AND a.usename = current_user AND `+current,
+		args(o.spec.Region, o.spec.FencesOthers())...)
 	if o.shared() {
 		// This locks the row, so the highest epoch stays the same from here on.
 		b.Queue(`INSERT INTO `+cursors+` AS c (outlet, sink, region, epoch) SELECT $1::text, $2::text, '', $4::bigint WHERE `+current+`
@@ -47,6 +48,9 @@ func (o *outlet) queueFence(b *pgx.Batch) {
 			_, err := pgx.ForEachRow(rows, []any{&highest}, func() error { return &emit.EpochError{Epoch: highest} })
 			return err
 		})
+	}
+	if o.spec.FencesOthers() {
+		b.Queue(`UPDATE `+cursors+` SET token = '' WHERE outlet = $1 AND sink = $2 AND `+current, args()...)
 	}
 	o.token = rand.Text()
 	b.Queue(`INSERT INTO `+cursors+` (outlet, sink, region, token) SELECT $1::text, $2::text, $5::text, $6::text WHERE `+current+`

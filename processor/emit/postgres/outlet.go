@@ -60,13 +60,13 @@ func (o *outlet) open(ctx context.Context) error {
 	if !o.spec.NeedsOwnTarget() {
 		return pipeline(ctx, conn, queueBegin, o.queueFence, o.queueMarker, queueCommit)
 	}
-	if err := pipeline(ctx, conn, queueBegin); err != nil {
+	if err := pipeline(ctx, conn, queueBegin, o.queueFence); err != nil {
 		return err
 	}
 	if err := o.checkAlone(ctx, conn); err != nil {
 		return err
 	}
-	return pipeline(ctx, conn, o.queueFence, o.queueMarker, queueCommit)
+	return pipeline(ctx, conn, o.queueMarker, queueCommit)
 }
 
 // Cursors implements emit.Outlet.

@@ -59,20 +59,36 @@ func sweepCell(row *job.Row) pgtype.Text {
 	return text(emit.SweepTime(row))
 }
 
-// checkAlone fails if the outlet needs a table of its own, and another region has written there.
+// checkAlone fails if the outlet needs a table of its own, and another region has written there. It follows the fence, which locks the
+// region's cursor: an owner that fences other regions at the same time is either seen here, or takes the new token away.
 func (o *outlet) checkAlone(ctx context.Context, tx session) error {
 	if !o.spec.NeedsOwnTarget() {
 		return nil
 	}
-	var other *string
 	// The lock makes the second of two regions that begin at once see the first.
-	_, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext($1))`, o.spec.ID())
-	if err == nil {
-		err = tx.QueryRow(ctx, `SELECT min(region) FROM `+o.table.siblingName(cursorsTable)+`
-			WHERE outlet = $1 AND sink = $2 AND region NOT IN ('', $3)`, o.key()...).Scan(&other)
+	if _, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext($1))`, o.spec.ID()); err != nil {
+		return err
 	}
+	return o.table.checkWriters(ctx, tx, o.spec)
+}
+
+// tryAlone is checkAlone for a trial.
+func (t *table) tryAlone(ctx context.Context, tx session, spec emit.Spec) error {
+	if !spec.Exclusive() {
+		return nil
+	}
+	if there, err := exists(ctx, tx, t.siblingName(cursorsTable)); !there {
+		return err
+	}
+	return t.checkWriters(ctx, tx, spec)
+}
+
+func (t *table) checkWriters(ctx context.Context, tx session, spec emit.Spec) error {
+	var other *string
+	err := tx.QueryRow(ctx, `SELECT min(region) FROM `+t.siblingName(cursorsTable)+`
+		WHERE outlet = $1 AND sink = $2 AND region NOT IN ('', $3)`, spec.ID(), t.cursorName(), spec.Region).Scan(&other)
 	if other != nil {
-		return fmt.Errorf("table %s: %w", o.table, emit.TargetTaken(*other))
+		return fmt.Errorf("table %s: %w", t, emit.TargetTaken(*other))
 	}
 	return err
 }

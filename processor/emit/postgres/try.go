@@ -24,7 +24,13 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 		return err
 	}
 	defer o.release(p)
-	try := func(tx pgx.Tx) error { return newTable(spec, sink).try(ctx, tx, spec.Shared()) }
+	try := func(tx pgx.Tx) error {
+		t := newTable(spec, sink)
+		if err := t.try(ctx, tx, spec.Shared()); err != nil {
+			return err
+		}
+		return t.tryAlone(ctx, tx, spec)
+	}
 	waiting, cancel := context.WithTimeout(ctx, leaseWithin)
 	defer cancel()
 	if l, err := p.lease(waiting, sink); err == nil {

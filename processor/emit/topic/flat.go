@@ -167,6 +167,11 @@ func (p *flatPart) of(row *job.Row, a *arena) ([]byte, error) {
 func (o *outlet) appendFlat(ctx context.Context, messages []log.Message, f *flatRows, rows []job.Row) []log.Message {
 	var a arena
 	common := append(o.headers(), f.headers...)
+	if f.sink.Flat.Upsert && o.spec.Series != nil {
+		if series := o.spec.Series(); series != nil {
+			common = append(common, crdt.Header{Key: rowheader.Series, Value: series})
+		}
+	}
 	headers := make([]crdt.Header, 0, len(rows)*(len(common)+4))
 	homes, duplicate := o.homes(), o.duplicateHeader(f.sink)
 	for i := range rows {

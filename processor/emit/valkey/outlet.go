@@ -59,7 +59,7 @@ func (o *outlet) open(ctx context.Context) (err error) {
 		}
 	}
 	o.token = rand.Text()
-	answer, err := o.run(ctx, openScript, []string{o.spec.Region, o.token, o.epoch(), flag(o.spec.NeedsOwnTarget()), o.evicted})
+	answer, err := o.run(ctx, openScript, []string{o.spec.Region, o.token, o.epoch(), flag(o.spec.NeedsOwnTarget()), o.evicted, flag(o.spec.FencesOthers())})
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (o *outlet) open(ctx context.Context) (err error) {
 
 // epoch returns the outlet's as the head has it, or "" if it does not heed those of other regions.
 func (o *outlet) epoch() string {
-	if o.spec.Epoch == 0 || o.spec.Stage.Plan.Emit.EveryRegion {
+	if o.spec.Epoch == 0 || o.spec.EveryRegion() {
 		return ""
 	}
 	return string(appendDigits(nil, o.spec.Epoch, 20))

@@ -12,6 +12,9 @@ import (
 // tryScript deletes a field that no hash has. A replica refuses that, and so does a server whose user may not write the keys.
 var tryScript = valkey.NewLuaScript(`return redis.call('HDEL', KEYS[1], '@trial') + redis.call('HDEL', KEYS[2], '@trial')`)
 
+// writerScript returns the region that has a head to itself, or "".
+var writerScript = valkey.NewLuaScript(`return redis.call('HMGET', KEYS[1], 'alone')[1] or ''`)
+
 // Try implements emit.Trier.
 func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 	s, err := o.configure(spec.Sinks[0])
@@ -29,6 +32,16 @@ func (o *Opener) Try(ctx context.Context, spec emit.Spec) error {
 	l := newLayout(spec)
 	if err := tryScript.Exec(ctx, conn.client, []string{l.head(), l.sink.Prefix + ":@trial"}, nil).Error(); err != nil {
 		return conn.failed(err)
+	}
+	if !spec.Exclusive() {
+		return nil
+	}
+	writer, err := writerScript.Exec(ctx, conn.client, []string{l.head()}, nil).ToString()
+	if err != nil {
+		return conn.failed(err)
+	}
+	if writer != "" && writer != spec.Region {
+		return emit.TargetTaken(writer)
 	}
 	return nil
 }

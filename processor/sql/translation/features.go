@@ -57,6 +57,7 @@ const (
 // The features of version 7. Its files may need format 18.
 const (
 	Recorded      Feature = 7 // a job records the version of its translation
+	SinkDefaults  Feature = 7 // sinks get the defaults of the job's edition
 	Batching      Feature = 7 // Flink's intervals for buffers and mini-batches are followed
 	CastTotals    Feature = 7 // a cast gives its places to a decimal that is computed from a sum of integers
 	KeylessTables Feature = 7 // Flink's table of changes without a primary key is a multiset

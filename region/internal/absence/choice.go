@@ -3,12 +3,10 @@ package absence
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -42,11 +40,7 @@ func millis(ms int64) time.Duration {
 }
 
 // Timed reports whether a job's results wait for a watermark. Those of a pipe, or of global windows that hold no rows back, do not.
-func Timed(j *plan.Plan) bool {
-	return Folds(j) || j.HoldsRows() || (j.Needs().Time && slices.ContainsFunc(j.Stages, func(stage *plan.Stage) bool {
-		return stage.Window.Kind != keyspace.Global
-	}))
-}
+func Timed(j *plan.Plan) bool { return j.WaitsForTime() }
 
 // followsSources reports whether a job has any use for a partial watermark.
 func followsSources(j *plan.Plan) bool { return Timed(j) || j.TTL > 0 }

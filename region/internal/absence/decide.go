@@ -76,6 +76,7 @@ func (s *observation) absence(g *shard.Generation) (next shard.Absence) {
 	next.Sources = slices.Compact(next.Sources)
 	excused := len(s.away) > 0 && lists.All(next.Origins(), func(id crdt.RegionID) bool { return slices.Contains(s.away, id) })
 	next.Sinks = !g.Plan.Emit.Partial && (choice.Partial || excused)
+	next.Excused = excused && HasWaitingSinks(g.Plan)
 	return next
 }
 

@@ -42,5 +42,5 @@ func (f *fullDisk) successors(s *observation, peers func() []peer.View) []crdt.R
 
 // needsOwner reports whether a generation has work that only the owner does.
 func needsOwner(g *shard.Generation) bool {
-	return !g.Regional() && (Folds(g.Plan) || (g.Sends() && !g.Plan.Emit.EveryRegion))
+	return !g.Regional() && (Folds(g.Plan) || (g.Sends() && g.NeedsOwner()))
 }

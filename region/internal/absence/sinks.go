@@ -1,6 +1,7 @@
 package absence
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -10,17 +11,12 @@ import (
 
 // Stoppable returns the sinks that get no new rows while a source can't be read, unless the job goes on without it.
 func Stoppable(j *plan.Plan) []sinks.Sink {
-	return lists.Filter(j.Emit.Sinks, func(s sinks.Sink) bool { return needsWatermark(j, j.DeliveryOf(sinks.OutletOf(s))) })
+	return lists.Filter(j.Emit.Sinks, func(s sinks.Sink) bool { return j.NeedsWatermark(sinks.OutletOf(s)) })
 }
 
-func needsWatermark(j *plan.Plan, d plan.Delivery) bool {
-	switch {
-	case !Timed(j), j.SendsAhead(), d.Early, d.SkipsAbsent:
-		return false
-	case d.ByRow:
-		return d.Holds
-	}
-	return true
+// HasWaitingSinks reports whether any of those waits by its own option, whatever the job does.
+func HasWaitingSinks(j *plan.Plan) bool {
+	return slices.ContainsFunc(Stoppable(j), func(s sinks.Sink) bool { return j.DeliveryOf(sinks.OutletOf(s)).Waits })
 }
 
 // Stops reports whether a source that can't be read stops any of a job's sinks, or its queries if it has no sink.

@@ -30,5 +30,5 @@ emit:
   from: every-region
   unreachable: {partial: 400ms}
   sinks:
-    - kafka: {topic: surge}
+    - kafka: {topic: surge, form: rows}
 side_outputs: {late: {topic: surge-late}, implausible: {topic: surge-implausible}, invalid: {topic: surge-invalid}}

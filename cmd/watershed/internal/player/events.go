@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -34,13 +35,14 @@ sources:
 window: {tumbling: %[2]dms}
 allowed_lateness: 1d
 emit: %[3]s
-`
+%[4]s`
 
 // stream is the canary job, with a topic of events and one of rows in every region.
 type stream struct {
 	name    string // of the job, and of the events' topic
 	rows    string
 	emit    []byte
+	edition string // the file's last line, or ""
 	logs    workload.Logs
 	copies  *copies
 	applied bool
@@ -52,7 +54,7 @@ type stream struct {
 
 // file returns the job's current file. Its windows get another length each time, so a wrong boundary loses or doubles events.
 func (s *stream) file() []byte {
-	return fmt.Appendf(nil, canaryJob, s.name, []int{200, 500, 100}[s.replays%3], s.emit)
+	return fmt.Appendf(nil, canaryJob, s.name, []int{200, 500, 100}[s.replays%3], s.emit, s.edition)
 }
 
 // openStream creates the topics and the job, and begins to consume its rows.
@@ -74,6 +76,14 @@ func (l *load) openStream(ctx context.Context) (err error) {
 	c, err := p.any()
 	if err != nil {
 		return err
+	}
+	checked, err := c.ValidateJob(ctx, "the canary job", s.file())
+	if err != nil {
+		return fmt.Errorf("make a job: %w; %s", err, nodesNeed)
+	}
+	// A drill means the same in every deployment. Nodes without editions would reject the line.
+	if edition.None.Before(edition.Edition(checked.GetFindings().GetEdition())) {
+		s.edition = "edition: none\n"
 	}
 	if _, err := c.ApplyJob(ctx, "the canary job", s.file()); err != nil {
 		return fmt.Errorf("make a job: %w; %s", err, nodesNeed)

@@ -102,7 +102,8 @@ func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)
 
 // Append appends the set without its dirty rows. It must be the end of its record.
 func (s Set) Append(b []byte) []byte {
-	restates := slices.ContainsFunc(s, func(o State) bool { return len(o.Restatements) > 0 })
+	shared := slices.ContainsFunc(s, func(o State) bool { return o.SharedTarget })
+	restates := shared || slices.ContainsFunc(s, func(o State) bool { return len(o.Restatements) > 0 })
 	delivers := restates || slices.ContainsFunc(s, func(o State) bool { return o.Release.ByRow || o.releasing.ByRow || o.Eager })
 	marked := delivers || slices.ContainsFunc(s, func(o State) bool { return o.marks != changeMarks{} })
 	repaired := marked || slices.ContainsFunc(s, func(o State) bool { return o.Repairs != Repairs{} })
@@ -125,6 +126,9 @@ func (s Set) Append(b []byte) []byte {
 	}
 	for i := 0; i < len(s) && restates; i++ { // since format.Restating
 		b = wire.AppendList(b, s[i].Restatements, Restatement.append)
+	}
+	for i := 0; i < len(s) && shared; i++ { // since format.SinkWriters
+		b = wire.AppendBool(b, s[i].SharedTarget)
 	}
 	return b
 }
@@ -165,6 +169,11 @@ func ReadSet(r *registry.Reader) Set {
 	if r.Err == nil && len(r.B) > 0 {
 		for i := range s {
 			s[i].Restatements = wire.List(&r.Reader, maxRestatements, func() Restatement { return readRestatement(r) }, nil)
+		}
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		for i := range s {
+			s[i].SharedTarget = r.Bool()
 		}
 	}
 	return s

@@ -85,13 +85,13 @@ func (o *State) SweptAfter() (index uint64, swept bool) {
 }
 
 func (s *Step) marking() bool {
-	return s.Format >= format.Marks && (s.Feeds > 0 || HasMarks(s.Stage, s.Delivery))
+	return s.Format >= format.Marks && (s.Feeds > 0 || HasMarks(s.Stage, s.Outlet, s.Delivery))
 }
 
 // HasMarks reports whether the outbox of a sink has marks in place of dirty rows, from format.Marks on. Only dirty rows can be handed
 // over, so an owner keeps those where it can.
-func HasMarks(stage *plan.Stage, d plan.Delivery) bool {
-	return Sweeps(stage) || d.Compared || (d.ByRow && stage.Plan.Emit.EveryRegion) || stage.Plan.SendsAhead()
+func HasMarks(stage *plan.Stage, outlet string, d plan.Delivery) bool {
+	return Sweeps(stage) || d.Compared || (d.ByRow && stage.Plan.Emit.FromEveryRegion(outlet)) || stage.Plan.SendsAhead()
 }
 
 // mark stores a mark whose first window has an end.

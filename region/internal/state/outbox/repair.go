@@ -261,6 +261,8 @@ const (
 	RepairRestate
 	// RepairRestated ends a pass of the restatement with the index Asked.
 	RepairRestated
+	// RepairShared leaves the sink to the owner, since another region writes to its target. It belongs to format.SinkWriters.
+	RepairShared
 )
 
 // Repair is the command that requests, advances or completes a pending repair. It requires format.Repair.
@@ -290,6 +292,9 @@ func (s *Step) Repair(c *Repair) {
 		return
 	case !s.Emits || s.Epoch != c.Epoch:
 		s.Refuse("the region does not send under epoch %v", c.Epoch)
+		return
+	case c.Step == RepairShared:
+		s.leaveToOwner()
 		return
 	case s.From != "" && c.Step != RepairAway:
 		s.Refuse("what region %s has sent is not known yet", s.From)
@@ -350,7 +355,7 @@ func (s *Step) replace(c *Repair) {
 	}
 	s.Shown = max(s.Shown, s.Theirs)
 	switch {
-	case !s.PendingRepair.Causes.Has(NewOwner) || s.Stage.Plan.Emit.EveryRegion:
+	case !s.PendingRepair.Causes.Has(NewOwner) || s.EveryRegion(s.Stage.Plan):
 	case Sweeps(s.Stage):
 		s.Doubt = uint64(s.Epoch)
 	default:
@@ -405,7 +410,7 @@ func (c *Repair) ReadBody(r *registry.Reader) {
 	if c.Step == RepairRestate {
 		c.Restatement = readRestatement(r)
 	}
-	if c.Step < RepairAsk || c.Step > RepairRestated || (c.Step == RepairAsk) != (c.Causes != 0) {
+	if c.Step < RepairAsk || c.Step > RepairShared || (c.Step == RepairAsk) != (c.Causes != 0) {
 		r.Fail("step %d of a repair, with causes %b", c.Step, c.Causes)
 	}
 }

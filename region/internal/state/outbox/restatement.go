@@ -88,7 +88,7 @@ func (s *Step) endRestatementPass(asked uint64) {
 // Restates reports whether an entry of a shard's log needs format.Restating.
 func Restates(c Body) bool {
 	repair, ok := bare(c).(*Repair)
-	return ok && repair.Step >= RepairRestate
+	return ok && (repair.Step == RepairRestate || repair.Step == RepairRestated)
 }
 
 func (x Restatement) append(b []byte) []byte {

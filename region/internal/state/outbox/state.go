@@ -32,6 +32,8 @@ type State struct {
 	// Outlet is the name of the outlet. Unused says that the job lacks it, so that nothing is sent; see Set.
 	Outlet string
 	Unused bool
+	// SharedTarget says that another region was found in the sink's target; see plan.Plan.FallsBackToOwner.
+	SharedTarget bool
 	// Full is the cursor: windows that end at or below it were sent complete. Those that end above it, up to Partial,
 	// were sent incomplete. Partial is never below Full.
 	Full, Partial int64

@@ -49,7 +49,8 @@ type Step struct {
 	Index                       uint64 // of the command
 	Horizon                     int64
 	Watermark, PartialWatermark int64          // the next ones
-	Emits                       bool           // the region sends the generation's rows
+	Emits                       bool           // the region sends the outbox's rows
+	Owns                        bool           // it owns the shard
 	AwaitsSibling               bool           // see shard.State.AwaitsSibling
 	Epoch                       election.Epoch // that the region has promised
 	Format                      uint32         // in force

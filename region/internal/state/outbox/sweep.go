@@ -29,7 +29,7 @@ func (o *State) Swept(id crdt.GenerationID, horizon int64) iter.Seq2[int64, int6
 // beginAgain makes an outbox that Sweeps send all rows. As an owner's it is in Doubt, since earlier owners may still send.
 func (s *Step) beginAgain() {
 	s.Rewind(s.Horizon)
-	if !s.Stage.Plan.Emit.EveryRegion {
+	if !s.EveryRegion(s.Stage.Plan) {
 		s.Doubt = uint64(s.Epoch)
 	}
 }

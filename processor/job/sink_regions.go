@@ -1,0 +1,73 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/edition"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// This file reads which regions write a sink, and whether it waits for a region that is unreachable.
+
+// sinkRulesPin is pinned by a job in which a sink says either, or has the form rows.
+const sinkRulesPin = SinkPin + "rules"
+
+// The values of from.
+const (
+	fromOwner       = "owner"
+	fromEveryRegion = "every-region"
+)
+
+// topicWriters chooses who writes the job's Kafka sinks. They share a transaction, so what one of them says or needs holds for all.
+func (p *parser) topicWriters(topics []sinkItem, jobSaysFrom bool) {
+	j := p.job
+	needsEveryRegion := func(i sinkItem) bool { return i.option("form") == "upsert" || i.option("corrections") == "reject" }
+	switch first, said := lists.Find(topics, func(i sinkItem) bool { return i.from.Given() }); {
+	case said:
+		plan.ChooseFrom(&j.Emit, KafkaKind, p.fromEveryRegion(first))
+	case len(topics) == 0 || jobSaysFrom || j.where.Regional || j.Fold != nil:
+	case slices.ContainsFunc(topics, needsEveryRegion), slices.Contains(p.edition.Values(edition.KafkaFrom), fromEveryRegion):
+		plan.ChooseFrom(&j.Emit, KafkaKind, true)
+		j.hasSinkRules = true
+	}
+}
+
+// fromEveryRegion reports whether every region writes a sink. It follows topicWriters.
+func (p *parser) fromEveryRegion(item sinkItem) bool {
+	switch {
+	case item.from.Given():
+		return item.from.Value.Value == fromEveryRegion
+	case item.kind.Name == KafkaKind:
+		return p.job.Emit.FromEveryRegion(KafkaKind)
+	}
+	return p.job.Emit.EveryRegion
+}
+
+// sinkWriters reads a sink's from.
+func (p *parser) sinkWriters(item sinkItem, s Sink) {
+	j, what, at := p.job, item.path("from"), item.from.Value
+	switch from := p.choice(item.from, what, fromOwner, fromEveryRegion); {
+	case from == "":
+	case from == fromOwner && j.where.Regional:
+		p.Fail(at, "no from", "%s is owner, but each region emits its own rows of a regional job", what)
+	case from == fromEveryRegion && j.Fold != nil:
+		p.Fail(at, fromOwner, "%s is every-region, but the rows of a fold are emitted only by the owner region", what)
+	case !plan.ChooseFrom(&j.Emit, OutletOf(s), from == fromEveryRegion):
+		p.Fail(at, "the same from in all of them, or a job for each", "the job's %s sinks differ in from, and are written in one transaction", s.Kind())
+	}
+}
+
+// sinkWaits reads a sink's unreachable. The edition's default yields to emit.unreachable.
+func (p *parser) sinkWaits(item sinkItem, s Sink) {
+	const wait = "wait"
+	e, what := &p.job.Emit, item.path("unreachable")
+	byDefault := sinks.Appends(s) && !e.Partial && !e.Waits && slices.Contains(p.edition.Values(edition.KafkaUnreachable), wait)
+	switch said := p.choice(item.unreachable, what, wait) == wait; {
+	case said && p.job.Fold != nil:
+		p.Fail(item.unreachable.Key, "emit.unreachable", "%s is set, but all sinks of a fold get the same rows", what)
+	case said || byDefault:
+		plan.ChooseWaiting(e, OutletOf(s))
+	}
+}
