@@ -4,17 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/jobview"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -95,18 +98,20 @@ type validation struct {
 	Crossing []string               `json:"crossing,omitempty"` // says which fields other regions get
 
 	file    *sqljob.File
-	refusal string // why it can't be applied, although it is valid
+	plan    *plan.Plan // nil unless it is valid
+	refusal string     // why it can't be applied, although it is valid
 }
 
-// describe adds what a valid job does.
-func (v *validation) describe(j *job.Job) {
-	p := j.Plan()
+// describe adds what a valid job does in an edition.
+func (v *validation) describe(j *job.Job, e edition.Edition) {
+	p, err := job.LoadIn(e, v.File, j.File)
+	if err != nil {
+		p = j.Plan()
+	}
+	v.plan = p
 	v.Stages = plannedStages(j)
 	v.Edges = jobview.NewPlannedEdges(p)
 	v.Crossing = p.Crossing()
-	if p.Forwards() == "" {
-		v.Sinks = jobview.NewPlannedSinks(p)
-	}
 }
 
 func newJobValidate() *cobra.Command {
@@ -117,7 +122,9 @@ func newJobValidate() *cobra.Command {
 			"and also checks the topics. Without one, the command needs only the files. A file whose name ends in .sql is a SQL\n" +
 			"job. If a job has several stages, or stores records or tables, the command prints the state that each stage stores. It\n" +
 			"shows whether the rows between stages and to each sink are append-only or updating, and when a sink's rows are\n" +
-			"emitted. It also prints which fields of the records are replicated to other regions.",
+			"emitted. It also prints which fields of the records are replicated to other regions.\n\n" +
+			"For each sink it says whether the delivery guarantee covers it, or which feature prevents that. Without an endpoint it\n" +
+			"assumes the edition $WATERSHED_EDITION, and that jobs go on without an unreachable region, as after watershed init.",
 		Example: "  watershed job validate surge.yaml",
 	})
 }
@@ -139,6 +146,13 @@ func (k registered) validates(cmd *cobra.Command) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				if slices.ContainsFunc(found, validation.hasSinks) {
+					d, err := deploymentAt(ctx, c)
+					if err != nil {
+						return err
+					}
+					describeSinks(found, d)
+				}
 				return printValidations(cmd, f, found)
 			})
 		}
@@ -146,7 +160,9 @@ func (k registered) validates(cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return printValidations(cmd, f, k.validateHere(files, texts))
+		found := k.validateHere(files, texts)
+		describeSinks(found, asInstalled)
+		return printValidations(cmd, f, found)
 	}
 	o.flags(cmd, 10*time.Second, "how long to try")
 	return cmd
@@ -191,7 +207,7 @@ func (k registered) checkHere(f *sqljob.File) validation {
 		return invalid(f.Name, err)
 	}
 	v := validation{File: f.Name, file: f, Valid: true, Problems: []string{}, Warnings: append(orEmpty(j.Warnings()), f.Warnings...)}
-	v.describe(j)
+	v.describe(j, defaultEdition().Value())
 	if err := errors.Join(j.RequireTopics(f.Name), j.RequireNames(f.Name)); err != nil {
 		v = invalid(f.Name, err)
 	}
@@ -239,7 +255,7 @@ func (k registered) checkThere(ctx context.Context, c *client.Client, f *sqljob.
 		v.Problems = orEmpty(lists.Map(v.Problems, f.FromOlderNode))
 	}
 	if j, err := k.parse(f.Name, f.Text); err == nil && v.Valid { // the node's build may know more
-		v.describe(j)
+		v.describe(j, edition.Edition(answer.GetFindings().GetEdition()))
 	}
 	if crossing := answer.GetCrossing(); crossing != nil && v.Valid { // the node knows where the targets are
 		v.Crossing = crossing
@@ -304,7 +320,9 @@ func printValidations(cmd *cobra.Command, f output.Format, found []validation) e
 		if v.Valid {
 			lines = append([]string{v.file.Label() + ": ok"}, lists.Map(v.Stages, jobview.PlannedStage.Line)...)
 			lines = append(lines, lists.Map(v.Edges, jobview.PlannedEdge.Line)...)
-			lines = append(lines, lists.Map(v.Sinks, jobview.PlannedSink.Line)...)
+			for _, sink := range v.Sinks {
+				lines = append(append(lines, sink.Line()), sink.GuaranteeLines()...)
+			}
 			lines = append(lines, lists.Map(v.Crossing, func(line string) string { return "  " + line })...)
 		}
 		if err := output.Text(cmd.OutOrStdout(), lines...); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/guarantee"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -64,13 +65,17 @@ type PlannedSink struct {
 	WaitsFor string `json:"waits_for"`
 	// Corrections is what becomes of a final row that a late record changes: "sent" or "rejected". It is empty if no row can change so.
 	Corrections string `json:"corrections,omitempty"`
+	// Guaranteed says that the delivery guarantee covers the sink. Otherwise Obstacles say why not.
+	Guaranteed bool                 `json:"guaranteed"`
+	Obstacles  []guarantee.Obstacle `json:"obstacles,omitempty"`
 }
 
 // NewPlannedSinks describes the sinks of a job.
-func NewPlannedSinks(p *plan.Plan) []PlannedSink {
-	return lists.Map(p.Emit.Sinks, func(s sinks.Sink) PlannedSink {
+func NewPlannedSinks(p *plan.Plan, in guarantee.Deployment) []PlannedSink {
+	return lists.Map(guarantee.Of(p, in), func(c guarantee.Coverage) PlannedSink {
+		s := c.Sink
 		last, outlet := p.Last(), sinks.OutletOf(s)
-		out := PlannedSink{Sink: s.Kind() + ":" + s.Target(), Changelog: changelogOf(last)}
+		out := PlannedSink{Sink: s.Kind() + ":" + s.Target(), Changelog: changelogOf(last), Guaranteed: c.Covered(), Obstacles: c.Obstacles}
 		if p.Needs().Owner { // a fold
 			out.Changelog, out.WaitsFor = Changelog{AppendOnly, true}, "the watermark to pass the event that the function is called with"
 			return out
@@ -130,4 +135,12 @@ func (s PlannedSink) Line() string {
 		line += "; corrections are " + s.Corrections
 	}
 	return line
+}
+
+// GuaranteeLines are the text output that follows Line.
+func (s PlannedSink) GuaranteeLines() []string {
+	if s.Guaranteed {
+		return []string{"    covered by the delivery guarantee"}
+	}
+	return lists.Map(s.Obstacles, func(o guarantee.Obstacle) string { return "    not covered by the delivery guarantee: " + o.Text })
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/processor/guarantee"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -38,7 +39,7 @@ func TestEachSinkIsDescribedByItsModeAndByWhatItsRowsWaitFor(t *testing.T) {
 			t.Errorf("%s: %v", c.body, err)
 			continue
 		}
-		if got := strings.TrimPrefix(NewPlannedSinks(p)[0].Line(), "  sink kafka:out: "); got != c.want {
+		if got := strings.TrimPrefix(NewPlannedSinks(p, guarantee.Deployment{})[0].Line(), "  sink kafka:out: "); got != c.want {
 			t.Errorf("%s with %s is\n%s, want\n%s", c.body, c.sink, got, c.want)
 		}
 	}
