@@ -64,7 +64,7 @@ steps:
     paths: [processor/inherit, region/internal/ways, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
     seconds: 100
-    e2e: [chained, compaction, cutover, flat, once, openwindows, outage, restated, sharedsinks, sinktargets, stagedsinks, targets, valkey]
+    e2e: [chained, compaction, cutover, flat, once, openwindows, outage, restated, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]
     paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence, region/internal/stepdown, region/internal/autoflip]
   - name: e2e-functions
     seconds: 100
