@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/absence"
 	"github.com/watershed-db/watershed/region/internal/autoflip"
@@ -88,8 +89,8 @@ func (n *Node) watchSinks(ctx context.Context) {
 	}
 }
 
-// writesToOwnLog implements stepdown.Options.Local.
-func writesToOwnLog(o stepdown.Outlet) bool { return o.Name == job.OutletOf(job.KafkaSink{}) }
+// writesToOwnLog implements stepdown.Options.Local. Only such a kind of sink has no target to configure.
+func writesToOwnLog(o stepdown.Outlet) bool { return len(sinks.KindOf(o.Name).Settings) == 0 }
 
 // Applied implements stepdown.Source.
 func (s *sender) Applied() uint64 { return s.replica.State().Index }

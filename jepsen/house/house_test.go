@@ -82,7 +82,7 @@ var may = map[string][]string{
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
-	"region":                        {"processor/meter", "processor/plan", "internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "log", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "processor/sql/query", "processor/sql/remote"},
+	"region":                        {"processor/meter", "processor/plan", "internal/objects", "internal/sinks", "crdt", "crdt/table", "failover/election", "keyspace", "log", "proto", "processor/emit", "processor/fold", "processor/job", "region/...", "processor/sql/query", "processor/sql/remote"},
 	"region/residency":              {"crdt", "internal/sinks", "processor/plan", "proto", "region/config"},
 	"region/config":                 {"log", "internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
