@@ -151,7 +151,7 @@ func (s barrierService) passStages(ctx context.Context, b *mirrorv1.Barrier, ver
 			return "", err
 		}
 		for i, shard := range shards {
-			b.Shards[i].Index = shard.GetIndex()
+			b.Shards[i].Index, b.Shards[i].Passed = shard.GetIndex(), shard.GetWaitsFor() == ""
 			if waitsFor == "" && shard.GetWaitsFor() != "" {
 				waitsFor = fmt.Sprintf("%s (shard %d)", shard.GetWaitsFor(), i)
 			}
@@ -160,7 +160,7 @@ func (s barrierService) passStages(ctx context.Context, b *mirrorv1.Barrier, ver
 			return waitsFor, nil
 		}
 		for _, shard := range b.Shards {
-			shard.Index = 0
+			shard.Index, shard.Passed = 0, false
 		}
 	}
 	return "", nil
@@ -168,6 +168,9 @@ func (s barrierService) passStages(ctx context.Context, b *mirrorv1.Barrier, ver
 
 // PassShard implements the service.
 func (s barrierService) PassShard(ctx context.Context, in *mirrorv1.PassShardRequest) (*mirrorv1.PassShardResponse, error) {
+	if in.GetProgress().GetPassed() {
+		return new(mirrorv1.PassShardResponse), nil
+	}
 	if offsets := len(in.GetProgress().GetOffsets()); offsets != len(in.GetSources()) {
 		return nil, status.Errorf(codes.InvalidArgument, "the barrier has %d offsets for %d sources", offsets, len(in.GetSources()))
 	}

@@ -13,6 +13,9 @@ import (
 // markPrefix begins the metadata of a mirror's commits. A consumer's commit replaces it, which tells the two apart.
 const markPrefix = "watershed-mirror:"
 
+// vacated ends it once the group has left the origin, so that the translator of another origin may take over.
+const vacated = "vacated"
+
 // commits are those of one group in one region's topic, by partition.
 type commits map[int32]kafka.Commit
 
@@ -38,6 +41,8 @@ func (c commits) marked(prefix string) bool {
 	}
 	return true
 }
+
+func (c commits) vacated() bool { return strings.HasSuffix(c[0].Metadata, vacated) }
 
 func (c commits) digest() uint64 {
 	var text []byte
@@ -78,6 +83,8 @@ type trail struct {
 	Left    uint64 `json:"left,omitempty"`
 	// Read is the sum of the origin's offsets that were last translated. It falls if the group is rewound.
 	Read int64 `json:"read,omitempty"`
+	// Exact says that no later checkpoint can improve their translation.
+	Exact bool `json:"exact,omitempty"`
 	// Void is the digest of commits from before the origin's topic lost records. They point at other rows now.
 	Void uint64 `json:"void,omitempty"`
 }

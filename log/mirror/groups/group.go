@@ -17,6 +17,9 @@ var (
 	errVoid    = errors.New("it has not committed since the origin's topic lost records")
 )
 
+// keepDeleted is how long offsets are kept valid after the origin has dropped the group's. Each commit renews their retention.
+const keepDeleted = 24 * time.Hour
+
 // group is one consumer group on one topic.
 type group struct {
 	record
@@ -29,6 +32,9 @@ type group struct {
 	originLeads   bool      // those in the origin have changed last
 	originMoved   time.Time // when they did
 	localMoved    time.Time
+
+	knowsTo bool // no commit of a mirror can lie beyond To
+	guesses int  // the moves that were reported while it kept its own offsets
 }
 
 // sync brings a group's offsets here up to date. origin is nil if the commits there are unknown.
@@ -62,12 +68,12 @@ func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now t
 	case keep:
 		return t.keep(ctx, g, local, origin, now)
 	case contested:
+		if t.Upsert && g.To == nil && g.originMoved.Equal(now) {
+			g.From = origin.position(t.origin)
+		}
 		if left, err := t.hasLeft(ctx, g, local, now); !left || origin.digest() == g.Void {
 			t.forget(g)
 			g.State = Conflict
-			if t.Upsert && g.To == nil && g.originMoved.Equal(now) {
-				g.From = origin.position(t.origin)
-			}
 			return cmp.Or(err, errConflict)
 		}
 	}
@@ -114,17 +120,24 @@ func (t *topic) mark() string { return fmt.Sprintf("%s%s:%d;", t.originMark(), t
 // keep holds translated offsets within the topic while they can't advance. A consumer without a valid offset would skip to the end.
 func (t *topic) keep(ctx context.Context, g *group, local, origin commits, now time.Time) error {
 	t.forget(g)
-	if origin != nil && !origin.own() { // it has no newer position
-		g.State, g.UpToDate = "", now
+	mark := t.mark()
+	if origin != nil && !origin.own() {
+		g.State, mark = "", mark+vacated
+		if len(origin) > 0 {
+			g.UpToDate = now
+		}
+		g.gone = now.Sub(g.UpToDate) > keepDeleted
 	}
-	if !local.marked(t.originMark()) {
+	if g.gone || !local.marked(t.originMark()) {
 		return nil
 	}
 	to := t.local.start
 	if local.marked(t.mark()) {
 		to = local.position(t.local)
+	} else {
+		g.Exact = false
 	}
-	if err := t.commit(ctx, g, local, to); err != nil || !origin.own() {
+	if err := t.commit(ctx, g, local, to, mark); err != nil || !origin.own() {
 		return err
 	}
 	return errVoid
@@ -132,41 +145,45 @@ func (t *topic) keep(ctx context.Context, g *group, local, origin commits, now t
 
 func (t *topic) translate(ctx context.Context, g *group, local, origin commits, now time.Time) error {
 	position := origin.position(t.origin)
-	if !local.own() && !local.marked(t.originMark()) && position.sum() == g.Read { // it has moved on to a third region
+	rests := position.sum() == g.Read
+	if rests && !local.own() && !local.marked(t.originMark()) && !local.vacated() { // it has moved on to a third region
 		g.State, g.UpToDate = "", now
 		return nil
 	}
-	floor := t.local.start
-	switch {
-	case local.own():
-		// Its own offsets still hold for appends. Of upserts it may since have read older versions, and then needs the last ones again.
-		if !t.Upsert {
-			floor = local.position(t.local)
-		}
-	case local.marked(t.mark()) && position.sum() >= g.Read && position.reaches(g.committed):
-		floor = local.position(t.local)
-	}
 	g.State = Current
-	to, imprecise := t.locate(ctx, g, position, floor, now)
-	if err := t.commit(ctx, g, local, to); err != nil {
+	// The group's own commits are no floor. The topic may have lost records since, or the group has read older upserts elsewhere.
+	to, exact := t.local.start, false
+	if len(local) > 0 && local.marked(t.mark()) && position.sum() >= g.Read && position.reaches(g.committed) {
+		to, exact = local.position(t.local), rests && g.Exact
+	}
+	var imprecise error
+	if !exact || g.matcher.size() > 0 {
+		to, imprecise = t.locate(ctx, g, position, to, now)
+		exact = g.matched != nil && g.final
+	}
+	why := cmp.Or(t.waitsFor, imprecise)
+	if why != nil && local.own() && !to.reaches(local.position(t.local)) { // until then, its own repeat less
+		return why
+	}
+	if err := t.commit(ctx, g, local, to, t.mark()); err != nil {
 		return err
 	}
-	g.Read = position.sum()
+	g.Read, g.Exact = position.sum(), exact
 	if t.Upsert {
-		g.crossing = crossing{position, to}
+		g.crossing, g.knowsTo, g.guesses = crossing{position, to}, true, 0
 	}
 	switch newest := t.Checkpoints.newest(); {
-	case to.reaches(t.local.end), imprecise == nil && newest.Origin.reaches(position):
+	case exact, to.reaches(t.local.end), imprecise == nil && newest.Origin.reaches(position):
 		g.UpToDate = now
 		return nil
 	case imprecise == nil && newest.Taken.After(g.UpToDate):
 		g.UpToDate = newest.Taken
 	}
-	return cmp.Or(t.waitsFor, imprecise)
+	return why
 }
 
-func (t *topic) commit(ctx context.Context, g *group, local commits, to offsets) error {
-	if local.are(to, t.mark()) {
+func (t *topic) commit(ctx context.Context, g *group, local commits, to offsets, mark string) error {
+	if local.are(to, mark) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -180,7 +197,8 @@ func (t *topic) commit(ctx context.Context, g *group, local commits, to offsets)
 	if fresh.Err != nil || commitsOn(t.Topic, fresh).digest() != local.digest() {
 		return cmp.Or(fresh.Err, errMembers)
 	}
-	switch err := c.CommitFor(ctx, g.Group, t.Topic, to, t.mark()); {
+	g.knowsTo = false
+	switch err := c.CommitFor(ctx, g.Group, t.Topic, to, mark); {
 	case errors.Is(err, kafka.ErrGroupActive):
 		g.State = Conflict
 		return errMembers

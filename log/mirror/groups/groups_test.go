@@ -219,6 +219,40 @@ func TestCommitsThatOutliveTheirTopicAreNotTranslated(t *testing.T) {
 	})
 }
 
+func TestCommitsThatOutliveTheirTopicDoNotCountWhenTheGroupMovesBack(t *testing.T) {
+	eachForm(t, func(w *world, c *consumer) {
+		w.flow(10)
+		c.finish(w.eu, 0)
+		old := w.us.commits
+		w.us.recreate()
+		w.us.commits = old
+		w.flow(1000)
+		w.pass(10)
+		c.finish(w.us, 110)
+	})
+}
+
+func TestAStoppedGroupStaysCurrentWithoutBeingMatchedAgain(t *testing.T) {
+	w := newWorld(t, 1, 0)
+	w.flow(100)
+	newConsumer().finish(w.us, 0)
+	for range 10 {
+		w.flow(100)
+		w.pass(1)
+	}
+	w.eu.restart()
+	w.eu.mirror.maxMatched = 0
+	w.pass(40)
+	w.eu.wantState(Current)
+
+	delete(w.us.commits, "app")
+	w.now = w.now.Add(keepDeleted)
+	w.pass(1)
+	if len(w.eu.mirror.groups) > 0 {
+		t.Error("a deleted group is kept")
+	}
+}
+
 func TestAMoveOnUpsertsIsReportedToTheNodesOnce(t *testing.T) {
 	eachForm(t, func(w *world, c *consumer) {
 		from, to := w.us.committed("app").position(w.eu.mirror.origin), w.eu.committed("app").position(w.eu.mirror.local)

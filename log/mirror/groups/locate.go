@@ -27,7 +27,8 @@ const (
 )
 
 var (
-	errTooFar       = errors.New("it lags too far behind the next checkpoint for its rows to be matched")
+	errTooFar       = errors.New("it lags too far behind the next checkpoint for its rows to be matched; delete the group if it is unused")
+	errResident     = fmt.Errorf("%w: the topic must stay in its region, so the group's rows can't be matched", log.ErrDenied)
 	errOpen         = errors.New("a transaction is open in the topic")
 	errNoCheckpoint = errors.New("the regions' topics have not been compared yet")
 )
@@ -92,8 +93,9 @@ func (t *topic) locate(ctx context.Context, g *group, position, floor offsets, n
 	if len(ahead) == 0 {
 		return to, errNoCheckpoint
 	}
-	switch span := passed.Local.until(ahead[0].Local); {
-	case t.Resident, to.reaches(ahead.newest().Local), span > fewRecords && span <= recent:
+	span := passed.Local.until(ahead[0].Local)
+	switch {
+	case to.reaches(ahead.newest().Local), span > fewRecords && span <= recent:
 		t.release(g)
 		return to, nil
 	case g.matched != nil && (g.final || g.with.Equal(ahead.newest().Taken)):
@@ -107,6 +109,9 @@ func (t *topic) locate(ctx context.Context, g *group, position, floor offsets, n
 	g.final, imprecise = t.match(ctx, g, to, ahead, room)
 	t.held.Add(int64(g.matcher.size() - room))
 	to = to.atLeast(g.matcher.local.start())
+	if errors.Is(imprecise, log.ErrDenied) && span <= fewRecords { // the checkpoint is close enough
+		imprecise = nil
+	}
 	if imprecise == nil {
 		g.matched, g.with = to, ahead.newest().Taken
 	}
@@ -116,6 +121,9 @@ func (t *topic) locate(ctx context.Context, g *group, position, floor offsets, n
 // match compares the rows up to the next checkpoints. The second one helps where the origin had written rows earlier than this region.
 // If time runs out, the next call continues.
 func (t *topic) match(ctx context.Context, g *group, from offsets, ahead history, room int) (final bool, err error) {
+	if t.Resident {
+		return false, errResident
+	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	m := &g.matcher

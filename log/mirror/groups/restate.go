@@ -15,10 +15,14 @@ type crossing struct {
 
 // restate tells the nodes of a group that has moved here.
 func (t *topic) restate(ctx context.Context, g *group, local commits, now time.Time) error {
-	moved := g.active || local.own()
-	to := g.To
-	if to == nil { // it has kept its own offsets, so it has moved only if it rests in the origin
-		moved = (g.active || !g.originLeads) && now.Sub(g.originMoved) > slack
+	if g.To != nil && !g.knowsTo { // too high an offset only restates more keys
+		g.To, g.knowsTo = local.position(t.local).atLeast(g.To), true
+	}
+	moved, to := g.active || local.own(), g.To
+	if to == nil {
+		// It has kept its own offsets, so a rest in the origin is the only sign of a move. The wait doubles, since two applications with
+		// one name would give that sign for ever.
+		moved = (g.active || !g.originLeads) && now.Sub(g.originMoved) > slack<<min(g.guesses, 10)
 		to = t.local.end
 	}
 	if g.From == nil || !moved {
@@ -28,6 +32,9 @@ func (t *topic) restate(ctx context.Context, g *group, local commits, now time.T
 	defer cancel()
 	if err := t.c.Nodes.Restate(ctx, t.Topic, g.Group, g.From, to); err != nil {
 		return fmt.Errorf("group %s, topic %s: %w", g.Group, t.Topic, err)
+	}
+	if g.To == nil {
+		g.guesses++
 	}
 	g.crossing = crossing{}
 	return nil

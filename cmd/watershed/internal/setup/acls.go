@@ -148,7 +148,7 @@ func (b *builder) acls(r *region, who principals) []acl {
 		wanted := slices.Concat(r.Topics.Read, r.Topics.Copies, []string{drillTopics})
 		if groups := slices.Concat(lists.Map(b.others(r), b.translatedGroups)...); len(groups) > 0 {
 			slices.Sort(groups)
-			wanted = slices.Concat(wanted, r.Topics.Write, offsetTopics)
+			wanted = slices.Concat(wanted, comparableSinks(r), offsetTopics)
 			list = append(list,
 				acl{"allow", who.Mirror, "group", slices.Compact(groups), "Describe"},
 				acl{"allow", who.Mirror, "topic", r.Topics.Write, "Describe"}) // also those that it may not read
@@ -160,6 +160,18 @@ func (b *builder) acls(r *region, who principals) []acl {
 		list = append(list, acl{"deny", who.Mirror, "topic", denied, "Read"}, acl{"allow", who.Mirror, "topic", allowed, toRead})
 	}
 	return lists.Filter(list, func(a acl) bool { return a.principal != "" })
+}
+
+// comparableSinks returns the sink topics that other regions' mirrors may read. A regional job can write the rows of a topic that must
+// stay to any sink, so a region with such topics opens only its exceptions.
+func comparableSinks(r *region) []string {
+	keep := r.config().Residency
+	if len(keep.Topics) == 0 {
+		return r.Topics.Write
+	}
+	return append(
+		lists.Filter(r.Topics.Write, func(p string) bool { return within(keep.Except, p) }),
+		lists.Filter(except(keep.Except, r.Topics.Write...), func(p string) bool { return within(r.Topics.Write, p) })...)
 }
 
 // leaving returns what other regions may read of the wanted topics, and what they are denied. A denial beats every right, so a pattern

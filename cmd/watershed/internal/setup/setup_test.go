@@ -349,7 +349,7 @@ func TestTheScriptGrantsARegionsRights(t *testing.T) {
 		"allow mirror prefixed results- Describe",
 		"deny mirror literal customers customers.copy Read",
 		"allow mirror literal requests Read DescribeConfigs",
-		"allow mirror prefixed orders- drill- results- watershed-offsets.rides. Read DescribeConfigs",
+		"allow mirror prefixed orders- drill- watershed-offsets.rides. Read DescribeConfigs",
 	)
 }
 
