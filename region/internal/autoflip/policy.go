@@ -41,12 +41,15 @@ const (
 	maxHoldDown = time.Hour
 	// forgetAfter is how long past their hold-downs both regions must keep still to end a streak.
 	forgetAfter = 10 * time.Minute
+	// recoveredAfter is how long a new owner must work before a fault counts as another one, which also ends a streak.
+	recoveredAfter = 30 * time.Second
 )
 
 // Fault is a detector's report.
 type Fault struct {
 	Cause   Cause
 	Detail  string          // for the log
+	Began   time.Time       // zero if the detector does not know
 	Healthy []crdt.RegionID // the regions that don't have the fault, the best first
 }
 
@@ -83,7 +86,7 @@ func (h history) decide(now time.Time, f Fault, regions []Region) (crdt.RegionID
 	successors := lists.Filter(f.Healthy, func(id crdt.RegionID) bool {
 		return slices.ContainsFunc(regions, func(r Region) bool { return r.ID == id && r.takes(f.Cause) })
 	})
-	if len(successors) == 0 || now.Sub(h.since) < holdDown(f.Cause, h.handovers(now, f.Cause)) {
+	if len(successors) == 0 || now.Sub(h.since) < holdDown(f.Cause, h.handovers(now, f)) {
 		return "", false
 	}
 	return successors[h.failures%len(successors)], true
@@ -97,11 +100,11 @@ func holdDown(c Cause, handovers int) time.Duration {
 	return min(holdDowns[c].again<<min(handovers-1, maxDoublings), maxHoldDown)
 }
 
-func (h history) handovers(now time.Time, c Cause) int {
-	if now.After(h.streaks[c].ends) {
+func (h history) handovers(now time.Time, f Fault) int {
+	if now.After(h.streaks[f.Cause].ends) || f.Began.Sub(h.since) >= recoveredAfter {
 		return 0
 	}
-	return h.streaks[c].handovers
+	return h.streaks[f.Cause].handovers
 }
 
 // owning returns the history after the region was seen to own the shard.
@@ -113,12 +116,12 @@ func (h history) owning(now time.Time, epoch uint64) history {
 }
 
 // flipped returns the history after an attempt to flip.
-func (h history) flipped(now time.Time, c Cause, completed bool) history {
+func (h history) flipped(now time.Time, f Fault, completed bool) history {
 	if !completed {
 		h.failures++
 		return h
 	}
-	n := h.handovers(now, c) + 1
-	h.streaks[c] = streak{n, now.Add(2*holdDown(c, n) + forgetAfter)}
+	n := h.handovers(now, f) + 1
+	h.streaks[f.Cause] = streak{n, now.Add(2*holdDown(f.Cause, n) + forgetAfter)}
 	return h
 }

@@ -48,7 +48,7 @@ func TestTheHoldDownDoublesForEachCauseAndEndsAfterACalm(t *testing.T) {
 			if got := now.Sub(h.since); got != want*time.Second {
 				t.Errorf("cause %d: the shard stays for %v, want %d s", cause, got, want)
 			}
-			h = h.flipped(now, cause, true)
+			h = h.flipped(now, Fault{Cause: cause}, true)
 		}
 	}
 	keeps(UnreachableSink, 5, 5, 10, 20, 40, 80, 160, 320, 640, 1280, 2560, 3600, 3600)

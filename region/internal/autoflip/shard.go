@@ -53,7 +53,7 @@ func (s *Shard) Report(ctx context.Context, f Fault) error {
 		return nil
 	}
 	err := s.o.Flip(ctx, to, f.Cause)
-	s.update(func(h history) history { return h.flipped(time.Now(), f.Cause, err == nil) })
+	s.update(func(h history) history { return h.flipped(time.Now(), f, err == nil) })
 
 	why := "this node can't write to a sink"
 	if f.Cause.OfRegion() {

@@ -208,6 +208,19 @@ func stuckOutlets(shards []watched, at time.Time) []Outlet {
 	return slices.Collect(maps.Keys(stuck))
 }
 
+// stuckSince returns since when any of some outlets has been stuck on any shard.
+func stuckSince(shards []watched, outlets []Outlet, now time.Time) time.Time {
+	since := now
+	for _, s := range shards {
+		for o, p := range s.progress {
+			if slices.Contains(outlets, o) && p.stuckFrom.Before(since) {
+				since = p.stuckFrom
+			}
+		}
+	}
+	return since
+}
+
 // round compares this node with those of the other regions, and hands over the shards that are better off there. That includes shards
 // without rows to send, since their next rows would wait too.
 func (w *Watch) round(ctx context.Context) {
@@ -229,9 +242,10 @@ func (w *Watch) round(ctx context.Context) {
 	stuck = lists.Filter(stuckOutlets(shards, began), func(o Outlet) bool { return v.failed[o] != nil })
 	reasons := lists.Map(stuck, func(o Outlet) string { return fmt.Sprintf("sink %s of job %s: %v", o.Name, jobs[o], v.failed[o]) })
 	slices.Sort(reasons)
+	cause, since := v.causeOf(stuck), stuckSince(shards, stuck, now)
 	// All shards flip at once, since each flip waits a second for the sink that does not respond. The next round repeats those that fail.
 	lists.Concurrently(shards, func(s watched) error {
-		return s.Flips.Report(ctx, autoflip.Fault{Cause: v.causeOf(stuck), Detail: strings.Join(reasons, "; "), Healthy: v.healthy(s.ID, stuck)})
+		return s.Flips.Report(ctx, autoflip.Fault{Cause: cause, Began: since, Detail: strings.Join(reasons, "; "), Healthy: v.healthy(s.ID, stuck)})
 	})
 }
 

@@ -270,6 +270,20 @@ func TestEachRegionTriesATargetThatRejectsRowsOnce(t *testing.T) {
 	})
 }
 
+func TestAFaultAfterARecoveryIsNotHeldDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		for i := range 3 {
+			w.set(faults{"a x": rejects})
+			pass(t, 5*time.Second)
+			w.want(t, "b", 2*i+1)
+			w.set(nil)
+			w.flip("a")
+			pass(t, time.Minute)
+		}
+	})
+}
+
 func TestAWriterHasTimeToRecoverFromAnOutageOfAllBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t)
