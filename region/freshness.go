@@ -44,11 +44,12 @@ func (n *Node) observeFreshness(ctx context.Context) freshness.Observation {
 	return o
 }
 
-// progressOf measures a state of shard 0. It leaves out what regions need not agree on: regional jobs, and sealed partitions.
+// progressOf measures a state of shard 0. It leaves out what regions need not agree on: regional jobs, sealed partitions,
+// and replays and copies that serve no reader yet.
 func progressOf(st *shard.State) logwatch.Progress {
 	p := logwatch.Progress{Catalog: st.Registry().Position()}
 	for _, g := range st.Generations() {
-		if g.Regional() {
+		if l := st.Lineage(g); g.Regional() || (l != nil && l.Serving().ID != g.ID) {
 			continue
 		}
 		for _, origin := range g.Origins() {

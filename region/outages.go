@@ -49,8 +49,8 @@ func (n *Node) watchLogs(ctx context.Context) {
 			o.Others = append(o.Others, crdt.RegionID(r.Name))
 		}
 	}
-	defer clock.Beside(ctx, n.watchFreshness)()
-	n.logs.Run(ctx, o)
+	defer clock.Beside(ctx, func(ctx context.Context) { n.logs.Run(ctx, o) })()
+	n.watchFreshness(ctx)
 }
 
 // readLogs returns the topics and partitions that jobs read in this region.

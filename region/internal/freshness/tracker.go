@@ -84,7 +84,7 @@ type tracker struct {
 type lag struct {
 	pending []Report  // the recent reports that are ahead of the node, the oldest first
 	reached time.Time // of the newest report that the node has reached
-	heard   time.Time
+	last    Report
 	stale   bool
 }
 
@@ -99,15 +99,18 @@ func (t *tracker) observe(now time.Time, o Observation) {
 	if t.lags == nil {
 		t.lags = map[crdt.RegionID]lag{}
 	}
-	maps.DeleteFunc(t.lags, func(_ crdt.RegionID, l lag) bool { return now.Sub(l.heard) > heardFor })
+	maps.DeleteFunc(t.lags, func(_ crdt.RegionID, l lag) bool { return now.Sub(l.last.At) > heardFor })
 	heardAll := true
 	for id, r := range o.Peers {
 		t.connected = latest(t.connected, r.At)
 		heardAll = heardAll && !r.At.IsZero()
-		if r.Progress == (logwatch.Progress{}) {
-			continue
-		}
 		l, known := t.lags[id]
+		if r.Progress == (logwatch.Progress{}) {
+			if !l.stale || r.At.IsZero() {
+				continue
+			}
+			r.Progress = l.last.Progress // one node that is not ready must not end a lag behind its region
+		}
 		if !known && wasFresh { // a region that returns has records which this one has had no time to get
 			l.reached = now
 		}
@@ -122,7 +125,7 @@ func (t *tracker) observe(now time.Time, o Observation) {
 
 func (l lag) next(now time.Time, own logwatch.Progress, r Report) lag {
 	reports := append(slices.Clip(l.pending), r)
-	l.pending, l.heard = nil, r.At
+	l.pending, l.last = nil, r
 	for _, sent := range reports {
 		switch {
 		case sent.Progress.Catalog < r.Progress.Catalog && l.stale: // a new catalog alone must not end a lag

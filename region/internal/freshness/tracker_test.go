@@ -85,6 +85,11 @@ func TestANodeThatLagsIsStaleUntilItHasMadeUpHalf(t *testing.T) {
 	n.stays(Lagging, 5, gaining).stays(fresh, 1, gaining).stays(fresh, 60, healthy)
 }
 
+func TestALagOutlastsAPeerThatIsNotReadyButNotOneThatIsLost(t *testing.T) {
+	n := newNode(t).stays(fresh, 5, healthy).stays(fresh, 9, conditions{there: 10}).stays(Lagging, 1, conditions{there: 10})
+	n.stays(Lagging, 60, conditions{peerUnready: true}).stays(Lagging, 4, conditions{noPeer: true}).stays(fresh, 60, conditions{noPeer: true})
+}
+
 func TestAReturningRegionDoesNotMakeTheSurvivorStaleAtOnce(t *testing.T) {
 	newNode(t).stays(fresh, 5, healthy).stays(fresh, 60, conditions{noPeer: true, there: 10}).stays(fresh, 10, healthy).stays(Lagging, 1, healthy)
 }
