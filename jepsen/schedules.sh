@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Plays the whole series of partition tests: one schedule for each seed, over all topologies and faults. Of every ten seeds, one has the
-# race detector, one real Kafka, PostgreSQL, S3 and Valkey, one proxies, one TLS, and one an upgrade from a4078d4.
+# race detector, one real Kafka, PostgreSQL, S3 and Valkey, one proxies, one TLS, one an upgrade from a4078d4, and one a shared table that fails over.
 #
 #   jepsen/schedules.sh [FIRST [LAST]]   seeds 1 to 300 if none are named; about three hours, or less with PARALLEL=N
 #
@@ -25,7 +25,7 @@ play() {
   if [ $status != 0 ] && [ $worst != 1 ]; then worst=$status; fi
 }
 
-play $((seeds - 5 * tenth)) --watershed "$bin/watershed"
+play $((seeds - 6 * tenth)) --watershed "$bin/watershed"
 play $tenth --watershed "$bin/watershed" --proxies
 play $tenth --watershed "$bin/watershed" --tls
 play $tenth --watershed "$bin/watershed" --servers kafka,postgres,s3,valkey
@@ -35,4 +35,5 @@ if [ $tenth -gt 0 ]; then
   git archive a4078d4 | tar -x -C "$bin/old" && go build -C "$bin/old" -o "$bin/old/released" ./cmd/watershed || exit $((worst == 1 ? 1 : 2))
   play $tenth --watershed "$bin/watershed" --from "$bin/old/released"
 fi
+play $tenth --watershed "$bin/watershed" --servers postgres --workload database --topology 2x1w --nemesis region-loss,takeover,flip,kill,partition
 exit $worst

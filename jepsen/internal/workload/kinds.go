@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/workload/auctions"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/changes"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/crdts"
+	"github.com/watershed-db/watershed/jepsen/internal/workload/database"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/folds"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/functions"
 	"github.com/watershed-db/watershed/jepsen/internal/workload/ledger"
@@ -30,7 +31,7 @@ import (
 
 // Kinds lists all workloads.
 var Kinds = []stage.Kind{windows.Kind, aggregates.Kind, sinks.Kind, switches.Kind, stages.Kind, stages.Chains, stages.Star, auctions.Kind,
-	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind, residency.Kind, random.Kind, random.Slow, changes.Kind}
+	functions.Kind, folds.Kind, pipes.Kind, owned.Kind, ledger.Kind, crdts.Kind, registry.Kind, residency.Kind, random.Kind, random.Slow, changes.Kind, database.Kind}
 
 // Random is the name of the workload of random jobs.
 var Random = random.Kind.Name
