@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/internal/repair"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -61,8 +62,13 @@ func (e *Emission) heldTail(ctx context.Context, g *shard.OutletView, q shard.Si
 	if err != nil {
 		return err
 	}
-	if err := e.c.AwaitRegion(ctx, tail.Topic, tail.Reader); err != nil {
-		return err
+	backoff := clock.Backoff{First: firstPause, Last: maxPause}
+	for try := 1; ; try++ { // a failure costs another read
+		switch err := e.c.AwaitRegion(ctx, tail.Topic, tail.Reader); {
+		case err == nil:
+			return keys.Drain(see)
+		case try == maxTries || !backoff.Sleep(ctx):
+			return err
+		}
 	}
-	return keys.Drain(see)
 }

@@ -81,8 +81,8 @@ func (r *runner) observeRegions(st *shard.State, g *shard.OutletView, now time.T
 		}
 	}
 	if x := r.pass.restating(); x != nil {
-		current := slices.ContainsFunc(g.Outbox.Restatements, func(y outbox.Restatement) bool { return y.Asked == x.Asked })
-		if !current || g.Outbox.PassDue() || h.obsolete(*x) || h.unavailable(g, *x) {
+		current := slices.ContainsFunc(h.ready(g), func(y outbox.Restatement) bool { return y.Asked == x.Asked })
+		if !current || g.Outbox.PassDue() || h.obsolete(*x) {
 			r.dropPass()
 		}
 	}
@@ -97,6 +97,15 @@ func (h regionHealth) obsolete(x outbox.Restatement) bool {
 // unavailable reports whether a restatement waits for its region. An outage also lasts while only that region's Kafka is down.
 func (h regionHealth) unavailable(g *shard.OutletView, x outbox.Restatement) bool {
 	return slices.Contains(h.silent, x.Region) || (x.Outage && g.AbsentSources(x.Region) > 0)
+}
+
+// ready lists the restatements that may have a pass now. Moved groups go first, since an outage's pass reads whole topics.
+func (h regionHealth) ready(g *shard.OutletView) []outbox.Restatement {
+	all := lists.Filter(g.Outbox.Restatements, func(x outbox.Restatement) bool { return !h.unavailable(g, x) })
+	if moves := lists.Filter(all, func(x outbox.Restatement) bool { return !x.Outage }); len(moves) > 0 {
+		return moves
+	}
+	return all
 }
 
 // unrecordedOutage returns the restatement for an outage that the outbox does not know yet, or nil.
@@ -122,7 +131,7 @@ func (s *situation) restatementStep() action {
 	if x, found := lists.Find(pending, s.regions.obsolete); found {
 		return action{verb: skipRestatement, restatement: new(x)}
 	}
-	ready := lists.Filter(pending, func(x outbox.Restatement) bool { return !s.regions.unavailable(s.g, x) })
+	ready := s.regions.ready(s.g)
 	switch {
 	case len(ready) > 0 && !s.now.Before(s.restating.retryAt):
 		return action{verb: beginRestatement, restatement: &ready[s.restating.failures%len(ready)]}
@@ -166,9 +175,15 @@ func (s *sinkDiff) diffTails(ctx context.Context, x *outbox.Restatement) error {
 	keys := repair.NewSorter(s.differences.Dir, repair.ByWindow, e.c.SinkMemory)
 	defer keys.Close()
 	const ours, theirs = repair.Version, repair.Retraction // any two kinds that sort in this order
+	wanted := newNameSet(0)                                // spares sorting the records of all other keys
 	addAs := func(kind repair.Kind) func(*repair.Entry) error {
 		return func(held *repair.Entry) error {
 			s.read.Add(1)
+			if kind == theirs {
+				wanted.add(held.Name)
+			} else if !wanted.has(&held.Name) && !wanted.isFull() {
+				return nil
+			}
 			return keys.Add(&repair.Entry{Name: held.Name, Kind: kind})
 		}
 	}

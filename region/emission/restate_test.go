@@ -198,3 +198,15 @@ func TestARestatementEndsWithItsRegionOrTopic(t *testing.T) {
 	eu.want("of those")
 	eu.wantPending(0)
 }
+
+func TestAMovedGroupDoesNotWaitForThePassOfAnOutage(t *testing.T) {
+	us, eu := newCopies(t)
+	eu.runner.e.beside = func(context.Context, func(context.Context)) func() { return func() {} } // no pass ends
+	eu.must(&outbox.Repair{Generation: eu.id, Step: outbox.RepairRestate, Restatement: outbox.Restatement{Region: "b", Topic: "out", Outage: true}})
+	eu.want("during the outage's pass")
+	eu.welcome(us.end())
+	eu.want("after the move")
+	if x := eu.runner.pass.restating(); x == nil || x.Outage {
+		t.Errorf("the pass is for %+v, want the move", x)
+	}
+}

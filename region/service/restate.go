@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -22,8 +23,14 @@ func (s *Server) restate(ctx context.Context, topic, region string, origin, loca
 	if n := max(len(origin), len(local)); n > outbox.MaxOffsets {
 		return status.Errorf(codes.InvalidArgument, "keys of topic %.100q can't be restated: it has %d partitions, and the limit is %d", topic, n, outbox.MaxOffsets)
 	}
+	if why := s.NotReady(); why != "" { // it may not know all jobs and regions yet
+		return status.Errorf(codes.Unavailable, "node %s is not ready: %s", s.o.Node, why)
+	}
 	first := s.o.Router.Replica(0)
 	st := first.State()
+	if st.Format < format.Restating { // the mirror keeps the request until then
+		return status.Errorf(codes.FailedPrecondition, "restating the keys of topic %.100q needs format %d, in force is %d: run `watershed upgrade`", topic, format.Restating, st.Format)
+	}
 	x := outbox.Restatement{Region: crdt.RegionID(region), Topic: topic, Theirs: origin, Ours: local}
 	if region == s.o.Region || !slices.Contains(st.Members(first.Config()), x.Region) { // a removed region's topic can't be read any more
 		return nil

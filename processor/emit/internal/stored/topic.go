@@ -43,11 +43,11 @@ func (t *Topic) Records(ctx context.Context, see func(*log.Record) error) error 
 	return t.eachPartition(ctx, func(p partition) error { return t.readAll(ctx, p, see) })
 }
 
-// RecordsFrom is Records from an offset of each partition on. It reads all of a partition that has no offset, or that has been
-// truncated below it.
+// RecordsFrom is Records from an offset of each partition on. It reads all of a partition that has no offset, and nothing of
+// one that ends before it.
 func (t *Topic) RecordsFrom(ctx context.Context, from []int64, see func(*log.Record) error) error {
 	return t.eachPartition(ctx, func(p partition) error {
-		if int(p.Index) < len(from) && from[p.Index] <= max(p.Committed, p.Written) {
+		if int(p.Index) < len(from) {
 			p.start = max(p.start, from[p.Index])
 		}
 		return t.readAll(ctx, p, see)
