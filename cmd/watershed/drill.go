@@ -152,6 +152,7 @@ func (o *drillRun) target(ctx context.Context, file string, d *drill.Drill, say 
 		return reached(player.Connect(reaching, addresses, d.Commands, clusters))
 	}
 	options, place := player.Planned(d.Deployment)
+	options.Offsets = d.Has(drill.Consume)
 	if err := d.Cast(place).Check(file, place); err != nil {
 		return nil, nil, usageError{err}
 	}

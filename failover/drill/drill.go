@@ -56,11 +56,12 @@ const (
 	Wait    Verb = "wait"
 	Begin   Verb = "load"
 	Switch  Verb = "switch"
+	Consume Verb = "consume" // a consumer group starts in a region, or moves there
 )
 
 // verbs lists all of them.
 var verbs = []string{string(Flip), string(Force), string(Kill), string(Pause), string(Resume), string(Restart), string(Cut),
-	string(Heal), string(Block), string(Unblock), string(Wait), string(Begin), string(Switch)}
+	string(Heal), string(Block), string(Unblock), string(Wait), string(Begin), string(Switch), string(Consume)}
 
 // handy lists the verbs that act on processes or links.
 var handy = []string{string(Kill), string(Pause), string(Resume), string(Restart), string(Cut), string(Heal), string(Block), string(Unblock)}
@@ -72,7 +73,7 @@ var repairs = map[Verb]Verb{Kill: Restart, Pause: Resume, Cut: Heal, Block: Unbl
 func (v Verb) Manual() bool { return slices.Contains(handy, string(v)) }
 
 // disturbs reports whether it is of interest how long writes wait after a step.
-func (v Verb) disturbs() bool { return v != Wait && v != Begin }
+func (v Verb) disturbs() bool { return v != Wait && v != Begin && v != Consume }
 
 // Condition is what a step waits for.
 type Condition string
@@ -85,9 +86,11 @@ const (
 	Joined  Condition = "joined"  // every region is a full member of every shard, and they agree on its owner
 	Agreed  Condition = "agreed"  // every region holds all records that any had when the step began
 	Sent    Condition = "sent"    // the canary's sink has windows that were open when the step began
+
+	Translated Condition = "translated" // the consumer group has current offsets in the other regions
 )
 
-var conditions = []string{string(Written), string(Led), string(Owned), string(Joined), string(Agreed), string(Sent)}
+var conditions = []string{string(Written), string(Led), string(Owned), string(Joined), string(Agreed), string(Sent), string(Translated)}
 
 // The kinds of a switch.
 const (
@@ -102,7 +105,7 @@ type Step struct {
 	At           time.Duration // its earliest start, measured from the start of the drill
 	Verb         Verb
 	// Target is the region that a flip or force is for, the region or node that is killed, paused, resumed or restarted, the region
-	// that is blocked, or one end of a link. Of a switch it is the kind.
+	// that is blocked or consumed, or one end of a link. Of a switch it is the kind.
 	Target string
 	Leader bool   // it is the node of the region that leads most shards
 	Other  string // the link's other end
@@ -136,6 +139,8 @@ type Expect struct {
 	RTO, RPO *time.Duration // of the canary's results; see Results
 	Repeats  *int           // of its rows
 	Jobs     []string       // whose sinks must equal their rows in the end
+
+	GroupRepeats *int // records that the consumer group gets again, over all its moves
 }
 
 // String says what a step does, as its file does.
@@ -152,6 +157,8 @@ func (s Step) String() string {
 		if s.Shard != AllShards {
 			fmt.Fprintf(&b, ", shard %d", s.Shard)
 		}
+	case Consume:
+		fmt.Fprintf(&b, " in %s", target)
 	case Cut, Heal:
 		fmt.Fprintf(&b, " %s and %s", s.Target, s.Other)
 	case Wait:

@@ -48,6 +48,7 @@ type parser struct {
 	out      Drill
 	load     *Load
 	switched bool // by an earlier step
+	consumes bool // an earlier step has started the consumer group
 }
 
 func (p *parser) root(root *yaml.Node) {
@@ -128,7 +129,7 @@ func (p *parser) duration(n *yaml.Node, what string, missing time.Duration) time
 
 func (p *parser) expect(n *yaml.Node) {
 	e := &p.out.Expect
-	m := p.Fields(n, "expect", "recover", "lost", "doubled", "divergence", "complete", "rto", "rpo", "repeats", "jobs")
+	m := p.Fields(n, "expect", "recover", "lost", "doubled", "divergence", "complete", "rto", "rpo", "repeats", "group_repeats", "jobs")
 	p.expectResults(m)
 	if r := m["recover"]; r.Given() {
 		e.Recover = new(p.duration(r.Value, "expect.recover", 0))
@@ -156,6 +157,12 @@ func (p *parser) expectResults(m map[string]strict.Pair) {
 	}
 	if f := m["repeats"]; f.Given() {
 		e.Repeats = new(p.whole(f, "expect.repeats", 0, math.MaxInt32, 0))
+	}
+	if f := m["group_repeats"]; f.Given() {
+		e.GroupRepeats = new(p.whole(f, "expect.group_repeats", 0, math.MaxInt32, 0))
+		if !p.consumes {
+			p.Fail(f.Key, "consume among the steps", "expect.group_repeats can't be told: there is no consumer group")
+		}
 	}
 	if f := m["jobs"]; f.Given() {
 		for _, item := range p.Items(f.Value, "expect.jobs", "a list of names") {
@@ -259,6 +266,8 @@ func (p *parser) step(n *yaml.Node, m map[string]strict.Pair) (Step, bool) {
 		p.wait(&s, is.Value)
 	case Begin:
 		p.begin(&s, n, is.Value)
+	case Consume:
+		p.consume(&s, is.Value)
 	case Switch:
 		p.change(&s, is.Value)
 	default:
@@ -301,6 +310,18 @@ func (p *parser) change(s *Step, n *yaml.Node) {
 		p.Fail(n, "a switch before it", "there is nothing to undo")
 	}
 	p.switched = true
+}
+
+// consume reads REGION.
+func (p *parser) consume(s *Step, n *yaml.Node) {
+	s.Target, _ = p.Text(n, "consume", "a region")
+	switch {
+	case p.load == nil || !p.load.Events:
+		p.Fail(n, "a load with events: true before it", "there are no rows to consume")
+	case p.out.Emit["from"] != "every-region":
+		p.Fail(n, "emit: {from: every-region} in the load", "a consumer group needs all rows in each region's topic")
+	}
+	p.consumes = true
 }
 
 // target reads NODE, REGION or {leader: REGION}.
@@ -347,6 +368,9 @@ func (p *parser) wait(s *Step, n *yaml.Node) {
 		s.Until = Condition(until)
 		if s.Until == Sent && (p.load == nil || !p.load.Events) {
 			p.Fail(u, "a load with events: true before it", "nothing is sent yet")
+		}
+		if s.Until == Translated && !p.consumes {
+			p.Fail(u, "consume before it", "there is no consumer group yet")
 		}
 		if s.Until == Written && p.load == nil {
 			p.Fail(u, "a load before it", "nothing is written yet")

@@ -24,6 +24,8 @@ type Findings struct {
 	Sink Count
 	// Jobs says for each job that was compared with its sinks whether they are equal.
 	Jobs []Check
+	// Group is nil without a consumer group.
+	Group *GroupResult
 }
 
 // Report is a drill, judged. Times are milliseconds since it began.
@@ -37,6 +39,7 @@ type Report struct {
 	Counts   []Count           `json:"writes"`
 	Timeline []ReportedWriters `json:"timeline"`
 	Results  *Results          `json:"results,omitempty"`
+	Group    *GroupResult      `json:"group,omitempty"`
 	Warnings []string          `json:"warnings,omitempty"`
 }
 
@@ -101,6 +104,10 @@ func (d *Drill) Judge(started time.Time, h *History, f Findings) *Report {
 		var checks []Check
 		r.Results, checks = d.Expect.results(h, f.Sink)
 		r.Checks = append(r.Checks, checks...)
+	}
+	if f.Group != nil {
+		r.Group = f.Group
+		r.Checks = append(r.Checks, d.Expect.groupChecks(*f.Group)...)
 	}
 	r.Checks = append(r.Checks, f.Jobs...)
 	r.OK = len(r.Problems) == 0 && lists.All(r.Checks, func(c Check) bool { return c.OK })

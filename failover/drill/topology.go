@@ -104,7 +104,7 @@ func (d *Drill) Check(filename string, p Topology) error {
 		case s.Verb == Cut, s.Verb == Heal:
 			region(s.Target, regions)
 			region(s.Other, regions)
-		case s.Leader, s.Verb == Block, s.Verb == Unblock:
+		case s.Leader, s.Verb == Block, s.Verb == Unblock, s.Verb == Consume:
 			region(s.Target, data)
 		case s.Verb == Wait && s.By != "":
 			region(s.By, data)

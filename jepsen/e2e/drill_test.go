@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -72,6 +73,21 @@ func TestADrillBlocksTheOwnerWhichHandsOverByItself(t *testing.T) {
 	r := watershed(t, nil, "drill", "run", "../../examples/drills/sick-region.yaml", "--output", "table")
 	if r.status != 0 || !strings.Contains(string(r.stdout), "sick-region: passed") || !strings.Contains(string(r.stdout), "4 shards from "+west) {
 		t.Errorf("status %d:\n%s%s", r.status, r.stdout, r.stderr)
+	}
+}
+
+func TestADrillMovesAConsumerGroupAndCountsItsRows(t *testing.T) {
+	t.Parallel()
+	r := watershed(t, nil, "drill", "run", "../../examples/drills/consumer-failover.yaml", "--output", "json")
+	var report struct {
+		Group struct {
+			Regions    []string
+			Rows, Lost int
+		}
+	}
+	err := json.Unmarshal(r.stdout, &report)
+	if g := report.Group; err != nil || r.status != 0 || !slices.Equal(g.Regions, []string{east, west, east}) || g.Rows == 0 || g.Lost != 0 {
+		t.Errorf("status %d, %v:\n%s%s", r.status, err, r.stdout, r.stderr)
 	}
 }
 

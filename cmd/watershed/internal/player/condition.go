@@ -20,6 +20,8 @@ func (p *Player) await(ctx context.Context, s drill.Step) error {
 		met = p.load.after()
 	case drill.Sent:
 		met = p.sent()
+	case drill.Translated:
+		return p.group.awaitTranslation(ctx)
 	case drill.Owned:
 		met = func() (bool, error) {
 			return p.eachShard(ctx, func(v []*watershedv1.ShardOwnership, owner string) error { return isOwned(owner, s.By) })

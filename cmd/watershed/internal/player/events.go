@@ -41,6 +41,7 @@ emit: %[3]s
 type stream struct {
 	name    string // of the job, and of the events' topic
 	rows    string
+	upserts string // the topic for the consumer group, or ""
 	emit    []byte
 	edition string // the file's last line, or ""
 	logs    workload.Logs
@@ -63,7 +64,10 @@ func (l *load) openStream(ctx context.Context) (err error) {
 	consuming, stop := context.WithCancel(ctx)
 	s := &stream{name: l.prefix + "-events", rows: l.prefix + "-rows", logs: workload.Logs{}, copies: newCopies(), stop: stop}
 	l.stream = s
-	s.emit, err = emitTo(s.rows, p.drill.Emit)
+	if p.drill.Has(drill.Consume) {
+		s.upserts = l.prefix + "-upserts"
+	}
+	s.emit, err = s.emitOf(p.drill.Emit)
 	if err != nil {
 		return err
 	}
@@ -98,13 +102,24 @@ func (l *load) openStream(ctx context.Context) (err error) {
 
 const nodesNeed = "the nodes need Read, Write and DescribeConfigs on the topics drill-*"
 
-// emitTo returns the canary's emit: that of the drill, with a topic as its first sink.
-func emitTo(topic string, chosen map[string]any) ([]byte, error) {
+// emitOf returns the canary's emit: that of the drill, with the stream's topics as its first sinks.
+func (s *stream) emitOf(chosen map[string]any) ([]byte, error) {
 	emit := map[string]any{}
 	maps.Copy(emit, chosen)
 	others, _ := emit["sinks"].([]any)
-	emit["sinks"] = append([]any{map[string]any{"kafka": map[string]any{"topic": topic}}}, others...)
+	sinks := []any{map[string]any{"kafka": map[string]any{"topic": s.rows}}}
+	if s.upserts != "" {
+		sinks = append(sinks, map[string]any{"kafka": map[string]any{"topic": s.upserts, "form": "upsert"}})
+	}
+	emit["sinks"] = append(sinks, others...)
 	return json.Marshal(emit)
+}
+
+func (s *stream) topics() []string {
+	if s.upserts == "" {
+		return []string{s.name, s.rows}
+	}
+	return []string{s.name, s.rows, s.upserts}
 }
 
 func (s *stream) createTopics(ctx context.Context, t *Target, region string) error {
@@ -115,7 +130,7 @@ func (s *stream) createTopics(ctx context.Context, t *Target, region string) err
 		return err
 	}
 	s.logs[region] = log
-	for _, topic := range []string{s.name, s.rows} {
+	for _, topic := range s.topics() {
 		if _, err := log.Admin.CreateTopic(ctx, topic, 1, 0, nil); err != nil {
 			return err
 		}
@@ -132,7 +147,9 @@ func (s *stream) drop(ctx context.Context, c *client.Client) (err error) {
 		}
 	}
 	for _, log := range s.logs {
-		err = cmp.Or(err, log.Admin.DeleteTopic(ctx, s.name), log.Admin.DeleteTopic(ctx, s.rows))
+		for _, topic := range s.topics() {
+			err = cmp.Or(err, log.Admin.DeleteTopic(ctx, topic))
+		}
 	}
 	for _, log := range s.logs {
 		err = cmp.Or(err, s.dropCopies(ctx, log))

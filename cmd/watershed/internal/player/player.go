@@ -28,6 +28,8 @@ type Options struct {
 	Forsaken bool
 	// CheckReady says that the drill begins only if each region could take over.
 	CheckReady bool
+	// GroupTopic is the upsert topic that the step consume reads. Default: one of the canary job.
+	GroupTopic string
 }
 
 // Player runs one drill once.
@@ -36,6 +38,7 @@ type Player struct {
 	target *Target
 	drill  *drill.Drill
 	load   *load
+	group  *group
 	// unmended says what is still broken after Play.
 	unmended error
 	found    drill.Findings
@@ -221,8 +224,9 @@ func (p *Player) Steps() []drill.Played {
 	return slices.Clone(p.mu.history.Steps)
 }
 
-// Close ends the load and drops its tables and topics, unless Report has done so.
+// Close ends the consumer group and the load, and drops its tables and topics, unless Report has done so.
 func (p *Player) Close() error {
+	p.group.close()
 	if p.load == nil {
 		return nil
 	}

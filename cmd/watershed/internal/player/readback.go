@@ -40,6 +40,7 @@ func (p *Player) Report(ctx context.Context) (*drill.Report, error) {
 		p.readBack(ctx, last, &f)
 	}
 	p.compareSinks(ctx, &f)
+	p.endGroup(ctx, &f)
 	switch {
 	case p.load == nil:
 	case ctx.Err() == nil && hasEvidence(f):
@@ -66,9 +67,23 @@ func (p *Player) endEvents(ctx context.Context) {
 	p.record(func(h *drill.History) { h.Canary.End(p.now()) })
 }
 
+// endGroup lets the consumer group catch up, and stops it.
+func (p *Player) endGroup(ctx context.Context, f *drill.Findings) {
+	defer p.group.close()
+	ctx, cancel := context.WithTimeout(ctx, slack)
+	defer cancel()
+	var err error
+	if f.Group, err = p.GroupResult(ctx); err != nil {
+		f.Problems = append(f.Problems, err.Error())
+	}
+}
+
 func (l *load) hasCanary() bool { return l != nil && l.stream != nil && l.stream.applied }
 
 func hasEvidence(f drill.Findings) bool {
+	if f.Group != nil && f.Group.Lost > 0 {
+		return true
+	}
 	return slices.ContainsFunc(f.Counts, wrong) || wrong(f.Sink) || !lists.All(f.Jobs, func(c drill.Check) bool { return c.OK })
 }
 

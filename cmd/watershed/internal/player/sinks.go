@@ -18,7 +18,7 @@ import (
 // does not consume. A sink may still be under repair, so differences get the time in which all must be complete.
 func (p *Player) compareSinks(ctx context.Context, f *drill.Findings) {
 	jobs := p.drill.Expect.Jobs
-	if p.load.hasCanary() && p.drill.Emit["sinks"] != nil {
+	if p.load.hasCanary() && (p.drill.Emit["sinks"] != nil || p.group != nil) {
 		jobs = append([]string{p.load.stream.name}, jobs...)
 	}
 	if len(p.Steps()) == 0 {

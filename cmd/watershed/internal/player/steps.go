@@ -32,6 +32,8 @@ func (p *Player) do(ctx context.Context, s drill.Step) (note string, err error) 
 		return p.owner(ctx, s, p.flip)
 	case drill.Force:
 		return p.owner(ctx, s, p.force)
+	case drill.Consume:
+		return p.consume(ctx, s)
 	case drill.Switch:
 		return p.change(ctx, s)
 	case drill.Cut, drill.Heal:
