@@ -44,6 +44,9 @@ func TestTheDemoEndsWithEqualRowsDespiteItsFaults(t *testing.T) {
 		v.Drill.Takeover <= 0 || v.Drill.Rejoined <= 0 || v.FirstNewRow <= 0 {
 		t.Errorf("%s%s", out, stderr)
 	}
+	if g := v.Group; g == nil || len(g.Regions) != 2 || g.Lost != 0 || g.Rows != v.Rows {
+		t.Errorf("the consumer group has not moved with all %d rows: %+v", v.Rows, g)
+	}
 	left, err := os.ReadDir(os.Getenv("TMPDIR"))
 	if err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)

@@ -31,6 +31,8 @@ const (
 	shards     = 4
 	partitions = 2
 	witness    = "witness"
+	// pricesTopic has the job's rows as upserts, for the consumer group.
+	pricesTopic = "surge-prices"
 	// atMost is how much longer than asked a demo may take before it is given up. No result depends on its speed.
 	atMost = 4 * time.Minute
 	// leastTraffic is the shortest time that traffic flows, however long the start took.
@@ -55,11 +57,14 @@ type Options struct {
 	Keep func(*Report) error
 }
 
+func (o Options) drills() bool { return o.Keep == nil || o.Duration > 0 }
+
 // introduction tells users what the demo will show.
 var introduction = []string{
 	"Two regions count the rides of one city, each from its own Kafka.",
 	"A node is killed, the regions are cut apart, a whole region is lost.",
-	"In the end both must hold the very rows that follow from what was sent.",
+	"A consumer group moves from the lost region to the other one.",
+	"In the end all must hold the very rows that follow from what was sent.",
 }
 
 // run is a running demo.
@@ -72,10 +77,10 @@ type run struct {
 	target      *player.Target
 	faults      faultState
 	outage      outage
-	planned     int // number of steps
-	played      []drill.Played
-	unmended    error    // what the drill could not repair
-	probes      []*probe // by region
+	planned     int            // number of steps
+	player      *player.Player // nil before the drill
+	unmended    error          // what the drill could not repair
+	probes      []*probe       // by region
 	screen      *screen
 	panel       *panel
 	console     string // its address
@@ -111,7 +116,7 @@ func Run(ctx context.Context, o Options) (v *Report, err error) {
 	r := &run{screen: newScreen(o.Progress, o.Terminal, o.Duration)}
 	defer r.screen.close()
 	defer r.close()
-	drills := o.Keep == nil || o.Duration > 0
+	drills := o.drills()
 	for _, line := range introduction {
 		if drills {
 			r.screen.event(line)
@@ -144,6 +149,7 @@ func (r *run) drill(ctx context.Context, o Options, started time.Time) (*Report,
 		time.Since(started).Seconds(), o.Rate, flows.Seconds()))
 	r.screen.event("lag and behind: records not counted yet, of the region's own Kafka and of the other's; + is a node that runs, x one that is down")
 	closed, err := r.flow(ctx, flows, o.Logger)
+	defer r.player.Close()
 	if err == nil {
 		err = ctx.Err()
 	}
@@ -173,7 +179,7 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	r.deployment, err = dev.Start(ctx, dev.Options{
 		Data: filepath.Join(dir, "data"), Regions: []string{"us-east", "eu-west"}, Witness: witness, Shards: shards, Partitions: partitions,
 		Jobs: []string{file}, Command: o.Command, StopWithin: 2 * time.Second, Temporary: true, Logger: o.Logger,
-		EditionChoice: config.EditionChoice{Edition: edition.Newest},
+		EditionChoice: config.EditionChoice{Edition: edition.Newest}, Offsets: o.drills(),
 	})
 	if err != nil {
 		return err
@@ -268,9 +274,8 @@ func (r *run) play(ctx context.Context, flows time.Duration) {
 		r.faults.step(s, done)
 		r.outage.step(ctx, s, done)
 	}
-	p := player.New(r.target, d, player.Options{Say: say, OnStep: onStep, Forsaken: true})
-	r.unmended = p.Play(ctx)
-	r.played = p.Steps()
+	r.player = player.New(r.target, d, player.Options{Say: say, OnStep: onStep, Forsaken: true, GroupTopic: pricesTopic})
+	r.unmended = r.player.Play(ctx)
 }
 
 // regionState returns a region's state.

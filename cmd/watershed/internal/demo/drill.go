@@ -26,6 +26,7 @@ func plan(first, second string, flows time.Duration) *drill.Drill {
 		return s
 	}
 	return &drill.Drill{Name: "demo", Steps: []drill.Step{
+		at(0, drill.Step{Verb: drill.Consume, Target: second}),
 		at(0.08, drill.Step{Verb: drill.Flip, Target: second}),
 		at(0.18, drill.Step{Verb: drill.Kill, Target: second, Leader: true}),
 		at(0, drill.Step{Verb: drill.Wait, Until: drill.Led}),
@@ -34,9 +35,11 @@ func plan(first, second string, flows time.Duration) *drill.Drill {
 		at(0, drill.Step{Verb: drill.Wait, For: time.Duration(cutFor * float64(flows)).Round(time.Second / 10)}), // even if the cut came late
 		at(0, drill.Step{Verb: drill.Heal, Target: first, Other: second}),
 		at(0, drill.Step{Verb: drill.Wait, Until: drill.Agreed}),
+		at(0, drill.Step{Verb: drill.Wait, Until: drill.Translated}),
 		at(0.65, drill.Step{Verb: drill.Wait, Until: drill.Joined}), // it could not take over before
 		at(0, drill.Step{Verb: drill.Kill, Target: second}),
 		at(0, drill.Step{Verb: drill.Wait, Until: drill.Owned, By: first}),
+		at(0, drill.Step{Verb: drill.Consume, Target: first}),
 		at(0.80, drill.Step{Verb: drill.Restart, Target: second}),
 		at(0, drill.Step{Verb: drill.Wait, Until: drill.Joined}),
 	}}
@@ -106,6 +109,10 @@ func meaning(s drill.Step) string {
 		return "neither reaches the other, and both go on counting"
 	case s.Verb == drill.Heal:
 		return "each gets what the other has counted meanwhile"
+	case s.Verb == drill.Consume:
+		return "an ordinary consumer group reads the results from this region's Kafka"
+	case s.Until == drill.Translated:
+		return "a mirror keeps the group's offsets current in the other region"
 	}
 	return ""
 }
@@ -124,7 +131,7 @@ func (w *faultState) step(s drill.Played, done bool) {
 	defer w.mu.Unlock()
 	w.doing = s.Step
 	switch {
-	case s.Verb != drill.Wait && !done:
+	case s.Verb != drill.Wait && s.Verb != drill.Consume && !done:
 		w.rough = true
 	case done && (s.Verb == drill.Wait && s.Until != "" || s.Verb == drill.Restart || s.Verb == drill.Flip):
 		w.rough, w.mended = false, time.Now()

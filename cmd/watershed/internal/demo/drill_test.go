@@ -29,7 +29,7 @@ func TestFailedAndSkippedStepsAreReportedAsNotRun(t *testing.T) {
 	if len(failed) > 0 || strings.Contains(fmt.Sprint(d.lines()), "not") || d.Cut != 2000 {
 		t.Errorf("%+v, %v", d, failed)
 	}
-	d, failed = newDrill(playPlan(3)) // the restart of the node that was killed
+	d, failed = newDrill(playPlan(4)) // the restart of the node that was killed
 	lines := fmt.Sprint(d.lines())
 	if len(failed) != 2 || !strings.Contains(failed[0], "it took too long") || !strings.Contains(failed[1], "did not run") ||
 		!strings.Contains(lines, "[ownership flipped to eu-west") || !strings.Contains(lines, "ready again not seen") ||

@@ -1,12 +1,15 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
 )
 
@@ -23,6 +26,8 @@ type Report struct {
 	Regions []RegionReport `json:"regions"`
 	Alike   bool           `json:"regions_alike"` // byte for byte
 	Sink    SinkReport     `json:"sink"`
+	// Group is nil if the consumer group could not be compared with its topic.
+	Group *drill.GroupResult `json:"consumer_group"`
 
 	Drill Drill `json:"drill"`
 	// FirstNewRow is the time from the death of a region until a consumer in the other one had a row of a new window; 0 if none came.
@@ -79,7 +84,7 @@ func (v *Report) problem(format string, args ...any) {
 func (r *run) verify(ctx context.Context, closed int64) (*Report, error) {
 	r.screen.event("waiting for the last events")
 	v := &Report{FirstNewRow: workload.Millis(time.Duration(r.outage.first.Load()))}
-	v.Drill, v.Problems = newDrill(r.played, r.planned)
+	v.Drill, v.Problems = newDrill(r.player.Steps(), r.planned)
 	if r.unmended != nil {
 		v.problem("drill: %v", r.unmended)
 	}
@@ -97,6 +102,7 @@ func (r *run) verify(ctx context.Context, closed int64) (*Report, error) {
 	if err := r.checkSink(ctx, v, got[r.regions[0]]); err != nil {
 		return nil, err
 	}
+	r.checkGroup(ctx, v)
 	r.checkSideOutputs(ctx, v)
 	r.latencies(v)
 	v.OK = len(v.Problems) == 0
@@ -208,6 +214,25 @@ func (r *run) checkSink(ctx context.Context, v *Report, want rowSet) error {
 	return nil
 }
 
+// checkGroup waits until the consumer group has every row, with the value that its topic has.
+func (r *run) checkGroup(ctx context.Context, v *Report) {
+	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
+	defer cancel()
+	err := workload.Await(ctx, "the consumer group", func() (bool, error) {
+		result, err := r.player.GroupResult(ctx)
+		if result == nil {
+			return err == nil, err // without an error, a step has failed, which is a problem already
+		}
+		v.Group = result
+		return v.groupIsRight(), cmp.Or(err, fmt.Errorf("it has %d of %d rows, and has lost %d", result.Rows, v.Rows, result.Lost))
+	})
+	if err != nil {
+		v.problem("%v", err)
+	}
+}
+
+func (v *Report) groupIsRight() bool { return v.Group.Lost == 0 && v.Group.Rows == v.Rows }
+
 // checkSideOutputs checks the number of records in each region's side outputs.
 func (r *run) checkSideOutputs(ctx context.Context, v *Report) {
 	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
@@ -266,6 +291,9 @@ func (v *Report) Table() string {
 	}
 	line("regions alike", word(v.Alike, "byte for byte"))
 	line("Kafka sink", word(v.Sink.Equal, fmt.Sprintf("%d rows stand in each region, of %d records in all", v.Sink.Rows, v.Sink.Records)))
+	if g := v.Group; g != nil {
+		line("consumer group moved", word(v.groupIsRight(), fmt.Sprintf("%s: %d rows lost, %d repeated", strings.Join(g.Regions, " to "), g.Lost, g.Repeated)))
+	}
 	for _, step := range v.Drill.lines() {
 		line(step[0], step[1])
 	}

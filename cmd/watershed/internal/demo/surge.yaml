@@ -31,4 +31,5 @@ emit:
   unreachable: {partial: 400ms}
   sinks:
     - kafka: {topic: surge, form: rows}
+    - kafka: {topic: surge-prices, form: upsert}
 side_outputs: {late: {topic: surge-late}, implausible: {topic: surge-implausible}, invalid: {topic: surge-invalid}}
