@@ -25,7 +25,7 @@ func TestARegionGrowsToSixNodesAndShrinksWithoutLossOrRepeats(t *testing.T) {
 	s.must(p[0], "region", "found")
 	s.ready(p[:3]...)
 	flow := newFlow(t, address, 1)
-	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows}}", 1)
+	file := strings.Replace(killsJob, "SINKS", "{kafka: {topic: rows, form: rows, from: owner}}", 1)
 	s.must(p[0], "job", "apply", writeJob(t, file), "--timeout", "60s")
 	whole := s.counting()
 	flow.goesOn()

@@ -21,7 +21,8 @@ func TestATableThatAnotherRegionWritesHoldsNothingBack(t *testing.T) {
 	g := &Generation{Plan: p, outboxes: outbox.Set{
 		{Outlet: "kafka", Full: 120, Shown: 120, Open: &outbox.OpenPlan{To: 180}}, {Outlet: "postgres db/t", Full: 60, Shown: 60},
 	}}
-	st := &State{Format: format.SinkWriters}
+	st := newState()
+	st.Format = format.SinkWriters
 	st.own.Record.Promised = 7
 	if !st.EmitsBy(g, &g.outboxes[0]) || st.EmitsBy(g, &g.outboxes[1]) || st.EmitsAll(g) || st.Finished(g) != 120 {
 		t.Errorf("a region that is not the owner should write only the topic, and has finished up to %d", st.Finished(g))
