@@ -116,6 +116,12 @@ func TestASharedTableBesideATopicFailsOverInEveryEdition(t *testing.T) {
 	d.job("apply", fmt.Sprintf(topicAndTable, "reserved", "", stagedCount, "upsert", ", postgres.from = 'owner'"))
 	d.until(east, "region", "ready")
 	sell(west)
+	for _, region := range d.regions() {
+		await(t, settleWithin, region+" to know that it shares a table", func() (bool, string) {
+			said := string(watershed(t, nil, append([]string{"job", "show", "released"}, d.endpoint(region)...)...).stdout)
+			return strings.Contains(said, "only the owner writes it"), said
+		})
+	}
 
 	for _, regions := range [][2]string{{east, west}, {west, east}} { // either may have been the table's first writer
 		lost, survivor := regions[0], regions[1]

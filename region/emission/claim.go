@@ -26,8 +26,7 @@ func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView
 			return r.raise(ctx, st, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
 		}
 		if errors.Is(err, emit.ErrTaken) && st.Format >= format.SinkWriters && g.Plan.FallsBackToOwner(r.sink) {
-			r.logger.Info("another region writes to the sink's target too, so only the shard's owner writes there from now on", "job", g.Name)
-			return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairShared})
+			return r.leaveToOwner(ctx, st, g)
 		}
 		return err
 	}
@@ -109,4 +108,21 @@ func (r *runner) raise(ctx context.Context, st *shard.State, found election.Epoc
 		return fmt.Errorf("%w: %w", newer, err)
 	}
 	return nil
+}
+
+// belowOwners is an epoch below that of any owner.
+const belowOwners election.Epoch = 1
+
+// leaveToOwner records that another region writes to the sink's target. That region must learn it too, or as the owner it would not
+// hand over when its writes fail. So it is fenced first, under an epoch that can't disturb an owner which knows already.
+func (r *runner) leaveToOwner(ctx context.Context, st *shard.State, g *shard.OutletView) error {
+	spec := r.e.spec(g, r.sink, belowOwners)
+	spec.SharedTarget = true
+	if o, err := r.e.c.Sinks.Open(ctx, spec); err == nil {
+		o.Close()
+	} else if !errors.As(err, new(*emit.EpochError)) {
+		return fmt.Errorf("fence the other region that writes to the sink's target: %w", err)
+	}
+	r.logger.Info("another region writes to the sink's target too, so only the shard's owner writes there from now on", "job", g.Name)
+	return r.proposeRepair(ctx, st, &outbox.Repair{Step: outbox.RepairShared})
 }

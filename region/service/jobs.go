@@ -470,6 +470,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 			ofFile = lists.Filter(ofFile, func(w string) bool { return !slices.Contains(advice, w) })
 		}
 		warnOfFile(out, ofFile...)
+		warnOfFile(out, sharedTargetWarnings(g, states)...)
 		out.Outage = outageOf(states[0], g)
 	}
 	for i, st := range states {

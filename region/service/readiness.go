@@ -209,3 +209,17 @@ func (s *Server) tryCheckpoints(ctx context.Context) error {
 	}
 	return s.o.Checkpoints.Keeper.Try(ctx)
 }
+
+// sharedTargetWarnings names the sinks that some shard has left to the owner, since the regions may share their target by mistake.
+func sharedTargetWarnings(g *shard.Generation, states []*shard.State) (warnings []string) {
+	for _, outlet := range lists.Filter(g.Plan.Emit.Outlets(), g.Plan.FallsBackToOwner) {
+		hasLeft := func(st *shard.State) bool {
+			return st != nil && st.Generation(g.ID) != nil && st.Generation(g.ID).OwnerWrites(outlet)
+		}
+		if slices.ContainsFunc(states, hasLeft) {
+			warnings = append(warnings, fmt.Sprintf("regions share the target of the sink %s, so only the owner writes it. If that is meant, set the sink's `from` to owner. "+
+				"Otherwise correct the nodes' `targets`, replay the job, and switch to the replay", outlet))
+		}
+	}
+	return warnings
+}
