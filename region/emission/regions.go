@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -108,9 +109,18 @@ func restates(st *shard.State, g *shard.OutletView) bool {
 
 // series returns the header rowheader.Series of a generation's upserts, or nil if their revisions don't count records.
 // Another generation may count fewer records, and so may the regions that remain after a removal. So each begins another series.
+// Records keep their released headers unless a job needs this one.
 func series(st *shard.State, id crdt.GenerationID) []byte {
-	if g := st.Generation(id); g == nil || g.Plan.Revises() || st.Format < format.SinkWriters {
+	if g := st.Generation(id); g == nil || g.Plan.Revises() || !isRanked(st, g.Plan.Emit.Topics()) {
 		return nil
 	}
 	return fmt.Appendf(nil, "%x.%d", crc32.ChecksumIEEE(id[:]), st.Regions().Removals())
+}
+
+// isRanked reports whether any job ranks the upserts in one of some topics by their revisions.
+func isRanked(st *shard.State, topics []string) bool {
+	ranks := func(in plan.Input) bool {
+		return in.RanksRevisions && slices.Contains(topics, cmp.Or(in.CopyOf, in.Topic))
+	}
+	return slices.ContainsFunc(st.Generations(), func(g *shard.Generation) bool { return slices.ContainsFunc(g.Plan.Sources(), ranks) })
 }

@@ -17,7 +17,9 @@ import (
 const topicAndTable = "emit: {from: every-region, sinks: [{kafka: {topic: out}}, {postgres: {target: db, table: t, from: owner}}]}"
 
 func TestATableThatAnotherRegionWritesHoldsNothingBack(t *testing.T) {
-	p := newRegionWorld(t, twoRegions(), vfs.NewMem(), topicAndTable).m.State().Generations()[0].Plan
+	w := newRegionWorld(t, twoRegions(), vfs.NewMem(), topicAndTable)
+	defer closeMachine(t, w.m)
+	p := w.m.State().Generation(w.id).Plan
 	g := &Generation{Plan: p, outboxes: outbox.Set{
 		{Outlet: "kafka", Full: 120, Shown: 120, Open: &outbox.OpenPlan{To: 180}}, {Outlet: "postgres db/t", Full: 60, Shown: 60},
 	}}
@@ -41,6 +43,7 @@ func TestAShardFollowsAnEditionThatTheFileNoLongerNames(t *testing.T) {
 	w.do(Applied, update)
 	closeMachine(t, w.m)
 	w.m = openMachine(t, cfg, fs)
+	defer closeMachine(t, w.m)
 	w.do(Duplicate, update)
 	if !g.NeedsOwner() || w.m.State().Generation(w.id).NeedsOwner() {
 		t.Error("the edition should have given the topic to every region")
