@@ -47,6 +47,21 @@ type Fault struct {
 	Lacking bool `json:"lacking,omitempty"`
 	// Forgot is set if a whole region went back to an earlier state, from old disks or a checkpoint.
 	Forgot *Amnesia `json:"forgot,omitempty"`
+	// Starved is set if a whole region could apply no input.
+	Starved *Starvation `json:"starved,omitempty"`
+}
+
+// Overlaps reports whether the fault has lasted at any time between two.
+func (f Fault) Overlaps(from, to time.Duration) bool {
+	return f.Begin < to && (f.End == 0 || f.End > from)
+}
+
+// Starvation is a time in which a region's nodes answered clients, and their state stood still.
+type Starvation struct {
+	Region   string        `json:"region"`
+	From     time.Duration `json:"from"`
+	To       time.Duration `json:"to"`
+	Isolated bool          `json:"isolated,omitempty"` // it reached neither its broker nor another region
 }
 
 // Amnesia is the time of which a region has forgotten what it did. What other regions had taken by its end is still with them.

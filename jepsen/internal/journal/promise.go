@@ -14,6 +14,8 @@ type Health struct {
 	Gray   bool `json:"gray,omitempty"`
 	// Whole says that each region has a majority of its nodes, and that all servers and the clients are well.
 	Whole bool `json:"whole,omitempty"`
+	// Reachable says that clients reach a region which is well, or which lacks only its broker and belongs to a majority of the regions.
+	Reachable bool `json:"reachable,omitempty"`
 	// Regions have a majority of their nodes, and their broker.
 	Regions []string `json:"regions,omitempty"`
 	// Targets are the servers that a region which can own the shards can write to. "" is among them if there is such a region.
@@ -27,8 +29,12 @@ type Terms struct {
 	// Owner says that it needs an owner of the shards, which can write to the server Target if that is set.
 	Owner  bool   `json:"owner,omitempty"`
 	Target string `json:"target,omitempty"`
+	// AnyRegion says that it needs only a region that is Health.Reachable.
+	AnyRegion bool `json:"any_region,omitempty"`
 	// Within is how long it may be without success after a part has died. 0 means UsualWithin.
 	Within time.Duration `json:"within,omitempty"`
+	// Firm says that Within also holds if the part is only sick.
+	Firm bool `json:"firm,omitempty"`
 }
 
 const (
@@ -42,6 +48,8 @@ func (t Terms) metBy(h Health) bool {
 	switch {
 	case t.Region != "":
 		return slices.Contains(h.Regions, t.Region)
+	case t.AnyRegion:
+		return h.Reachable
 	case t.Owner:
 		return slices.Contains(h.Targets, t.Target)
 	}
@@ -116,7 +124,7 @@ func (p Promises) Stalls(g Gap) (stalls []Stall) {
 			}
 			last := &stalls[len(stalls)-1]
 			last.To, open = end, true
-			if h.Gray || recovering && g.From < h.From {
+			if h.Gray && !terms.Firm || recovering && g.From < h.From {
 				last.Allowed = within + GrayAllowance
 			}
 		}

@@ -25,6 +25,7 @@ func TestAStallIsTheTimeOfAGapInWhichServiceIsPromised(t *testing.T) {
 		"a fault starts the clock again":   {east, []Health{well(0), westLost}, []Stall{stall(10, 20, 1), stall(20, 60, 1)}},
 		"its end does not":                 {east, []Health{well(0), westLost, well(30 * s)}, []Stall{stall(10, 20, 1), stall(20, 60, 1)}},
 		"a sick region may cost more":      {east, []Health{well(0), westSick}, []Stall{stall(10, 20, 1), stall(20, 60, 6)}},
+		"unless the terms are firm":        {Terms{Region: "east", Firm: true}, []Health{well(0), westSick}, []Stall{stall(10, 20, 5), stall(20, 60, 5)}},
 		"a lost region promises nothing":   {Terms{Region: "west", Within: s}, []Health{well(0), westLost}, []Stall{stall(10, 20, 1)}},
 		"one that is back gets more time":  {Terms{}, []Health{well(0), westLost, well(30 * s)}, []Stall{stall(10, 20, 5), stall(30, 60, 10)}},
 		"an owner goes on":                 {Terms{Owner: true}, []Health{well(0), westLost}, []Stall{stall(10, 20, 5), stall(20, 60, 5)}},

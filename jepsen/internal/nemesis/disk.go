@@ -80,6 +80,9 @@ func powerLoss(a *act) (err error) {
 func diskFault(fault func(*act) disk.Fault) func(*act) error {
 	return func(a *act) error {
 		f := fault(a)
+		if r := a.hit()[0].Region; (f.Full || f.Hang) && len(a.stage.Cluster.DataRegions()) > 1 && slices.Equal(a.hit(), r.Nodes) {
+			a.starve(r, false)
+		}
 		return errors.Join(lists.Concurrently(a.hit(), func(node *cluster.Node) error {
 			m := a.machine(node)
 			if m.diskTaken.Swap(true) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
 )
 
 // Kind is a kind of fault.
@@ -67,7 +68,7 @@ var Servers = map[Need]string{Bucket: schedule.S3, Copies: schedule.Mirror, Arch
 
 // Kinds lists all faults.
 var Kinds = slices.Concat(processFaults, networkFaults, diskFaults, clockFaults, operatorFaults, jobFaults, regionFaults,
-	[]Kind{splitShards, trim, upgrade})
+	[]Kind{brokerErrors, isolation, splitShards, trim, upgrade})
 
 // Find returns a kind by its name.
 func Find(name string) (Kind, error) {
@@ -135,9 +136,10 @@ func Check(s schedule.Schedule) error {
 type unit string
 
 const (
-	span    unit = "200ms"
-	percent unit = "10%"
-	bitRate unit = "64kbit"
+	span      unit = "200ms"
+	percent   unit = "10%"
+	bitRate   unit = "64kbit"
+	errorName unit = "NOT_ENOUGH_REPLICAS"
 )
 
 // parse returns nanoseconds, a fraction, or bytes a second.
@@ -147,6 +149,11 @@ func (u unit) parse(text string) (amount float64, err error) {
 		return 0, nil
 	case u == "":
 		return 0, errors.New("this fault takes no `by`")
+	case u == errorName:
+		if _, known := stage.BrokerErrors[text]; !known {
+			return 0, fmt.Errorf("`by` is %.32q: take one of %s", text, strings.Join(lists.SortedKeys(stage.BrokerErrors), ", "))
+		}
+		return 0, nil
 	case u == span:
 		if d, err := time.ParseDuration(text); err == nil {
 			return float64(d), nil

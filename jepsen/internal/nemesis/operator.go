@@ -69,10 +69,13 @@ func planLoss(automatic bool) func(*planner, *schedule.Step) bool {
 	}
 }
 
+// cutBeforeDeath is how long a region runs on alone before it is killed.
+const cutBeforeDeath = 400 * time.Millisecond
+
 // isolate cuts a region off from all others. Meanwhile it acknowledges writes that nobody else gets.
 func (a *act) isolate() (mend func() int64) {
 	mend = a.bothWays(a.on, a.resolve(a.ctx, []string{rest}, a.on), cut)
-	clock.Sleep(a.ctx, 400*time.Millisecond)
+	clock.Sleep(a.ctx, cutBeforeDeath)
 	return mend
 }
 

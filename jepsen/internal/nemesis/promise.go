@@ -118,6 +118,7 @@ func addPromises(h *journal.Health, c *cluster.Cluster, lost []string) {
 
 	h.Regions = append(h.Regions, cluster.Names(well)...)
 	h.Whole = h.Whole || (votes == voters && len(well) == len(c.DataRegions()) && !slices.ContainsFunc(targets, isLost) && !isLost(network.Clients))
+	h.Reachable = h.Reachable || (!isLost(network.Clients) && (len(well) > 0 || 2*votes > voters))
 	if 2*votes > voters && len(well) > 0 {
 		targets = append(targets, "", stage.Broker(c.Regions[0].Name)) // a Pulsar there is the sink of all regions
 		h.Targets = append(h.Targets, slices.DeleteFunc(targets, isLost)...)

@@ -27,7 +27,7 @@ const (
 
 var regionFaults = []Kind{
 	{Name: "region-loss", About: "a region dies with its broker, and its producers return `by` later than it does",
-		harm: harmless, weight: 2,
+		harm: harmless, weight: 3,
 		alone: true, final: true, takes: oneRegion, by: span, plan: planRegionLoss, play: loseRegion},
 	{Name: addRegion, About: "a region is added", Operation: true, Reshapes: true, weight: 3, alone: true, final: true, takes: nothing,
 		plan: planAddition, play: (*act).addRegion},
@@ -88,16 +88,27 @@ func (a *act) serversOf(r *cluster.Region) []stage.Server {
 	return lists.Filter(servers, func(s stage.Server) bool { return s != nil })
 }
 
+// loseRegion cuts a region off just before it dies. Its producers write to the last, so it takes events with it that only its own
+// consumers have seen in rows.
 func loseRegion(a *act) error {
 	lost := a.hit()[0].Region
-	a.divert(lost)
+	inside, outside := append(lost.Nodes.IDs(), stage.Broker(lost.Name)), a.resolve(a.ctx, []string{rest}, a.on)
+	for _, r := range a.stage.Cluster.LogRegions() {
+		if r != lost {
+			outside = append(outside, stage.Mirror(r.Name))
+		}
+	}
+	heal := a.injure(injury{harm: kills, on: inside})
+	mend := a.bothWays(inside, outside, cut)
+	clock.Sleep(a.ctx, cutBeforeDeath)
+	a.stage.Divert(lost.Name, true)
 	defer a.stage.Divert(lost.Name, false)
-	heal := a.injure(injury{harm: kills, on: append(lost.Nodes.IDs(), stage.Broker(lost.Name))})
 	start := a.keepDown(lost.Nodes)
 	lost.Nodes.Kill()
 	for _, server := range a.serversOf(lost) {
 		server.Kill()
 	}
+	mend()
 	err := a.replaceOwner()
 	a.last()
 	for _, server := range a.serversOf(lost) {

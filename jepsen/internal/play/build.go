@@ -91,6 +91,9 @@ func (p *Play) configure() (err error) {
 		s.Cluster.More, err = s.Cluster.More+fmt.Sprintf("%s: %s\n", field, text), errors.Join(err, e)
 	}
 	set("memory", fmt.Sprintf("%dMiB", nodeMemory>>20))
+	if s.Schedule.Edition != "" {
+		set("edition", s.Schedule.Edition)
+	}
 	if s.Schedule.Flush > 0 {
 		set("worker", map[string]any{"flush_interval": s.Schedule.Flush.String()})
 	}
@@ -103,7 +106,7 @@ func (p *Play) configure() (err error) {
 	if s.Bucket != "" {
 		s.ConfigureCheckpoints(nil)
 	}
-	if s.Schedule.Has(schedule.Mirror) {
+	if s.Schedule.Has(schedule.Mirror) && s.Schedule.Timeouts != schedule.InitTimeouts {
 		set("peers", map[string]any{"takeover_after": "4s"}) // so that short faults reach it
 	}
 	if s.Schedule.Has(schedule.Archive) {

@@ -36,17 +36,21 @@ func (p *Play) awaitService(ctx context.Context, since time.Duration) {
 	})
 }
 
-func (p *Play) judgeService() {
-	grace := RealGrace
+// grace returns what is added to the promised bounds of this play.
+func grace() time.Duration {
 	if kernel.Running() {
-		grace = 0
+		return 0
 	}
+	return RealGrace
+}
+
+func (p *Play) judgeService() {
 	s := p.stage
 	s.Verdicts.Held(verdict.Service, lists.Count(s.Journal.Ops(), func(o journal.Op) bool { return o.Outcome == journal.OK }))
 	promises := s.Journal.Promises()
 	for _, gap := range journal.Gaps(s.Journal.Ops(), time.Second/2) {
 		for _, stall := range promises.Stalls(gap) {
-			judgeStall(s.Verdicts, stall, grace, s.Journal.Faults(), s.Machine)
+			judgeStall(s.Verdicts, stall, s.Grace, s.Journal.Faults(), s.Machine)
 		}
 	}
 }

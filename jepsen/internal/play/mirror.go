@@ -56,6 +56,9 @@ func (p *Play) mirrorSettings(r *cluster.Region) settings {
 			return settings{"region": other.Name, "kafka": settings{"brokers": other.Kafka}}
 		})
 	}
+	if s.TranslatesOffsets() && len(s.Jobs()) > 0 { // only those jobs have consumer groups
+		file["offsets"], file["endpoints"] = settings{"only": true}, r.Nodes.Endpoints()
+	}
 	if s.Schedule.Has(schedule.Archive) {
 		file["archives"] = []settings{{"url": p.archive(), "interval": "2s"}}
 	}

@@ -55,7 +55,7 @@ type Play struct {
 func New(o Options) *Play {
 	return &Play{o: o, result: report.Play{Schedule: o.Schedule, Network: string(o.Network)}, stage: &stage.Stage{
 		Schedule: o.Schedule, Dir: o.Dir, Formats: o.Formats, Journal: journal.New(), Verdicts: new(verdict.Book), Machine: new(stage.Machine),
-		Targets: map[string][]map[string]any{}, Servers: map[string]stage.Server{},
+		Targets: map[string][]map[string]any{}, Servers: map[string]stage.Server{}, Grace: grace(),
 	}}
 }
 

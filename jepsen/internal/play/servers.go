@@ -4,19 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/iceberg"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
@@ -26,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/jepsen/pulsar"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/jepsen/valkey"
-	"github.com/watershed-db/watershed/log/embedded"
 )
 
 // The first arguments with which Options.Self is run by a play.
@@ -123,7 +115,11 @@ func (p *Play) startServer(ctx context.Context, name string, expose func(target 
 	if err != nil {
 		return nil, err
 	}
-	b := &broker{self: p.o.Self, dir: dir, port: number, public: public}
+	control, err := port.Reserve()
+	if err != nil {
+		return nil, err
+	}
+	b := &broker{self: p.o.Self, dir: dir, port: number, public: public, control: port.Address(control)}
 	return b, b.Run(ctx)
 }
 
@@ -177,46 +173,3 @@ type restartable struct {
 
 func (r restartable) Kill()                         { r.kill() }
 func (r restartable) Run(ctx context.Context) error { return r.run(ctx) }
-
-// broker is the embedded Kafka in a process of its own. It is always this build's, whichever build is tested.
-type broker struct {
-	self, dir, public string
-	port              int
-	process           *child.Process
-}
-
-func (b *broker) Kill() { b.process.Kill() }
-
-func (b *broker) Run(ctx context.Context) (err error) {
-	cmd, output := exec.Command(b.self, BrokerRole, strconv.Itoa(b.port), b.public, b.dir), new(child.Tail)
-	cmd.Stderr = output
-	b.process, err = child.Start(cmd)
-	if err != nil {
-		return err
-	}
-	return errors.Join(stage.Retry(ctx, func() error {
-		conn, e := net.Dial("tcp", port.Address(b.port))
-		switch {
-		case e == nil:
-			return conn.Close()
-		case b.process.Ended():
-			err = fmt.Errorf("the broker has ended: %s", output)
-			return nil
-		}
-		return e
-	}), err)
-}
-
-// RunBroker runs this process as a broker, with the arguments after BrokerRole.
-func RunBroker(ctx context.Context, args []string) error {
-	if len(args) != 3 {
-		return errors.New("a broker needs a port, a public address and a folder")
-	}
-	number, err := strconv.Atoi(args[0])
-	if err != nil {
-		return err
-	}
-	logger := hclog.New(&hclog.LoggerOptions{Output: os.Stderr, Level: hclog.Warn})
-	// Brokers are killed and never lose power, so the page cache keeps what they have acknowledged.
-	return embedded.Run(ctx, embedded.Config{Ports: []int{number}, Advertise: args[1], DataDir: args[2], NoSync: true, Logger: logger}, nil)
-}

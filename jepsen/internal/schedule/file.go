@@ -27,7 +27,7 @@ const MaxJobs, MaxPartitions = 500, 1024
 const UsualLength = 20 * time.Second
 
 // Usual is the size of most schedules, and of a file that names none.
-var Usual = Size{Shards: 2, Partitions: 2, Jobs: 5, Rate: 40, Value: 100, Speed: 1}
+var Usual = Size{Shards: 2, Partitions: 2, Jobs: 5, Sinks: 1, Rate: 40, Value: 100, Speed: 1}
 
 // Read reads a schedule's file.
 func Read(name string) (Schedule, error) {
@@ -72,7 +72,8 @@ func (s Schedule) check() error {
 	errs := []error{s.Topology.Check(), within("latency", s.Latency, 0, time.Second), within("flush", s.Flush, 0, time.Second),
 		within("length", s.Length, 0, maxLength),
 		within("shards", s.Size.Shards, 1, 64), within("partitions", s.Size.Partitions, 1, MaxPartitions), within("jobs", s.Size.Jobs, 1, MaxJobs),
-		within("rate", s.Size.Rate, 1, 100_000), within("value", s.Size.Value, 1, 250_000), within("speed", s.Size.Speed, 1, 100_000)}
+		within("rate", s.Size.Rate, 1, 100_000), within("value", s.Size.Value, 1, 250_000), within("speed", s.Size.Speed, 1, 100_000),
+		within("sinks", s.Size.Sinks, 1, 2), emptyOr("edition", s.Edition, Edition), emptyOr("timeouts", s.Timeouts, InitTimeouts)}
 	if len(s.Workloads) == 0 {
 		errs = append(errs, errors.New("it names no workloads: --help lists them"))
 	}
@@ -100,13 +101,26 @@ func within[T int | time.Duration](field string, value, least, most T) error {
 	return nil
 }
 
+func emptyOr(field, value, only string) error {
+	if value != "" && value != only {
+		return fmt.Errorf("%s is %.32q: take %s, or leave it out", field, value, only)
+	}
+	return nil
+}
+
 // String returns the schedule as its file.
 func (s Schedule) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed: %d\ntopology: %s\nlatency: %s\nflush: %s\nservers: [%s]\nworkloads: [%s]\n", s.Seed, s.Topology, s.Latency, s.Flush,
 		strings.Join(s.Servers, ", "), strings.Join(s.Workloads, ", "))
-	fmt.Fprintf(&b, "size: {shards: %d, partitions: %d, jobs: %d, rate: %d, value: %d, speed: %d}\nlength: %s\nsteps:\n", s.Size.Shards,
-		s.Size.Partitions, s.Size.Jobs, s.Size.Rate, s.Size.Value, s.Size.Speed, s.Length)
+	if s.Edition != "" {
+		fmt.Fprintf(&b, "edition: %s\n", s.Edition)
+	}
+	if s.Timeouts != "" {
+		fmt.Fprintf(&b, "timeouts: %s\n", s.Timeouts)
+	}
+	fmt.Fprintf(&b, "size: {shards: %d, partitions: %d, jobs: %d, sinks: %d, rate: %d, value: %d, speed: %d}\nlength: %s\nsteps:\n", s.Size.Shards,
+		s.Size.Partitions, s.Size.Jobs, s.Size.Sinks, s.Size.Rate, s.Size.Value, s.Size.Speed, s.Length)
 	for _, step := range s.Steps {
 		fmt.Fprintf(&b, "  - %s\n", step)
 	}

@@ -21,7 +21,19 @@ type Schedule struct {
 	Size      Size          `yaml:"size" json:"size"`                           // of the deployment and its load
 	Length    time.Duration `yaml:"length" json:"length"`                       // of the load; it lasts until the last step is mended at least
 	Steps     []Step        `yaml:"steps" json:"steps"`                         // in the order of their times
+
+	// Edition is that of the nodes, if they name one.
+	Edition string `yaml:"edition,omitempty" json:"edition,omitempty"`
+	// Timeouts is InitTimeouts, or empty for ones so short that faults of seconds reach them.
+	Timeouts string `yaml:"timeouts,omitempty" json:"timeouts,omitempty"`
 }
+
+const (
+	// Edition is the one that a schedule can name.
+	Edition = "2027"
+	// InitTimeouts are those of a deployment from `watershed init`, and InitShards is its number of shards.
+	InitTimeouts, InitShards = "init", 32
+)
 
 // The real servers. Without Kafka, each region has the embedded broker. Pulsar is the broker of the first region.
 const (
@@ -45,9 +57,12 @@ var Servers = []string{Kafka, Postgres, S3, Valkey, Pulsar, Iceberg, Mirror, Arc
 // Has reports whether the schedule has one of Servers.
 func (s Schedule) Has(server string) bool { return slices.Contains(s.Servers, server) }
 
+// HasCopies reports whether mirrors copy topics between regions.
+func (s Schedule) HasCopies() bool { return s.Has(Mirror) && len(s.Topology.Regions()) > 1 }
+
 // RunsMirrors reports whether each region has a mirror, for copies or for an archive.
 func (s Schedule) RunsMirrors() bool {
-	return s.Has(Archive) || (s.Has(Mirror) && len(s.Topology.Regions()) > 1)
+	return s.Has(Archive) || s.HasCopies()
 }
 
 // OwnHosts returns those of some servers that belong to no region. Each is a host of that name.
@@ -62,6 +77,7 @@ type Size struct {
 	Shards     int `yaml:"shards" json:"shards"`
 	Partitions int `yaml:"partitions" json:"partitions"` // of each topic
 	Jobs       int `yaml:"jobs" json:"jobs"`             // that the workload "windows" runs
+	Sinks      int `yaml:"sinks" json:"sinks"`           // of a random job: a topic, and with 2 a shared folder
 	Rate       int `yaml:"rate" json:"rate"`             // records a second, in each topic of each region
 	Value      int `yaml:"value" json:"value"`           // bytes of a large value or record
 	// Speed is how many times faster than the clock event time runs. Above 1 the nodes also keep short logs, so that seconds

@@ -38,6 +38,12 @@ const smallJobs, smallShards = 2, 2
 // changesEvery is how many small schedules in a row have one with the workload of changed jobs.
 const changesEvery = 10
 
+// initEvery is how many have one with the shards and timeouts of `watershed init`.
+const initEvery = 10
+
+// calmStart is a time without faults. Only a consumer that has read for longer than it may repeat can be seen to repeat too much.
+const calmStart = 12 * time.Second
+
 // offeredBy returns which of the faults' needs some workloads meet.
 func offeredBy(workloads []string) map[nemesis.Need]bool {
 	return map[nemesis.Need]bool{
@@ -53,7 +59,8 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	s := schedule.Schedule{Seed: seed, Length: c.Length, Workloads: c.Workloads, Topology: c.Topologies[random(2).IntN(len(c.Topologies))]}
 	s.Size = drawSize(random(1), len(s.Topology.Regions()))
 	if c.Small {
-		s.Size = schedule.Size{Shards: min(s.Size.Shards, smallShards), Partitions: schedule.Usual.Partitions, Jobs: smallJobs, Value: schedule.Usual.Value, Speed: s.Size.Speed}
+		s.Size = schedule.Size{Shards: min(s.Size.Shards, smallShards), Partitions: schedule.Usual.Partitions, Jobs: smallJobs, Sinks: schedule.Usual.Sinks,
+			Value: schedule.Usual.Value, Speed: s.Size.Speed}
 	}
 	s.Size.Jobs, s.Size.Partitions = cmp.Or(c.Jobs, s.Size.Jobs), cmp.Or(c.Partitions, s.Size.Partitions)
 	s.Size.Rate, s.Flush = c.Rate, []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond}[random(7).IntN(3)]
@@ -64,7 +71,7 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	case len(s.Workloads) > 0:
 	case c.Small && seed%changesEvery == changesEvery-1 && !needsJobs && !c.needElastic():
 		s.Workloads = []string{workload.Changes}
-	case c.Small && random(9).IntN(10) > 0, needsJobs:
+	case c.Small && (seed%initEvery == 0 || random(9).IntN(8) > 0), needsJobs:
 		s.Workloads = []string{workload.Random}
 	default:
 		s.Workloads = c.drawWorkloads(random(4), random(8).IntN(5) == 0)
@@ -72,6 +79,10 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 	// An old build may lack what the procedures need, and they count offsets as Kafka does.
 	elastic := workload.AreElastic(s.Workloads) && !c.Upgrade && !slices.Contains(c.Servers, schedule.Pulsar)
 	s.Servers = c.drawServers(random(5), s.Workloads, elastic)
+	consumed := c.Small && slices.Equal(s.Workloads, []string{workload.Random})
+	if consumed {
+		c.drawDefaults(random(10), &s)
+	}
 	has := offeredBy(s.Workloads)
 	for need, server := range nemesis.Servers {
 		has[need] = s.Has(server)
@@ -88,10 +99,31 @@ func (c Choices) Draw(seed uint64) schedule.Schedule {
 		allowedGap += play.RealGrace
 	}
 	s.Steps = nemesis.Plan(r, s, append(nemesis.Choose(r, faults, 2+r.IntN(3)), nemesis.Choose(r, operations, 1+r.IntN(2))...), allowedGap)
+	if consumed && s.HasCopies() && s.Timeouts == "" && random(11).IntN(4) == 0 {
+		s.Length += calmStart
+		for i := range s.Steps {
+			s.Steps[i].At += calmStart
+		}
+	}
 	if c.Upgrade {
 		return nemesis.WithUpgrade(s)
 	}
 	return s
+}
+
+// drawDefaults chooses the edition, sinks and timeouts of random jobs. The edition comes with mirrors, as it does from `watershed init`.
+func (c Choices) drawDefaults(r *rand.Rand, s *schedule.Schedule) {
+	s.Size.Sinks = 1 + r.IntN(2)
+	if s.Seed%initEvery == 0 {
+		s.Timeouts, s.Size.Shards, s.Size.Speed, s.Flush = schedule.InitTimeouts, schedule.InitShards, 1, 0
+		if withWitness := schedule.Topology("2x1w"); slices.Contains(c.Topologies, withWitness) {
+			s.Topology = withWitness
+		}
+	} else if r.IntN(2) == 0 {
+		return
+	}
+	s.Edition = schedule.Edition
+	s.Servers = lists.Filter(c.Servers, func(name string) bool { return s.Has(name) || name == schedule.Mirror })
 }
 
 // allFaults reports whether there are faults to choose from, and all of them match.

@@ -51,6 +51,8 @@ type Stage struct {
 	Servers map[string]Server
 	// Formats are the shard formats that are in force at the start and at the end. They differ if there is an upgrade.
 	Formats [2]int
+	// Grace is added to each promised time. It is 0 in a simulation.
+	Grace time.Duration
 
 	mu       sync.Mutex
 	cleanups []func()
@@ -65,6 +67,17 @@ type Server interface {
 	Kill()
 	// Run starts it again on its data, and waits until it answers.
 	Run(context.Context) error
+}
+
+// guaranteeFormat is the shard format of the first build with the guarantee of docs/reference/delivery.md.
+const guaranteeFormat = 18
+
+// HasGuarantee reports whether all builds of the schedule have that guarantee, and the health check /freshz.
+func (s *Stage) HasGuarantee() bool { return s.Formats[0] >= guaranteeFormat }
+
+// TranslatesOffsets reports whether mirrors translate the offsets of consumer groups. They have no certificate for nodes with TLS.
+func (s *Stage) TranslatesOffsets() bool {
+	return s.HasGuarantee() && s.Schedule.HasCopies() && s.Cluster.Access() == ""
 }
 
 // Broker returns the name of the host that is a region's broker.

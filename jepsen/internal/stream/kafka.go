@@ -56,20 +56,24 @@ func (l kafkaLog) tail(ctx context.Context, take func(Record, bool)) {
 	for ctx.Err() == nil {
 		fetches := l.client.PollFetches(ctx)
 		for r := range fetches.RecordsAll() {
-			record := Record{Partition: int(r.Partition), Offset: r.Offset, Key: r.Key, Value: r.Value, Time: r.Timestamp}
-			record.Producer = Producer{r.ProducerID, r.ProducerEpoch}
-			if len(r.Headers) > 0 {
-				record.Headers = map[string]string{}
-			}
-			for _, h := range r.Headers {
-				record.Headers[h.Key] = string(h.Value)
-			}
-			take(record, r.Attrs.IsControl())
+			take(recordOf(r), r.Attrs.IsControl())
 		}
 		if fetches.Err() != nil { // the client retries by itself
 			clock.Sleep(ctx, retryAfter)
 		}
 	}
+}
+
+func recordOf(r *kgo.Record) Record {
+	record := Record{Partition: int(r.Partition), Offset: r.Offset, Key: r.Key, Value: r.Value, Time: r.Timestamp}
+	record.Producer = Producer{r.ProducerID, r.ProducerEpoch}
+	if len(r.Headers) > 0 {
+		record.Headers = map[string]string{}
+	}
+	for _, h := range r.Headers {
+		record.Headers[h.Key] = string(h.Value)
+	}
+	return record
 }
 
 func (l kafkaLog) ends(ctx context.Context) (map[int]int64, error) {

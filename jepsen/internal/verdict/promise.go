@@ -15,6 +15,8 @@ var (
 	Monotonic    = Promise{"monotonic", "points, rows and watermarks never go back for a session, whichever node answers"}
 	Convergence  = Promise{"convergence", "all replicas and regions hold the same at the same points"}
 	Output       = Promise{"output", "a sink gets each version of a row once and in order, and ends with the right rows"}
+	Groups       = Promise{"groups", "a consumer group that moves to another region misses no row, and repeats only its last seconds"}
+	Freshness    = Promise{"freshness", "a region whose state stands still fails the health check of load balancers"}
 	Switches     = Promise{"switches", "each window has the rows of one generation, at the same boundary in all regions and sinks"}
 	Functions    = Promise{"functions", "each record takes effect once in a function, a fold or a pipe"}
 	Durable      = Promise{"durable", "no acknowledged write, job or table is lost"}
@@ -31,5 +33,5 @@ var (
 )
 
 // Promises lists all promises, in the order of reports.
-var Promises = []Promise{Answers, Complete, Accounts, Monotonic, Convergence, Output, Switches, Functions, Durable, Linearizable, OneOwner, Ledger,
-	Retries, CRDTs, Residency, Processes, Service, Drain, Upgrade}
+var Promises = []Promise{Answers, Complete, Accounts, Monotonic, Convergence, Output, Groups, Freshness, Switches, Functions, Durable,
+	Linearizable, OneOwner, Ledger, Retries, CRDTs, Residency, Processes, Service, Drain, Upgrade}

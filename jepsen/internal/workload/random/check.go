@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/versions"
 )
 
 // check judges the job's queries and sinks, once the logs have ended.
@@ -30,6 +31,11 @@ func (j *job) checkIn(ctx context.Context, regions []*cluster.Region, origins []
 	}) {
 		return false
 	}
+	if j.writer == nil {
+		if err := j.judgeBeats(j.workload.inputs.beatsIn(j.inputs, origins), want); err != nil {
+			j.stage.Verdicts.Violated(verdict.Accounts, fmt.Sprintf("in the rows of %s, %v", j.name, err))
+		}
+	}
 	for _, r := range regions {
 		if !outlet.SettleJob(ctx, j.stage, verdict.Answers, j.name, fmt.Sprintf("the rows of %s in %s", j.name, r.Name), func(ctx context.Context) (int, error) {
 			return len(want), j.compareQuery(ctx, r, want)
@@ -37,22 +43,49 @@ func (j *job) checkIn(ctx context.Context, regions []*cluster.Region, origins []
 			return false
 		}
 	}
-	var sinks sinks
 	what := fmt.Sprintf("the %s topic of %s", j.form, j.name)
-	right = outlet.SettleJob(ctx, j.stage, verdict.Output, j.name, what, func(ctx context.Context) (_ int, err error) {
-		sinks, err = j.readSinks(ctx, origins)
+	right = outlet.SettleJob(ctx, j.stage, verdict.Output, j.name, what, func(ctx context.Context) (int, error) {
+		sinks, err := j.readSinks(ctx, origins)
 		if err != nil {
 			return 0, err
 		}
 		return sinks.records(), sinks.judge(cluster.Names(regions), want)
 	})
+	right = right && j.checkFolder(ctx, want) && lists.All(j.groups, func(g *group) bool { return g.check(ctx, want) })
 	if !right {
+		sinks, _ := j.readSinks(ctx, origins) // as much as can be read
 		for region, records := range sinks.topics {
 			lines := lists.Map(append(records, sinks.corrections[region]...), func(r record) string { return r.String() + "\n" })
 			_ = j.stage.Keep(fmt.Sprintf("%s-in-%s.txt", j.sinkTopic(), region), []byte(strings.Join(lines, ""))) // a verdict stands without it
 		}
 	}
 	return right
+}
+
+// checkFolder judges the shared target, which each owner in turn has written.
+func (j *job) checkFolder(ctx context.Context, want []row) (right bool) {
+	return !j.shared || j.folder.Settle(ctx, j.stage, verdict.Output, j.name, "the folder of "+j.name, func(ctx context.Context) (int, error) {
+		contents, err := j.folder.Read(ctx)
+		if err != nil {
+			return 0, err
+		}
+		return len(contents.Versions), j.judgeFolder(contents, want)
+	})
+}
+
+func (s *spec) judgeFolder(contents outlet.Contents, want []row) error {
+	if len(contents.Flaws) > 0 {
+		return stream.Violates(verdict.Output, contents.Flaws[0], contents.Flaws[1:]...)
+	}
+	var got []row
+	for _, v := range versions.ByOneRule(outlet.Plain(contents.Versions)) {
+		r, err := s.parseRow([]byte(v.Text))
+		if err != nil {
+			return stream.Violates(verdict.Output, err.Error())
+		}
+		got = append(got, r)
+	}
+	return compare(got, want)
 }
 
 func (j *job) compareQuery(ctx context.Context, in *cluster.Region, want []row) error {
@@ -70,7 +103,7 @@ func (j *job) compareQuery(ctx context.Context, in *cluster.Region, want []row) 
 // readSinks returns what the topics of some regions hold now.
 func (j *job) readSinks(ctx context.Context, regions []string) (sinks, error) {
 	s := sinks{spec: j.spec, topics: map[string][]record{}, corrections: map[string][]record{}, faults: j.stage.Journal.Faults(),
-		waits: !j.partial && !j.workload.partialByDefault}
+		waits: !j.partial && !j.partialByDefault, unchangedUntil: j.unchangedUntil(), grace: j.stage.Grace}
 	topics := j.sinkTopics()
 	for _, region := range regions {
 		if err := topics[region].CatchUp(ctx); err != nil {

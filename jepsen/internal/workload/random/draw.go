@@ -22,6 +22,7 @@ type spec struct {
 	pace
 	name   string
 	script bool // it is written for Flink
+	defaults
 
 	inputs  []string
 	views   []string // statements
@@ -32,16 +33,29 @@ type spec struct {
 	windowed, updating bool
 	stateless          bool
 	oneStage           bool // so its revisions count records
+	timed              bool // its rows wait for the watermark
+	retracts           bool // a step can take a row back, so counts may fall
+	fanOut             int  // how often a beat counts in its rows
+	ranked             bool // it shows only some of the keys
 
 	form      form
 	fromOwner bool
 	regional  bool
 	partial   bool // the file says so
 	ttl       bool
+	shared    bool // it also writes to a folder that all regions share
 
 	// writer is the job whose topic this one reads, and read says that there is such a reader.
 	writer *spec
 	read   bool
+}
+
+// defaults are the deployment's choices for all its jobs.
+type defaults struct {
+	edition          bool // it names one, so sinks are flat
+	ofInit           bool // it has the timeouts of `watershed init`
+	partialByDefault bool // jobs that make no choice go on without a lost region
+	sharedTarget     bool
 }
 
 type column struct{ name, kind string }
@@ -66,10 +80,10 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 func (d drawer) oneIn(n int) bool { return d.random.IntN(n) == 0 }
 
 // drawJobs draws between one and most jobs.
-func drawJobs(r *rand.Rand, p pace, most int) (specs []*spec) {
+func drawJobs(r *rand.Rand, p pace, chosen defaults, most int) (specs []*spec) {
 	for count := 1 + r.IntN(most); len(specs) < count; {
-		// A script can't keep its rows for days.
-		d := drawer{&spec{pace: p, name: fmt.Sprintf("%s%d", p.prefix, len(specs)+1), script: p.unit == time.Second && r.IntN(3) == 0}, r}
+		d := drawer{&spec{pace: p, defaults: chosen, name: fmt.Sprintf("%s%d", p.prefix, len(specs)+1)}, r}
+		d.script = p.unit == time.Second && d.oneIn(3) // a script can't keep its rows for days
 		if last := len(specs) - 1; last >= 0 && specs[last].canBeRead() && d.oneIn(2) {
 			d.chain(specs[last])
 		} else {
@@ -114,11 +128,11 @@ func (d drawer) scan(input string) string {
 // relation draws up to two steps over the events. Each gives the columns id, k, v and ts, and no two rows have one id.
 func (d drawer) relation() string {
 	from := d.scan(events)
-	d.stateless, d.oneStage = true, true
+	d.stateless, d.oneStage, d.fanOut = true, true, 1
 	switch d.random.IntN(6) {
 	case 0:
 		from = d.view("SELECT id, k, v, ts FROM %s UNION ALL SELECT id, k, v, ts FROM %s", from, d.scan(others))
-		d.oneStage = false
+		d.oneStage, d.fanOut = false, 2
 	case 1:
 		from = d.view("SELECT id, k, v + 1 AS v, ts FROM %s WHERE MOD(id, 7) <> 0", from)
 	}
@@ -131,21 +145,26 @@ func (d drawer) relation() string {
 }
 
 func (d drawer) lookup(from string) string {
+	d.timed = true
 	return d.view("SELECT e.id, e.k, e.v + COALESCE(p.v, 0) AS v, e.ts FROM %s e %s JOIN %s FOR SYSTEM_TIME AS OF e.ts AS p ON e.k = p.k",
 		from, pick(d.random, "INNER", "LEFT"), d.use(prices))
 }
 
 func (d drawer) intervalJoin(from string) string {
+	kind := pick(d.random, "INNER", "LEFT")
+	d.timed, d.retracts = kind == "LEFT", kind == "LEFT"
 	return d.view("SELECT l.id * 1000000 + COALESCE(r.id, 0) AS id, l.k, l.v + COALESCE(r.v, 0) AS v, l.ts FROM %s l %s JOIN %s r "+
-		"ON l.k = r.k AND r.ts BETWEEN l.ts AND l.ts + %s", from, pick(d.random, "INNER", "LEFT"), d.scan(others), d.interval(1))
+		"ON l.k = r.k AND r.ts BETWEEN l.ts AND l.ts + %s", from, kind, d.scan(others), d.interval(1))
 }
 
 func (d drawer) over(from string) string {
+	d.timed = true
 	return d.view("SELECT id, k, %s OVER (PARTITION BY k ORDER BY ts RANGE BETWEEN %s PRECEDING AND CURRENT ROW) AS v, ts FROM %s",
 		pick(d.random, "SUM(v)", "MAX(v)"), d.interval(2), from)
 }
 
 func (d drawer) keepFirst(from string) string {
+	d.timed, d.retracts = true, true
 	return d.view("SELECT id, k, v, ts FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY k, v ORDER BY ts) AS place FROM %s) WHERE place = 1", from)
 }
 
@@ -170,7 +189,10 @@ func (d drawer) windows(from string) {
 	function := pick(d.random, functions...)
 	d.query = fmt.Sprintf("SELECT window_start, window_end, k, COUNT(*) AS n, SUM(v) AS total FROM TABLE(%s) GROUP BY window_start, window_end, k", function)
 	d.columns, d.key = append(slices.Clone(boundColumns), keyColumn, countColumn, totalColumn), []string{"window_start", "window_end", "k"}
-	d.windowed, d.stateless = true, false
+	if strings.HasPrefix(function, "HOP") {
+		d.fanOut *= 2
+	}
+	d.windowed, d.timed, d.stateless = true, true, false
 	d.oneStage = d.oneStage && !strings.HasPrefix(function, "SESSION") // sessions merge, so a stale one can outlive a failover
 }
 
@@ -181,11 +203,13 @@ func (d drawer) totals(from string) {
 	d.updating, d.stateless, d.oneStage = true, false, d.oneStage && !d.ttl
 }
 
+// ranking ranks beats apart, by the length of their keys. They would take all places.
 func (d drawer) ranking(from string) {
-	totals := d.view("SELECT k, SUM(v) AS total FROM %s GROUP BY k", from)
-	ranked := d.view("SELECT k, total, ROW_NUMBER() OVER (ORDER BY total DESC, k) AS place FROM %s", totals)
-	d.query = fmt.Sprintf("SELECT place, k, total FROM %s WHERE place <= 2", ranked)
-	d.columns, d.key = []column{{"place", "BIGINT"}, keyColumn, totalColumn}, []string{"place"}
+	totals := d.view("SELECT k, CAST(CHAR_LENGTH(k) AS BIGINT) AS id, SUM(v) AS total FROM %s GROUP BY k", from)
+	ranked := d.view("SELECT id, k, total, ROW_NUMBER() OVER (PARTITION BY id ORDER BY total DESC, k) AS place FROM %s", totals)
+	d.query = fmt.Sprintf("SELECT id, place, k, total FROM %s WHERE place <= 2", ranked)
+	d.columns, d.key = []column{idColumn, {"place", "BIGINT"}, keyColumn, totalColumn}, []string{"id", "place"}
+	d.ranked = true
 	d.updating, d.stateless, d.oneStage = true, false, false
 }
 
@@ -204,22 +228,32 @@ func (d drawer) chain(writer *spec) {
 	d.writer, writer.read = writer, true
 	d.query = fmt.Sprintf("SELECT k, COUNT(*) AS n, SUM(v) AS total FROM %s WHERE v <> %s GROUP BY k", chained, excluded)
 	d.columns, d.key = []column{keyColumn, countColumn, totalColumn}, []string{"k"}
-	if writer.form == upserts {
-		d.query = fmt.Sprintf("SELECT MOD(n, 2) AS id, COUNT(*) AS n, SUM(total) AS total FROM %s WHERE n <> %s GROUP BY MOD(n, 2)", chained, excluded)
-		d.columns, d.key = []column{idColumn, countColumn, totalColumn}, []string{"id"}
+	switch {
+	case writer.form != upserts:
+	case d.edition:
+		d.query = fmt.Sprintf("SELECT k, SUM(n) AS n, SUM(total) AS total FROM %s WHERE k <> 'k%s' GROUP BY k", chained, excluded)
+		// Only revisions that count records rank the regions' upserts. For other writers, `job apply` advises a regional reader.
+		d.regional = !writer.oneStage
+		d.script = d.script && !d.regional
+	default:
+		d.query = fmt.Sprintf("SELECT MOD(n, 2) AS id, MAX(k) AS k, COUNT(*) AS n, SUM(total) AS total FROM %s WHERE n <> %s OR k > '%s' "+
+			"GROUP BY MOD(n, 2)", chained, excluded, beatPrefix)
+		d.columns, d.key = []column{idColumn, keyColumn, countColumn, totalColumn}, []string{"id"}
+		d.retracts, d.ranked = true, true
 	}
 	d.updating = true
 }
 
 func (d drawer) chooseSink() {
 	switch {
-	case !d.script && d.oneIn(3):
+	case !d.script && !d.edition && d.oneIn(3):
 		d.form, d.fromOwner = versioned, d.oneIn(2)
 	case d.updating, d.windowed && d.oneIn(2):
 		d.form = upserts
 	default:
 		d.form = appends
 	}
-	d.regional = !d.script && !d.fromOwner && d.writer == nil && d.oneIn(6)
-	d.partial = !d.script && !d.regional && d.oneIn(2)
+	d.regional = d.regional || (!d.script && !d.fromOwner && d.writer == nil && d.oneIn(6))
+	d.partial = !d.script && !d.regional && !d.ofInit && d.oneIn(2)
+	d.shared = d.sharedTarget && !d.script && !d.regional
 }

@@ -13,13 +13,23 @@ import (
 const (
 	// partialAfter is the README's setting.
 	partialAfter = 400 * time.Millisecond
-	idleUnits    = 5
-	ttlUnits     = 12
+	// initPartialAfter and initIdleAfter are those of a deployment from `watershed init`.
+	initPartialAfter, initIdleAfter = 3 * time.Second, 30 * time.Second
+
+	idleUnits = 5
+	ttlUnits  = 12
 	// versionMark begins the comment by which a running job's file tells its version.
 	versionMark = "-- version "
 )
 
 func (s *spec) sinkTopic() string { return s.name + "-rows" }
+
+func (s *spec) idleAfter() time.Duration {
+	if s.ofInit {
+		return initIdleAfter
+	}
+	return idleUnits * s.unit
+}
 
 // changesRows reports whether the job's versions have different rows. Appends can't be taken back, so they must not.
 func (s *spec) changesRows() bool { return s.form != appends }
@@ -43,11 +53,12 @@ func (s *spec) file(version int) string {
 
 // oracleFile returns a file with the rows of a version that reads only the inputs. It has a writer's query in place of its topic.
 func (s *spec) oracleFile(version, writersVersion int) string {
-	w := s.writer
+	w, whole := s.writer, *s
+	whole.edition, whole.shared = false, false
 	if w == nil {
-		return s.file(version)
+		return whole.file(version)
 	}
-	whole := *s
+	whole.regional = false
 	whole.script, whole.ttl, whole.writer, whole.form = w.script, w.ttl, nil, upserts
 	statements := slices.Concat(lists.Map(w.inputs, whole.declareInput), w.views, []string{fmt.Sprintf("CREATE VIEW %s AS %s", chained, w.query)})
 	for i := range statements {
@@ -59,7 +70,7 @@ func (s *spec) oracleFile(version, writersVersion int) string {
 func (s *spec) finish(declarations []string, version int) string {
 	statements := slices.Concat(declarations, s.views, s.nativeResult())
 	if s.script {
-		idle := fmt.Sprintf("SET 'table.exec.source.idle-timeout' = '%.0f s'", (idleUnits * s.unit).Seconds())
+		idle := fmt.Sprintf("SET 'table.exec.source.idle-timeout' = '%.0f s'", s.idleAfter().Seconds())
 		statements = slices.Concat([]string{idle}, declarations, s.views, s.scriptResult())
 	}
 	text := fmt.Sprintf("%s%d\n%s;\n", versionMark, version, strings.Join(statements, ";\n"))
@@ -94,7 +105,7 @@ func (s *spec) declareInput(input string) string {
 		return fmt.Sprintf("CREATE TABLE %s (%s) WITH (%s, 'format' = '%s'%s)", input, columns, scriptOptions("kafka", s.topic(input)), format, fromEarliest)
 	}
 	columns := "id BIGINT, k TEXT, v BIGINT, ts TIMESTAMP" + watermark
-	options := fmt.Sprintf("topic = '%s', format = 'json', time.unit = 'ms', idle_after = '%s'", s.topic(input), idleUnits*s.unit)
+	options := fmt.Sprintf("topic = '%s', format = 'json', time.unit = 'ms', idle_after = '%s'", s.topic(input), s.idleAfter())
 	if input == prices {
 		columns, options = columns+", PRIMARY KEY (k)", options+", envelope = 'debezium'"
 	}
@@ -131,7 +142,10 @@ func (s *spec) scriptResult() []string {
 }
 
 func (s *spec) nativeResult() []string {
-	options := []string{"retention = 'forever'", "keep_event_time = true"}
+	options := []string{"keep_event_time = true"}
+	if !s.ofInit {
+		options = append(options, "retention = 'forever'")
+	}
 	if s.ttl {
 		options = []string{fmt.Sprintf("ttl = '%s'", ttlUnits*s.unit)}
 	}
@@ -144,16 +158,35 @@ func (s *spec) nativeResult() []string {
 	case s.form == versioned && !s.fromOwner:
 		options = append(options, "emit.from = 'every-region'")
 	}
-	declared, sink := "", fmt.Sprintf("kafka.topic = '%s'", s.sinkTopic())
-	switch s.form {
-	case appends:
-		sink += ", kafka.form = 'append', kafka.corrections = 'reject'"
-	case upserts:
+	declared := ""
+	if s.form == upserts {
 		declared = " (" + strings.TrimPrefix(s.primaryKey(), ", ") + ")"
-		sink += ", kafka.form = 'upsert'"
 	}
-	return []string{
-		fmt.Sprintf("CREATE MATERIALIZED VIEW %s%s WITH (%s) AS %s", s.name, declared, strings.Join(options, ", "), s.query),
-		fmt.Sprintf("CREATE SINK FROM %s WITH (%s)", s.name, sink),
+	statements := []string{fmt.Sprintf("CREATE MATERIALIZED VIEW %s%s WITH (%s) AS %s", s.name, declared, strings.Join(options, ", "), s.query)}
+	for _, sink := range s.sinkOptions() {
+		statements = append(statements, fmt.Sprintf("CREATE SINK FROM %s WITH (%s)", s.name, sink))
 	}
+	return statements
+}
+
+// sinkOptions returns those of each sink. They leave to the edition what it can choose.
+func (s *spec) sinkOptions() []string {
+	topic := fmt.Sprintf("kafka.topic = '%s'", s.sinkTopic())
+	flat := s.edition && !s.regional // by default
+	switch {
+	case s.form == appends && (!flat || s.partial):
+		topic += ", kafka.form = 'append', kafka.corrections = 'reject'"
+	case s.form == appends && !s.stateless:
+		topic += ", kafka.form = 'append'"
+	case s.form == upserts && !flat:
+		topic += ", kafka.form = 'upsert'"
+	}
+	if !s.shared {
+		return []string{topic}
+	}
+	folder := fmt.Sprintf("files.target = 'lake', files.path = '%s-jsonl', files.format = 'jsonl', files.every = '1s'", s.name) // as outlet.Folder has it
+	if !s.edition {
+		folder += ", files.from = 'owner'"
+	}
+	return []string{topic, folder}
 }

@@ -39,12 +39,14 @@ type inputs struct {
 	topics map[string]*stream.Topic // those that some job reads
 	random *rand.Rand
 	lastID int
+	origin time.Time // from which beats are numbered
 }
 
 func (p pace) topic(input string) string { return p.prefix + "-" + input }
 
 func newInputs(ctx context.Context, s *stage.Stage, p pace, specs []*spec) (*inputs, error) {
 	in := &inputs{stage: s, pace: p, topics: map[string]*stream.Topic{}, random: s.Random(p.prefix + " records")}
+	in.origin = time.Now().Truncate(p.unit)
 	for _, name := range []string{events, others, prices, pulse} {
 		partitions := 1
 		if name == events {
@@ -111,6 +113,7 @@ func (in *inputs) writeEvents(region string, now time.Time) {
 		for key := range probeKeys {
 			in.write(pulse, region, 0, event(0, fmt.Sprint("k", key), 1, now))
 		}
+		in.writeBeat(region, now)
 	}
 }
 

@@ -3,18 +3,23 @@ package random
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
@@ -28,23 +33,29 @@ type job struct {
 	*spec
 	workload *workload
 	stage    *stage.Stage
+	upstream *job          // the spec's writer
+	folder   outlet.Outlet // if it is shared
+	groups   []*group
+
+	paused, switching atomic.Bool // from before the command until one that ends it has succeeded
+	recreated         atomic.Bool // one of its topics
 
 	replacing sync.Mutex
-	newest    int // the last version that an operator has asked for
+	newest    int           // the last version that an operator has asked for
+	changed   time.Duration // when the first one was
 
 	recreating sync.Mutex
 	mu         sync.Mutex
 	topics     map[string]*stream.Topic // of its sink, by region
 }
 
-func (w *workload) newJob(ctx context.Context, s *spec) (*job, error) {
-	j := &job{spec: s, workload: w, stage: w.stage, topics: map[string]*stream.Topic{}}
-	for _, r := range w.stage.Cluster.LogRegions() {
-		if err := j.createTopic(ctx, r); err != nil {
-			return nil, err
-		}
+func (w *workload) newJob(s *spec) (j *job, err error) {
+	j = &job{spec: s, workload: w, stage: w.stage, topics: map[string]*stream.Topic{}}
+	j.upstream, _ = lists.Find(w.jobs, func(other *job) bool { return other.spec == s.writer })
+	if s.shared {
+		j.folder, err = outlet.Folder(w.stage, outlet.Job{Name: s.name}, outlet.JSONLines)
 	}
-	return j, j.save(0)
+	return j, errors.Join(err, j.save(0))
 }
 
 func (j *job) createTopic(ctx context.Context, in *cluster.Region) error {
@@ -98,12 +109,26 @@ func (j *job) Name() string { return j.name }
 
 // Pause implements stage.Job.
 func (j *job) Pause(ctx context.Context, endpoints []string) error {
+	j.paused.Store(true)
+	defer j.paused.Store(true) // another operator may have resumed it meanwhile
 	return j.command(ctx, endpoints, "job", "pause", j.name)
 }
 
-// Resume implements stage.Job.
+// Resume implements stage.Job. It fails while a region lacks the change, since the command then warns that a takeover may undo it.
 func (j *job) Resume(ctx context.Context, endpoints []string) error {
-	return j.command(ctx, endpoints, "job", "resume", j.name)
+	printed, err := j.workload.command(ctx, endpoints, "job", "resume", j.name, "--output", "jsonl")
+	if err != nil {
+		return err
+	}
+	var answer struct{ Missing []string }
+	if err := json.Unmarshal(printed, &answer); err != nil {
+		return err
+	}
+	if len(answer.Missing) > 0 {
+		return fmt.Errorf("the change has not reached %s", strings.Join(answer.Missing, ", "))
+	}
+	j.paused.Store(false)
+	return nil
 }
 
 // Repair implements stage.Job.
@@ -117,11 +142,33 @@ func (j *job) Replace(ctx context.Context, endpoints []string) error {
 		return errors.New("another operator is replacing it")
 	}
 	defer j.replacing.Unlock()
+	if j.newest == 0 {
+		j.changed = j.stage.Journal.Now()
+	}
 	j.newest++
 	if err := j.save(j.newest); err != nil {
 		return err
 	}
-	return j.applyNewest(ctx, endpoints)
+	j.switching.Store(true)
+	err := j.applyNewest(ctx, endpoints)
+	j.switching.Store(err != nil)
+	return err
+}
+
+// isHeld reports whether an operator may be holding the job's rows back.
+func (j *job) isHeld() bool {
+	return j.paused.Load() || j.switching.Load() || (j.upstream != nil && j.upstream.isHeld())
+}
+
+// unchangedUntil returns when the job's query, or its writer's, was first replaced. Call it after the last step.
+func (j *job) unchangedUntil() time.Duration {
+	until := time.Duration(math.MaxInt64)
+	for ; j != nil; j = j.upstream {
+		if j.newest > 0 {
+			until = min(until, j.changed)
+		}
+	}
+	return until
 }
 
 // applyNewest gives all windows to the newest version, unless all versions have the same rows. It does not wait for a region that is down.
@@ -182,6 +229,7 @@ func (j *job) RecreateTopic(ctx context.Context, in *cluster.Region) error {
 	}
 	j.recreating.Lock()
 	defer j.recreating.Unlock()
+	j.recreated.Store(true)
 	if err := j.sinkTopics()[in.Name].Delete(ctx); err != nil {
 		return err
 	}
@@ -195,8 +243,8 @@ func (j *job) expected(ctx context.Context, regions []string) ([]row, error) {
 		return nil, err
 	}
 	writersVersion, inputs := 0, j.inputs
-	if writer, chained := lists.Find(j.workload.jobs, func(other *job) bool { return other.spec == j.writer }); chained {
-		inputs = writer.inputs
+	if writer := j.upstream; writer != nil {
+		inputs, regions = writer.inputs, cluster.Names(j.stage.Cluster.LogRegions()) // each of its topics has the rows of all
 		writersVersion, err = writer.servingVersion(ctx)
 		if err != nil {
 			return nil, err

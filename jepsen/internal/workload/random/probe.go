@@ -33,21 +33,27 @@ const (
 	lookEvery, recordAfter = 50 * time.Millisecond, 2 * time.Second
 )
 
-// probe is a series that waits for the rows of each pulse. Its job leaves no partition out for being idle, so only the handling of lost
-// and sick regions keeps it going.
+// probe is a series that waits for the rows that are due at each pulse.
 type probe struct {
-	stage  *stage.Stage
-	unit   time.Duration
-	series string
-	terms  journal.Terms
-	job    probeJob
-	read   func(context.Context) []outlet.Version // all that have arrived
-
-	seen   int
-	latest map[string]time.Time // by key
+	stage      *stage.Stage
+	unit       time.Duration
+	series     string
+	region     string // whose rows it waits for, or "" for any
+	every      time.Duration
+	hasReached func(ctx context.Context, pulse time.Time) bool
 }
 
+func (w *workload) addProbe(p probe, terms journal.Terms) {
+	p.stage, p.unit = w.stage, w.unit
+	w.stage.Journal.Promise(p.series, terms)
+	w.probes = append(w.probes, &p)
+}
+
+// probeFile returns a job that leaves no partition out for being idle, so only the handling of lost and sick regions keeps it going.
 func (w *workload) probeFile(name, key, body string) string {
+	if w.edition {
+		body += "\nedition: none" // its rows are not flat
+	}
 	return fmt.Sprintf(`name: %s
 sources:
   - {topic: %s, format: json, time: {field: ts, unit: ms}, out_of_orderness: 0s, idle_after: 720h, key: %s, aggregates: {n: count()}}
@@ -111,17 +117,16 @@ func (w *workload) startProbe(ctx context.Context, p probeJob) error {
 		return fmt.Errorf("apply %s: %w", job.Name, err)
 	}
 	var reading sync.Mutex // the probes of all regions share the sink's reader
+	read := func(ctx context.Context) []outlet.Version {
+		reading.Lock()
+		defer reading.Unlock()
+		contents, _ := sink.Peek(ctx) // neither kind of sink fails
+		return contents.Versions
+	}
 	add := func(place string, terms journal.Terms) {
 		series := fmt.Sprintf("%s in %s (%s)", p.about, place, w.prefix)
 		terms.Within = p.within
-		w.stage.Journal.Promise(series, terms)
-		w.probes = append(w.probes, &probe{stage: w.stage, unit: w.unit, series: series, terms: terms, job: p, latest: map[string]time.Time{},
-			read: func(ctx context.Context) []outlet.Version {
-				reading.Lock()
-				defer reading.Unlock()
-				contents, _ := sink.Peek(ctx) // neither kind of sink fails
-				return contents.Versions
-			}})
+		w.addProbe(probe{series: series, region: terms.Region, every: lookEvery, hasReached: p.follow(terms.Region, read)}, terms)
 	}
 	if p.fromOwner {
 		add(sink.Kind, journal.Terms{Owner: true, Target: sink.Host})
@@ -139,7 +144,7 @@ func (p *probe) watch(ctx context.Context) {
 	for due := time.Now().Truncate(p.unit).Add((probeTTLUnits + 3) * p.unit); clock.Sleep(ctx, time.Until(due)); {
 		begin := due.Sub(p.stage.Journal.Start())
 		for p.isPresent() && !p.hasReached(ctx, due) {
-			if !clock.Sleep(ctx, lookEvery) {
+			if !clock.Sleep(ctx, p.every) {
 				return
 			}
 			if waited := p.stage.Journal.Now() - begin; waited > recordAfter {
@@ -154,22 +159,26 @@ func (p *probe) watch(ctx context.Context) {
 
 // isPresent reports whether the probe's region, if it has one, is a part of the deployment.
 func (p *probe) isPresent() bool {
-	return p.terms.Region == "" || p.stage.Cluster.Region(p.terms.Region).Standing() == cluster.Present
+	return p.region == "" || p.stage.Cluster.Region(p.region).Standing() == cluster.Present
 }
 
-func (p *probe) hasReached(ctx context.Context, pulse time.Time) bool {
-	all := p.read(ctx)
-	for _, v := range all[p.seen:] {
-		if at, key := p.job.reached(v); (p.terms.Region == "" || v.Region == p.terms.Region) && at.After(p.latest[key]) {
-			p.latest[key] = at
+// follow returns a probe's hasReached for the versions from a region, or from any. read returns all that have arrived.
+func (p probeJob) follow(region string, read func(context.Context) []outlet.Version) func(context.Context, time.Time) bool {
+	seen, latest := 0, map[string]time.Time{}
+	return func(ctx context.Context, pulse time.Time) bool {
+		all := read(ctx)
+		for _, v := range all[seen:] {
+			if at, key := p.reached(v); (region == "" || v.Region == region) && at.After(latest[key]) {
+				latest[key] = at
+			}
 		}
-	}
-	p.seen = len(all)
-	reached := 0
-	for _, at := range p.latest {
-		if !at.Before(pulse) {
-			reached++
+		seen = len(all)
+		reached := 0
+		for _, at := range latest {
+			if !at.Before(pulse) {
+				reached++
+			}
 		}
+		return reached >= p.keys
 	}
-	return reached >= p.job.keys
 }

@@ -1,6 +1,7 @@
 // Package random is the workload of jobs that the seed draws: graphs and scripts, chained and regional, with flat and versioned sinks.
 // Operators replace, pause and repair them during faults. Their sinks are judged record by record, and must end with the rows that
-// `watershed run` computes from the logs. Beside them run probes, whose rows must come within the times that the README promises.
+// `watershed run` computes from the logs. They are held to the guarantee of docs/reference/delivery.md: their rows must keep coming, and
+// consumer groups follow them from region to region. Beside them run probes, for the shorter times that the README promises.
 package random
 
 import (
@@ -12,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
+	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 )
@@ -30,12 +32,12 @@ const deliveryFormat = 17
 type workload struct {
 	stage *stage.Stage
 	pace
-	partialByDefault bool // jobs that make no choice go on without a lost region
-	inputs           *inputs
-	probes           []*probe
-	jobs             []*job
-	webhook          *outlet.Endpoint
-	rejected         *stream.Topic
+	defaults
+	inputs   *inputs
+	probes   []*probe
+	jobs     []*job
+	webhook  *outlet.Endpoint
+	rejected *stream.Topic
 }
 
 // pace names a workload's topics and jobs, and scales all their times.
@@ -50,7 +52,15 @@ func paced(prefix string, unit time.Duration) func(*stage.Stage) (stage.Workload
 			return nil, fmt.Errorf("its guarantees need format %d: %w", deliveryFormat, errors.ErrUnsupported)
 		}
 		w := &workload{stage: s, pace: pace{prefix, unit}}
-		w.partialByDefault = len(s.Schedule.Workloads) == 1 && s.Random(prefix+" defaults").IntN(2) == 0
+		w.defaults = defaults{edition: s.Schedule.Edition != "", ofInit: s.Schedule.Timeouts == schedule.InitTimeouts, sharedTarget: s.Schedule.Size.Sinks > 1}
+		w.partialByDefault = len(s.Schedule.Workloads) == 1 && (w.edition || s.Random(prefix+" defaults").IntN(2) == 0)
+		for _, drawn := range drawJobs(s.Random(prefix+" jobs"), w.pace, w.defaults, s.Schedule.Size.Jobs) {
+			j, err := w.newJob(drawn)
+			if err != nil {
+				return nil, err
+			}
+			w.jobs = append(w.jobs, j)
+		}
 		var err error
 		w.webhook, err = outlet.SharedEndpoint(s)
 		return w, err
@@ -65,25 +75,35 @@ func (w *workload) Setup(ctx context.Context) (err error) {
 	}
 	endpoints := w.stage.Cluster.DataRegions()[0].Nodes.Endpoints()
 	if w.partialByDefault {
-		if _, err := w.command(ctx, endpoints, "job", "defaults", "--unreachable", "partial="+partialAfter.String()); err != nil {
+		after := partialAfter
+		if w.ofInit {
+			after = initPartialAfter
+		}
+		if _, err := w.command(ctx, endpoints, "job", "defaults", "--unreachable", "partial="+after.String()); err != nil {
 			return err
 		}
 	}
-	specs := drawJobs(w.stage.Random(w.prefix+" jobs"), w.pace, w.stage.Schedule.Size.Jobs)
-	w.inputs, err = newInputs(ctx, w.stage, w.pace, specs)
+	w.inputs, err = newInputs(ctx, w.stage, w.pace, lists.Map(w.jobs, func(j *job) *spec { return j.spec }))
 	if err != nil {
 		return err
 	}
-	for _, s := range specs {
-		j, err := w.newJob(ctx, s)
-		if err != nil {
-			return err
+	for _, j := range w.jobs {
+		for _, r := range w.stage.Cluster.LogRegions() {
+			if err := j.createTopic(ctx, r); err != nil {
+				return err
+			}
 		}
 		if _, err := w.command(ctx, endpoints, "job", "apply", j.path(0)); err != nil {
 			return err
 		}
-		w.jobs = append(w.jobs, j)
 		w.stage.AddJob(j)
+		if w.stage.HasGuarantee() {
+			j.probeBeats()
+			j.drawGroups()
+		}
+	}
+	if w.ofInit { // the probes' bounds are for shorter timeouts
+		return nil
 	}
 	return w.startProbes(ctx)
 }
@@ -93,6 +113,14 @@ func (w *workload) Load(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, p := range w.probes {
 		all.Go(func() { p.watch(ctx) })
+	}
+	for _, j := range w.jobs {
+		for _, g := range j.groups {
+			all.Go(func() { g.travel(ctx) })
+		}
+	}
+	if w.stage.HasGuarantee() {
+		all.Go(func() { w.balance(ctx) })
 	}
 	w.inputs.produce(ctx)
 	all.Wait()

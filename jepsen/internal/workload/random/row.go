@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -29,6 +30,22 @@ func (s *spec) parseRow(printed []byte) (row, error) {
 	}
 	values := lists.Map(s.columns, func(c column) string { return c.name + "=" + plainValue(members[c.name]) })
 	return row(strings.Join(values, " ")), nil
+}
+
+// column returns the value of a column, or "".
+func (r row) column(c column) string {
+	for field := range strings.FieldsSeq(string(r)) {
+		if value, ok := strings.CutPrefix(field, c.name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+// count returns the column n, or 0.
+func (r row) count() int {
+	n, _ := strconv.Atoi(r.column(countColumn))
+	return n
 }
 
 func plainValue(value json.RawMessage) string {

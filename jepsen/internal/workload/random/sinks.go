@@ -83,6 +83,9 @@ type sinks struct {
 	corrections map[string][]record // that were rejected, in the same way
 	faults      []journal.Fault
 	waits       bool // for a lost region
+	// unchangedUntil is when its query was first replaced.
+	unchangedUntil time.Duration
+	grace          time.Duration // the stage's
 }
 
 func (s sinks) records() (n int) {
@@ -145,12 +148,18 @@ func (s sinks) breach(before, r record) string {
 	switch {
 	case s.form == appends:
 		return "a row is appended twice"
-	case order < 0 && !s.forgotBy(r):
+	case s.forgotBetween(before, r):
+		return ""
+	case order < 0:
 		return "a version comes after a higher one"
-	case order == 0 && unchanged && !s.forgotBy(r):
+	case s.form == upserts && unchanged && r.Headers["restated"] == "true": // for consumers that come from another region
+		return ""
+	case order == 0 && unchanged:
 		return "a version is there twice"
-	case s.form == upserts && unchanged && !s.forgotBy(r) && !s.removedBy(r) && !corrects(before, r):
+	case s.form == upserts && unchanged && !s.removedBy(r) && !corrects(before, r):
 		return "a row whose columns have not changed is sent again"
+	case s.onlyGrows() && r.row != "" && r.row.count() < before.row.count() && r.Arrived < s.unchangedUntil && !s.fromOwner:
+		return "a count that only grows has fallen"
 	}
 	return ""
 }
@@ -161,10 +170,17 @@ func corrects(before, r record) bool {
 	return before.version.Rank.Revision/versions.CorrectionStep < r.version.Rank.Revision/versions.CorrectionStep
 }
 
-// forgotBy reports whether a record's region had gone back to an earlier state when it arrived.
-func (s sinks) forgotBy(r record) bool {
+// onlyGrows reports whether more input can't lower the column n of a row.
+func (s *spec) onlyGrows() bool {
+	return !s.retracts && !s.ttl && (s.writer == nil || s.writer.onlyGrows())
+}
+
+// forgotBetween reports whether a region went back to an earlier state between two records of a row, or was still recovering from that
+// when it wrote the first.
+func (s sinks) forgotBetween(before, r record) bool {
 	return slices.ContainsFunc(s.faults, func(f journal.Fault) bool {
-		return f.Forgot != nil && f.Forgot.To <= r.Arrived && (f.Forgot.Region == r.Region || f.Forgot.Everywhere)
+		return f.Forgot != nil && (f.Forgot.Region == r.Region || f.Forgot.Everywhere) &&
+			f.Forgot.To <= r.Arrived && before.Arrived <= f.End+continueWithin+s.grace
 	})
 }
 
