@@ -6,10 +6,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/region/internal/repair"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 )
 
@@ -112,6 +115,34 @@ func TestARowThatTheTopicHasIsNotAppendedWhenItArrivesAfterTheRepair(t *testing.
 		old.put("b", 100, 0, 7, 2)
 		old.put("b", 101, 0, 7, 3)
 		old.want("when the other region is back", "3")
+	}
+}
+
+func TestARowThatChangesWhileARegionCatchesUpIsACorrection(t *testing.T) {
+	begin := func() *onceTopic {
+		b := newOnceTopic(t, summing+", window: {tumbling: 100ms}")
+		b.put("a", 50, 0, 7, 5)
+		b.put("a", 50, 0, 8, 1)
+		b.put("a", 500, 2, 0, 0)
+		b.setIdle("b")
+		return b
+	}
+	lost, old := begin(), begin()
+	lost.want("without the idle region", "5", "1")
+	old.cursor, old.earlier = lost.cursor, lost.earlier
+	old.put("b", 60, 0, 7, 7)
+	old.want("from old disks", "12 corrected")
+}
+
+func TestARepairDoesNotLeaveAMissingRowToTheBatchThatCompletesIt(t *testing.T) {
+	g := *newOnceTopic(t, appendOnlyJobs["a lookup"]).generation()
+	g.Outbox.Full, g.Outbox.Partial, g.Outbox.Release = 1000, 1000, outbox.Release{ByRow: true, Final: 100, Shown: 300}
+	for _, once := range []bool{false, true} {
+		diff := sinkDiff{g: &g, sink: sinks.Traits{Once: once}}
+		entry := diff.entryOf(&job.Row{End: 1000, Due: 200, Complete: true}, &repair.Rules{})
+		if left := entry.Flags&repair.Coming != 0; left == once {
+			t.Errorf("each row once: %v; left to a batch: %v", once, left)
+		}
 	}
 }
 

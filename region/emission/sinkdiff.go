@@ -260,7 +260,8 @@ func (s *sinkDiff) rules(snap *shard.Snapshot, g *shard.OutletView, upTo int64) 
 		Epoch: s.epoch, Revision: o.Count * outbox.RevisionStep, Counts: !outbox.Sweeps(g.Spec), Every: g.Spec.Trigger.Count,
 		Sessions: s.bySessions(), Beside: s.beside, Strict: s.dry || o.PendingRepair.Causes.Has(outbox.Requested|outbox.Removed),
 		Sent: s.sent.has, Spares: s.spares, ByValues: g.Plan.Delivers() && (s.sink.Once || s.sink.SkipsUnchanged),
-		Appended: s.sink.Once && !o.PendingRepair.Causes.Has(outbox.Corrected|outbox.Rewritten),
+		Appended:   s.sink.Once && !o.PendingRepair.Causes.Has(outbox.Corrected|outbox.Rewritten),
+		Unreported: s.sink.Once && o.PendingRepair.Causes.Has(outbox.OldState) && !g.Plan.Expires(),
 		Covers: func(n *repair.Name) bool {
 			return n.End > s.after && min(n.End, outbox.GlobalEnd) <= upTo && holds(g, n)
 		},
@@ -381,7 +382,9 @@ func (s *sinkDiff) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
 	// Batches have sent the windows beyond the pending repair since it began. A sweep would void them if the epoch has risen meanwhile, or a clock ranks it.
 	sentSince := s.unread && end > o.PendingRepair.UpTo && (!s.sweeps() || (o.Began == s.epoch && s.tick == 0))
 	final, shown := o.Release.Times()
-	held := s.g.Delivery.Holds && (row.Due > shown || (row.Complete && row.Due > final))
+	// A batch sends a partial row again when it becomes complete, but not to a topic that appends each row once.
+	completes := row.Complete && row.Due > final && !s.sink.Once
+	held := s.g.Delivery.Holds && (row.Due > shown || completes)
 	if end > o.Partial || (row.Complete && end > o.Full) || sentSince || held {
 		e.Flags |= repair.Coming
 	}

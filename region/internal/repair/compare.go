@@ -38,6 +38,8 @@ type Rules struct {
 	ByValues bool
 	// Appended says that the target keeps the first version of each row, whatever has become of the row since.
 	Appended bool
+	// Unreported says that appended rows may have changed without a correction, so those with other values count as Different.
+	Unreported bool
 	// Every is the count of a trigger, or 0. A row is sent only when its records pass a multiple of it.
 	Every uint64
 	// Sessions says that the entries are sessions, in the order ByKey. Otherwise they are ByWindow.
@@ -170,6 +172,8 @@ func (c *Comparison) verdict(r *row) Verdict {
 		return unjudged
 	case stands && held.is(Presumed) && r.own.Kind == Shown && !r.own.is(Optional):
 		return Missing
+	case c.Unreported && stands && r.own.Kind == Shown && held.Sum != 0 && held.Sum != r.own.Sum:
+		return Different
 	case c.Appended && stands, r.own.Kind == Shown && stands && !unknown && c.equal(r):
 		return Equal
 	case held != nil && c.notOurs(r, held):
