@@ -73,7 +73,8 @@ func (p *Player) endGroup(ctx context.Context, f *drill.Findings) {
 	ctx, cancel := context.WithTimeout(ctx, slack)
 	defer cancel()
 	var err error
-	if f.Group, err = p.GroupResult(ctx); err != nil {
+	f.Group, err = p.GroupResult(ctx)
+	if err != nil {
 		f.Problems = append(f.Problems, err.Error())
 	}
 }
