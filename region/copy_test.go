@@ -39,9 +39,14 @@ func TestAChangedHavingNeedsNoLog(t *testing.T) {
 	}
 }
 
-// The catalog is given what a restore of region a leaves: a cutover in b's log, and no state that belongs to it.
-func TestARegionConvertsItsStateAgainIfAnotherHasLostIt(t *testing.T) {
+func TestARegionConvertsItsStateAgainIfItIsLost(t *testing.T) {
 	t.Parallel()
+	t.Run("by another region", func(t *testing.T) { convertsAgain(t, "a") })
+	t.Run("by itself", func(t *testing.T) { convertsAgain(t, "b") })
+}
+
+// convertsAgain gives the catalog what a restore of the copier leaves: a cutover in b's log, and no state that belongs to it.
+func convertsAgain(t *testing.T, copier crdt.RegionID) {
 	regions := newClustersWith(t, 1, 2, func(o *Options) { o.Parts.Logs.(*fakeLogs).partitions.Store(1) }, "a", "b")
 	for _, c := range regions {
 		c.raised()
@@ -64,7 +69,7 @@ func TestARegionConvertsItsStateAgainIfAnotherHasLostIt(t *testing.T) {
 		_, err := owner.server.Workflows.SwapLineage(ctx, "toy", func(l *registry.Lineage, _ *registry.Generation) (registry.Command, error) {
 			l.Generations = append(l.Generations, registry.Generation{Number: 2, Name: "toy-v2", Start: crdt.MinTime, Rate: registry.Unlimited, CopyOf: b.id})
 			l.Inheritances = []registry.Inheritance{{Inputs: []registry.InheritedInput{{Converted: true}}, Cutover: lostAt,
-				Copiers: []registry.Copier{{Origin: "a", By: "a"}, {Origin: "b", By: "a", Done: true}}}}
+				Copiers: []registry.Copier{{Origin: "a", By: "a"}, {Origin: "b", By: copier, Done: true}}}}
 			begin := &registry.JobBegin{Lineage: *l}
 			begin.JobApply = registry.JobApply{Name: "toy-v2", File: changed.File, Meaning: changed.Meaning(), Pinned: job.BuiltinsOf(changed)}
 			return begin, nil

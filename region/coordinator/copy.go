@@ -56,7 +56,7 @@ func (c *Coordinator) decideCopy(ctx context.Context, reg *registry.Registry, g 
 
 // lacksConverted reports whether a generation has converted state of this region that a shard has yet to get back, as after a restore.
 func (c *Coordinator) lacksConverted(reg *registry.Registry, of *shard.Generation) bool {
-	had := slices.ContainsFunc(reg.Inheritance(of.ID).Cutover, func(at registry.LogOffset) bool { return at.Log.Region == c.o.Region && at.Offset > 0 })
+	had := reg.Inheritance(of.ID).HasConverted(c.o.Region)
 	return had && !of.Regional() && slices.ContainsFunc(keyspace.Shards(c.o.Shards.Shards()), func(shardID keyspace.ShardID) bool {
 		st := c.o.Shards.State(shardID)
 		if st == nil {

@@ -32,7 +32,7 @@ func copyStatus(st *shard.State, g *shard.Generation) *regionv1.CopyStatus {
 	out := &regionv1.CopyStatus{}
 	var copied registry.Offsets
 	for _, origin := range g.Origins() {
-		if st.Original(g, origin) != nil {
+		if st.AwaitsState(g, origin) {
 			_, chunks, _ := g.Staged(origin)
 			out.Copying, out.Chunks = true, out.Chunks+uint64(chunks)
 		} else if g.Declared(origin) {
@@ -63,8 +63,8 @@ func (s *Server) copyProgress(ctx context.Context, g registry.Generation) *water
 	return out
 }
 
-// RecordCutovers enters the cutover of each origin whose state this region converts, once all its shards have. It also takes over the
-// conversion of its own state if another region has lost that. It is a task of shard 0's leader. changed returns a channel that is closed
+// RecordCutovers enters the cutover of each origin whose state this region converts, once all its shards have. It also has its own state
+// converted again if every region has lost that. It is a task of shard 0's leader. changed returns a channel that is closed
 // when that shard has applied its next command.
 func (s *Server) RecordCutovers(ctx context.Context, changed func() <-chan struct{}) {
 	defer clock.Beside(ctx, func(ctx context.Context) { s.whileDue(ctx, changed, recoverEvery, s.recoverCopies) })() // it waits for other regions
@@ -85,17 +85,24 @@ func (s *Server) whileDue(ctx context.Context, changed func() <-chan struct{}, e
 	}
 }
 
-// recoverCopies looks for the state that other regions have converted for this one, and reports whether any has yet to arrive.
+// recoverCopies looks for the converted state of this region that its shards lack, and reports whether there is any.
 func (s *Server) recoverCopies(ctx context.Context, reg *registry.Registry) (due bool) {
 	ctx, cancel := context.WithTimeout(ctx, cutoverWithin)
 	defer cancel()
 	for _, l := range reg.Lineages() {
 		for _, h := range l.Inheritances {
 			c := h.CopierOf(s.o.RegionID())
-			if !c.Lost && (c.By == c.Origin || !c.Done || len(s.copied(ctx, h.Generation, c.Origin).Shards) == s.o.Router.Shards()) {
+			if !h.HasConverted(c.Origin) || (!c.Done && !c.Lost) {
+				continue
+			}
+			arrived := len(s.copied(ctx, h.Generation, c.Origin).Shards) == s.o.Router.Shards()
+			if arrived && !c.Lost {
 				continue
 			}
 			due = true
+			if c.Done && c.Lost && !arrived { // only a restore brings it back, and then it arrives unasked
+				continue
+			}
 			if err := s.Workflows.RecoverCopy(ctx, l, h.Generation); err != nil {
 				s.o.Logger.Debug("it is not known yet whether a converted state is lost", "job", l.Job, "error", err)
 			}

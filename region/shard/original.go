@@ -27,10 +27,30 @@ func (s *State) Original(g *Generation, origin crdt.RegionID) *Generation {
 			return nil // the shard would refuse the copy
 		}
 	}
-	if s.Inheritance(g).CopierOf(origin).By == origin && s.passedCutover(g, original, origin) {
-		return nil // the shard was restored from before its copy, and catches up as any other does
+	if s.passedCutover(g, original, origin) && s.leftToItsLog(g, origin) {
+		return nil
 	}
 	return original
+}
+
+// leftToItsLog reports whether an origin that converts its own state will not do so again for a shard that lacks it, as after a restore.
+func (s *State) leftToItsLog(g *Generation, origin crdt.RegionID) bool {
+	h := s.Inheritance(g)
+	c := h.CopierOf(origin)
+	return c.By == origin && (c.Lost || !h.HasConverted(origin) || s.Missed(origin))
+}
+
+// AwaitsState reports whether a generation has an Original, or will have one when that has got its own state of the origin.
+func (s *State) AwaitsState(g *Generation, origin crdt.RegionID) bool {
+	mine, _ := s.part(g)
+	original := s.generations[mine.CopyOf]
+	switch {
+	case original == nil || g.HasConverted(origin):
+		return false
+	case original.HasConverted(origin):
+		return s.Original(g, origin) != nil
+	}
+	return (s.Inheritance(original).HasConverted(origin) && !original.Regional()) || s.AwaitsState(original, origin)
 }
 
 // Inheritance returns that of a generation, or the zero one.
@@ -72,11 +92,16 @@ func (s *State) passedCutover(g, original *Generation, origin crdt.RegionID) boo
 }
 
 // beginsEmpty reports whether a generation that converts state has none to convert of an origin whose sources are being declared. It
-// must then never copy what the original reads later, since its cutover is recorded without waiting for that.
+// must then never copy what the original reads later, since its cutover is recorded without waiting for that. A restored region may get
+// the declaration back from another one before it gets any state.
 func (s *State) beginsEmpty(g *Generation, origin crdt.RegionID) bool {
 	mine, _ := s.part(g)
 	original := s.generations[mine.CopyOf]
-	return len(s.Inheritance(g).Copiers) > 0 && (original == nil || !s.hasStateFor(g, original, origin))
+	h := s.Inheritance(g)
+	if (h.HasConverted(origin) && !g.Regional()) || s.AwaitsState(g, origin) {
+		return false
+	}
+	return len(h.Copiers) > 0 && (original == nil || !s.hasStateFor(g, original, origin))
 }
 
 // CopiedAt returns the offsets at which the shard has got an origin's converted state. They stay as they are while workers read on, so a

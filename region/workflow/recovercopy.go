@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// RecoverCopy asks all regions for the state that one of them has converted for this one. If it is lost, this takes the next step
+// RecoverCopy asks all regions for the converted state of this one. If it is lost, this takes the next step
 // towards converting it here.
 func (w *Runner) RecoverCopy(ctx context.Context, l registry.Lineage, id crdt.GenerationID) error {
 	if l.Hold != nil {
@@ -27,7 +27,7 @@ func (w *Runner) RecoverCopy(ctx context.Context, l registry.Lineage, id crdt.Ge
 		return err
 	}
 	if after.Lost {
-		w.Logger.Warn("the state that another region has converted for this one is lost", "job", l.Job, "by", before.By, "converted_again", !after.Done)
+		w.Logger.Warn("this region's converted state of a changed job is lost", "job", l.Job, "by", before.By, "converted_again", !after.Done)
 	}
 	return nil
 }

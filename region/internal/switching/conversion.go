@@ -23,7 +23,9 @@ func Conversions(st *shard.State, config *shard.Config, g *shard.Generation) (al
 	h := st.Inheritance(g)
 	for _, copier := range h.Copiers {
 		c := Conversion{Origin: copier.Origin, Failures: g.ConversionFailures(copier.Origin)}
-		if g.HasConverted(c.Origin) || st.Copies(config.Self, g, c.Origin) {
+		// The origin's workers don't wait for such a shard, so its cutover must stay.
+		reads := c.Origin == config.Self && copier.By == config.Self && !copier.Lost && g.Declared(c.Origin) && !st.AwaitsState(g, c.Origin)
+		if reads || g.HasConverted(c.Origin) || st.Copies(config.Self, g, c.Origin) {
 			c.Shards = []uint32{uint32(config.Shard)}
 		}
 		for at := range g.Sources(c.Origin) {
@@ -57,7 +59,7 @@ func (a Extent) ConversionOf(origin crdt.RegionID) Conversion {
 	return c
 }
 
-// Recover returns the next Copier of an origin whose state another region has converted, and may have lost since. The View must be of all
+// Recover returns the next Copier of an origin whose converted state may have been lost in a restore. The View must be of all
 // regions. processor/inherit/DESIGN.md says why it takes two steps.
 func (v View) Recover(id crdt.GenerationID, origin crdt.RegionID) registry.Copier {
 	c := v.Lineage.InheritanceOf(id).CopierOf(origin)
@@ -65,7 +67,7 @@ func (v View) Recover(id crdt.GenerationID, origin crdt.RegionID) registry.Copie
 	_, hasOriginal := v.Lineage.Generation(g.CopyOf)
 	inherited := slices.ContainsFunc(v.Generations, func(next Generation) bool { return next.CopyOf == id && next.ConversionOf(origin).Continued })
 	switch left := g.ConversionOf(origin); {
-	case c.By == origin || (!c.Done && !c.Lost):
+	case !c.Done && !c.Lost:
 	case len(left.Shards) == v.Shards:
 		c.Done, c.Lost = true, false
 	case left.Continued || inherited || !hasOriginal:

@@ -92,6 +92,11 @@ func (h Inheritance) CutoverOf(source crdt.Source) int64 {
 	return offset
 }
 
+// HasConverted reports whether the Cutover says that some records of an origin were converted.
+func (h Inheritance) HasConverted(origin crdt.RegionID) bool {
+	return slices.ContainsFunc(h.Cutover, func(at LogOffset) bool { return at.Log.Region == origin && at.Offset > 0 })
+}
+
 // CopierOf returns that of an origin. A region that was added later has nothing to copy, and so is Done.
 func (h Inheritance) CopierOf(origin crdt.RegionID) Copier {
 	if c, ok := lists.Find(h.Copiers, func(c Copier) bool { return c.Origin == origin }); ok {
