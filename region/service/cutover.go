@@ -38,6 +38,7 @@ func addOffsets(x *switching.Extent, r *replica.Replica, st *shard.State, g *sha
 	}
 	if l := st.Lineage(g); l != nil {
 		x.Short = g.ShortOf(l.Assignment().Limit(g.ID), st.Members(r.Config())) > 0 || isPredecessor(st, l, g.ID)
+		x.Conversions = switching.Conversions(st, r.Config(), g)
 	}
 }
 

@@ -98,7 +98,6 @@ func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.
 	}
 	x.Final = last.Settled(last.Watermark, g.Points())
 	x.Lacks = switching.Lacks(st, g)
-	x.Conversions = switching.Conversions(st, r.Config(), g)
 	addOffsets(&x, r, st, g)
 	for _, box := range g.Feeders() {
 		if box.Fed == (shard.FeedCursor{}) && !st.Serves(g) { // cells were replaced, as by a copy, and the next stage has yet to get them
