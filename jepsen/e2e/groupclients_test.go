@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,6 +16,7 @@ import (
 )
 
 // groupClient joins a group, reads n records of groupTopics, commits and leaves. Each record is a line as recordLine makes it.
+// The mirror may skip outdated upserts before it has joined, so it also leaves after 20 seconds without the rest.
 type groupClient func(ctx context.Context, brokers, group, reset string, n int) ([]string, error)
 
 // recordLine has the format of Kafka's console consumer.
@@ -33,10 +35,12 @@ func withFranzGo(ctx context.Context, brokers, group, reset string, n int) (line
 		return nil, err
 	}
 	defer cl.Close()
-	for len(lines) < n && ctx.Err() == nil {
-		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { lines = append(lines, recordLine(r.Key, r.Value)) })
+	polling, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	for len(lines) < n && polling.Err() == nil {
+		cl.PollFetches(polling).EachRecord(func(r *kgo.Record) { lines = append(lines, recordLine(r.Key, r.Value)) })
 	}
-	return lines, cmp.Or(ctx.Err(), cl.CommitUncommittedOffsets(ctx))
+	return lines, cl.CommitUncommittedOffsets(ctx)
 }
 
 func groupPython() string { return cmp.Or(os.Getenv("WATERSHED_PYTHON"), "python3") }
@@ -49,7 +53,7 @@ func withLibrdkafka(ctx context.Context, brokers, group, reset string, n int) ([
 func withJava(ctx context.Context, brokers, group, reset string, n int) ([]string, error) {
 	return printedRecords(exec.CommandContext(ctx, "bash", "../kafka/kafka.sh", "tool", "consumer.ConsoleConsumer",
 		"--bootstrap-server", brokers, "--group", group, "--include", strings.Join(groupTopics, "|"), "--max-messages", strconv.Itoa(n),
-		"--isolation-level", "read_committed", "--consumer-property", "auto.offset.reset="+reset, "--property", "print.key=true"))
+		"--timeout-ms", "20000", "--isolation-level", "read_committed", "--consumer-property", "auto.offset.reset="+reset, "--property", "print.key=true"))
 }
 
 func printedRecords(cmd *exec.Cmd) (lines []string, err error) {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -157,10 +158,11 @@ type application struct {
 	group  string
 	client groupClient
 	rows   heldRows
+	home   string // where it has begun
 }
 
 func newApplication(group string, with groupClient) *application {
-	return &application{group, with, heldRows{}}
+	return &application{group: group, client: with, rows: heldRows{}}
 }
 
 // groupKafka is a region's broker. Watershed connects to login, and the test to addr.
@@ -312,7 +314,8 @@ func (d *groupDeployment) read(region string, all ...*application) {
 	for _, a := range all {
 		await(d.t, settleWithin, a.group+" to have all rows in "+region, func() (bool, string) {
 			reset := "latest" // the default of Java and librdkafka, with which a group without offsets loses rows
-			if len(a.rows) == 0 {
+			a.home = cmp.Or(a.home, region)
+			if region == a.home { // it has no commits in partitions that were empty
 				reset = "earliest"
 			}
 			if n := len(d.unread(region, a.group, d.ends(region))); n > 0 {

@@ -7,7 +7,9 @@ brokers, group, reset, number, *topics = sys.argv[1:]
 consumer = Consumer({"bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": reset})
 consumer.subscribe(topics)
 for _ in range(int(number)):
-    record = consumer.poll()
+    record = consumer.poll(20)
+    if record is None:
+        break
     if record.error():
         sys.exit(str(record.error()))
     print((record.key() or b"null").decode(), (record.value() or b"null").decode(), sep="\t")
