@@ -33,13 +33,15 @@ type group struct {
 	originMoved   time.Time // when they did
 	localMoved    time.Time
 
-	knowsTo bool // no commit of a mirror can lie beyond To
-	guesses int  // the moves that were reported while it kept its own offsets
+	unrecorded bool // no stored record has it, and its commits in the origin were not seen yet
+	knowsTo    bool // no commit of a mirror can lie beyond To
+	guesses    int  // the moves that were reported while it kept its own offsets
 }
 
 // sync brings a group's offsets here up to date. origin is nil if the commits there are unknown.
 func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now time.Time) error {
 	g.note(local, origin, now)
+	t.recoverCrossing(g, local, origin)
 	t.warn("the keys that a group may have missed can't be restated yet", t.restate(ctx, g, local, now))
 	g.Lag = local.position(t.local).until(t.local.end)
 	switch decide(g.trail, g.active, local, origin) {

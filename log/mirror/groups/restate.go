@@ -13,6 +13,18 @@ type crossing struct {
 	To   offsets `json:"to,omitempty"`   // nil unless the mirror has committed them
 }
 
+// recoverCrossing assumes a move of a group that already reads here when it is first seen. An earlier mirror may have stopped
+// between committing its offsets and storing its record.
+func (t *topic) recoverCrossing(g *group, local, origin commits) {
+	if !g.unrecorded || origin == nil {
+		return
+	}
+	g.unrecorded = false
+	if t.Upsert && origin.own() && (g.active || local.own()) {
+		g.From = origin.position(t.origin)
+	}
+}
+
 // restate tells the nodes of a group that has moved here.
 func (t *topic) restate(ctx context.Context, g *group, local commits, now time.Time) error {
 	if g.To != nil && !g.knowsTo { // too high an offset only restates more keys

@@ -58,7 +58,7 @@ type topic struct {
 func (t *topic) round(ctx context.Context, names []string, now time.Time) {
 	for _, name := range names {
 		if t.groups[name] == nil {
-			t.groups[name] = &group{record: record{Status: Status{Group: name, Topic: t.Topic, State: Current, UpToDate: now}}}
+			t.groups[name] = &group{unrecorded: true, record: record{Status: Status{Group: name, Topic: t.Topic, State: Current, UpToDate: now}}}
 		}
 	}
 	names = lists.SortedKeys(t.groups)
