@@ -41,6 +41,19 @@ func (n *Nemesis) ownership(ctx context.Context, r *cluster.Region, shard int) (
 	return view, err
 }
 
+// isBehind reports whether any region has a region down as behind in some shard. That one may not know it.
+func (n *Nemesis) isBehind(ctx context.Context, r *cluster.Region) bool {
+	behind := func(m *watershedv1.OwnershipMember) bool { return m.GetRegion() == r.Name && m.GetBehind() }
+	for _, voter := range n.stage.Cluster.With(cluster.Present) {
+		for shard := range n.stage.Cluster.Shards {
+			if view, _ := n.ownership(ctx, voter, shard); slices.ContainsFunc(view.GetMembers(), behind) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // topology returns a region's own view of its nodes and shards.
 func (n *Nemesis) topology(ctx context.Context, r *cluster.Region) (view *watershedv1.Region, err error) {
 	err = n.operate(r, func(c *client.Client) error {

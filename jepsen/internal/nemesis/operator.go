@@ -104,9 +104,11 @@ func (a *act) replaceOwner() error {
 		return errors.New("there is no other region")
 	}
 	forced := !a.takesOver()
-	a.update(func(f *journal.Fault) { f.Forced = forced })
 	err := a.await(verdict.Service, "another region is to serve all shards", func(ctx context.Context) error {
+		// A second fault can leave the only survivor behind. It may lack confirmed writes then, and must not take over by itself.
+		forced = forced || (a.kind.Operation && len(a.companions) > 0 && len(others) == 1 && a.isBehind(ctx, others[0]))
 		if forced {
+			a.update(func(f *journal.Fault) { f.Forced = true })
 			if err := a.leaveOut(ctx, lost, others[0]); err != nil {
 				return err
 			}
