@@ -27,6 +27,8 @@ var fields = map[string]string{
 type Answer struct {
 	Columns []string
 	Rows    []string // as a Printer writes them, sorted
+	// NoMarkers says that the input is not NEXMark's, so -1 is a value like any other.
+	NoMarkers bool
 }
 
 // Expect returns what SQLite gives for queries over events. A label holds from its Time on; of two with one Time, the later event wins.
@@ -93,7 +95,7 @@ func (a Answer) Print(rows []string) (printed []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if !strings.Contains("|"+string(b), "|-1|") { // the marker's auction or bidder, whose window never closes
+		if a.NoMarkers || !strings.Contains("|"+string(b), "|-1|") { // the marker's auction or bidder, whose window never closes
 			printed = append(printed, string(b))
 		}
 	}

@@ -138,7 +138,7 @@ func (j job) windowed() bool { return j.columns[0] == "window_end" }
 
 // answer returns the rows that a job must end with.
 func (j job) answer(m *model) nexmark.Answer {
-	a := nexmark.Answer{Columns: j.columns}
+	a := nexmark.Answer{Columns: j.columns, NoMarkers: true}
 	j.rows(m, func(values ...any) {
 		line := ""
 		for _, v := range values {
