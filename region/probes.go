@@ -2,8 +2,10 @@ package region
 
 import (
 	"context"
+	"sync"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/probe"
 )
@@ -12,10 +14,14 @@ import (
 // listener's.
 func (n *Node) openProbe() (err error) {
 	c := n.o.Config
+	lost := make(chan struct{}, 1)
 	o := probe.Options{
 		Deployment: c.Deployment, Region: c.Region, Node: c.Node, Listen: n.host.Addr().String(),
 		Peers: n.probeTargets, Groups: n.appendCandidacies, DiskState: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
-		Lost:   n.breakConnections,
+		Lost: func(node string) {
+			n.breakConnections(node)
+			clock.Wake(lost)
+		},
 		Logger: n.o.Logger.Named("probe"), Sign: n.env.Guard.Mode().DialsTLS(),
 	}
 	if !n.env.Guard.Mode().TakesPlain() {
@@ -27,8 +33,34 @@ func (n *Node) openProbe() (err error) {
 	}
 	n.metrics.Now.MustRegister(n.prober)
 	n.metrics.Old.MustRegister(n.prober.Old())
-	n.stopProbing = clock.Beside(context.Background(), n.prober.Run)
+	n.stopProbing = clock.Beside(context.Background(), func(ctx context.Context) {
+		stop := clock.Beside(ctx, func(ctx context.Context) { n.verifyMajorities(ctx, lost) })
+		defer stop()
+		n.prober.Run(ctx)
+	})
 	return nil
+}
+
+// verifyMajorities suspends a shard towards other regions when its leader loses the probes of a majority, until Raft confirms or ends
+// the leadership. Otherwise its heartbeats would keep them waiting for the rest of its lease, although it can commit nothing.
+func (n *Node) verifyMajorities(ctx context.Context, lost <-chan struct{}) {
+	for clock.Await(ctx, lost) == nil {
+		var checks sync.WaitGroup
+		for _, g := range n.host.Groups() {
+			if !g.IsLeader() {
+				continue
+			}
+			if voters := g.Voters(); 2*len(lists.Filter(voters, n.dead)) < len(voters) {
+				continue
+			}
+			checks.Go(func() {
+				resume := n.peers.Suspend(keyspace.ShardID(g.Shard()))
+				defer resume()
+				_, _ = g.Linearizable(ctx) // either way, IsLeader is right again
+			})
+		}
+		checks.Wait()
+	}
 }
 
 // probeTargets lists the addresses of the region's other nodes.

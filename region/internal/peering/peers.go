@@ -53,7 +53,8 @@ type Peers struct {
 	prove  peer.Prover
 	began  time.Time
 
-	copying chan struct{} // see peer.Options
+	copying     chan struct{}  // see peer.Options
+	suspensions []atomic.Int32 // by shard; see Suspend
 }
 
 // copiesAtOnce is how many shards of a node may copy a changed job's state. All together would take the cores from the serving job.
@@ -71,6 +72,7 @@ func New(o Options) *Peers {
 		prove: peer.InTurns(o.Prove), began: time.Now()}
 	p.Directory = peer.NewDirectory(id)
 	p.shards = make([]atomic.Pointer[peer.Shard], c.Shards)
+	p.suspensions = make([]atomic.Int32, c.Shards)
 	p.Server = peer.NewServer(id, func(n uint32) (*peer.Shard, group.Member) {
 		leader, _ := o.Router.Leader(keyspace.ShardID(n))
 		return p.shards[n].Load(), group.Member{ID: leader.ID}
@@ -83,7 +85,8 @@ func New(o Options) *Peers {
 // Attach makes a replica, while it leads, pull from other regions.
 func (p *Peers) Attach(r *replica.Replica) *peer.Shard {
 	s := peer.New(peer.Options{
-		Identity: p.id, Replica: r, Links: p.links, Logger: p.logger, Addresses: p.Directory.Addresses, Prove: p.prove, Vouched: true,
+		Identity: p.id, Replica: suspendable{r, &p.suspensions[r.Shard()]},
+		Links: p.links, Logger: p.logger, Addresses: p.Directory.Addresses, Prove: p.prove, Vouched: true,
 		LeaderUptime: r.LeaderUptime, Memory: p.o.Memory, Copying: p.copying,
 		Watched: func(ctx context.Context, id crdt.GenerationID) {
 			p.o.Router.FollowForPeer(ctx, r.Shard(), id)
