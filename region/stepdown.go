@@ -108,6 +108,9 @@ func (s *sender) Look() (stepdown.Shard, bool) {
 		if g.Regional() || !g.Plan.Needs().Shards {
 			continue
 		}
+		if g.AbsentSources(s.node.o.Config.RegionID()) > 0 {
+			shard.Unread = append(shard.Unread, g.ID)
+		}
 		for _, sink := range g.Plan.Emit.Sinks {
 			if outlet := job.OutletOf(sink); g.OwnerWrites(outlet) {
 				shard.Outlets[stepdown.Outlet{Generation: g.ID, Name: outlet}] = g.Name

@@ -35,6 +35,8 @@ type Shard struct {
 	Outlets map[Outlet]string
 	Due     []stall.Observation
 	Flips   *autoflip.Shard
+	// Unread has the jobs that go on without some of this region's own partitions.
+	Unread []crdt.GenerationID
 }
 
 // Source is a shard that this node leads.
@@ -190,6 +192,7 @@ func (was watched) next(s Shard, now time.Time, local func(Outlet) bool) watched
 			}
 		}
 		p.writes = p.writes.next(now, due, local(o))
+		p.writes.unread = local(o) && slices.Contains(s.Unread, o.Generation)
 		is.progress[o] = p
 	}
 	return is

@@ -333,3 +333,18 @@ func TestANewOwnerKeepsAShardLongerAfterEachHandover(t *testing.T) {
 		}
 	})
 }
+
+func TestWritesGetLessTimeIfReadsOfTheSameKafkaHaveStalled(t *testing.T) {
+	o := Outlet{Name: "kafka"}
+	for _, unread := range [][]crdt.GenerationID{nil, {o.Generation}} {
+		s := Shard{Outlets: map[Outlet]string{o: "counts"}, Unread: unread, Due: make([]stall.Observation, 1)}
+		s.Due[0].Kind, s.Due[0].Subject, s.Due[0].Waiting = stall.Rows, o.Name, true
+		var w watched
+		for look := range 4 {
+			w = w.next(s, time.Unix(1, 0).Add(time.Duration(look)*lookEvery), func(Outlet) bool { return true })
+		}
+		if failing := w.progress[o].writes.failing(time.Time{}); failing != (unread != nil) {
+			t.Errorf("with %d jobs that can't read, failing is %v", len(unread), failing)
+		}
+	}
+}

@@ -14,6 +14,9 @@ import (
 const (
 	// failingAfter is how long writes may fail or hang. With the flip, rows then resume within ten seconds.
 	failingAfter = 4 * time.Second
+	// failingAfterReads replaces it for a Kafka whose reads have stalled too. No window closes until its partitions are left out, so
+	// about five of the ten seconds have passed before the first write.
+	failingAfterReads = 1400 * time.Millisecond
 	// recoversWithin is how long a writer may take to notice that a sink is back, after it was down for all regions.
 	recoversWithin = 8 * time.Second
 	// pausedAfter is the gap between two looks which shows that this process was paused. That says nothing about a sink.
@@ -26,6 +29,7 @@ type writes struct {
 	// first and last are the earliest and the latest sign of trouble. They are zero while there is none.
 	first, last time.Time
 	cause       string
+	unread      bool // the sink is the region's own Kafka, and the job has left out partitions of that
 }
 
 // next adds a look. local says that the sink is the region's own Kafka. Any other may be locked or slow for all regions, so a call that
@@ -48,7 +52,11 @@ func (w writes) next(now time.Time, due stall.Observation, local bool) writes {
 
 // failing reports whether the trouble is lasting and repeated. downForAll is when the sink last failed the other regions' trials.
 func (w writes) failing(downForAll time.Time) bool {
-	return w.last.After(w.first) && w.looked.Sub(w.first) >= failingAfter && w.last.Sub(downForAll) >= recoversWithin
+	patience := failingAfter
+	if w.unread {
+		patience = failingAfterReads
+	}
+	return w.last.After(w.first) && w.looked.Sub(w.first) >= patience && w.last.Sub(downForAll) >= recoversWithin
 }
 
 // writeFailure is the error of an outlet that passes its trial and takes no rows.
