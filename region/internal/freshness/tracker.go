@@ -2,7 +2,6 @@
 package freshness
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -73,7 +72,8 @@ type Report struct {
 
 // tracker turns observations into verdicts. It has no clock. The zero value is that of a node that starts.
 type tracker struct {
-	ready     time.Time // when the node was first ready
+	ready     time.Time // since when the node is ready, and idle is unchanged
+	idle      bool      // it needs no input
 	started   bool      // it has heard all peers, or waited for them
 	alone     bool      // there is no other region to go to
 	connected time.Time // when it last had a possible source of input, or needed none
@@ -92,10 +92,6 @@ func (t *tracker) observe(now time.Time, o Observation) {
 	wasFresh := t.verdict(now) == Verdict{}
 	t.alone = len(o.Peers) == 0
 	t.connected = latest(t.connected, o.Brokers)
-	idle := o.Ready && !o.NeedsInput // a node that is not ready may have yet to load its jobs
-	if idle || o.Majority {
-		t.connected = now
-	}
 	if t.lags == nil {
 		t.lags = map[crdt.RegionID]lag{}
 	}
@@ -116,10 +112,17 @@ func (t *tracker) observe(now time.Time, o Observation) {
 		}
 		t.lags[id] = l.next(now, o.Progress, r)
 	}
+	idle := o.Ready && !o.NeedsInput
 	if o.Ready {
-		t.ready = cmp.Or(t.ready, now)
+		if t.ready.IsZero() || t.idle != idle { // brokers and peers are asked only once there is a job
+			t.ready, t.idle = now, idle
+		}
 		lagging := slices.ContainsFunc(slices.Collect(maps.Values(t.lags)), func(l lag) bool { return l.stale })
-		t.started = t.started || idle || (heardAll && !lagging) || now.Sub(t.ready) >= heardFor
+		t.started = t.started || (heardAll && !lagging) || now.Sub(t.ready) >= heardFor
+	}
+	// A node that starts is ready shortly before it has replayed its whole log, so it may only seem to have no job.
+	if (idle && t.started) || o.Majority {
+		t.connected = now
 	}
 }
 

@@ -114,3 +114,19 @@ func TestTheOnlyRegionIsNeverStale(t *testing.T) {
 		t.Error(v)
 	}
 }
+
+func TestANodeThatIsReadyBeforeItHasLoadedItsJobsIsNotFresh(t *testing.T) {
+	var node tracker
+	now := time.Unix(1000, 0)
+	for second := range 8 {
+		now = now.Add(time.Second)
+		node.observe(now, Observation{Ready: true, NeedsInput: second > 1, Peers: map[crdt.RegionID]Report{"eu-west": {}}})
+		want := Starting
+		if second >= 6 {
+			want = Isolated
+		}
+		if got := node.verdict(now).Reason; got != want {
+			t.Errorf("second %d: %q, want %q", second, got, want)
+		}
+	}
+}
