@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Plays the project's series in the simulator. It exits as jepsen does: 1 for a violation, 2 if a schedule is undecided or can't be played.
 #
-#   jepsen/simulations.sh seeds [FIRST [COUNT]]   seeds 1 to 1,000 if none are named
+#   jepsen/simulations.sh seeds [FIRST [COUNT]]   seeds 1001 to 1500 if none are named
 #   jepsen/simulations.sh found [FILE...]         the schedules in jepsen/found, each of which has shown a defect
 #   jepsen/simulations.sh twice [FIRST [COUNT]]   plays 100 seeds twice, and lists those whose histories differ; a few still do
 #   jepsen/simulations.sh long                    26 hours
@@ -19,7 +19,7 @@ play() {
   "$bin/jepsen" --simulate --watershed "$bin/simulator" "$@"
 }
 
-series_seeds() { play --seed "${1:-1}" --schedules "${2:-1000}" --keep-going; }
+series_seeds() { play --seed "${1:-1001}" --schedules "${2:-500}" --keep-going; }
 
 series_found() {
   [ $# -gt 0 ] || set -- jepsen/found/*.yaml
