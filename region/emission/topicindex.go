@@ -81,7 +81,8 @@ func (r *runner) awaitsIndex(g *shard.OutletView) bool {
 	return r.appended.due(g) || r.upserted.awaited()
 }
 
-// loadIndex loads an index that batches wait for. Earlier writers are fenced by now, so the shard's rows in the topics can't change.
+// loadIndex reads the sink's topics into an index, which the runner needs for its next batch. The runner has already fenced earlier
+// writers, so none of them can add a row of this shard during the read.
 func (r *runner) loadIndex(ctx context.Context, g *shard.OutletView) (err error) {
 	r.setWaitReason(errReadingTopic)
 	if r.appended.due(g) {
