@@ -363,6 +363,32 @@ func (d *deployment) keepProfiles(ctx context.Context, folder string, take time.
 	})
 }
 
+// startProfiles runs keepProfiles in the background, unless folder is "". It creates the folder.
+func (d *deployment) startProfiles(ctx context.Context, folder string, take time.Duration) (await func() error) {
+	if folder == "" {
+		return noProfiles
+	}
+	done := make(chan error, 1)
+	go func() {
+		err := os.MkdirAll(folder, 0o755)
+		if err == nil {
+			err = d.keepProfiles(ctx, folder, max(take, time.Second)) // pprof counts in seconds
+		}
+		done <- err
+	}()
+	return func() error { return <-done }
+}
+
+func noProfiles() error { return nil }
+
+// subfolder returns a folder in another one, or "" if that is "".
+func subfolder(folder, name string) string {
+	if folder == "" {
+		return ""
+	}
+	return filepath.Join(folder, name)
+}
+
 func fetch(ctx context.Context, url string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -28,13 +28,16 @@ const (
 
 // latencyRun is a run of `bench latency`.
 type latencyRun struct {
-	binaries     []string // this build, and then the baselines
-	guarantees   []string // one for each Flink
-	flinkOptions []string
-	embedded     bool
-	warmUp       time.Duration
-	duration     time.Duration // 0 for the default of each round
-	report       latency.Report
+	binaries      []string // this build, and then the baselines
+	guarantees    []string // one for each Flink
+	flinkOptions  []string
+	embedded      bool
+	nodes, shards int    // of Watershed; 0 for the default of each job
+	copies        int    // of each job
+	profiles      string // a folder, or ""
+	warmUp        time.Duration
+	duration      time.Duration // 0 for the default of each round
+	report        latency.Report
 
 	dir, broker string
 	turns       int // so far; each has topics of its own
@@ -59,7 +62,7 @@ func measureLatency(ctx context.Context, args []string) error {
 
 	var engines []engine
 	for _, binary := range r.binaries {
-		engines = append(engines, &watershedEngine{binary: binary, broker: r.broker})
+		engines = append(engines, &watershedEngine{binary: binary, broker: r.broker, nodes: r.nodes, shards: r.shards})
 	}
 	for _, guarantee := range r.guarantees {
 		flink, err := startFlinkEngine(ctx, filepath.Join(r.dir, guarantee), guarantee, r.flinkOptions)
@@ -90,6 +93,10 @@ func parseLatencyFlags(args []string) (r *latencyRun, err error) {
 	jobs := f.String("jobs", "", "some of "+strings.Join(lists.Map(latency.Jobs, jobName), ", ")+", with commas; all by default")
 	rates := f.String("rates", "10,5000", "events a second for each job, with commas")
 	f.BoolVar(&r.embedded, "embedded", false, "use an embedded broker and leave Flink out, which needs no Java")
+	f.IntVar(&r.nodes, "nodes", 0, "Watershed's nodes (default 1; 3 for the star join)")
+	f.IntVar(&r.shards, "shards", 0, "Watershed's shards (default 2; 8 for the star join)")
+	f.IntVar(&r.copies, "copies", 1, "how many copies of each job run side by side, each at the full rate on topics of its own")
+	f.StringVar(&r.profiles, "profiles", "", "a folder for CPU profiles of the nodes")
 	f.DurationVar(&r.duration, "duration", 0, "for how long events are timed (default 5s; 15s up to 100 events a second, and for quiet topics)")
 	f.DurationVar(&r.warmUp, "warm-up", 3*time.Second, "for how long a job gets events before they are timed")
 	f.DurationVar(&r.report.Bound, "within", 5*time.Second, "how long a row may take before it is reported as missing")
@@ -104,6 +111,8 @@ func parseLatencyFlags(args []string) (r *latencyRun, err error) {
 		return nil, errors.New("--watershed is needed")
 	case r.duration < 0 || r.warmUp < 0 || r.report.Bound <= 0:
 		return nil, errors.New("--within must be positive, and --duration and --warm-up must not be negative")
+	case r.nodes < 0 || r.shards < 0 || r.copies < 1:
+		return nil, errors.New("--nodes, --shards and --copies must be positive")
 	case r.embedded && *flinks != "" && *flinks != "none":
 		return nil, errors.New("--flink needs a real broker: leave out --embedded")
 	}
@@ -132,6 +141,9 @@ func parseLatencyFlags(args []string) (r *latencyRun, err error) {
 		r.report.Rates = append(r.report.Rates, rate)
 	}
 	r.report.Jobs, err = chosen(latency.Jobs, *jobs, jobName)
+	if r.copies > 1 && slices.ContainsFunc(r.report.Jobs, func(j latency.Job) bool { return j.Queried }) {
+		return nil, errors.New("--copies can't copy quiet-query: name other jobs with --jobs")
+	}
 	return r, err
 }
 
@@ -163,7 +175,7 @@ func (r *latencyRun) rehearse(ctx context.Context, engines []engine) error {
 	jobs := r.report.Jobs[:min(rehearsedJobs, len(r.report.Jobs))]
 	for _, e := range rehearsing {
 		load := latency.Load{Rate: rehearsalRate, WarmUp: rehearsalWarmUps * r.warmUp}
-		if _, err := r.turn(ctx, e, lists.Filter(jobs, e.runs), load); err != nil {
+		if _, err := r.turn(ctx, e, lists.Filter(jobs, e.runs), load, ""); err != nil {
 			return fmt.Errorf("warm up: %w", err)
 		}
 	}
@@ -182,7 +194,8 @@ func (r *latencyRun) measure(ctx context.Context, engines []engine) (failed erro
 		load := latency.Load{Rate: round.Rate, WarmUp: r.warmUp, Duration: round.Duration, Bound: r.report.Bound}
 		for i, e := range engines {
 			name, jobs := r.report.Engines[i], lists.Filter(round.Jobs, e.runs)
-			results, err := r.turn(ctx, e, jobs, load)
+			profiles := subfolder(r.profiles, fmt.Sprintf("%s-%d-%s", round.Jobs[0].Name, round.Rate, name))
+			results, err := r.turnOfCopies(ctx, e, jobs, load, profiles)
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
@@ -203,8 +216,24 @@ func (r *latencyRun) measure(ctx context.Context, engines []engine) (failed erro
 	return failed
 }
 
-// turn runs jobs side by side in one engine, on new topics, and returns a result for each.
-func (r *latencyRun) turn(ctx context.Context, e engine, jobs []latency.Job, load latency.Load) (_ []latency.Result, err error) {
+// turnOfCopies runs all copies of the jobs in one turn, and returns one result for each job.
+func (r *latencyRun) turnOfCopies(ctx context.Context, e engine, jobs []latency.Job, load latency.Load, profiles string) ([]latency.Result, error) {
+	var copies []latency.Job
+	for _, job := range jobs {
+		copies = append(copies, job.Copies(r.copies)...)
+	}
+	results, err := r.turn(ctx, e, copies, load, profiles)
+	merged := make([]latency.Result, len(jobs))
+	for i, result := range results {
+		job := &merged[i/r.copies]
+		job.Sample = append(job.Sample, result.Sample...)
+		job.Cores += result.Cores
+	}
+	return merged, err
+}
+
+// turn runs jobs side by side in one engine, on new topics, and returns a result for each. profiles is a folder, or "".
+func (r *latencyRun) turn(ctx context.Context, e engine, jobs []latency.Job, load latency.Load, profiles string) (_ []latency.Result, err error) {
 	if len(jobs) == 0 {
 		return nil, nil
 	}
@@ -241,7 +270,7 @@ func (r *latencyRun) turn(ctx context.Context, e engine, jobs []latency.Job, loa
 	measured := make(chan struct{})
 	go func() {
 		defer close(measured)
-		cores, coresErr = coresDuring(ctx, e, load)
+		cores, coresErr = coresDuring(ctx, e, load, profiles)
 	}()
 	err = workload.Each(len(jobs), func(i int) error {
 		query := func(ctx context.Context, n int) (bool, error) { return e.query(ctx, jobs[i], n) }
@@ -250,7 +279,7 @@ func (r *latencyRun) turn(ctx context.Context, e engine, jobs []latency.Job, loa
 		return inJob(jobs[i], err)
 	})
 	<-measured
-	if len(jobs) == 1 && !jobs[0].Quiet {
+	if len(jobs) == r.copies && !jobs[0].Quiet {
 		results[0].Cores = cores
 	}
 	return results, errors.Join(err, coresErr)
@@ -264,16 +293,18 @@ func inJob(job latency.Job, err error) error {
 }
 
 // coresDuring returns how many cores an engine uses while the timed events of a load are produced.
-func coresDuring(ctx context.Context, e engine, load latency.Load) (float64, error) {
+func coresDuring(ctx context.Context, e engine, load latency.Load, profiles string) (float64, error) {
 	clock.Sleep(ctx, load.WarmUp)
 	start := time.Now()
 	before, err := e.cpu()
 	if err != nil {
 		return 0, err
 	}
+	awaitProfiles := e.profile(ctx, profiles, load.Duration)
 	clock.Sleep(ctx, load.Duration)
 	after, err := e.cpu()
-	return usage{wall: time.Since(start), cpu: after - before}.cores(), err
+	used := usage{wall: time.Since(start), cpu: after - before}
+	return used.cores(), errors.Join(err, awaitProfiles())
 }
 
 func (r *latencyRun) print(loadBefore string) {

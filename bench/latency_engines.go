@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,12 +31,15 @@ type engine interface {
 	query(ctx context.Context, job latency.Job, n int) (bool, error)
 	// cpu returns the engine's CPU time so far.
 	cpu() (time.Duration, error)
+	// profile starts CPU profiles, if the engine has any and folder is not "".
+	profile(ctx context.Context, folder string, take time.Duration) (await func() error)
 	end(ctx context.Context) error
 }
 
 // watershedEngine is a build of Watershed at its default settings. Each turn has a new deployment.
 type watershedEngine struct {
 	binary, broker string
+	nodes, shards  int // 0 for the default of each job
 
 	deployment *deployment
 	connection *pgconn.PgConn
@@ -50,7 +54,7 @@ func (w *watershedEngine) begin(ctx context.Context, replicated bool) (err error
 	if replicated {
 		nodeCount, shards = nodes, usualShards
 	}
-	w.deployment, err = deployOn(ctx, w.binary, nodeCount, shards, "--kafka", region+"="+w.broker)
+	w.deployment, err = deployOn(ctx, w.binary, cmp.Or(w.nodes, nodeCount), cmp.Or(w.shards, shards), "--kafka", region+"="+w.broker)
 	if err != nil {
 		return err
 	}
@@ -77,6 +81,10 @@ func (w *watershedEngine) query(ctx context.Context, job latency.Job, n int) (bo
 }
 
 func (w *watershedEngine) cpu() (time.Duration, error) { return w.deployment.cpu() }
+
+func (w *watershedEngine) profile(ctx context.Context, folder string, take time.Duration) func() error {
+	return w.deployment.startProfiles(ctx, folder, take)
+}
 
 func (w *watershedEngine) end(ctx context.Context) error {
 	defer w.deployment.stop()
@@ -114,5 +122,7 @@ func (*flinkEngine) query(context.Context, latency.Job, int) (bool, error) {
 }
 
 func (f *flinkEngine) cpu() (time.Duration, error) { return processTime(f.cluster.Pid()) }
+
+func (*flinkEngine) profile(context.Context, string, time.Duration) func() error { return noProfiles }
 
 func (f *flinkEngine) end(ctx context.Context) error { return f.cluster.Cancel(ctx) }

@@ -28,6 +28,8 @@ type comparison struct {
 	records                 int // of a round
 	leastRounds, mostRounds int
 	within                  time.Duration // for a turn
+	profiles                string        // a folder, or ""
+	profileFor              time.Duration
 }
 
 // build is a region of Watershed in a comparison.
@@ -50,6 +52,8 @@ func comparePeers(ctx context.Context, args []string) (err error) {
 	f.IntVar(&c.leastRounds, "least-rounds", 4, "rounds at least; more follow while Flink gets faster")
 	f.IntVar(&c.mostRounds, "most-rounds", 12, "rounds at most")
 	f.DurationVar(&c.within, "within", 10*time.Minute, "how long a system may take for a round")
+	f.StringVar(&c.profiles, "profiles", "", "a folder for CPU profiles of the nodes, which are taken in round --least-rounds")
+	f.DurationVar(&c.profileFor, "profile-for", 10*time.Second, "how long a profile lasts, from the start of a turn")
 	_ = f.Parse(args) // exits by itself
 	rides, err := os.ReadFile(filepath.Join(*jobs, "rides.sql"))
 	if err != nil {

@@ -40,6 +40,7 @@ type system struct {
 	cpu     func() (time.Duration, error)
 	failure func() error // why it has ended, or nil
 	rounds  []time.Duration
+	nodes   *deployment // nil for Flink
 
 	mu     sync.Mutex
 	digest peers.Digest
@@ -165,7 +166,7 @@ func (r *race) startWatershed(ctx context.Context, b build) error {
 		return err
 	}
 	r.stops = append(r.stops, d.stop)
-	s, noun := &system{name: b.name, prefix: r.prefix(b.name), form: peers.Versions, cpu: d.cpu, failure: func() error { return nil }}, "job"
+	s, noun := &system{name: b.name, prefix: r.prefix(b.name), form: peers.Versions, nodes: d, cpu: d.cpu, failure: func() error { return nil }}, "job"
 	if r.query.Pipe() {
 		s.form, noun = peers.Appends, "pipe"
 	}
@@ -246,6 +247,7 @@ func (r *race) round(ctx context.Context, systems []*system, producer *kgo.Clien
 		if err != nil {
 			return err
 		}
+		awaitProfiles := r.profile(ctx, s)
 		before[i], err = s.cpu()
 		if err = errors.Join(err, producer.EndTransaction(ctx, kgo.TryCommit)); err != nil {
 			return err
@@ -255,7 +257,7 @@ func (r *race) round(ctx context.Context, systems []*system, producer *kgo.Clien
 		} else {
 			err = r.await(ctx, agrees, systems[:i+1]...)
 		}
-		if err != nil {
+		if err = errors.Join(err, awaitProfiles()); err != nil {
 			return err
 		}
 	}
@@ -265,6 +267,14 @@ func (r *race) round(ctx context.Context, systems []*system, producer *kgo.Clien
 		s.mu.Unlock()
 	}
 	return nil
+}
+
+// profile starts the CPU profiles of a system's turn, if they are wanted in this round.
+func (r *race) profile(ctx context.Context, s *system) (await func() error) {
+	if s.nodes == nil || len(s.rounds)+1 != r.leastRounds {
+		return noProfiles
+	}
+	return s.nodes.startProfiles(ctx, subfolder(r.profiles, r.query.Name+"-"+s.name), r.profileFor)
 }
 
 // look returns a system's rows.

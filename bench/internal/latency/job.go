@@ -110,6 +110,15 @@ GROUP BY window_start, window_end, product`,
 	},
 }
 
+// Copies returns the job so many times. All but the first have a number in their name.
+func (j Job) Copies(count int) []Job {
+	copies := slices.Repeat([]Job{j}, count)
+	for i := 1; i < count; i++ {
+		copies[i].Name = fmt.Sprintf("%s-%d", j.Name, i+1)
+	}
+	return copies
+}
+
 // Table returns the name of the job's sink table, which is also the job's name in Watershed.
 func (j Job) Table() string { return "result_" + strings.ReplaceAll(j.Name, "-", "_") }
 
