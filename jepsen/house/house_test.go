@@ -35,6 +35,7 @@ var may = map[string][]string{
 	"internal/lists":    {},
 	"internal/locked":   {},
 	"internal/budget":   {},
+	"internal/cache":    {},
 	"internal/income":   {},
 	"internal/borrowed": {},
 	"internal/prefetch": {},
@@ -302,7 +303,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/income", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction"}
+var everywhere = []string{"internal/edition", "internal/locked", "internal/borrowed", "internal/budget", "internal/cache", "internal/income", "internal/pace", "internal/format", "internal/aggregate", "internal/long", "internal/leftout", "internal/lease", "internal/clock", "internal/cputime", "internal/durable", "internal/lists", "internal/mutant", "internal/offsets", "internal/prefetch", "internal/stack", "internal/timing", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}
