@@ -28,13 +28,14 @@ type Iter struct {
 	end     []byte // the least tail of that time that is left out; nil for none
 	prefix  string // see Copy.Under
 	filter  Filter // see Copy.Without
+	read    Reads
 }
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
 func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
 	under, filter := c.prefix, c.filter
 	c = c.Stored()
-	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c}, to: to, prefix: under, filter: filter}
+	it := &Iter{view: v, parts: partReader{snap: v.snap, copy: c, reads: v.reads}, to: to, prefix: under, filter: filter}
 	low, hidden := from, from > to
 	for _, t := range v.tables {
 		if hidden {
@@ -144,11 +145,13 @@ func (it *Iter) sumLeast() bool {
 	}
 	it.slot = slotOfTail(time, it.tail[len(it.prefix):])
 	it.cell, _, it.err = it.sum.result()
+	it.read.Bytes += int64(len(it.tail) + len(it.cell))
 	return it.err == nil
 }
 
 // failed counts a step, and reports whether the view or any layer has an error.
 func (it *Iter) failed() bool {
+	it.read.Entries++
 	it.err = cmp.Or(it.err, it.db.err, it.view.step())
 	for _, c := range it.cursors {
 		it.err = cmp.Or(it.err, c.err)
@@ -198,6 +201,8 @@ func (it *Iter) Err() error { return it.err }
 
 // Close releases the iterator and returns Err.
 func (it *Iter) Close() error {
+	it.view.reads.add(it.read)
+	it.read = Reads{}
 	if it.db.iter == nil {
 		return it.err
 	}

@@ -88,6 +88,7 @@ type partReader struct {
 	iter   iterator // nil until the first read
 	sought []byte   // iter stands at the first row at or after this key
 	key    []byte
+	reads  *readCounter
 }
 
 // of returns the parts of a slot. They can be read until the reader is closed.
@@ -117,6 +118,7 @@ func (r *partReader) read() (cell []byte, err error) {
 	}
 	value, err := r.iter.ValueAndErr()
 	o, bad := decodeOperand(value)
+	r.reads.add(Reads{Bytes: int64(len(o.cell))})
 	return o.cell, cmp.Or(err, bad)
 }
 

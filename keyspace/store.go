@@ -89,6 +89,7 @@ type Store struct {
 	quit   chan struct{}
 	tasks  sync.WaitGroup
 	views  sync.WaitGroup // open ones; added to under mu while not closed
+	reads  readCounter
 
 	merging sync.Mutex // held by the one reader that merges; taken before mu
 

@@ -20,6 +20,7 @@ type View struct {
 	closed func()
 	check  func() error // see Interrupt
 	steps  int
+	reads  *readCounter
 }
 
 // checkEvery is the number of slots that are read between two checks.
@@ -50,7 +51,7 @@ func (s *Store) View() (*View, error) {
 	}
 	s.freezeLocked()
 	frozen, written, writing := s.mu.frozen, s.mu.written, s.mu.writing > 0
-	v := &View{snap: dbOf(s.mu.engine).NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done}
+	v := &View{snap: dbOf(s.mu.engine).NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done, reads: &s.reads}
 	if len(frozen)-s.mu.writing > mergeAbove {
 		v.merge = s.mergeFrozen
 	}
@@ -189,6 +190,7 @@ func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 	}
 	c = c.Stored()
 	tail := appendTail(nil, s)
+	defer func() { v.reads.add(Reads{1, int64(len(cell))}) }()
 	var sum layerSum
 	for _, t := range v.tables {
 		o, ok, err := t.slot(c, s.Time, tail)
