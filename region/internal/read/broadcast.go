@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
@@ -81,7 +82,9 @@ func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 	k := broadcastKey{w.replica, w.segment.generation, w.segment.stage}
 	f := fs.of[k]
 	if f == nil {
-		f = newBroadcast(s, w)
+		f = newBroadcast(s, w, k.replica, func(st *shard.State, g *shard.StageView, omitPoints bool) *watershedv1.ShardState {
+			return toAnswerState(k.replica, s.o.Region, st, g, omitPoints)
+		})
 		if fs.of == nil {
 			fs.of = map[broadcastKey]*broadcast{}
 		}
@@ -92,7 +95,7 @@ func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 			defer deaf()
 			defer clock.Beside(ctx, func(ctx context.Context) {
 				for range clock.Rounds(ctx, flush.WatchEvery) {
-					s.demandWatch(ctx, f.replica.Shard(), &segment{generation: k.generation, stage: k.stage})
+					s.demandWatch(ctx, k.replica.Shard(), &segment{generation: k.generation, stage: k.stage})
 				}
 			})()
 			f.run(ctx)
@@ -112,10 +115,21 @@ func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 	}
 }
 
+// followed is what a broadcast needs of a replica.
+type followed interface {
+	State() *shard.State
+	Snapshot() (*shard.Snapshot, error)
+	Changed() <-chan struct{}
+	Observe(func(shard.Change)) (stop func())
+}
+
+// describer returns what an answer says of the state that its rows reflect.
+type describer func(st *shard.State, g *shard.StageView, omitPoints bool) *watershedv1.ShardState
+
 // broadcast reads the changes of one stage of a generation on one replica, and passes them to its watchers. It runs in one goroutine.
 type broadcast struct {
-	replica    *replica.Replica
-	region     string
+	replica    followed
+	describe   describer
 	generation crdt.GenerationID
 	stage      int
 	window     keyspace.Window
@@ -154,8 +168,8 @@ type broadcast struct {
 // ends are the lowest and the highest of some window ends.
 type ends struct{ from, to int64 }
 
-func newBroadcast(s *Server, w *watch) *broadcast {
-	f := &broadcast{replica: w.replica, region: s.o.Region, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
+func newBroadcast(s *Server, w *watch, r followed, describe describer) *broadcast {
+	f := &broadcast{replica: r, describe: describe, generation: w.segment.generation, window: w.segment.spec.Window, wake: make(chan struct{}, 1),
 		spec: w.segment.spec, slots: w.segment.spec.Keys(), pace: &s.broadcasts.pace, index: w.since, stage: w.segment.stage, computed: w.segment.spec.Computed != nil}
 	f.queued, f.held = s.held, budget.Open(s.o.Memory)
 	f.mu.dirty, f.mu.emptied = map[string]ends{}, map[sentKey]struct{}{}
@@ -354,7 +368,7 @@ func (f *broadcast) changedRows() (t *changes, err error) {
 
 func (f *broadcast) newChanges(snap *shard.Snapshot, g *shard.StageView) *changes {
 	return &changes{g: g, name: generationName(snap.State, g),
-		state: toAnswerState(f.replica, f.region, snap.State, g, false), bare: toAnswerState(f.replica, f.region, snap.State, g, true)}
+		state: f.describe(snap.State, g, false), bare: f.describe(snap.State, g, true)}
 }
 
 // endOutdated ends the watches whose timeline a state has left behind, before they get any row of that state. g may be nil.
