@@ -15,8 +15,6 @@ import (
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	broker "github.com/watershed-db/watershed/jepsen/kafka"
-	"github.com/watershed-db/watershed/log/embedded"
 )
 
 const (
@@ -54,22 +52,21 @@ func measureLatency(ctx context.Context, args []string) error {
 		return err
 	}
 	defer os.RemoveAll(r.dir)
-	stopBroker, err := r.startBroker(ctx)
+	address, stopBroker, err := startBroker(ctx, r.dir, r.embedded)
 	if err != nil {
 		return err
 	}
 	defer stopBroker()
+	r.broker = address
 
 	var engines []engine
 	for _, binary := range r.binaries {
 		engines = append(engines, &watershedEngine{binary: binary, broker: r.broker, nodes: r.nodes, shards: r.shards})
 	}
 	for _, guarantee := range r.guarantees {
-		flink, err := startFlinkEngine(ctx, filepath.Join(r.dir, guarantee), guarantee, r.flinkOptions)
-		if err != nil {
-			return err
-		}
-		defer flink.cluster.Kill()
+		options := append([]string{"execution.checkpointing.interval=1s"}, r.flinkOptions...)
+		flink := newFlinkEngine(filepath.Join(r.dir, guarantee), guarantee, options)
+		defer flink.kill()
 		engines = append(engines, flink)
 	}
 	before := load()
@@ -148,23 +145,6 @@ func parseLatencyFlags(args []string) (r *latencyRun, err error) {
 }
 
 func jobName(j latency.Job) string { return j.Name }
-
-func (r *latencyRun) startBroker(ctx context.Context) (stop func(), err error) {
-	if r.embedded {
-		b, err := embedded.Start(embedded.Config{})
-		if err != nil {
-			return nil, err
-		}
-		r.broker = b.Addrs()[0]
-		return b.Close, nil
-	}
-	b, err := broker.Start(ctx, broker.Options{DataDir: filepath.Join(r.dir, "kafka"), JVM: []string{"-Xmx1g", "-XX:TieredStopAtLevel=4"}})
-	if err != nil {
-		return nil, err
-	}
-	r.broker = b.Addr()
-	return b.Kill, nil
-}
 
 // rehearse warms up the JVMs: each Flink, and a real broker, for which any engine will do.
 func (r *latencyRun) rehearse(ctx context.Context, engines []engine) error {

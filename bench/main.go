@@ -46,6 +46,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"outlets":    measureOutlets,
 	"peers":      comparePeers,
 	"latency":    measureLatency,
+	"sustain":    measureSustain,
 	"nexmark":    writeNexmark,
 	"charts":     drawCharts,
 	"zones":      bareZones,

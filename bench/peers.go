@@ -14,9 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/bench/peers"
 	"github.com/watershed-db/watershed/internal/lists"
-	broker "github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/jepsen/nexmark"
-	"github.com/watershed-db/watershed/log/embedded"
 )
 
 // comparison is a run of `bench peers`.
@@ -79,41 +77,29 @@ func comparePeers(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(c.dir)
-	if *settings == "none" {
-		return c.alone(ctx, queries)
+	alone := *settings == "none"
+	if !alone {
+		if err := c.prepareFlink(ctx, *settings); err != nil {
+			return err
+		}
 	}
-	return c.besideFlink(ctx, queries, *settings)
-}
-
-// alone measures only Watershed.
-func (c *comparison) alone(ctx context.Context, queries []nexmark.Query) error {
-	b, err := embedded.Start(embedded.Config{})
+	address, stopBroker, err := startBroker(ctx, c.dir, alone)
 	if err != nil {
 		return err
 	}
-	defer b.Close()
-	c.broker = b.Addrs()[0]
+	defer stopBroker()
+	c.broker = address
 	return c.table(ctx, queries)
 }
 
-// besideFlink measures Watershed and Flink with some settings, on a real broker.
-func (c *comparison) besideFlink(ctx context.Context, queries []nexmark.Query, settings string) (err error) {
+// prepareFlink chooses Flink's settings, and fetches it.
+func (c *comparison) prepareFlink(ctx context.Context, settings string) (err error) {
 	c.settings, err = chosen(peers.Settings, settings, func(s peers.Setting) string { return s.Name })
 	if err != nil {
 		return err
 	}
 	c.flink, err = peers.FetchFlink(ctx)
-	if err != nil {
-		return err
-	}
-	b, err := broker.Start(ctx, broker.Options{DataDir: filepath.Join(c.dir, "kafka"), JVM: []string{"-Xmx1g", "-XX:TieredStopAtLevel=4"},
-		Properties: map[string]string{"log.segment.delete.delay.ms": "0"}})
-	if err != nil {
-		return err
-	}
-	defer b.Kill()
-	c.broker = b.Addr()
-	return c.table(ctx, queries)
+	return err
 }
 
 // chosen returns the items that a flag names, or all if it is empty.

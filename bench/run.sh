@@ -2,7 +2,7 @@
 # Measures Watershed on this machine and prints Markdown tables: `watershed run` beside a hand-written scan of the same
 # files, then one region of three nodes fed from an embedded Kafka, and what the
 # loss of a node costs it. bench/RESULTS.md says what they mean.
-# Usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|many|sizing|steady|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
+# Usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|sustain|many|sizing|steady|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
 # CHECKPOINT_EVENTS, CHECKPOINT_KEYS, CHECKPOINT_PAD and RESTART from the environment.
 # Exit status 75 says that a measurement was left out for want of its data.
 set -euo pipefail
@@ -103,6 +103,11 @@ latency() { # from an event to its row, beside Flink SQL, which needs Java and M
   "$dir/bench" latency --watershed "$dir/watershed" ${LATENCY:-}
 }
 
+sustain() { # the highest steady rate with full state, beside Flink SQL, which needs Java and Maven; SUSTAIN="--step 30s" for a longer look
+  # shellcheck disable=SC2086 # flags
+  "$dir/bench" sustain --watershed "$dir/watershed" ${SUSTAIN:-}
+}
+
 sizing() { # SIZING="--scale 0.25" for smaller runs
   # shellcheck disable=SC2086 # flags
   "$dir/bench" sizing --watershed "$dir/watershed" ${SIZING:-}
@@ -124,6 +129,7 @@ steady) steady ;;
 sizing) sizing ;;
 peers) peers ;;
 latency) latency ;;
+sustain) sustain ;;
 emit) emit ;;
 flip) flip ;;
 failover) failover ;;
@@ -141,6 +147,6 @@ run) run ;;
 region) region ;;
 checkpoint) checkpoint ;;
 all) run && region && loss && shards && reads && checkpoint && flip ;;
-*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|many|sizing|steady|all]" >&2 && exit 2 ;;
+*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|sustain|many|sizing|steady|all]" >&2 && exit 2 ;;
 esac
 [ -z "$left_out" ] || { echo "LEFT OUT: $left_out" >&2 && exit 75; }

@@ -31,7 +31,8 @@ func StartCluster(ctx context.Context, dir string, options []string) (*Cluster, 
 		return nil, err
 	}
 	shared := []string{"rest.bind-port=0", "jobmanager.bind-host=127.0.0.1", "taskmanager.bind-host=127.0.0.1",
-		"taskmanager.memory.network.min=256m", "taskmanager.memory.network.max=256m", "taskmanager.memory.managed.size=1g"}
+		"taskmanager.memory.network.min=256m", "taskmanager.memory.network.max=256m", "taskmanager.memory.managed.size=1g",
+		"taskmanager.numberOfTaskSlots=20"}
 	arguments := jvmArguments(dir, slices.Concat(heap, shared, options))
 
 	c := &Cluster{}

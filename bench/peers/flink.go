@@ -1,4 +1,4 @@
-// Package peers runs Flink SQL beside Watershed, and compares the rows that both write. `bench peers` and `bench latency` measure with it.
+// Package peers runs Flink SQL beside Watershed, and compares the rows that both write. `bench peers`, `latency` and `sustain` measure with it.
 package peers
 
 import (
@@ -25,7 +25,7 @@ var files embed.FS
 // Setting is a way to configure Flink.
 type Setting struct {
 	Name    string
-	options []string
+	Options []string
 	batches bool // it differs from another one only for results that are updated
 }
 
@@ -42,6 +42,11 @@ var Settings = []Setting{
 	{"heap-mini-batch", slices.Concat(heap, miniBatch), true},
 	{"rocksdb", rocksDB, false},
 	{"rocksdb-mini-batch", slices.Concat(rocksDB, miniBatch), true},
+}
+
+// Backends returns the settings that only choose a state backend.
+func Backends() []Setting {
+	return lists.Filter(Settings, func(s Setting) bool { return !s.batches })
 }
 
 // Matters reports whether the setting can make a difference to a query.
@@ -121,7 +126,7 @@ func (j FlinkJob) options(updates bool) []string {
 	if updates {
 		sink = append(sink, "key.format=json", "sink.buffer-flush.max-rows=100000", "sink.buffer-flush.interval=1s")
 	}
-	flink := append([]string{"execution.checkpointing.interval=15s"}, j.Setting.options...)
+	flink := append([]string{"execution.checkpointing.interval=15s"}, j.Setting.Options...)
 	return append(jvmArguments(j.Dir, flink), lists.Map(sink, func(o string) string { return "-Dsink." + o })...)
 }
 

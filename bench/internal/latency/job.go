@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/bench/internal/script"
 )
 
 // Origin is the moment from which a row's latency counts.
@@ -124,27 +126,12 @@ func (j Job) Table() string { return "result_" + strings.ReplaceAll(j.Name, "-",
 
 // Script returns the job in Flink SQL. The names of its topics begin with prefix, and guarantee is its sink's delivery guarantee.
 func (j Job) Script(broker, prefix, guarantee string) string {
-	var script strings.Builder
-	declare := func(name, columns string, options ...string) {
-		options = slices.Concat(options, []string{option("topic", prefix+name), option("properties.bootstrap.servers", broker)})
-		fmt.Fprintf(&script, "CREATE TABLE %s (%s) WITH (\n  %s\n);\n", name, columns, strings.Join(options, ",\n  "))
-	}
+	topics := script.Topics{Broker: broker, Prefix: prefix}
+	var text strings.Builder
 	for _, name := range j.tables {
-		t := tables[name]
-		declare(name, t.columns, option("connector", "kafka"), option("format", t.format), option("scan.startup.mode", "earliest-offset"),
-			option("properties.isolation.level", "read_committed"), option("properties.max.poll.records", "5000"))
+		text.WriteString(topics.Source(name, tables[name].columns, tables[name].format))
 	}
-
-	delivery := []string{option("value.format", "json"), option("sink.delivery-guarantee", guarantee),
-		option("sink.transactional-id-prefix", prefix+j.Table()), option("properties.transaction.timeout.ms", "600000")}
-	if j.key == "" {
-		declare(j.Table(), j.columns, append(delivery, option("connector", "kafka"))...)
-	} else {
-		columns := fmt.Sprintf("%s, PRIMARY KEY (%s) NOT ENFORCED", j.columns, j.key)
-		declare(j.Table(), columns, append(delivery, option("connector", "upsert-kafka"), option("key.format", "json"))...)
-	}
-	fmt.Fprintf(&script, "INSERT INTO %s\n%s;\n", j.Table(), j.query)
-	return script.String()
+	text.WriteString(topics.Sink(j.Table(), j.columns, j.key, guarantee))
+	fmt.Fprintf(&text, "INSERT INTO %s\n%s;\n", j.Table(), j.query)
+	return text.String()
 }
-
-func option(name, value string) string { return fmt.Sprintf("'%s' = '%s'", name, value) }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/bench/internal/script"
 )
 
 const (
@@ -16,9 +18,6 @@ const (
 	customers = 1000
 	products  = 10
 	cities    = 7
-
-	// eventTime declares a watermark just behind the newest record, so that records with equal times are not late.
-	eventTime = "ms BIGINT, ts AS TO_TIMESTAMP_LTZ(ms, 3), WATERMARK FOR ts AS ts - INTERVAL '0.001' SECOND"
 )
 
 // table is a source of the jobs.
@@ -35,11 +34,11 @@ type table struct {
 }
 
 var tables = map[string]table{
-	"orders":   {columns: "id BIGINT, customer BIGINT, product BIGINT, " + eventTime, format: "json", event: order},
-	"payments": {columns: "id BIGINT, " + eventTime, format: "json", event: order},
+	"orders":   {columns: "id BIGINT, customer BIGINT, product BIGINT, " + script.EventTime, format: "json", event: order},
+	"payments": {columns: "id BIGINT, " + script.EventTime, format: "json", event: order},
 	"clicks":   {columns: "id BIGINT, customer BIGINT, product BIGINT, pt AS PROCTIME()", format: "json", event: order},
 	"accounts": {
-		columns: "id BIGINT, customer BIGINT, n BIGINT, " + eventTime + ", PRIMARY KEY (id) NOT ENFORCED", format: "debezium-json",
+		columns: "id BIGINT, customer BIGINT, n BIGINT, " + script.EventTime + ", PRIMARY KEY (id) NOT ENFORCED", format: "debezium-json",
 		initialRows: customers,
 		initial:     func(id int, ms int64) string { return account(id, 0, ms) },
 		event: func(n int, stamp func(int) int64) string {

@@ -1,16 +1,15 @@
 package latency
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/bench/internal/script"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 )
@@ -163,16 +162,8 @@ func (t *Trial) receive(row []byte, at time.Time) error {
 	return nil
 }
 
-// eventOf returns the column n of a row in JSON. Decoding whole rows would take CPU time from the engine.
-func eventOf(row []byte) (int, error) {
-	_, rest, _ := bytes.Cut(row, []byte(`"n":`))
-	end := max(bytes.IndexAny(rest, ",}"), 0)
-	n, err := strconv.Atoi(string(rest[:end]))
-	if err != nil {
-		return 0, fmt.Errorf("the row %.200s has no number in n", row)
-	}
-	return n, nil
-}
+// eventOf returns the newest event that a row reflects.
+func eventOf(row []byte) (int, error) { return script.Integer(row, "n") }
 
 func (t *Trial) fail(err error) {
 	select {

@@ -5,8 +5,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.apache.flink.api.common.JobID;
 import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.TaskManagerOptions;
 import org.apache.flink.runtime.minicluster.MiniCluster;
 import org.apache.flink.runtime.minicluster.MiniClusterConfiguration;
 import org.apache.flink.table.api.EnvironmentSettings;
@@ -18,7 +21,7 @@ import org.apache.flink.table.api.TableEnvironment;
  * System properties that begin with "flink." configure Flink.
  */
 public final class Cluster {
-  private static final int SLOTS = 20;
+  private static final Pattern SET = Pattern.compile("SET '(.*)' = '(.*)'");
 
   private final Configuration configuration = new Configuration();
   private final List<JobID> jobs = new ArrayList<>();
@@ -53,7 +56,8 @@ public final class Cluster {
         configuration.setString(name.substring("flink.".length()), System.getProperty(name));
       }
     }
-    cluster = new MiniCluster(new MiniClusterConfiguration.Builder().setConfiguration(configuration).setNumSlotsPerTaskManager(SLOTS).build());
+    int slots = configuration.get(TaskManagerOptions.NUM_TASK_SLOTS);
+    cluster = new MiniCluster(new MiniClusterConfiguration.Builder().setConfiguration(configuration).setNumSlotsPerTaskManager(slots).build());
     cluster.start();
     configuration.setString("execution.target", "remote");
     configuration.setString("rest.address", "127.0.0.1");
@@ -63,7 +67,12 @@ public final class Cluster {
   private void submit(String script) {
     TableEnvironment tables = TableEnvironment.create(EnvironmentSettings.newInstance().withConfiguration(configuration).build());
     for (String statement : script.strip().split(";")) {
-      tables.executeSql(statement).getJobClient().ifPresent(job -> jobs.add(job.getJobID()));
+      Matcher set = SET.matcher(statement.strip());
+      if (set.matches()) { // only Flink's SQL client runs SET
+        tables.getConfig().set(set.group(1), set.group(2));
+      } else {
+        tables.executeSql(statement).getJobClient().ifPresent(job -> jobs.add(job.getJobID()));
+      }
     }
   }
 

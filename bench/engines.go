@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 
 	"github.com/watershed-db/watershed/bench/internal/latency"
 	"github.com/watershed-db/watershed/bench/peers"
+	broker "github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/log/embedded"
 )
 
 // The delivery guarantees of Flink's Kafka sink.
@@ -20,7 +23,25 @@ const (
 	exactlyOnce = "exactly-once"
 )
 
-// engine runs the scripts of `bench latency`. Between end and the next begin it has no jobs, and leaves the cores to the others.
+// startBroker starts a real Kafka broker with its files in dir, or one in this process.
+func startBroker(ctx context.Context, dir string, inProcess bool) (address string, stop func(), err error) {
+	if inProcess {
+		b, err := embedded.Start(embedded.Config{})
+		if err != nil {
+			return "", nil, err
+		}
+		return b.Addrs()[0], b.Close, nil
+	}
+	b, err := broker.Start(ctx, broker.Options{DataDir: filepath.Join(dir, "kafka"), JVM: []string{"-Xmx1g", "-XX:TieredStopAtLevel=4"},
+		Properties: map[string]string{"log.segment.delete.delay.ms": "0"}})
+	if err != nil {
+		return "", nil, err
+	}
+	return b.Addr(), b.Kill, nil
+}
+
+// engine runs the scripts of `bench latency` and `bench sustain`. Between end and the next begin it has no jobs, and
+// leaves the cores to the others.
 type engine interface {
 	runs(job latency.Job) bool
 	guarantee() string
@@ -36,10 +57,11 @@ type engine interface {
 	end(ctx context.Context) error
 }
 
-// watershedEngine is a build of Watershed at its default settings. Each turn has a new deployment.
+// watershedEngine is a build of Watershed. Each turn has a new deployment.
 type watershedEngine struct {
 	binary, broker string
-	nodes, shards  int // 0 for the default of each job
+	nodes, shards  int      // 0 for the default of each job
+	flags          []string // more for `watershed dev`
 
 	deployment *deployment
 	connection *pgconn.PgConn
@@ -54,7 +76,8 @@ func (w *watershedEngine) begin(ctx context.Context, replicated bool) (err error
 	if replicated {
 		nodeCount, shards = nodes, usualShards
 	}
-	w.deployment, err = deployOn(ctx, w.binary, cmp.Or(w.nodes, nodeCount), cmp.Or(w.shards, shards), "--kafka", region+"="+w.broker)
+	more := append([]string{"--kafka", region + "=" + w.broker}, w.flags...)
+	w.deployment, err = deployOn(ctx, w.binary, cmp.Or(w.nodes, nodeCount), cmp.Or(w.shards, shards), more...)
 	if err != nil {
 		return err
 	}
@@ -91,27 +114,36 @@ func (w *watershedEngine) end(ctx context.Context) error {
 	return w.connection.Close(ctx)
 }
 
-// flinkEngine is a Flink with one delivery guarantee. All turns share its JVM.
+// flinkEngine is a Flink with one delivery guarantee. All turns share its JVM, unless one of them fails.
 type flinkEngine struct {
-	cluster  *peers.Cluster
-	delivery string
+	dir, delivery string
+	options       []string
+	cluster       *peers.Cluster // nil before the first turn
 }
 
-func startFlinkEngine(ctx context.Context, dir, guarantee string, options []string) (*flinkEngine, error) {
+func newFlinkEngine(dir, guarantee string, options []string) *flinkEngine {
 	mode := map[string]string{atLeastOnce: "AT_LEAST_ONCE", exactlyOnce: "EXACTLY_ONCE"}[guarantee]
-	checkpoints := []string{"execution.checkpointing.interval=1s", "execution.checkpointing.mode=" + mode}
-	cluster, err := peers.StartCluster(ctx, dir, append(checkpoints, options...))
-	if err != nil {
-		return nil, err
+	return &flinkEngine{dir: dir, delivery: guarantee, options: append([]string{"execution.checkpointing.mode=" + mode}, options...)}
+}
+
+func (f *flinkEngine) running() bool { return f.cluster != nil && !f.cluster.Ended() }
+
+func (f *flinkEngine) kill() {
+	if f.running() {
+		f.cluster.Kill()
 	}
-	return &flinkEngine{cluster: cluster, delivery: guarantee}, nil
 }
 
 func (*flinkEngine) runs(job latency.Job) bool { return !job.Queried }
 
 func (f *flinkEngine) guarantee() string { return f.delivery }
 
-func (*flinkEngine) begin(context.Context, bool) error { return nil }
+func (f *flinkEngine) begin(ctx context.Context, _ bool) (err error) {
+	if !f.running() {
+		f.cluster, err = peers.StartCluster(ctx, f.dir, f.options)
+	}
+	return err
+}
 
 func (f *flinkEngine) submit(ctx context.Context, file string) error {
 	return f.cluster.Submit(ctx, file)
