@@ -11,8 +11,11 @@ type Event interface{ event() }
 
 // The events.
 type (
-	// Tick only reports the time. It must come at least a few times per Settings.Lease.
-	Tick struct{}
+	// Tick reports the time. It must come at least a few times per Settings.Lease.
+	Tick struct {
+		// Slack is added to Settings.ClaimAfter before a takeover, by a member that is too busy to do better than the owner.
+		Slack time.Duration
+	}
 	// Receive is a message from another member.
 	Receive struct{ Message Message }
 	// Propose appends a number of entries: all that clients have sent since the last step.

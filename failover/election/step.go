@@ -23,7 +23,7 @@ func (s State) Step(e Event, now time.Duration) (State, Effects) {
 	}
 	switch e := e.(type) {
 	case Tick:
-		x.tick()
+		x.tick(e.Slack)
 	case Receive:
 		if e.Message.To == x.Record.Self {
 			x.receive(e.Message)
@@ -56,10 +56,11 @@ func (s State) Step(e Event, now time.Duration) (State, Effects) {
 // on a clock.
 func (x *step) stepNonMember(e Event) {
 	r, ok := e.(Receive)
+	_, ticks := e.(Tick)
 	switch {
 	case ok && r.Message.To == x.Record.Self && r.Message.Kind == Entries:
 		x.entries(r.Message)
-	case ok, e == Event(Tick{}):
+	case ok, ticks:
 	default:
 		x.out.Refused = ErrOut
 	}
@@ -99,14 +100,17 @@ func (r Record) changed(to *Record) bool {
 		r.LastID() != to.LastID() || len(r.Control) != len(to.Control) || r.Config().Number != to.Config().Number
 }
 
-func (x *step) tick() {
+func (x *step) tick(slack time.Duration) {
 	if x.leap > 0 && x.phase != Owning {
 		x.askSilentVoters()
+	}
+	if owner, epoch := x.Owner(); epoch == 0 || owner == x.Record.Self {
+		slack = 0 // no takeover: after a failed flip, the owner must claim before the others can
 	}
 	switch {
 	case x.phase == Owning:
 		x.lead()
-	case x.now < x.claimAt:
+	case x.now < x.claimAt+slack:
 	case x.Conceded():
 		x.waitForOwner()
 		x.note(Note{Kind: NoteRemoved}) // whoever leads the region now was not told
