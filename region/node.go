@@ -39,6 +39,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/httpapi"
 	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/logwatch"
+	"github.com/watershed-db/watershed/region/internal/overload"
 	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/internal/pgwire"
 	"github.com/watershed-db/watershed/region/internal/repair"
@@ -166,6 +167,7 @@ type Node struct {
 	freshness       freshness.Monitor
 	objects         objects.Store // of checkpoints; nil without
 	prober          *probe.Prober
+	slack           overload.Slack
 	stopProbing     func() // ends the prober
 	server          *service.Server
 	pages           *service.Pages
@@ -178,7 +180,7 @@ type Node struct {
 func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{})}
-	n.env = &Env{Config: o.Config, Conns: router.NewConns().LogTo(o.Logger), Registerer: n.metrics.Now, Meter: meter.New(), Logger: o.Logger}
+	n.env = &Env{Config: o.Config, Conns: router.NewConns().LogTo(o.Logger).WithSlack(&n.slack), Registerer: n.metrics.Now, Meter: meter.New(), Logger: o.Logger}
 	n.handovers = newHandoverCounter(n.metrics.Now)
 	defer func() {
 		if err != nil {
@@ -233,7 +235,7 @@ func (n *Node) openHost() (err error) {
 		Dir: filepath.Join(c.Data, datadir.RaftFolder), Deployment: c.Deployment, Region: c.Region, NodeID: c.Node, Members: members,
 		Listen: c.Listen.Raft, Listener: n.o.Listeners.Raft, Logger: n.o.Logger, Fatal: n.o.Fatal,
 		Guard: n.env.Guard.Raft, Identity: n.env.Guard.Identity(),
-		Expelled: func() { close(n.expelled) }, Starts: n.admission,
+		Expelled: func() { close(n.expelled) }, Starts: n.admission, Slack: &n.slack,
 		HeartbeatTimeout: c.Raft.Heartbeat.D(), ElectionTimeout: c.Raft.Election.D(), LeaderLeaseTimeout: c.Raft.Lease.D(),
 		CommitTimeout: c.Raft.Commit.D(), ProposeTimeout: c.Raft.Propose.D(), TrailingBytes: uint64(c.Raft.LogBytes),
 		MaxUnderWay: int64(c.Limits.UnderWay), MaxBacklog: int64(c.Limits.Backlog), LogMemory: int64(c.LogMemory()), Memory: n.bufferMemory,
@@ -305,7 +307,7 @@ func (n *Node) wire() (err error) {
 	}
 	n.admission.Connect(admission.Region{Router: n.env.Router, Carrier: n.carrier, Peers: n.peers, Store: n.objects, Dead: n.dead})
 	first.Lead(n.admission.RecordFoundedRegions)
-	n.owners = newOwners(n.env, n.peers, n.o.Clock)
+	n.owners = newOwners(n.env, n.peers, n.o.Clock, &n.slack)
 	o.Owners = n.owners
 	o.LogWatch, o.Freshness = &n.logs, &n.freshness
 	o.NotReady, o.Gauges = n.notReady, n.gauges()
@@ -347,7 +349,7 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 	return coordinator.New(coordinator.Options{
 		Deployment: c.Deployment, Region: c.RegionID(), Members: c.RegionIDs(), Shards: n.env.Router, Logs: n.o.Parts.Logs,
 		TakeoverAfter: c.Peers.TakeoverAfter.D(), Unreadable: n.unreadable, Resident: c.Residency.Keeps,
-		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead, Isolated: n.carrier.Isolated,
+		Logger: n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead, Slack: &n.slack, Isolated: n.carrier.Isolated,
 		Witnesses: c.Witnesses(),
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers.KafkaClusters,

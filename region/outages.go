@@ -98,5 +98,8 @@ func (n *Node) unreadable(s crdt.Source) bool {
 
 // reachesLog implements carrier.Options.Log.
 func (n *Node) reachesLog() (reaches, lacks bool) {
-	return n.logs.Of(n.o.Config.RegionID()).Reach(time.Now())
+	report, now := n.logs.Of(n.o.Config.RegionID()), time.Now()
+	reaches, _ = report.Reach(now)
+	_, lacks = report.Reach(now.Add(-n.slack.Get())) // an overloaded node may be slow to read the answer
+	return reaches, lacks
 }

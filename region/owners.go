@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/backup"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/overload"
 	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
@@ -39,6 +40,7 @@ type owners struct {
 	logger   hclog.Logger
 	set      election.Settings
 	clock    owner.Clock
+	slack    *overload.Slack
 	wall     *owner.WallClock
 	conns    *router.Conns // to nodes of other regions
 	shards   []atomic.Pointer[owner.Shard]
@@ -46,9 +48,9 @@ type owners struct {
 	exchange *owner.Exchange
 }
 
-func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
+func newOwners(env *Env, p *peering.Peers, clock owner.Clock, slack *overload.Slack) *owners {
 	c := env.Config
-	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: leaseSettings(c.Ownership), clock: clock,
+	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: leaseSettings(c.Ownership), clock: clock, slack: slack,
 		shards: make([]atomic.Pointer[owner.Shard], c.Shards)}
 	if o.clock == nil {
 		o.clock = owner.NewClock(o.set.Margin/2, o.set.Lease)
@@ -88,7 +90,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows, founds bool) *owner
 	s := owner.New(owner.Options{
 		Replica: r, Incarnation: election.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,
 		Regions: o.exchange, Rows: rows, Alone: alone, Wall: o.wall, SessionLife: ownedSessions, Logger: o.logger,
-		Renewer: o.renewer, Founds: founds,
+		Renewer: o.renewer, Founds: founds, Slack: o.slack,
 	})
 	o.shards[r.Shard()].Store(s)
 	r.GuardRegistry(s)

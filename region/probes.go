@@ -3,6 +3,7 @@ package region
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -21,6 +22,10 @@ func (n *Node) openProbe() (err error) {
 		Lost: func(node string) {
 			n.breakConnections(node)
 			clock.Wake(lost)
+		},
+		Overloaded: func(slack time.Duration) {
+			n.slack.Set(slack)
+			n.host.ApplySlack()
 		},
 		Logger: n.o.Logger.Named("probe"), Sign: n.env.Guard.Mode().DialsTLS(),
 	}

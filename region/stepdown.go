@@ -40,6 +40,7 @@ func newHandoverCounter(metrics prometheus.Registerer) *prometheus.CounterVec {
 func (n *Node) newAutoflip(r *replica.Replica, owned *owner.Shard) *autoflip.Shard {
 	return autoflip.New(autoflip.Options{
 		Regions: func() []autoflip.Region { return n.successors(r) },
+		Slack:   &n.slack,
 		Logger:  n.o.Logger.Named("autoflip").With("shard", r.Shard()),
 		Flip: func(ctx context.Context, to crdt.RegionID, cause autoflip.Cause) error {
 			if _, err := owned.Flip(ctx, to); err != nil {

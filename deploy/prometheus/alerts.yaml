@@ -44,6 +44,14 @@ groups:
           summary: Shard {{ $labels.shard }} of {{ $labels.region }} has no leader and takes no writes.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-shard-has-no-leader
 
+      - alert: WatershedNodeOverloaded
+        expr: watershed_probe_slack_seconds > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: Node {{ $labels.instance }} is overloaded, so failovers take longer.
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-overloaded
+
       - alert: WatershedReplicaDamaged
         expr: watershed_replica_damaged == 1
         labels: {severity: ticket}

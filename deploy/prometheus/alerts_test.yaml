@@ -20,6 +20,20 @@ tests:
               summary: Shard 0 of a has no leader and takes no writes.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-shard-has-no-leader
 
+  - name: only a lasting overload is reported
+    interval: 1m
+    input_series:
+      - {series: 'watershed_probe_slack_seconds{job="w", region="a", instance="a-1"}', values: "2x12"}
+      - {series: 'watershed_probe_slack_seconds{job="w", region="a", instance="a-2"}', values: "0x5 2x6"}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: WatershedNodeOverloaded
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, region: a, instance: a-1}
+            exp_annotations:
+              summary: Node a-1 is overloaded, so failovers take longer.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-node-is-overloaded
+
   - name: a stale node is named after two minutes, also if its reason changes
     interval: 1m
     input_series:

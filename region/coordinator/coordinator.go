@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/internal/overload"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -64,6 +65,8 @@ type Options struct {
 	Tick  time.Duration // how often to check what the shards lack (default 1 s)
 	Look  time.Duration // how often to look at the log's topics (default 5 s)
 	Grace time.Duration // how long a worker without a session keeps its sources (default 1 s)
+	// Slack, if set, is added to Grace for a node that is not dead.
+	Slack *overload.Slack
 	// TakeoverAfter is how long a region must be unreachable before its sources are worked here (default 30 s).
 	TakeoverAfter time.Duration
 	Lease         time.Duration // how long a worker continues without hearing from the coordinator (default 10 s)

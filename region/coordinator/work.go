@@ -292,7 +292,8 @@ func (c *Coordinator) assign() {
 	if c.mu.lead.Err() != nil {
 		return
 	}
-	if !c.mu.settled && time.Since(c.mu.began) < c.o.Grace && slices.ContainsFunc(nodes, func(node string) bool {
+	grace := c.o.Grace + c.o.Slack.Get()
+	if !c.mu.settled && time.Since(c.mu.began) < grace && slices.ContainsFunc(nodes, func(node string) bool {
 		return c.mu.members[node] == nil && !dead[node]
 	}) {
 		return
@@ -302,7 +303,7 @@ func (c *Coordinator) assign() {
 		// If only a node's probes are lost, it still has a session, in which its worker reports.
 		silent := !w.gone.IsZero() || time.Since(w.heard) >= c.o.Grace
 		gone := dead[name] || !slices.Contains(nodes, name) // a node that was removed from the region does not come back
-		if gone && silent || !w.gone.IsZero() && time.Since(w.gone) >= c.o.Grace {
+		if gone && silent || !w.gone.IsZero() && time.Since(w.gone) >= grace {
 			delete(c.mu.members, name)
 			c.mu.current = time.Time{}
 			w.session.wake() // if the session still lasts it ends, and the worker begins another

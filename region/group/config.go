@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/group/internal/transport"
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 // Member is one node of a region as its Raft groups know it. A node whose disk was lost has forgotten its votes, and could
@@ -67,6 +68,8 @@ type Config struct {
 	// LeaderLeaseTimeout is how long a leader leads without hearing from a majority; at most HeartbeatTimeout, and at least
 	// a quarter of it, since heartbeats come no more often than every fifth (default half of it).
 	LeaderLeaseTimeout time.Duration
+	// Slack, if set, lengthens those three (see Host.ApplySlack), and the waits for connections.
+	Slack *overload.Slack
 	// CommitTimeout is how long the leader of an idle group waits before it repeats its commit index (default 1 s). It has
 	// told it before, at most half a second after the last entry.
 	CommitTimeout time.Duration

@@ -51,6 +51,7 @@ type Group struct {
 	stopped     chan struct{} // closed when stopping begins
 	ended       chan struct{} // closed when Raft has ended: it answers nothing more
 	watched     chan struct{} // closed when leadership is no longer watched
+	reloading   sync.Mutex    // held while Raft's configuration is read and replaced
 	stop        sync.Once
 	stopErr     error
 	running     sync.WaitGroup

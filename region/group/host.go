@@ -111,7 +111,7 @@ func open(cfg Config) (host *Host, err error) {
 	self, _ := cfg.member(cfg.NodeID)
 	h.listener = transport.NewListener(listener, transport.ListenerConfig{
 		Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.NodeID, Address: self.Address,
-		Addresses: h.addresses, Identity: cfg.Identity, Expelled: cfg.Expelled, Logger: cfg.Logger.Named("raft"),
+		Addresses: h.addresses, Identity: cfg.Identity, Expelled: cfg.Expelled, Slack: cfg.Slack, Logger: cfg.Logger.Named("raft"),
 	})
 	h.terms, err = transport.NewTermQueries(h.listener, h.termOf)
 	if err != nil {

@@ -61,10 +61,13 @@ func spread(n uint64, node string, shard uint32) uint64 {
 
 // Snapshot makes a snapshot now and truncates the log, except for what is kept for followers and peers.
 func (g *Group) Snapshot() error {
-	if err := g.raft.ReloadConfig(g.reloadable()); err != nil {
+	g.reloading.Lock()
+	err := g.raft.ReloadConfig(g.reloadable())
+	g.reloading.Unlock()
+	if err != nil {
 		return fmt.Errorf("set how many Raft log entries are retained after a snapshot: %w", err)
 	}
-	err := g.raft.Snapshot().Error()
+	err = g.raft.Snapshot().Error()
 	switch {
 	case err == nil:
 		g.host.transfers.CountMade()

@@ -200,7 +200,7 @@ func (l *leading) tick(ctx context.Context) (time.Duration, error) {
 	l.boundLog(now)
 	l.checkTakeover(now)
 	l.stirred = false
-	if err := l.step(ctx, election.Tick{}, stamp, nil); err != nil {
+	if err := l.step(ctx, election.Tick{Slack: l.o.Slack.Get()}, stamp, nil); err != nil {
 		return 0, err
 	}
 	if !l.mayRest(now) {

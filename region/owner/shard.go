@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/overload"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -74,6 +75,7 @@ type Options struct {
 	// Tick is how often a leader asks for leases and looks what is due.
 	Tick    time.Duration
 	Clock   Clock
+	Slack   *overload.Slack // delays a takeover; nil for none
 	Renewer *Renewer
 	Regions Regions
 	Rows    Rows // nil: the region sends none

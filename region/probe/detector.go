@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/region/group/campaign"
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 // Timing says how quickly a Detector decides.
@@ -14,7 +15,7 @@ type Timing struct {
 	// and gets one more Interval before it counts as dead.
 	Interval time.Duration
 	// DeadAfter is how long nothing is heard of a node before it counts as dead. A node that pauses for less keeps
-	// its leaderships.
+	// its leaderships. An overloaded node waits longer (see Detector.Slack).
 	DeadAfter time.Duration
 	// Settle is how long a group has no known leader before the detector starts an election: an election may be in
 	// progress.
@@ -42,11 +43,16 @@ type Detector struct {
 	own    []Candidacy // as of the last Tick
 	pause  time.Duration
 	late   uint64
+
+	received time.Time // the last packet of any node
+	pauses   overload.Pauses
+	slack    time.Duration
 }
 
 // peer is what was heard of another node.
 type peer struct {
-	heard       time.Time // when last; moved on where this node itself was late
+	received    time.Time // its last packet
+	heard       time.Time // the same, but moved on where this node itself was late
 	graced      bool      // it was, since
 	idle        bool      // by its last two packets
 	last        Packet
@@ -77,9 +83,10 @@ func (d *Detector) Heard(now time.Time, p Packet) {
 	if was == nil && len(d.peers) >= MaxNodes {
 		return
 	}
+	d.noteArrival(now, was, p)
 	if was != nil && slices.Equal(was.last.Groups, p.Groups) { // as in most probes
 		p.Groups = was.last.Groups
-		*was = peer{heard: now, idle: haveLeaders(p.Groups), last: p, candidacyOf: was.candidacyOf}
+		*was = peer{received: now, heard: now, idle: haveLeaders(p.Groups), last: p, candidacyOf: was.candidacyOf}
 		return
 	}
 	p.Groups = slices.Clone(p.Groups)
@@ -87,7 +94,7 @@ func (d *Detector) Heard(now time.Time, p Packet) {
 	for _, g := range p.Groups {
 		candidacyOf[g.Shard] = g
 	}
-	d.peers[p.Node] = &peer{heard: now, last: p, candidacyOf: candidacyOf}
+	d.peers[p.Node] = &peer{received: now, heard: now, last: p, candidacyOf: candidacyOf}
 }
 
 // idle reports whether a node's groups have leaders, and have logged nothing between two probes.
@@ -115,9 +122,14 @@ func (d *Detector) pace(now time.Time, own []Candidacy) {
 	}
 }
 
-// Dead reports whether a node was heard once but has been silent for DeadAfter. A node that was never heard is unknown, not
-// dead.
+// Dead reports whether a node was heard once but has been silent for DeadAfter and the Slack. A node that was never heard is
+// unknown, not dead.
 func (d *Detector) Dead(now time.Time, node string) bool {
+	return d.overdue(now, node) && now.Sub(d.peers[node].received) >= d.timing.DeadAfter+d.slack
+}
+
+// overdue reports whether a node would be dead without any slack.
+func (d *Detector) overdue(now time.Time, node string) bool {
 	p := d.peers[node]
 	if p != nil && p.idle {
 		now = now.Add(-d.timing.Interval)
@@ -162,6 +174,7 @@ func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter flo
 	// nobody would ever count as dead.
 	if missed := now.Sub(d.ticked) - d.pause; !d.ticked.IsZero() && missed+d.timing.Interval > d.timing.DeadAfter/2 {
 		d.late++
+		d.pauses.Add(now, missed)
 		for _, p := range d.peers {
 			if p.graced {
 				p.heard = p.heard.Add(missed)
@@ -170,7 +183,7 @@ func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter flo
 			}
 		}
 	}
-	d.ticked = now
+	d.ticked, d.slack = now, d.pauses.Slack(now)
 	for i := range own {
 		g := &own[i]
 		g.Lost = d.leaderLost(now, g)
@@ -217,7 +230,7 @@ func (d *Detector) hasCandidate(now time.Time, g *Candidacy, term uint64) bool {
 	for node, p := range d.peers {
 		switch s, ok := p.candidacyOf[g.Shard]; {
 		case !ok || !s.Votes:
-		case now.Sub(p.heard) < askedFor && !p.last.Stalled:
+		case (now.Sub(p.heard) < askedFor || !d.Dead(now, node)) && !p.last.Stalled:
 			s.Asks = s.Asks || s.Leads && node != g.Leader // it was elected, and this node has yet to hear that from itself
 			members = append(members, &s)
 		default:
@@ -311,12 +324,13 @@ func compareLogs(a, b *Candidacy) int {
 	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 }
 
-// Views lists this node, and what it has seen of the named nodes. It omits those that it has never heard.
+// Views lists this node, and what it has seen of the named nodes. It omits those that it has never heard. It also omits those
+// that only its slack keeps alive: to a node with less slack, that would look like a partial partition.
 func (d *Detector) Views(now time.Time, nodes []string) []View {
 	views := make([]View, 0, len(nodes)+1)
 	for _, node := range nodes {
-		if d.Known(node) {
-			views = append(views, View{Node: node, Dead: d.Dead(now, node)})
+		if dead := d.Dead(now, node); dead || d.Known(node) && !d.overdue(now, node) {
+			views = append(views, View{Node: node, Dead: dead})
 		}
 	}
 	return append(views, View{Node: d.self})

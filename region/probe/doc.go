@@ -7,6 +7,8 @@
 //
 // Probes also reveal two nodes that can't reach each other while a third one reaches both (partial.go).
 //
+// They also show that this node is overloaded, which lengthens its timeouts (slack.go).
+//
 // Nodes that have TLS sign both kinds (envelope.go).
 //
 // Only who leads, and when, depends on it. A survivor is told to ask for votes at once, as it is told when leadership is

@@ -22,6 +22,8 @@ var (
 		"Elections asked for because a leader was not heard of any more.", nil, nil)
 	lateDesc = prometheus.NewDesc("watershed_probe_late_total",
 		"Times at which this node's own probe came so late that it took nobody for dead.", nil, nil)
+	slackDesc = prometheus.NewDesc("watershed_probe_slack_seconds",
+		"Time that this node adds to its failover timeouts because it is overloaded; 0 if it is not.", nil, nil)
 	downDesc = prometheus.NewDesc("watershed_node_down",
 		"1 for another node of the region that is not heard of any more, else 0; nothing before it was heard.", []string{"peer_node"}, nil)
 	freeDesc = prometheus.NewDesc("watershed_node_free_bytes",
@@ -41,7 +43,7 @@ var _ prometheus.Collector = (*Prober)(nil)
 
 // Describe lists the metrics.
 func (p *Prober) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{sentDesc, lostDesc, heardDesc, refusedDesc, campaignsDesc, lateDesc, downDesc, freeDesc, fullDesc} {
+	for _, d := range []*prometheus.Desc{sentDesc, lostDesc, heardDesc, refusedDesc, campaignsDesc, lateDesc, slackDesc, downDesc, freeDesc, fullDesc} {
 		ch <- d
 	}
 }
@@ -60,6 +62,7 @@ func (p *Prober) Collect(ch chan<- prometheus.Metric) {
 	count(refusedDesc, &p.counts.unsigned, "unsigned")
 	count(campaignsDesc, &p.counts.campaigns)
 	count(lateDesc, &p.counts.late)
+	ch <- prometheus.MustNewConstMetric(slackDesc, prometheus.GaugeValue, p.slack().Seconds())
 	for node, r := range p.disks.list() {
 		ch <- prometheus.MustNewConstMetric(freeDesc, prometheus.GaugeValue, float64(r.Free), node)
 		ch <- prometheus.MustNewConstMetric(fullDesc, prometheus.GaugeValue, float64(asByte(r.Short)), node)

@@ -23,7 +23,7 @@ func (d *Detector) cutPair(now time.Time, own []View) pair {
 	}
 	views := map[string][]View{d.self: own}
 	for node, p := range d.peers {
-		if !d.silent(now, node) {
+		if !d.overdue(now, node) && !p.last.Stalled {
 			views[node] = p.last.Views
 		}
 	}

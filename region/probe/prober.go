@@ -36,6 +36,8 @@ type Options struct {
 	Campaign func(shard uint32)
 	// Lost, where set, is told once each time that a node is not heard of any more. It must not block.
 	Lost func(node string)
+	// Overloaded, where set, is told the Detector's Slack after each tick while there is any, and once when it ends. It must not block.
+	Overloaded func(slack time.Duration)
 	// Resolve returns the address behind a host:port of Peers; nil for what the system says.
 	Resolve func(ctx context.Context, name string) (netip.AddrPort, error)
 	// Sign puts this node's datagrams into envelopes, which builds before them can't read.
@@ -58,9 +60,10 @@ type Prober struct {
 	key      []byte // the local one; nil if it does not sign
 	keys     keys
 
-	toldShort bool        // of Run
-	own       []Candidacy // Run's buffer for this node's groups
-	decoded   []Candidacy // read's buffer for those of another node
+	reportedSlack time.Duration // of Run
+	toldShort     bool          // of Run
+	own           []Candidacy   // Run's buffer for this node's groups
+	decoded       []Candidacy   // read's buffer for those of another node
 
 	mu struct {
 		sync.Mutex
@@ -131,6 +134,7 @@ func (p *Prober) Run(ctx context.Context) {
 			p.counts.campaigns.Add(1)
 			running.Go(func() { p.o.Campaign(shard) })
 		}
+		p.reportSlack()
 	}
 }
 

@@ -38,7 +38,7 @@ func (h *channel) dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	c := h.conns
 	w := &trackedConn{Conn: conn, conns: c, address: address}
-	w.watchdog = watchdog.New(watchdog.Options{Ping: h.ping, Dial: h.dialAnother, Hung: func() {
+	w.watchdog = watchdog.New(watchdog.Options{Ping: h.ping, Dial: h.dialAnother, Slack: c.slack, Hung: func() {
 		c.logger.Warn("a gRPC connection hangs although its node responds: reconnecting", "address", address)
 		w.Close()
 	}})

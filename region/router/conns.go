@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
+
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 // MaxMessage bounds one gRPC message between nodes in bytes: a command of group.Config.MaxCommand plus its envelope.
@@ -65,6 +67,7 @@ type Conns struct {
 	region   string          // the local one
 	securing SecurityOptions // nil for plain text
 	logger   hclog.Logger
+	slack    *overload.Slack
 
 	mu struct {
 		sync.Mutex
@@ -95,6 +98,12 @@ func (c *Conns) Secure(region string, securing SecurityOptions) *Conns {
 // LogTo says where connections that hang are reported. It is called before the first use, and returns c.
 func (c *Conns) LogTo(logger hclog.Logger) *Conns {
 	c.logger = logger
+	return c
+}
+
+// WithSlack lengthens the wait for a connection that seems to hang. It is called before the first use, and returns c.
+func (c *Conns) WithSlack(slack *overload.Slack) *Conns {
+	c.slack = slack
 	return c
 }
 

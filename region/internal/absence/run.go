@@ -180,7 +180,8 @@ func (l *leader) look(now time.Time) *observation {
 func (l *leader) fault(s *observation) autoflip.Fault {
 	withRoom := l.successorsWithRoom(s)
 	if withLog := s.successors(); len(withLog) > 0 {
-		return autoflip.Fault{Cause: autoflip.DeadLog, Detail: "no broker responds", Healthy: withLog}
+		own, _ := lists.Find(s.regions, func(r region) bool { return r.Region == s.self })
+		return autoflip.Fault{Cause: autoflip.DeadLog, Began: own.logs.Down, Detail: "no broker responds", Healthy: withLog}
 	}
 	return autoflip.Fault{Cause: autoflip.FullDisk, Detail: "no room for records", Healthy: withRoom}
 }

@@ -53,6 +53,15 @@ type Fault struct {
 	Healthy []crdt.RegionID // the regions that don't have the fault, the best first
 }
 
+// roundTrips is about how many a write to a sink takes. An overloaded node may pause in each of them.
+const roundTrips = 4
+
+// mayBeOverload reports whether the pauses of a node with some slack can explain the fault. The load would follow the shard, so a flip
+// would not help then.
+func (f Fault) mayBeOverload(now time.Time, slack time.Duration) bool {
+	return slack > 0 && now.Sub(f.Began) < roundTrips*slack
+}
+
 // Region is what the owner knows of another member.
 type Region struct {
 	ID          crdt.RegionID

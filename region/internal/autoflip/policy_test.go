@@ -1,10 +1,15 @@
 package autoflip
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 var start = time.Unix(1000, 0)
@@ -57,4 +62,32 @@ func TestTheHoldDownDoublesForEachCauseAndEndsAfterACalm(t *testing.T) {
 	keeps(FullDisk, 0, 30, 60)
 	now = now.Add(3 * time.Hour)
 	keeps(UnreachableSink, 5, 5, 10)
+}
+
+func TestAnOverloadedOwnerHandsOverOnlyForAFaultThatOutlastsItsPauses(t *testing.T) {
+	for name, c := range map[string]struct {
+		slack, lasted time.Duration
+		want          bool
+	}{
+		"healthy":         {0, 3 * time.Second, true},
+		"overloaded":      {2 * time.Second, 7 * time.Second, false},
+		"a lasting fault": {2 * time.Second, 8 * time.Second, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var slack overload.Slack
+			slack.Set(c.slack)
+			flipped := false
+			s := New(Options{
+				Regions: func() []Region { return []Region{{ID: "b"}} }, Slack: &slack, Logger: hclog.NewNullLogger(),
+				Flip: func(context.Context, crdt.RegionID, Cause) error {
+					flipped = true
+					return nil
+				},
+			})
+			err := s.Report(t.Context(), Fault{Cause: LogWrites, Began: time.Now().Add(-c.lasted), Healthy: []crdt.RegionID{"b"}})
+			if err != nil || flipped != c.want {
+				t.Errorf("%s: flipped is %v, with the error %v", name, flipped, err)
+			}
+		})
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 // Options says what a Shard works on.
@@ -16,6 +17,7 @@ type Options struct {
 	// Regions describes the other members.
 	Regions func() []Region
 	Flip    func(ctx context.Context, to crdt.RegionID, cause Cause) error
+	Slack   *overload.Slack // nil for none
 	Logger  hclog.Logger
 }
 
@@ -41,7 +43,7 @@ func (s *Shard) Owned(epoch uint64) {
 // Report hands the shard over if the policy says so, and returns the error of that flip, which it has logged. A detector repeats its
 // report for as long as the fault lasts.
 func (s *Shard) Report(ctx context.Context, f Fault) error {
-	if !s.flipping.TryLock() {
+	if f.mayBeOverload(time.Now(), s.o.Slack.Get()) || !s.flipping.TryLock() {
 		return nil
 	}
 	defer s.flipping.Unlock()

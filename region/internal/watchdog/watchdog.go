@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 // The three waits add up to about the time after which a node without liveness probes counts as dead.
@@ -39,6 +40,8 @@ type Options struct {
 	Dial func(context.Context) error
 	// Hung is called once, if the connection hangs.
 	Hung func()
+	// Slack, if set, delays the verdict.
+	Slack *overload.Slack
 }
 
 // Watchdog watches one connection. It is safe for concurrent use.
@@ -135,7 +138,7 @@ func (w *Watchdog) check() {
 			continue // the node is down or unreachable, which says nothing about this connection
 		}
 		// A slow handshake shows that the network or the node is slow.
-		if clock.Sleep(ctx, max(grace, 2*time.Since(began))+max(0, time.Until(delivered))) {
+		if clock.Sleep(ctx, max(grace, 2*time.Since(began))+max(0, time.Until(delivered))+w.o.Slack.Get()) {
 			w.Stop()
 			w.o.Hung()
 		}

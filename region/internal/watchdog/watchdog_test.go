@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
@@ -20,6 +21,7 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 		handshake      time.Duration
 		fullFor        time.Duration // how long the ping waits for room in the connection
 		downFor        time.Duration
+		slack          time.Duration
 		pings          int64
 		hungAfter      time.Duration // 0 if it does not hang
 	}{
@@ -32,6 +34,8 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 		{name: "a ping that has waited for room", response: never, fullFor: 5 * time.Second, pong: 210 * ms, pings: 1},
 		{name: "a hang once there is room", response: never, fullFor: 5 * time.Second, pong: never, pings: 1, hungAfter: 5400 * ms},
 		{name: "a node that is down", response: never, pong: never, downFor: never, pings: 1},
+		{name: "an overload", response: never, pong: 1200 * ms, slack: time.Second, pings: 1},
+		{name: "a hang under overload", response: never, pong: never, slack: time.Second, pings: 1, hungAfter: 1400 * ms},
 		{name: "a hang", bytes: 1000, response: never, pong: never, pings: 1, hungAfter: 400 * ms},
 		{name: "a hang that outlasts a partition", response: never, pong: never, downFor: 400 * ms, pings: 1, hungAfter: 600 * ms},
 	} {
@@ -40,7 +44,10 @@ func TestOnlyAConnectionThatHangsIsGivenUp(t *testing.T) {
 				began := time.Now()
 				var pings, hungAfter atomic.Int64
 				var w *Watchdog
+				var slack overload.Slack
+				slack.Set(c.slack)
 				w = New(Options{
+					Slack: &slack,
 					Ping: func(ctx context.Context) {
 						pings.Add(1)
 						if clock.Sleep(ctx, c.fullFor) {

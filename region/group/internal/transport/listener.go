@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/internal/overload"
 )
 
 const (
@@ -32,6 +33,7 @@ type Listener struct {
 	address      advertised
 	self         preface          // what this node says of itself; its shard is not used
 	identity     *secure.Identity // for dialling; nil for plain text
+	slack        *overload.Slack
 	logger       hclog.Logger
 	addresses    *AddressBook
 	refused      [refusedCertificate + 1]atomic.Uint64
@@ -58,6 +60,7 @@ type ListenerConfig struct {
 	Addresses                *AddressBook     // where the others are, and which ones to refuse
 	Identity                 *secure.Identity // for dialling; nil for plain text
 	Expelled                 func()           // if set, called once when another node says that this one was removed
+	Slack                    *overload.Slack  // if set, lengthens the waits for a handshake and for a trunk that seems to hang
 	Logger                   hclog.Logger
 }
 
@@ -65,7 +68,7 @@ type ListenerConfig struct {
 func NewListener(l net.Listener, cfg ListenerConfig) *Listener {
 	m := &Listener{
 		net: l, address: advertised(cfg.Address), self: preface{Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.Node},
-		identity: cfg.Identity, addresses: cfg.Addresses, expelled: func() {}, logger: cfg.Logger,
+		identity: cfg.Identity, addresses: cfg.Addresses, expelled: func() {}, logger: cfg.Logger, slack: cfg.Slack,
 		slots: make(chan struct{}, maxPrefaces), closed: make(chan struct{}),
 	}
 	if cfg.Expelled != nil {

@@ -24,7 +24,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		return nil, err
 	}
 	p := &pipeline{under: under, transport: t, id: id, target: target, done: make(chan raft.AppendFuture, unreadAnswers),
-		closed: make(chan struct{}), onTrunk: make(chan struct{}, 1), settled: make(chan struct{}, 1)}
+		closed: make(chan struct{}), onTrunk: make(chan struct{}, 1), settled: make(chan struct{}, 1), opened: time.Now()}
 	t.pipelines.Store(p, true)
 	go p.pass()
 	return p, nil
@@ -62,6 +62,9 @@ type pipeline struct {
 	onTrunk   chan struct{}               // holds a value while a message is on a trunk
 	onOwn     atomic.Int32                // messages on the pipeline's own connection
 	burst     atomic.Pointer[clock.Burst] // that the next message is expected in
+
+	opened     time.Time
+	lastAnswer atomic.Int64 // nanoseconds after opened
 }
 
 // sentState is what a follower was told: up to which entry it has the log, and what is committed.
@@ -134,6 +137,7 @@ func (p *pipeline) awaitAnswer() {
 func (p *pipeline) answered(f raft.AppendFuture) bool {
 	goesOn := f.Error() == nil && f.Response().Success
 	if goesOn {
+		p.lastAnswer.Store(int64(time.Since(p.opened)))
 		p.transport.acks.stored(p.id, f.Request())
 	}
 	select {

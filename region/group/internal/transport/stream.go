@@ -224,7 +224,7 @@ func (s *stream) Close() error {
 
 // Dial connects to the same shard of another node. Its errors are *dialError.
 func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	conn, err := s.dial(string(address), min(timeout, maxDial))
+	conn, err := s.dial(string(address), min(timeout, maxDial)+s.listener.slack.Get())
 	if err != nil {
 		return nil, &dialError{address: string(address), err: err}
 	}

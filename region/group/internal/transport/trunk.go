@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/group/internal/codec"
+	"github.com/watershed-db/watershed/region/internal/overload"
 	"github.com/watershed-db/watershed/region/internal/watchdog"
 )
 
@@ -48,10 +49,10 @@ type awaited struct {
 }
 
 // newTrunk returns a trunk whose watchdog calls dial and hung; see watchdog.Options.
-func newTrunk(conn net.Conn, kind trunkKind, timeout time.Duration, dial func(context.Context) error, hung func()) *trunk {
+func newTrunk(conn net.Conn, kind trunkKind, timeout time.Duration, slack *overload.Slack, dial func(context.Context) error, hung func()) *trunk {
 	k := &trunk{conn: conn, kind: kind, timeout: timeout, due: make(chan struct{}, 1), ended: make(chan struct{})}
 	k.mu.waiting = map[uint32]awaited{}
-	k.watchdog = watchdog.New(watchdog.Options{Ping: k.ping, Hung: hung, Dial: func(ctx context.Context) error {
+	k.watchdog = watchdog.New(watchdog.Options{Ping: k.ping, Hung: hung, Slack: slack, Dial: func(ctx context.Context) error {
 		if k.unanswered() > kind.maxBatches {
 			return errTrunkFull
 		}

@@ -285,7 +285,7 @@ func TestAFullTrunkIsNotTakenForOneThatHangs(t *testing.T) {
 			near, far := net.Pipe()
 			go func() { _, _ = io.Copy(io.Discard, far) }()
 			var hung atomic.Bool
-			k := newTrunk(near, largeCalls, time.Hour, func(context.Context) error { return nil }, func() { hung.Store(true) })
+			k := newTrunk(near, largeCalls, time.Hour, nil, func(context.Context) error { return nil }, func() { hung.Store(true) })
 			defer k.end(net.ErrClosed)
 			go k.write()
 			for range calls {

@@ -138,7 +138,7 @@ func (t *lane) keep(address raft.ServerAddress) {
 	}
 	var k *trunk
 	if err == nil {
-		k = newTrunk(conn, t.kind, t.timeout, func(context.Context) error { return t.reach(address) }, func() { t.hung(address) })
+		k = newTrunk(conn, t.kind, t.timeout, t.stream.listener.slack, func(context.Context) error { return t.reach(address) }, func() { t.hung(address) })
 		t.mu.Lock()
 		t.mu.to[address] = k
 		t.mu.Unlock()

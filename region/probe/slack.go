@@ -1,0 +1,39 @@
+package probe
+
+import "time"
+
+// Slack returns how much longer than DeadAfter a node may be silent because this one is overloaded, as of the last Tick.
+func (d *Detector) Slack() time.Duration { return d.slack }
+
+// noteArrival records a pause if this node has heard nobody for a while, although the packet shows that no probe was lost.
+// was is its sender, or nil for a new one.
+func (d *Detector) noteArrival(now time.Time, was *peer, p Packet) {
+	if was != nil && was.last.Boot == p.Boot && p.Sequence == was.last.Sequence+1 {
+		d.pauses.Add(now, now.Sub(d.received)-2*d.timing.Interval) // the pace of an idle node
+	}
+	d.received = now
+}
+
+func (p *Prober) slack() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.detector.Slack()
+}
+
+// reportSlack passes the slack on after a tick, and logs when an overload begins and ends.
+func (p *Prober) reportSlack() {
+	before, slack := p.reportedSlack, p.slack()
+	p.reportedSlack = slack
+	switch {
+	case before == 0 && slack == 0:
+		return
+	case before == 0:
+		p.o.Logger.Warn("this node is overloaded and pauses repeatedly, so it waits longer before a failover; add CPU or reduce the load",
+			"slack", slack.Round(time.Millisecond))
+	case slack == 0:
+		p.o.Logger.Info("this node is no longer overloaded, and its failover timeouts are back to normal")
+	}
+	if p.o.Overloaded != nil {
+		p.o.Overloaded(slack)
+	}
+}
