@@ -57,10 +57,13 @@ func hashOf(v Value) uint64 {
 	return xxh3.HashSeed(v.AppendKey(key[:0]), 1) // with another seed than a text of the same bytes
 }
 
-func (g *registers) add(v Value, _ Order) {
+// registerFor returns the register that a value raises.
+func registerFor(v Value) register {
 	h := hashOf(v)
-	g.raise(registerOf(int(h>>(64-indexBits)), uint8(min(bits.LeadingZeros64(h<<indexBits)+1, maxRank))))
+	return registerOf(int(h>>(64-indexBits)), uint8(min(bits.LeadingZeros64(h<<indexBits)+1, maxRank)))
 }
+
+func (g *registers) add(v Value, _ Order) { g.raise(registerFor(v)) }
 
 // raise gives a register a rank above 0, unless it has a greater one.
 func (g *registers) raise(x register) {
@@ -166,19 +169,26 @@ func (g *registers) mergeEncoded(r reader) reader {
 	return r
 }
 
-// result returns the improved estimate of Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017). It needs only
-// operations that IEEE 754 rounds alike everywhere. Each product is converted, or arm64 would fuse it with the next sum.
 func (g *registers) result() Value {
-	const m = registerCount
-	var ranks [maxRank + 1]float64 // how many registers have each
+	var ranks rankHistogram
 	for x := range g.all {
 		ranks[x.rank()]++
 	}
+	return ranks.estimate(g.used)
+}
+
+// rankHistogram says how many registers have each rank above 0.
+type rankHistogram [maxRank + 1]float64
+
+// estimate returns the improved estimate of Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017). It needs only
+// operations that IEEE 754 rounds alike everywhere. Each product is converted, or arm64 would fuse it with the next sum.
+func (ranks *rankHistogram) estimate(used int) Value {
+	const m = registerCount
 	z := float64(m * tau(1-float64(ranks[maxRank]/m)))
 	for rank := maxRank - 1; rank > 0; rank-- {
 		z = float64((z + ranks[rank]) / 2)
 	}
-	z += float64(m * sigma(float64(m-g.used)/m))
+	z += float64(m * sigma(float64(m-used)/m))
 	const scale = m * m / (2 * math.Ln2)
 	if z <= scale/(1<<63) {
 		return Int(math.MaxInt64)
