@@ -3,6 +3,7 @@ package frame
 
 import (
 	"math"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
@@ -12,8 +13,11 @@ import (
 // MaxBytes bounds the values that a Frame holds. Each counts as valueBytes and its text.
 const MaxBytes, valueBytes = 32 << 20, 64
 
-// fewRows is the length of a frame up to which adding all its values anew is the fastest way.
-const fewRows = 8
+// frameBytes is about what an empty Frame takes.
+const frameBytes = 256
+
+// spareValues is for how many values a frame keeps memory, beyond twice those that it holds.
+const spareValues = 64
 
 // Value is what an aggregate takes of one record.
 type Value struct {
@@ -25,25 +29,23 @@ type Value struct {
 // sequence is the source of all values: their order is that of their rows.
 var sequence = crdt.Source{Region: "over", Topic: "rows"}
 
-// AddTo adds the value to a cell of Frame.NewCell. Rows may be numbered anew from each multiple of 1,024 µs.
-func (v Value) AddTo(c *crdt.Cell) {
+func (v Value) addTo(c *crdt.Cell) {
 	c.Touch(0)
 	c.Add(0, v.Value, crdt.Order{Time: v.Micros >> 10, Source: &sequence, Offset: v.Row})
 }
 
 func (v Value) size() int { return valueBytes + len(v.Text()) }
 
-// Frame is one aggregate on its way along a sequence. It is not safe for concurrent use.
+// Frame is one aggregate on its way along a sequence. Moving it costs the values that enter and leave, however long it is.
+// It is not safe for concurrent use.
 type Frame struct {
-	spec   *plan.Frame
-	schema *crdt.Schema
-	sum    summary
+	spec *plan.Frame
+	sum  summary
 
-	held    []Value // from first on: those in the frame, and then those that it has not reached
-	first   int
-	inside  int
-	bytes   int
-	dropped int64 // the place of the last value that had to go for lack of room
+	held     queue
+	from, to int // those of its values that are in the frame
+	bytes    int
+	gone     Value // the time and the row of the last value that is no longer held
 
 	result crdt.Value
 	cut    bool
@@ -52,54 +54,63 @@ type Frame struct {
 
 // New returns a Frame that needs Reset.
 func New(spec *plan.Frame) *Frame {
-	f := &Frame{spec: spec, schema: &crdt.Schema{Ops: []crdt.Op{spec.Op}, Params: []aggregate.Param{spec.Param}}}
-	large := spec.Op.Spec().Gives == aggregate.List || spec.Op == crdt.OpQuantile || spec.Op == crdt.OpApproxDistinct
-	switch {
+	f := &Frame{spec: spec}
+	switch bag := crdt.NewBag(spec.Op, spec.Param); {
+	case bag != nil:
+		f.sum = &counted{spec: spec, bag: bag}
 	case f.Running():
-		f.sum = &running{f.NewCell()}
-	case spec.Op == crdt.OpDistinct:
-		f.sum = new(counted)
-	case large || (!spec.ByTime && spec.To-spec.From < fewRows):
-		f.sum = &refolded{f.NewCell()}
+		f.sum = &running{released: f.newCell()}
 	default:
-		f.sum = &stacks{newer: f.NewCell(), all: f.NewCell()}
+		f.sum = &stacks{cell: f.newCell()}
 	}
 	return f
 }
 
-// Free returns a Frame of rows that is moved by Cover. A running one always begins with the first row.
-func Free(op crdt.Op, param aggregate.Param, running bool) *Frame {
-	spec := &plan.Frame{Aggregate: plan.Aggregate{Op: op, Param: param}, From: -plan.MaxFrameRows}
-	if running {
-		spec.From = plan.Unbounded
+// Free returns a Frame of rows that is moved by Cover. An unbounded one always begins with the first row.
+func Free(op crdt.Op, param aggregate.Param, unbounded bool) *Frame {
+	f := New(&plan.Frame{Aggregate: plan.Aggregate{Op: op, Param: param}, From: -plan.MaxFrameRows})
+	if unbounded { // no value is ever removed, and a cell takes less memory than a multiset
+		f.spec.From = plan.Unbounded
+		f.sum = &running{released: f.newCell()}
 	}
-	f := New(spec)
 	f.Reset()
 	return f
 }
 
 // Size returns about how many bytes the frame holds.
-func (f *Frame) Size() int {
-	if r, ok := f.sum.(*running); ok {
-		return f.bytes + r.cell.Size()
+func (f *Frame) Size() int { return frameBytes + f.bytes + f.sum.size() }
+
+// Len returns how many values a bounded frame has, and 0 for any other.
+func (f *Frame) Len() int {
+	if f.Running() {
+		return 0
 	}
-	return f.bytes
+	return f.to - f.from
 }
 
 // Running reports whether no value ever leaves the frame.
 func (f *Frame) Running() bool { return f.spec.From == plan.Unbounded }
 
-// NewCell returns an empty cell of the frame's aggregate.
-func (f *Frame) NewCell() *crdt.Cell { return crdt.NewCell(f.schema) }
+func (f *Frame) newCell() *crdt.Cell {
+	return crdt.NewCell(&crdt.Schema{Ops: []crdt.Op{f.spec.Op}, Params: []aggregate.Param{f.spec.Param}})
+}
 
 // Reset begins a sequence.
 func (f *Frame) Reset() {
-	*f = Frame{spec: f.spec, schema: f.schema, sum: f.sum, held: f.held[:0], dropped: math.MinInt64, stale: true}
+	all := f.held.values
+	*f = Frame{spec: f.spec, sum: f.sum, bytes: f.bytes, held: queue{values: all[:0]}}
+	f.drop(all)
+	f.gone = Value{Micros: math.MinInt64, Row: math.MinInt64}
 	f.sum.reset()
 }
 
-// Resume gives a Running frame the cell of all values before the sequence.
-func (f *Frame) Resume(total *crdt.Cell) { f.sum.(*running).cell.Merge(total) }
+// Clone returns a copy that shares no mutable memory.
+func (f *Frame) Clone() *Frame {
+	c := *f
+	c.sum = f.sum.clone()
+	c.held.values = slices.Clone(f.held.values)
+	return &c
+}
 
 // place returns where a value stands, in the unit of bounds.
 func (f *Frame) place(v Value) int64 {
@@ -122,63 +133,118 @@ func (f *Frame) bounds(of Value) (from, to int64) {
 	return from, f.place(of) + f.spec.To*unit
 }
 
-// Push takes the next value of the sequence, and keeps its bytes. Before Slide it must get the record itself and all of its frame, and
-// none after these.
+// Push takes a copy of the next value of the sequence. Before Slide it must get the record itself and all of its frame, and none
+// after these.
 func (f *Frame) Push(v Value) {
 	if v.IsNull() {
 		return
 	}
-	if f.first > len(f.held)/2 {
-		f.held = f.held[:copy(f.held, f.held[f.first:])]
-		f.first = 0
-	}
-	f.held = append(f.held, v)
+	v.Value = v.Clone()
+	f.held.values = append(f.held.values, v)
 	f.bytes += v.size()
 	for f.bytes > MaxBytes {
-		f.dropped = f.place(f.held[f.first])
-		if f.inside == 0 {
-			f.enter()
-		}
-		f.leave()
+		f.release(f.held.first + 1)
 	}
 }
 
 // Slide moves the frame to a record. It reports whether the frame is right, which it is not if it would take more than MaxBytes.
 // That depends only on the values from the frame's first bound on, so not on where the sequence began.
-func (f *Frame) Slide(of Value) bool { return f.Cover(f.bounds(of)) }
+func (f *Frame) Slide(of Value) bool { return f.move(f.bounds(of)) }
 
-// Cover is Slide to the values from one place to another. Neither place may go back.
+// Cover is Slide to the values from one place to another, and then Release. Neither place may go back.
 func (f *Frame) Cover(from, to int64) bool {
-	for f.first+f.inside < len(f.held) && f.place(f.held[f.first+f.inside]) <= to {
-		f.enter()
+	right := f.move(from, to)
+	if f.Running() {
+		f.release(f.to)
+	} else {
+		f.release(f.from)
 	}
-	for f.inside > 0 && (f.Running() || f.place(f.held[f.first]) < from) {
-		f.leave()
-	}
-	if f.Running() { // what was dropped has entered, perhaps too early
-		return f.dropped <= to
-	}
-	return f.dropped < from
+	return right
 }
 
-func (f *Frame) enter() {
-	f.sum.add(f.held[f.first+f.inside])
-	f.inside++
-	f.stale = true
+func (f *Frame) move(from, to int64) bool {
+	first, end := f.held.first, f.find(to+1, f.to)
+	if !f.Running() {
+		first = min(f.find(from, f.from), end)
+	}
+	f.stale = f.stale || first != f.from || end != f.to
+	f.from, f.to = first, end
+	return f.holds(from, to)
 }
 
-func (f *Frame) leave() {
-	f.sum.removeFirst(f.held[f.first:][:f.inside])
-	f.bytes -= f.held[f.first].size()
-	f.first++
-	f.inside--
+// holds reports whether the values that are held suffice for a frame between two places.
+func (f *Frame) holds(from, to int64) bool {
+	if f.Running() { // what is gone has entered, perhaps too early
+		return f.place(f.gone) <= to
+	}
+	return f.place(f.gone) < from
+}
+
+// find returns the index of the first value at or after a place. It is near another index.
+func (f *Frame) find(place int64, i int) int {
+	for i > f.held.first && f.place(f.held.at(i-1)) >= place {
+		i--
+	}
+	for i < f.held.end() && f.place(f.held.at(i)) < place {
+		i++
+	}
+	return i
+}
+
+// Release frees the values that are needed only to slide or to rewind to a record before this one.
+func (f *Frame) Release(before Value) {
+	needed, to := f.bounds(before)
+	if f.Running() {
+		needed = to
+	}
+	f.release(f.find(min(needed, f.place(before)), f.held.first))
+}
+
+func (f *Frame) release(before int) {
+	gone := f.held.between(f.held.first, before)
+	if len(gone) == 0 {
+		return
+	}
+	f.sum.release(&f.held, before)
+	f.gone.Micros, f.gone.Row = gone[len(gone)-1].Micros, gone[len(gone)-1].Row
+	f.held = queue{before, f.held.values[len(gone):]}
+	f.drop(gone)
+}
+
+// Rewind undoes the Push of a record and of all later ones. It reports false if the frame no longer holds the values for that.
+func (f *Frame) Rewind(to Value) bool {
+	if f.gone.Row >= to.Row || !f.holds(f.bounds(to)) {
+		return false
+	}
+	end := f.held.end()
+	for end > f.held.first && f.held.at(end-1).Row >= to.Row {
+		end--
+	}
+	f.sum.truncate(&f.held, end)
+	undone := f.held.between(end, f.held.end())
+	f.held.values = f.held.between(f.held.first, end)
+	f.drop(undone)
+	return true
+}
+
+// drop follows the removal of values from either end of those that are held.
+func (f *Frame) drop(values []Value) {
+	for _, v := range values {
+		f.bytes -= v.size()
+	}
+	clear(values)
+	if len(values)+cap(f.held.values) > 2*len(f.held.values)+spareValues {
+		f.held.values = append([]Value(nil), f.held.values...)
+	}
+	f.from = min(max(f.from, f.held.first), f.held.end())
+	f.to = min(max(f.to, f.held.first), f.held.end())
 	f.stale = true
 }
 
 // Result returns the aggregate of the frame, and whether a limit of the aggregate has cut it.
 func (f *Frame) Result() (v crdt.Value, cut bool) {
 	if f.stale {
-		f.result, f.cut = f.sum.result(f.held[f.first:][:f.inside])
+		f.result, f.cut = f.sum.result(&f.held, f.from, f.to)
 		f.stale = false
 	}
 	return f.result, f.cut

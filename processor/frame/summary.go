@@ -1,19 +1,37 @@
 package frame
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
-// summary is a way to aggregate values that leave in the order in which they came. inside has those that have not left.
-// Cells merge exactly, so all ways give the same bits.
+// queue has the values of a sequence that are not null, from some index on.
+type queue struct {
+	first  int
+	values []Value
+}
+
+func (q *queue) end() int                     { return q.first + len(q.values) }
+func (q *queue) at(i int) Value               { return q.values[i-q.first] }
+func (q *queue) between(from, to int) []Value { return q.values[from-q.first : to-q.first] }
+
+// addTo adds the values in [from, to) to a cell.
+func (q *queue) addTo(c *crdt.Cell, from, to int) {
+	for _, v := range q.between(from, to) {
+		v.addTo(c)
+	}
+}
+
+// summary is a way to aggregate ranges of a queue, each of which is near the last one. Cells merge exactly, so all ways give the same bits.
 type summary interface {
+	// result aggregates the values in [from, to). That of a running frame also has all that were released.
+	result(q *queue, from, to int) (v crdt.Value, cut bool)
+	// release precedes the removal of the values before an index, and truncate that of the values from an index on.
+	release(q *queue, before int)
+	truncate(q *queue, from int)
 	reset()
-	add(v Value)
-	removeFirst(inside []Value)
-	result(inside []Value) (v crdt.Value, cut bool)
+	clone() summary
+	size() int
 }
 
 func resultOf(c *crdt.Cell) (v crdt.Value, cut bool) {
@@ -21,96 +39,88 @@ func resultOf(c *crdt.Cell) (v crdt.Value, cut bool) {
 	return v, (v.IsNull() && c.Overflowed(0)) || (v.Kind() == crdt.KindList && c.Cut(0))
 }
 
-// running keeps counting the values that have left.
-type running struct{ cell *crdt.Cell }
-
-func (r *running) reset()                            { r.cell.Reset() }
-func (r *running) add(v Value)                       { v.AddTo(r.cell) }
-func (r *running) removeFirst([]Value)               {}
-func (r *running) result([]Value) (crdt.Value, bool) { return resultOf(r.cell) }
-
-// refolded adds all values anew for each result. It is for short frames, and for cells that are too large to keep one for each value.
-type refolded struct{ cell *crdt.Cell }
-
-func (r *refolded) reset()              {}
-func (r *refolded) add(Value)           {}
-func (r *refolded) removeFirst([]Value) {}
-
-func (r *refolded) result(inside []Value) (crdt.Value, bool) {
-	r.cell.Reset()
-	for _, v := range inside {
-		v.AddTo(r.cell)
-	}
-	return resultOf(r.cell)
+// running is the summary of an unbounded frame whose cell is small.
+type running struct {
+	released *crdt.Cell
+	all      *crdt.Cell // nil, or of the values before to
+	to       int
 }
 
-// counted counts different values.
-type counted struct{ times map[crdt.Value]int }
+func (r *running) result(q *queue, _, to int) (crdt.Value, bool) {
+	if to == q.first {
+		return resultOf(r.released)
+	}
+	if r.all == nil || r.to < q.first || r.to > to {
+		r.all, r.to = r.released.Clone(), q.first
+	}
+	q.addTo(r.all, r.to, to)
+	r.to = to
+	return resultOf(r.all)
+}
 
-func (c *counted) reset()      { c.times = map[crdt.Value]int{} }
-func (c *counted) add(v Value) { c.times[v.Value]++ }
+func (r *running) release(q *queue, before int) { q.addTo(r.released, q.first, before) }
 
-func (c *counted) removeFirst(inside []Value) {
-	v := inside[0].Value
-	c.times[v]--
-	if c.times[v] == 0 {
-		delete(c.times, v)
+func (r *running) truncate(_ *queue, from int) {
+	if r.to > from {
+		r.all = nil
 	}
 }
 
-func (c *counted) result([]Value) (crdt.Value, bool) { return crdt.Int(int64(len(c.times))), false }
-
-// stacks is a queue of two stacks. Each value is added twice, however long the frame is, and none is subtracted.
-type stacks struct {
-	// older has a cell for each of the older values, the oldest last. It covers that value and those of them that follow it.
-	older      []span
-	bytes      []byte
-	newer, all *crdt.Cell
+func (r *running) reset() {
+	r.released.Reset()
+	r.all = nil
 }
 
-// span is where a cell is encoded in stacks.bytes.
-type span struct{ start, end int }
+func (r *running) clone() summary { return &running{released: r.released.Clone()} }
 
-func (s *stacks) reset() {
-	s.older = s.older[:0]
-	s.newer.Reset()
-}
-
-func (s *stacks) add(v Value) { v.AddTo(s.newer) }
-
-func (s *stacks) removeFirst(inside []Value) {
-	if len(s.older) == 0 {
-		s.turn(inside)
+func (r *running) size() int {
+	if r.all == nil {
+		return r.released.Size()
 	}
-	s.older = s.older[:len(s.older)-1]
+	return r.released.Size() + r.all.Size()
 }
 
-// turn makes all values older ones.
-func (s *stacks) turn(inside []Value) {
-	s.bytes = s.bytes[:0]
-	s.newer.Reset()
-	s.all.Reset()
-	var last span
-	for _, v := range slices.Backward(inside) {
-		v.AddTo(s.all)
-		s.all.Records = uint64(len(inside)) // so that equal aggregates are equal cells, and a long maximum is kept once
-		s.bytes = s.all.AppendTo(s.bytes[:last.end])
-		if !slices.Equal(s.bytes[last.start:last.end], s.bytes[last.end:]) {
-			last = span{last.end, len(s.bytes)}
-		}
-		s.older = append(s.older, last)
-	}
+// counted adds the values that enter a frame to a multiset, and removes those that leave.
+type counted struct {
+	spec     *plan.Frame
+	bag      crdt.Bag
+	from, to int // the queue's values that it has
 }
 
-func (s *stacks) result([]Value) (crdt.Value, bool) {
-	if len(s.older) == 0 {
-		return resultOf(s.newer)
+func (c *counted) move(q *queue, from, to int) {
+	for i := c.from; i < min(from, c.to); i++ {
+		c.bag.Remove(q.at(i).Value)
 	}
-	top := s.older[len(s.older)-1]
-	s.all.Reset()
-	if err := s.all.MergeEncoded(s.bytes[top.start:top.end]); err != nil {
-		panic(fmt.Sprintf("frame: a cell does not read what it wrote: %v", err))
+	for i := max(to, c.from); i < c.to; i++ {
+		c.bag.Remove(q.at(i).Value)
 	}
-	s.all.Merge(s.newer)
-	return resultOf(s.all)
+	for i := from; i < min(c.from, to); i++ {
+		c.bag.Add(q.at(i).Value)
+	}
+	for i := max(c.to, from); i < to; i++ {
+		c.bag.Add(q.at(i).Value)
+	}
+	c.from, c.to = from, to
 }
+
+func (c *counted) result(q *queue, from, to int) (crdt.Value, bool) {
+	c.move(q, from, to)
+	return c.bag.Result()
+}
+
+func (c *counted) release(q *queue, before int) {
+	if c.spec.From != plan.Unbounded {
+		c.move(q, max(c.from, before), max(c.to, before))
+		return
+	}
+	c.move(q, q.first, max(c.to, before))
+	for _, v := range q.between(q.first, before) {
+		c.bag.Commit(v.Value)
+	}
+	c.from = before
+}
+
+func (c *counted) truncate(q *queue, from int) { c.move(q, min(c.from, from), min(c.to, from)) }
+func (c *counted) reset()                      { *c = counted{spec: c.spec, bag: crdt.NewBag(c.spec.Op, c.spec.Param)} }
+func (c *counted) clone() summary              { return &counted{c.spec, c.bag.Clone(), c.from, c.to} }
+func (c *counted) size() int                   { return c.bag.Size() }

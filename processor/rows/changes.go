@@ -32,8 +32,6 @@ type Past struct {
 	Prefix *Prefix
 	// Store has those of the other inputs. It may be nil if they have not changed. A lookup's table is then unknown where it is marked.
 	Store Store
-	// Totals may be nil. It must hold for that state, and afterwards holds for the marked keys of the present one.
-	Totals *RunningTotals
 }
 
 // Prefix tells which records a join had at some points, since a record's name has its source and offset.

@@ -22,22 +22,25 @@ type overWalk struct {
 	*plan.Over
 	plan.Extent
 	r       *JoinReader
-	frames  []*frame.Frame
-	columns []plan.RowColumn // of their results
+	columns []plan.RowColumn // of the frames' results
+	running bool             // some frame is unbounded
+	cache   *FrameCache      // may be nil
+	view    uint64           // the index by which the cache knows the reader's Store
+
+	*keyFrames // may be nil between walks
 
 	records scan
 	ended   bool        // records has given all
 	read    []neighbour // from the present record on
 	sorted  int         // how many of them are in their final order
-	row     int64       // the number of the present record
 	pushed  []int64     // by frame: the number of the next record that it takes
 	values  []crdt.Value
 	long    int // the first frame that is too long for the present record, or -1
 
 	// Only Changes needs these.
-	past    *JoinReader
-	counted page
-	noting  *keyTotals // nil unless the walk notes running totals
+	past     *JoinReader
+	counted  page
+	computed bool // by computeAhead: the args of the records are their results
 }
 
 // neighbour is a record with what the frames take of it.
@@ -57,9 +60,8 @@ func compareNeighbours(a, b *neighbour) int {
 }
 
 func newOverWalk(r *JoinReader, over *plan.Over) *overWalk {
-	w := &overWalk{Over: over, Extent: over.Extent(), r: r, pushed: make([]int64, len(over.Frames))}
+	w := &overWalk{Over: over, Extent: over.Extent(), r: r, running: over.Running(), pushed: make([]int64, len(over.Frames))}
 	for i := range over.Frames {
-		w.frames = append(w.frames, frame.New(&over.Frames[i]))
 		w.columns = append(w.columns, over.Frames[i].Column())
 	}
 	return w
@@ -68,27 +70,33 @@ func newOverWalk(r *JoinReader, over *plan.Over) *overWalk {
 // all makes the rows of the present key and window.
 func (w *overWalk) all() {
 	from := max(w.r.start, -far)
-	w.begin(from - w.Reach)
+	if !w.resume(from, from) {
+		w.begin(from)
+	}
 	for n := w.skipTo(from); n != nil; n = w.next() {
 		w.give(n)
 	}
+	w.suspend()
 }
 
-// begin starts a walk with empty frames at a time.
-func (w *overWalk) begin(time int64) {
+// readFrom starts a walk at a time. The frames have no later record.
+func (w *overWalk) readFrom(time int64) {
 	w.records = w.r.scan(0, time, min(w.r.end, far)-1)
 	w.ended = false
 	w.read = w.read[:0]
 	w.sorted = 0
-	w.row = 0
-	w.noting = nil
-	clear(w.pushed)
-	for _, f := range w.frames {
-		f.Reset()
+	w.computed = false
+	w.pushAgain()
+}
+
+// pushAgain notes that the frames have only the records before the present one.
+func (w *overWalk) pushAgain() {
+	for i := range w.pushed {
+		w.pushed[i] = w.row
 	}
 }
 
-// skipTo follows begin. It is next for the first record at or after a time.
+// skipTo is next for the first record at or after a time, which may be the present one.
 func (w *overWalk) skipTo(time int64) *neighbour {
 	n := w.slide()
 	for n != nil && n.time < time {
@@ -99,10 +107,21 @@ func (w *overWalk) skipTo(time int64) *neighbour {
 
 // next moves to the next record, which is valid until the next call. It returns nil at the end and after an error.
 func (w *overWalk) next() *neighbour {
+	w.advance()
+	if w.row%releaseRows == 0 {
+		w.release()
+	}
+	if w.running && w.cache != nil && w.row >= w.nextSnapshot {
+		w.snapshot()
+	}
+	return w.slide()
+}
+
+// advance leaves the present record behind.
+func (w *overWalk) advance() {
+	w.pass(w.read[0].time)
 	w.read = w.read[1:]
 	w.sorted--
-	w.row++
-	return w.slide()
 }
 
 // slide brings all frames to the present record, and returns that.
@@ -121,9 +140,6 @@ func (w *overWalk) slide() *neighbour {
 	}
 	if w.r.err != nil {
 		return nil
-	}
-	if w.noting != nil {
-		w.noting.add(w)
 	}
 	return &w.read[0]
 }
@@ -170,7 +186,7 @@ func (w *overWalk) has(row int64) bool {
 
 // take copies a record out of its page, and evaluates what the frames take of it. What fails is null.
 func (w *overWalk) take(k *kept) neighbour {
-	r, frames := w.r, len(w.frames)
+	r, frames := w.r, len(w.Frames)
 	if len(w.values) < len(r.pair) {
 		w.values = make([]crdt.Value, 64*len(r.pair))
 	}
@@ -232,6 +248,11 @@ func (n *neighbour) argument(f *plan.Frame, fields []crdt.Value) crdt.Value {
 // load puts the frames' results and the present record into the reader's pair. It returns why the record has no row, or nil.
 func (w *overWalk) load(n *neighbour) error {
 	r := w.r
+	copy(r.pair[len(w.Frames):], n.values)
+	if w.computed {
+		copy(r.pair, n.args)
+		return n.failure
+	}
 	if w.long >= 0 {
 		r.span.note(RowCut, r.end)
 		return fmt.Errorf("over.values.%s: %w", w.Frames[w.long].Name, errLongFrame)
@@ -246,7 +267,6 @@ func (w *overWalk) load(n *neighbour) error {
 		}
 	}
 	plan.Fit(r.pair, w.columns)
-	copy(r.pair[len(w.frames):], n.values)
 	return n.failure
 }
 

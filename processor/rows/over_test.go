@@ -146,7 +146,7 @@ func TestChangesTakeTheRowsOfFramesFromStateToState(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		members, unique := anyOver(rng), seed%2 == 0
 		stage, arrivals := overOf(t, members, unique), anyReadings(rng, 160)
-		held, totals, was := map[string]joinRow{}, new(rows.RunningTotals), deltasOf(stage, nil)
+		held, was := map[string]joinRow{}, deltasOf(stage, nil)
 		for had, has := 0, 110; has < len(arrivals); had, has = has, has+1+rng.IntN(15) {
 			if unique { // as fed rows do, one changes and one moves
 				arrivals[has-1-rng.IntN(50)].v++
@@ -160,7 +160,7 @@ func TestChangesTakeTheRowsOfFramesFromStateToState(t *testing.T) {
 				reader, _ = readerOf(stage, deltasOf(stage, arrivals), crdt.MinTime)
 				reader.UpTo(prefixOf(has))
 			}
-			past := rows.Past{Prefix: prefixOf(had), Store: storeOf(was, new(int)), Totals: totals}
+			past := rows.Past{Prefix: prefixOf(had), Store: storeOf(was, new(int))}
 			if err := reader.Changes(past, marks, rows.Everything(), following(held)); err != nil || !maps.Equal(held, allRows(t, stage, is)) {
 				t.Fatalf("seed %d, %s: after %d records the rows differ: %v", seed, members, has, err)
 			}
@@ -169,7 +169,7 @@ func TestChangesTakeTheRowsOfFramesFromStateToState(t *testing.T) {
 	}
 }
 
-func TestARecordCostsItsFramesAndNotItsKey(t *testing.T) {
+func TestARecordCostsNeitherItsFramesNorItsKey(t *testing.T) {
 	const size, step = 6000, 2000
 	for _, c := range []struct {
 		frames          string
@@ -181,20 +181,28 @@ func TestARecordCostsItsFramesAndNotItsKey(t *testing.T) {
 		{"a: lag(v), b: {of: sum(v), rows: [-2, 0]}", size - 100, 2, 2200}, // a page in each state
 		{"a: count(), b: sum(v)", 0, 0, 100},
 		{"a: count(), b: sum(v)", 100, 100, 500},
+		{"a: distinct(v), b: {of: max(v), rows: [-3000, 0]}", 0, 0, 20},
+		{"a: lag(v), b: {of: sum(v), rows: [-3000, 0]}", 5, 5, 40},
+		{"a: {of: max(v), range: [-1h, 0s]}, b: {of: sum(v), range: [-1h, 0s]}", 0, 0, 20},
+		{"a: {of: max(v), range: [-1h, 0s]}, b: {of: sum(v), range: [-1h, 0s]}", 5, 5, 40},
 	} {
 		stage, arrivals := overOf(t, "over: {values: {"+c.frames+"}}", false), steady(0, 1, size, 0, step)
-		was, totals := deltasOf(stage, arrivals), new(rows.RunningTotals)
+		was, frames := deltasOf(stage, arrivals), rows.NewFrameCache(stage, 0, nil)
 		var withdrawn, moves int
 		change := func(had int, is [][]crdt.Delta, marks []rows.ChangeMark) {
 			withdrawn, moves = 0, 0
 			to := rows.Changes{Withdraw: func(*rows.Row) error { withdrawn++; return nil }, Add: func(*rows.Row) error { return nil }, Settle: func() error { return nil }}
-			if err := rows.NewJoinReader(stage, storeOf(is, &moves)).Changes(rows.Past{Prefix: prefixOf(had), Totals: totals}, marks, rows.Everything(), to); err != nil {
+			reader := rows.NewJoinReader(stage, storeOf(is, &moves))
+			reader.CacheFrames(frames, uint64(had))
+			if err := reader.Changes(rows.Past{Prefix: prefixOf(had)}, marks, rows.Everything(), to); err != nil {
 				t.Fatal(err)
 			}
 		}
 		more := arrival{key: crdt.Int(1), origin: 1, time: (size-c.late)*step - 1, v: 9}
 		marks := marksOf(stage, deltasOf(stage, []arrival{more}))
-		change(0, was, []rows.ChangeMark{{End: crdt.MaxTime, Last: crdt.MaxTime, Key: marks[0].Key, Any: true}})
+		marks[0].Last = marks[0].End
+		change(0, was, []rows.ChangeMark{{End: marks[0].End, Last: marks[0].End, Key: marks[0].Key, Any: true}})
+		frames.Note(size, deltasOf(stage, []arrival{more})[more.origin])
 		change(size, deltasOf(stage, append(arrivals, more)), marks)
 		if withdrawn != c.corrects || moves > c.moves {
 			t.Errorf("%+v: it corrects %d rows after %d moves", c, withdrawn, moves)

@@ -44,7 +44,7 @@ func (r *JoinReader) changeFrames(past Past, marks []ChangeMark, to Changes) err
 				reader.enter(w.NextEnd(end))
 				reader.visit++
 			}
-			c.compare(m, past.Totals)
+			c.compare(m)
 		}
 	}
 	return c.err()
@@ -52,61 +52,67 @@ func (r *JoinReader) changeFrames(past Past, marks []ChangeMark, to Changes) err
 
 func (c *overChanges) err() error { return cmp.Or(c.before.r.err, c.after.r.err) }
 
-// compare reads the present window from one frame before each changed slot to one frame after it. A slice is read whole.
-func (c *overChanges) compare(m *ChangeMark, totals *RunningTotals) {
+// compare compares the rows of the present window whose frames may have a changed slot.
+func (c *overChanges) compare(m *ChangeMark) {
 	w := c.after
 	from := max(w.r.start, -far)
 	c.changed = nil
-	if !m.Any && w.r.end == crdt.MaxTime {
-		c.changed = lists.Map(m.Slots, func(slot crdt.Slot) int64 {
-			_, time := headOf(slot)
-			return record.BundleTime(time)
-		})
+	if m.Any || len(m.Slots) == 0 {
+		c.compareFrom(from, -far)
+		return
 	}
-	switch {
-	case w.Running():
-		c.compareRest(totals)
-	case len(c.changed) > 0:
-		for len(c.changed) > 0 && from < far {
-			from = max(from, w.stepBack(c.changed[0], w.Ahead))
-			c.before.begin(c.before.frameBefore(from))
-			w.begin(w.frameBefore(from))
-			from = c.walk(from)
+	c.changed = lists.Map(m.Slots, func(slot crdt.Slot) int64 {
+		_, time := headOf(slot)
+		return record.BundleTime(time)
+	})
+	for first := c.changed[0]; len(c.changed) > 0 && from < far; {
+		from = max(from, w.stepBack(c.changed[0], w.Ahead))
+		if w.running { // all later rows change
+			c.changed = nil
 		}
-	case w.hasRows() || c.before.hasRows():
-		c.before.begin(from - w.Reach)
-		w.begin(from - w.Reach)
-		c.walk(from)
+		from = c.compareFrom(from, min(first, from))
 	}
 }
 
-// hasRows reports whether the present key has a record in the present window.
-func (w *overWalk) hasRows() bool {
-	return w.r.scan(0, max(w.r.start, -far), min(w.r.end, far)-1).count(0) > 0
-}
-
-// compareRest compares all rows from the first change on, as an unbounded frame needs. It resumes at the last total before them.
-func (c *overChanges) compareRest(totals *RunningTotals) {
+// compareFrom starts both walks for the rows from a time on, and returns what walk does. The states have the same records before
+// the time common, so one walk serves both up to there.
+func (c *overChanges) compareFrom(from, common int64) (done int64) {
 	w := c.after
-	from := int64(-far)
-	if len(c.changed) > 0 {
-		from = w.stepBack(c.changed[0], w.Ahead)
+	had := c.before.hasRows(from)
+	if !had && !w.hasRows(from) {
+		return far
 	}
-	known := totals.take(w.r.key)
-	if len(known.list) > 0 {
-		known.dropAfter(w.frameBefore(from))
+	if !had {
+		common = from
 	}
-	known.resume(c.before, w)
-	c.changed = nil
-	c.walk(from)
-	totals.put(w.r.key, known)
+	resumed := w.resume(from, common)
+	if !resumed {
+		w.begin(from)
+	}
+	var old *neighbour
+	if had {
+		if !resumed && common < from {
+			c.before.begin(from)
+		} else if w.skipTo(common); !w.branch(c.before, common) {
+			c.before.begin(from)
+			w.begin(from)
+		}
+		old = c.before.skipTo(from)
+	}
+	done = c.walk(old, w.skipTo(from))
+	w.suspend()
+	return done
 }
 
-// walk compares the rows from a time on, until it has passed a change and all frames that have it. It returns the time before which
+// hasRows reports whether the present key has a record in the present window, from a time on.
+func (w *overWalk) hasRows(from int64) bool {
+	return w.r.scan(0, from, min(w.r.end, far)-1).count(0) > 0
+}
+
+// walk compares the rows from two records on, until it has passed a change and all frames that have it. It returns the time before which
 // all are compared.
-func (c *overChanges) walk(from int64) (done int64) {
+func (c *overChanges) walk(old, now *neighbour) (done int64) {
 	w := c.after
-	old, now := c.before.skipTo(from), w.skipTo(from)
 	same, passed := int64(far), 0 // records are unchanged from that time on, and that many of them are compared
 	for (old != nil || now != nil) && c.err() == nil {
 		time := min(timeOf(old), timeOf(now))
@@ -182,7 +188,7 @@ func (w *overWalk) frameBefore(time int64) int64 {
 // stepBack returns a bundle time from which on the present key has at least n records before another one, or all that there are.
 // Cursors only walk forwards, so it gallops back and then bisects, until it has not many more than n.
 func (w *overWalk) stepBack(to int64, n int) int64 {
-	if n == 0 || !w.seek(-far) {
+	if n == 0 || to == -far || !w.seek(-far) {
 		return to
 	}
 	_, first := headOf(w.r.within.Slot())

@@ -48,13 +48,6 @@ type Past struct {
 	Stage *StageView
 	// Exact is false if the replica has lost that view, and the points don't tell it.
 	Exact bool
-	// Totals is as in rows.Past. Whoever keeps them sets it.
-	Totals *rows.RunningTotals
-}
-
-// NewTotals returns Totals that count against the node's memory until they are cleared.
-func (s *Snapshot) NewTotals() *rows.RunningTotals {
-	return rows.NewRunningTotals(s.machine.o.TotalsMemory)
 }
 
 // Sent returns the stage that an outlet reads, as its last batch has left the windows below the cursor.
@@ -124,7 +117,6 @@ func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.ChangeMark,
 		defer func() { err = errors.Join(err, closeAll(open)) }()
 		from = rows.Past{Prefix: g.at(past.Stage.SourcePoints()).upTo, Store: past.joinStore(past.Stage, last, &open)}
 	}
-	from.Totals = past.Totals
 	to.Withdraw, to.Add = g.markComplete(to.Withdraw), g.markComplete(to.Add)
 	return s.joined(g, last, rows.Everything(), func(r *rows.JoinReader, span rows.Span) error { return r.Changes(from, marks, span, to) })
 }

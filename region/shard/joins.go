@@ -30,6 +30,7 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 	err := rows.ReadJoin(g.Spec, s.seams(g), s.joinStore(g, keys, &open), span, func(r *rows.JoinReader, span rows.Span) error {
 		r.UpTo(g.upTo)
 		r.Share(s.filters.get(g), s.Index)
+		r.CacheFrames(s.frames.get(g), s.Index)
 		for _, e := range g.Spec.Edges {
 			r.Guide(e.Input, s.storeOfCopies(g, []keyspace.Copy{g.FedBy(e.Number)}, keys, &open))
 		}

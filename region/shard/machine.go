@@ -69,6 +69,7 @@ type Machine struct {
 	endings   *endings      // replaced under mu, with a state that commands have not led to
 	views     *batchViews   // the same
 	filters   *joinFilters  // the same
+	frames    *frameCaches  // the same
 	totals    *totals.Cache // likewise
 
 	mu struct { // held while store and state change together
@@ -87,7 +88,7 @@ func Open(o Options) (*Machine, error) {
 	if o.Store == nil || o.Fatal == nil {
 		return nil, errors.New("internal error: a shard was opened without the required options Store and Fatal")
 	}
-	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters), dirty: budget.In(o.SinkMemory)}
+	m := &Machine{o: o, views: new(batchViews), filters: new(joinFilters), frames: new(frameCaches), dirty: budget.In(o.SinkMemory)}
 	if err := m.reload(); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", o.Shard, err)
 	}
@@ -111,6 +112,8 @@ func (m *Machine) reload() error {
 	m.views = &batchViews{store: m.o.Store, memory: budget.In(m.o.ViewMemory)}
 	m.filters.close()
 	m.filters = &joinFilters{memory: m.o.TotalsMemory, applied: st.Index, of: map[stageID]*rows.Filters{}}
+	m.frames.close()
+	m.frames = &frameCaches{memory: m.o.TotalsMemory, applied: st.Index, of: map[framesID]*rows.FrameCache{}}
 	m.peerLog.reset(st.Index)
 	m.publish(st, nil)
 	return nil
@@ -196,6 +199,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	m.peerLog.put(PeerEntry{index, change.Out, change.Actor, change.Tip})
 	m.endings.note(st, index, &change)
 	m.filters.note(next, &change)
+	m.frames.note(next, &w, &change)
 	if res.Code == Applied {
 		m.arrivals.note(st, next, c, m.o.Now)
 	}
@@ -311,7 +315,7 @@ func (m *Machine) snapshot() (*Snapshot, error) {
 		m.reading.Done()
 	})
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
-		everFound: &m.everFound, endings: m.endings, machine: m, views: m.views, filters: m.filters,
+		everFound: &m.everFound, endings: m.endings, machine: m, views: m.views, filters: m.filters, frames: m.frames,
 		memory: m.o.Memory, totals: m.totals, closed: closed}, nil
 }
 
@@ -394,6 +398,7 @@ func (m *Machine) Close() error {
 	m.reading.Wait()
 	m.totals.Close()
 	m.filters.close()
+	m.frames.close()
 	m.dirty.Release()
 	return errors.Join(err, m.o.Store.Close())
 }

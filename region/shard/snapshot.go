@@ -32,6 +32,7 @@ type Snapshot struct {
 	machine   *Machine
 	views     *batchViews
 	filters   *joinFilters
+	frames    *frameCaches
 	totals    *totals.Cache
 	memory    budget.Memory // may be nil
 	chainAt   func(index uint64) (crdt.Hash, bool)

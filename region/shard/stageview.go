@@ -21,6 +21,7 @@ type StageView struct {
 
 	withheld bool         // see For
 	upTo     *rows.Prefix // nil, or all that a join shows; see at
+	outlet   string       // whose view it is, if any
 }
 
 // OutletView is a stage as a sink or a feeder sees it.
@@ -75,6 +76,7 @@ func (g *Generation) For(outlet string) *OutletView {
 	if g.Plan.SendsAhead() { // a row is complete by itself, whatever its window lacks
 		view.Watermark = view.Partial
 	}
+	view.outlet = outlet
 	view.Delivery = g.Plan.DeliveryOf(outlet)
 	if box.Feeds == 0 && !view.TakesPartial() {
 		view.Partial = view.Watermark

@@ -263,7 +263,7 @@ func (p *partition) slide(f span) (crdt.Value, error) {
 		if err = cmp.Or(err, p.of.tick()); err != nil {
 			return v, err
 		}
-		p.slider.Push(frame.Value{Value: v.Clone(), Row: int64(p.pushed)})
+		p.slider.Push(frame.Value{Value: v, Row: int64(p.pushed)})
 		if p.slider.Running() {
 			p.slider.Cover(0, int64(p.pushed))
 		}

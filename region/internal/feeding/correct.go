@@ -22,43 +22,18 @@ func (r *round) correct(held shard.FeedCursor) (compares bool, err error) {
 	}
 	defer func() { err = errors.Join(err, past.Close()) }()
 	compares = past.Exact && held == r.g.Outbox.Fed
-	past.Totals = r.takeTotals(held)
-	whole := compares
 	err = r.snap.Marks(r.g, held.To, func(marks []rows.ChangeMark) error {
 		if compares {
 			if err := r.compare(past, marks); !errors.Is(err, errTooMany) {
 				return err
 			}
 		}
-		whole = false
 		for _, x := range union(lists.Map(marks, func(m rows.ChangeMark) span { return r.link.fedBy(m.End, m.Last) })) {
 			r.markStale(x)
 		}
 		return nil
 	})
-	if whole && err == nil {
-		r.totals = keptTotals{past.Totals, r.feed.Cursor}
-	} else {
-		past.Totals.Clear()
-	}
 	return compares, err
-}
-
-// keptTotals are the running totals of a stage's frames, as of a round that has compared all its marks.
-type keptTotals struct {
-	*rows.RunningTotals
-	at shard.FeedCursor
-}
-
-// takeTotals returns totals that hold for a cursor, and leaves the feeder without any.
-func (r *round) takeTotals(held shard.FeedCursor) *rows.RunningTotals {
-	kept := r.totals
-	r.totals = keptTotals{}
-	if kept.at != held {
-		kept.Clear()
-		return r.snap.NewTotals()
-	}
-	return kept.RunningTotals
 }
 
 // compare gathers the differences of some marks. A row's old and new version go into the same chunk.

@@ -54,7 +54,6 @@ type feeder struct {
 	known    bool     // the targets' cursors are
 	queried  bool     // its last poll has told all shards that the job is
 	skipped  bool     // the last round has told some shards nothing
-	totals   keptTotals
 	turn     turn
 	sent     atomic.Int64 // Feeds that it has proposed in the present round
 	calm     uint64       // the last index at which it had nothing to pass on
@@ -81,10 +80,20 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Spec.Original().Number})}
 }
 
+// dropFrames frees what the replica caches for the feeder. A replica that has closed has done that itself.
+func (f *feeder) dropFrames() {
+	if g := f.in(f.c.Replica.State()); g != nil && g.Spec.Over() != nil {
+		if snap, err := f.c.Replica.Snapshot(); err == nil {
+			snap.DropFrames(g)
+			_ = snap.Close() // nothing was read
+		}
+	}
+}
+
 // run feeds until ctx ends or the generation is gone.
 func (f *feeder) run(ctx context.Context) {
 	defer func() {
-		f.totals.Clear()
+		f.dropFrames()
 		f.work.Close()
 		f.c.Metrics.end(f.series, f.in(f.c.Replica.State()) == nil)
 	}()

@@ -381,7 +381,7 @@ func TestAnEdgeCountsEachVersionOfARowOnce(t *testing.T) {
 	}
 }
 
-func TestAFeederKeepsItsRunningTotalsUntilItMissesARound(t *testing.T) {
+func TestCachedFramesFollowALateRecordAcrossLeaders(t *testing.T) {
 	r := newRegion(t, 1, fileOf(framed("sum(v)"), byKey), usualLimits)
 	add := func(seconds ...int) {
 		for _, second := range seconds {
@@ -392,13 +392,11 @@ func TestAFeederKeepsItsRunningTotalsUntilItMissesARound(t *testing.T) {
 	}
 	add(rand.Perm(100)...)
 	add(100)
-	kept := r.feeders[0][0].totals
 	add(101)
-	if kept.RunningTotals == nil || r.feeders[0][0].totals.RunningTotals != kept.RunningTotals {
-		t.Error("the totals are not kept from round to round")
+	if r.totals.used.Load() == 0 {
+		t.Error("the frames are not kept from round to round")
 	}
 	r.elect(0)
 	add(5)
-	r.feeders[0][0].totals = kept // as if the first leader were back
 	add(102)
 }

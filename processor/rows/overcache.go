@@ -1,0 +1,128 @@
+package rows
+
+import (
+	"sync"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/internal/cache"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// A FrameCache holds at most maxFrameChanges changes that its reader has not seen, and each takes frameChangeBytes.
+const maxFrameChanges, frameChangeBytes = 1 << 18, 32
+
+// FrameCache keeps the frames of a plan.Over between the reads of one feeder, so that a new record is added to them and
+// they are not read again. It is no part of the state, and safe for concurrent use.
+//
+// All entries hold for one view. Commands note the keys and times that they change. When the reader moves to a later view, each of
+// these keys is to be rewound to its earliest change.
+type FrameCache struct {
+	keys plan.Keys
+
+	mu      sync.Mutex
+	entries *cache.Table[uint64, cachedFrames] // by the hash of the key
+	view    uint64                             // an applied index
+	since   uint64                             // changes has all that came after both this index and the view
+	changes []frameChange                      // in order
+	memory  budget.Reservation                 // for them
+	closed  bool
+}
+
+type cachedFrames struct {
+	key    string
+	frames *keyFrames // nil while a walk has them
+}
+
+type frameChange struct {
+	index, hash uint64
+	time        int64
+}
+
+// NewFrameCache returns an empty cache for a stage. Note must get all that changes after an applied index. The memory may be nil.
+// The cache must be closed.
+func NewFrameCache(s *plan.Stage, index uint64, memory budget.Memory) *FrameCache {
+	return &FrameCache{keys: s.Keys(), entries: cache.NewTable[uint64, cachedFrames](memory), since: index, memory: budget.In(memory)}
+}
+
+// Close gives all memory back. Readers then find no frames.
+func (c *FrameCache) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	c.changes = nil
+	c.entries.Clear()
+	c.memory.Release()
+}
+
+// Note takes the slots that the command at an index changes, before any view has them. It reports false if the reader is too far
+// behind, or gone. The cache must then be closed.
+func (c *FrameCache) Note(index uint64, deltas []crdt.Delta) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range deltas {
+		key, name := record.Cut(c.keys.WithoutPart(deltas[i].Slot.Key))
+		change := frameChange{index: index, hash: hashOfKey(key)}
+		_, change.time = record.Head(name)
+		if n := len(c.changes) - 1; n >= 0 && c.changes[n].index == index && c.changes[n].hash == change.hash {
+			c.changes[n].time = min(c.changes[n].time, change.time)
+		} else {
+			c.changes = append(c.changes, change)
+		}
+	}
+	return len(c.changes) <= maxFrameChanges && c.memory.Resize(frameChangeBytes*int64(len(c.changes)))
+}
+
+// moveTo makes the entries hold for a view, and reports whether they do. They never go back to an earlier one.
+func (c *FrameCache) moveTo(view uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if view <= c.view {
+		return view == c.view
+	}
+	if c.view < c.since {
+		c.entries.Clear()
+	}
+	c.view = view
+	for ; len(c.changes) > 0 && c.changes[0].index <= view; c.changes = c.changes[1:] {
+		if e := c.entries.Peek(c.changes[0].hash); e != nil && e.frames != nil {
+			e.frames.until = min(e.frames.until, c.changes[0].time)
+		}
+	}
+	c.changes = append([]frameChange(nil), c.changes...) // frees those that are done
+	c.memory.Resize(frameChangeBytes * int64(len(c.changes)))
+	return true
+}
+
+// take hands a key's frames over to a reader of a view. It returns nil if there are none.
+func (c *FrameCache) take(view uint64, key []byte) (frames *keyFrames) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.entries.Get(hashOfKey(key)); e != nil && view == c.view && e.key == string(key) {
+		frames, e.frames = e.frames, nil
+	}
+	return frames
+}
+
+// put offers the frames that were made from a view, and reports whether the cache has taken them. nil drops the key's entry.
+func (c *FrameCache) put(view uint64, key []byte, frames *keyFrames) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed || view != c.view {
+		return false
+	}
+	if frames == nil {
+		c.entries.Delete(hashOfKey(key))
+		return false
+	}
+	return c.entries.Put(hashOfKey(key), &cachedFrames{string(key), frames}, len(key)+frames.size())
+}
+
+// CacheFrames gives the reader of a plan.Over a cache, which may be nil. Its Store is the view at an applied index, and UpTo must
+// hide nothing of that.
+func (r *JoinReader) CacheFrames(c *FrameCache, view uint64) {
+	if c != nil && r.seam == nil && c.moveTo(view) {
+		r.over.cache, r.over.view = c, view
+	}
+}

@@ -1,0 +1,44 @@
+package rows_test
+
+import (
+	"maps"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+func TestCachedFramesGiveTheRowsOfRecomputation(t *testing.T) {
+	for seed := range uint64(30) {
+		rng := rand.New(rand.NewPCG(seed, 4))
+		members, unique := anyOver(rng), seed%2 == 0
+		stage, arrivals := overOf(t, members, unique), anyReadings(rng, 300)
+		for i := range arrivals { // closer together, and most are a little out of order
+			arrivals[i].time = arrivals[i].time/4 - 250*rng.Int64N(4)
+		}
+		held, was, frames := map[string]joinRow{}, deltasOf(stage, nil), rows.NewFrameCache(stage, 0, nil)
+		for had, has := 0, 240; has < len(arrivals); had, has = has, has+1+rng.IntN(5) {
+			if unique { // as fed rows do, one changes and one moves
+				arrivals[has-1-rng.IntN(9)].v++
+				arrivals[has-1-rng.IntN(9)].time += 500
+			}
+			is := deltasOf(stage, arrivals[:has])
+			marks, want := marksOf(stage, was, is), allRows(t, stage, is)
+			for _, m := range marks {
+				for _, slot := range m.Slots {
+					frames.Note(uint64(has), []crdt.Delta{{Slot: slot}})
+				}
+			}
+			reader, _ := readerOf(stage, is, crdt.MinTime)
+			if rng.IntN(6) > 0 { // else the cache misses a round
+				reader.CacheFrames(frames, uint64(has))
+			}
+			past := rows.Past{Prefix: prefixOf(had), Store: storeOf(was, new(int))}
+			if err := reader.Changes(past, marks, rows.Everything(), following(held)); err != nil || !maps.Equal(held, want) {
+				t.Fatalf("seed %d, %s: after %d records the rows differ: %v", seed, members, has, err)
+			}
+			was = is
+		}
+	}
+}

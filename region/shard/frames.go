@@ -1,0 +1,83 @@
+package shard
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+// frameCaches has a rows.FrameCache for each feeder of a stage with OVER. They can't share one, since each reads at its own pace.
+// Sinks and watches need none: they read the rows that a feeder has stored in the next stage.
+type frameCaches struct {
+	memory budget.Memory // may be nil
+
+	mu      sync.Mutex
+	applied uint64
+	of      map[framesID]*rows.FrameCache // nil once closed
+}
+
+type framesID struct {
+	stageID
+	outlet string
+}
+
+// get returns the cache for a view of a stage, or nil if it has none.
+func (f *frameCaches) get(g *StageView) *rows.FrameCache {
+	if g.Spec.Over() == nil || g.outlet == "" || g.upTo != nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	id := framesID{stageID{g.ID, g.Spec.Number}, g.outlet}
+	if f.of != nil && f.of[id] == nil {
+		f.of[id] = rows.NewFrameCache(g.Spec, f.applied, f.memory)
+	}
+	return f.of[id]
+}
+
+// note takes what a command does, before any snapshot has it.
+func (f *frameCaches) note(after *State, w *Writes, change *Change) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.applied = after.Index
+	for id, frames := range f.of {
+		// A horizon drops only the slots that no remaining window reads.
+		dropsCopy := func(d Drop) bool { return d.Generation == id.generation && (d.All || d.UpTo == crdt.MaxTime) }
+		valid := after.Generation(id.generation) != nil && !slices.ContainsFunc(w.Drops, dropsCopy)
+		for _, t := range change.touched {
+			if valid && t.stage == id.stageID {
+				valid = !t.all && frames.Note(after.Index, t.deltas)
+			}
+		}
+		if !valid {
+			frames.Close()
+			delete(f.of, id)
+		}
+	}
+}
+
+// DropFrames frees the frames that the replica caches for an outlet which it no longer runs.
+func (s *Snapshot) DropFrames(g *OutletView) {
+	f := s.frames
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for id, frames := range f.of {
+		if id.generation == g.ID && id.outlet == g.outlet {
+			frames.Close()
+			delete(f.of, id)
+		}
+	}
+}
+
+// close gives all memory back. Snapshots that are still open then cache no frames.
+func (f *frameCaches) close() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, frames := range f.of {
+		frames.Close()
+	}
+	f.of = nil
+}
