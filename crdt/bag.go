@@ -51,13 +51,15 @@ type distinctBag struct {
 
 func (b *distinctBag) Add(v Value) {
 	had := len(b.times)
-	if b.times[v]++; len(b.times) > had {
+	b.times[v]++
+	if len(b.times) > had {
 		b.bytes += heldSize(v.text)
 	}
 }
 
 func (b *distinctBag) Remove(v Value) {
-	if b.times[v]--; b.times[v] == 0 {
+	b.times[v]--
+	if b.times[v] == 0 {
 		delete(b.times, v)
 		b.bytes -= heldSize(v.text)
 	}
