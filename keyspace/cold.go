@@ -24,6 +24,9 @@ func (r keyRange) overlaps(o keyRange) bool {
 	return bytes.Compare(r.first, o.last) <= 0 && bytes.Compare(o.first, r.last) <= 0
 }
 
+// end returns the least key above the range.
+func (r keyRange) end() []byte { return append(slices.Clip(r.last), 0) }
+
 func (r keyRange) union(o keyRange) keyRange {
 	if bytes.Compare(o.first, r.first) < 0 {
 		r.first = o.first
@@ -37,6 +40,7 @@ func (r keyRange) union(o keyRange) keyRange {
 // tableFile is a file of the database.
 type tableFile struct {
 	keyRange
+	number       uint64
 	size         int64
 	content      int64 // the size of its keys and values before compression; 0 while that is not known
 	uncompressed bool
@@ -124,8 +128,12 @@ func bestNeighbours(files []tableFile, prefix []byte) (best keyRange, n int) {
 }
 
 // rewritten returns the files that a compaction of some keys rewrites: those with such keys, and what they overlap in the next level.
-func rewritten(levels [][]tableFile, keys keyRange) (files []tableFile) {
-	above := keys
+func rewritten(levels [][]tableFile, keys keyRange) []tableFile {
+	return rewrittenUnder(keys, levels, keys)
+}
+
+// rewrittenUnder is rewritten for the lower levels, if the compaction's files in the level above them span a range.
+func rewrittenUnder(above keyRange, levels [][]tableFile, keys keyRange) (files []tableFile) {
 	for _, level := range levels {
 		if len(level) == 0 {
 			continue

@@ -17,7 +17,7 @@ import (
 // ReadCheckpoint calls look with a view of the checkpoint in dir. The view is valid during the call, and must not be closed.
 func ReadCheckpoint(fsys vfs.FS, dir string, look func(*View) error) error {
 	_, err := inspect(fsys, dir, func(db *pebble.DB, at position) error {
-		v := &View{snap: db.NewSnapshot(), at: at}
+		v := &View{snap: db.NewSnapshot(), seeks: new(seekSampler), at: at}
 		return errors.Join(look(v), v.snap.Close())
 	})
 	return err

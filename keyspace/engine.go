@@ -24,8 +24,9 @@ const formatVersion = 1
 // pebbleFormat is the database's own format version. Raise it only deliberately: older binaries can't read a newer one.
 const pebbleFormat = pebble.FormatValueSeparation
 
-// blockBytes is the size of the blocks of the database's files. Writing one wakes another goroutine, and slots are mostly read in order.
-const blockBytes = 16 << 10
+// A seek reads one block of each file, so blocks are small. But writing one wakes another goroutine. So the ingested files of windows,
+// which are mostly read in order, have larger ones. So do indexes, which then seldom need a second level.
+const blockBytes, windowBlockBytes, indexBlockBytes = 4 << 10, 16 << 10, 16 << 10
 
 // A compaction of level 0 begins when compactSublevels of its files overlap, or when it has compactFiles. It rewrites what they overlap in
 // the level below, so twice as many files halve that work. A seek pays for it: it looks into each file.
@@ -54,6 +55,9 @@ type engine struct {
 	db          database
 	splits      splits
 	unflushed   unflushed
+	horizons    horizons
+	seeks       seekSampler
+	waste       waste // only the merger uses it
 	large       *largeSlots
 	ingestBytes int64
 	fileOptions any           // the sstable.WriterOptions of files that are ingested
@@ -72,6 +76,7 @@ type engineOptions struct {
 	logger         hclog.Logger
 	fatal          func(error)
 	filed          chan struct{} // is woken when a flush or an ingestion has added files; may be nil
+	missed         chan struct{} // see seekSampler.enough
 	create         bool
 	readOnly       bool
 }
@@ -103,7 +108,8 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 			DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: i.Details}) },
 		},
 	}
-	opts.Levels[0].BlockSize = blockBytes // the other levels inherit it
+	opts.Levels[0].BlockSize = blockBytes // the other levels inherit both
+	opts.Levels[0].IndexBlockSize = indexBlockBytes
 	opts.TargetFileSizes[1] = baseFileBytes
 	// Most fresh files expire or are compacted soon, so only what a compaction writes is compressed.
 	compression := pebble.UniformDBCompressionSettings(sstable.SnappyCompression)
@@ -114,7 +120,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
 	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
-	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes}
+	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes, seeks: seekSampler{enough: o.missed}}
 	opts.EventListener.FlushEnd = func(pebble.FlushInfo) {
 		e.unflushed.reset()
 		clock.Wake(o.filed)
@@ -214,28 +220,24 @@ func (e *engine) release() error {
 // write commits frozen memtables, oldest first, in one batch or ingestion with their last one's position.
 func (e *engine) write(tables []*memtable) error {
 	e.splits.note(tables, e.ingestBytes)
-	if t, err := e.forIngest(tables); err != nil {
+	e.horizons.note(tables)
+	// Each view freezes a memtable. If these were written apart, a busy slot would get an operand from each, for every read to merge.
+	t, err := mergeMemtables(tables, false)
+	if err != nil {
 		return fmt.Errorf("merge tables: %w", err)
-	} else if t != nil {
+	}
+	if large, err := e.ingests(t); err != nil {
+		return fmt.Errorf("merge tables: %w", err)
+	} else if large {
 		return e.ingest(t)
 	}
-	size := int64(1 << 10)
-	for _, t := range tables {
-		size += t.bytes
+	b := dbOf(e).NewBatchWithSize(int(min(1<<10+t.bytes, 1<<26)))
+	if err := errors.Join(appendDeletions(b, t), appendSlots(e, b, t), appendMeta(b, t.meta), b.Set(keyApplied, t.position(), nil)); err != nil {
+		return errors.Join(fmt.Errorf("build the state store's write batch up to Raft index %d: %w", t.last, err), b.Close())
 	}
-	b := dbOf(e).NewBatchWithSize(int(min(size, 1<<26)))
-	for _, t := range tables {
-		if err := errors.Join(appendDeletions(b, t), appendSlots(e, b, t)); err != nil {
-			return errors.Join(fmt.Errorf("build the state store's write batch up to Raft index %d: %w", t.last, err), b.Close())
-		}
-	}
-	last, meta := tables[len(tables)-1], sumOfAllMeta(tables)
-	if err := errors.Join(appendMeta(b, meta), b.Set(keyApplied, last.position(), nil)); err != nil {
-		return errors.Join(fmt.Errorf("build the state store's write batch up to Raft index %d: %w", last.last, err), b.Close())
-	}
-	e.unflushed.add(tables, meta)
+	e.unflushed.add(tables, t.meta)
 	if err := b.Commit(pebble.NoSync); err != nil {
-		return fmt.Errorf("commit the state store's write batch up to Raft index %d: %w", last.last, err)
+		return fmt.Errorf("commit the state store's write batch up to Raft index %d: %w", t.last, err)
 	}
 	return b.Close() // the next batch reuses its memory
 }

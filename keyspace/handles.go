@@ -47,6 +47,12 @@ func newIterator(s snapshot, lower, upper []byte) (iterator, error) {
 	return it, nil
 }
 
+// bytesMissedBy returns the size of the blocks that an iterator has read from files, and not from the cache.
+func bytesMissedBy(it iterator) int64 {
+	stats := it.(*pebble.Iterator).Stats().InternalStats
+	return int64(stats.BlockBytes - stats.BlockBytesInCache)
+}
+
 // Cache keeps the blocks that the stores of a process have read.
 type Cache struct{ blocks interface{ Unref() } }
 

@@ -11,6 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/watershed-db/watershed/crdt"
 )
 
 // defaultIngestBytes is the size of slots at which a write makes database files itself, and at which a time gets its own file.
@@ -20,28 +22,17 @@ const defaultIngestBytes = 1 << 20
 // only a batch waits.
 const maxSublevels = 36
 
-// forIngest returns the memtables as one, if that is to be ingested. Otherwise it returns nil.
-func (e *engine) forIngest(tables []*memtable) (*memtable, error) {
+// ingests reports whether a frozen memtable is to be ingested.
+func (e *engine) ingests(t *memtable) (bool, error) {
 	size := int64(0)
-	for _, t := range tables {
-		if len(t.dropped) > 0 {
-			return nil, nil
-		}
-		for _, ct := range t.copies {
-			size += ct.size()
-		}
+	for _, ct := range t.copies {
+		size += ct.size()
 	}
-	if size < e.ingestBytes {
-		return nil, nil
+	if size < e.ingestBytes || len(t.dropped) > 0 {
+		return false, nil
 	}
-	all, err := mergeMemtables(tables, false)
-	if err != nil {
-		return nil, err
-	}
-	if enough, err := all.mergesTo(e.ingestBytes); !enough || dbOf(e).Metrics().Levels[0].Sublevels >= maxSublevels {
-		return nil, err
-	}
-	return all, nil
+	enough, err := t.mergesTo(e.ingestBytes)
+	return enough && dbOf(e).Metrics().Levels[0].Sublevels < maxSublevels, err
 }
 
 // mergesTo reports whether the slots of a frozen memtable still have a size once their runs are merged. Merging copies them, so it
@@ -92,10 +83,11 @@ func (e *engine) ingest(t *memtable) error {
 
 // sstableWriter writes keys in ascending order into one file after the other.
 type sstableWriter struct {
-	engine *engine
-	paths  []string
-	writer *sstable.Writer // nil between two files
-	bound  []byte          // the current file ends before this key, if it is not nil
+	engine  *engine
+	paths   []string
+	writer  *sstable.Writer // nil between two files
+	bound   []byte          // the current file ends before this key, if it is not nil
+	windows bool            // the current copy has no slot of a table or a global window
 }
 
 // moveTo ends the current file if a split lies between it and a key.
@@ -120,7 +112,11 @@ func (f *sstableWriter) open() (*sstable.Writer, error) {
 		return nil, err
 	}
 	f.paths = append(f.paths, path)
-	f.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(buffered(file)), fileOptionsOf(e))
+	options := fileOptionsOf(e)
+	if f.windows {
+		options.BlockSize = windowBlockBytes
+	}
+	f.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(buffered(file)), options)
 	return f.writer, nil
 }
 
@@ -156,6 +152,7 @@ func (f *sstableWriter) addCopy(c Copy, ct *copyTable) error {
 	if err := f.moveTo(appendCopy(nil, c)); err != nil {
 		return err
 	}
+	f.windows = ct.times[crdt.MaxTime] == nil
 	enough, own := f.engine.ingestBytes, f.engine.splits.ownsFiles(c)
 	if ct.isCut {
 		if err := f.deleteRange(appendCopy(nil, c), copyEnd(c, ct.cut)); err != nil {

@@ -63,7 +63,7 @@ func (v *View) Iter(c Copy, from, to int64) (*Iter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the state entries of %s: %w", c, err)
 	}
-	it.db = dbCursor{iter: iter, prefix: prefix, lower: lower}
+	it.db = dbCursor{iter: iter, seeks: v.seeks, prefix: prefix, lower: lower}
 	return it, nil
 }
 
@@ -271,6 +271,7 @@ func (c *memtableCursor) seek(time int64, tail []byte) {
 // dbCursor walks over the database's slots of one copy. Without an iter it is empty.
 type dbCursor struct {
 	iter   iterator
+	seeks  *seekSampler
 	prefix []byte
 	lower  []byte // the iterator's bound
 	seeked []byte
@@ -292,7 +293,7 @@ func (c *dbCursor) first() {
 func (c *dbCursor) seek(time int64, tail []byte) {
 	if c.iter != nil {
 		c.seeked = append(appendTime(append(c.seeked[:0], c.prefix...), time), tail...)
-		c.readKey(c.iter.SeekGE(c.seeked))
+		c.readKey(c.seeks.seek(c.iter, c.seeked))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
@@ -13,25 +12,33 @@ import (
 )
 
 // The merger makes a pass over the files every passEvery. What the pass before has seen is cold. A store with manyFiles more than its
-// bytes need also gets one whenever it has gained passFiles.
+// bytes need also gets one whenever it has gained passFiles. In a backlog, those passes merge only to keep it below backlogFiles.
 const (
-	passEvery = 5 * time.Minute
-	manyFiles = 40
-	passFiles = 8
+	passEvery    = 5 * time.Minute
+	manyFiles    = 40
+	passFiles    = 8
+	backlogFiles = 72
 )
 
 // bridgeFile is named as the files that the database removes when it opens, and apart from those of an ingestion.
 const bridgeFile = "temporary.999999999.dbtmp"
 
-// mergeColdFiles is the merger: the goroutine that merges and compresses cold files.
-func (s *Store) mergeColdFiles(ctx context.Context) {
+// runMerger is the merger: the goroutine that merges and compresses cold files, and those that make seeks slow.
+func (s *Store) runMerger(ctx context.Context) {
 	timer := time.NewTimer(passEvery)
 	defer timer.Stop()
 	for fewest := s.spareFiles(); ; {
+		waits := s.waitsForBacklog
 		select {
 		case <-ctx.Done():
 			return
+		case <-s.missed:
+			if err := s.mergeSought(ctx); err != nil && ctx.Err() == nil {
+				s.opts.Logger.Warn("overlapping files can't be merged yet", "error", err)
+			}
+			continue
 		case <-timer.C:
+			waits = never
 		case <-s.filed:
 			files := s.spareFiles()
 			if fewest = min(fewest, files); files < max(fewest+passFiles, manyFiles) {
@@ -39,12 +46,19 @@ func (s *Store) mergeColdFiles(ctx context.Context) {
 			}
 		}
 		fewest = s.spareFiles()
-		if err := s.mergePass(ctx); err != nil && ctx.Err() == nil {
+		if err := s.mergePass(ctx, waits); err != nil && ctx.Err() == nil {
 			s.opts.Logger.Warn("cold files can't be merged yet", "error", err)
 		}
 		timer.Reset(passEvery)
 	}
 }
+
+// waitsForBacklog reports whether cold files should stay as they are for now.
+func (s *Store) waitsForBacklog() bool {
+	return s.opts.Merges.inBacklog(time.Now()) && s.spareFiles() < backlogFiles
+}
+
+func never() bool { return false }
 
 // spareFiles returns how many more files the database has than if all were merged.
 func (s *Store) spareFiles() int64 {
@@ -64,26 +78,28 @@ func (s *Store) withEngine(do func(*engine) error) error {
 	return errors.Join(do(e), e.release())
 }
 
-// mergePass makes the merges that are due, in the order of their keys. From then on, what was written before it began is cold.
-func (s *Store) mergePass(ctx context.Context) error {
+// mergePass makes the merges that are due, in the order of their keys, until waits says to stop. From then on, what was written before it began is cold.
+func (s *Store) mergePass(ctx context.Context, waits func() bool) error {
 	var (
 		due    bool
 		cold   uint64
+		soon   expiring
 		passed *engine
 	)
 	err := s.withEngine(func(e *engine) error {
-		passed, cold = e, e.seen.Load()
+		passed, cold, soon = e, e.seen.Load(), e.horizons.forecast()
 		levels, newest, err := listFiles(e, cold)
 		e.seen.Store(newest)
+		soon.spare(levels)
 		_, due = pickColdMerge(levels, nil)
 		return err
 	})
-	for after := []byte(nil); due && err == nil; {
+	for after := []byte(nil); due && err == nil && !waits(); {
 		var made coldMerge
 		waited := s.opts.Merges.spend(ctx, func() int64 {
 			err = s.withEngine(func(e *engine) (err error) {
 				if e == passed { // else a restore has replaced the files
-					made, err = s.mergeNext(ctx, e, cold, after)
+					made, err = s.mergeNext(ctx, e, cold, soon, after)
 				}
 				return err
 			})
@@ -95,24 +111,58 @@ func (s *Store) mergePass(ctx context.Context) error {
 }
 
 // mergeNext makes the first merge after a key, and returns it, or a zero one if there is none.
-func (s *Store) mergeNext(ctx context.Context, e *engine, cold uint64, after []byte) (coldMerge, error) {
+func (s *Store) mergeNext(ctx context.Context, e *engine, cold uint64, soon expiring, after []byte) (coldMerge, error) {
 	levels, _, err := listFiles(e, cold)
+	soon.spare(levels)
 	m, found := pickColdMerge(levels, after)
 	if err != nil || !found {
 		return coldMerge{}, err
 	}
-	budget := s.opts.Merges
-	// The old files go only after the new ones are whole, and a compaction that runs out of space is fatal.
-	if spare := budget.spare(); m.bytes > spare {
-		budget.postponed.Add(1)
-		return coldMerge{}, fmt.Errorf("compaction of the state store is postponed: it needs up to %d bytes of disk, and only %d are available; free some disk space", m.bytes, max(spare, 0))
-	}
-	if err := mergeFiles(ctx, e, m.keyRange); err != nil {
+	if err := s.opts.Merges.rewrite(m.bytes, func() error { return mergeFiles(ctx, e, m.keyRange) }); err != nil {
 		return coldMerge{}, err
 	}
-	budget.merges.Add(1)
-	budget.bytes.Add(uint64(m.bytes))
 	return m, nil
+}
+
+// mergeSought merges overlapping files that seeks have paid for, if there are any.
+func (s *Store) mergeSought(ctx context.Context) (err error) {
+	waited := s.opts.Merges.spend(ctx, func() (bytes int64) {
+		err = s.withEngine(func(e *engine) (err error) {
+			bytes, err = s.mergeWorst(ctx, e)
+			return err
+		})
+		return bytes
+	})
+	return errors.Join(err, waited)
+}
+
+// mergeWorst is mergeSought in the store's turn. It returns the size of the files that it has rewritten.
+func (s *Store) mergeWorst(ctx context.Context, e *engine) (int64, error) {
+	levels, _, err := listFiles(e, 0)
+	if err != nil {
+		return 0, err
+	}
+	var key []byte
+	e.waste, key = e.waste.charged(levels, e.seeks.take())
+	if key == nil {
+		return 0, nil
+	}
+	budget, price := s.opts.Merges, int64(seekPrice)
+	if budget.inBacklog(time.Now()) {
+		price = backlogSeekPrice
+	}
+	files := e.waste.paidFor(levels, key, price)
+	if files == nil {
+		return 0, nil
+	}
+	for _, f := range files { // so a merge that fails is not tried again at once
+		delete(e.waste, f.number)
+	}
+	size := sizeOf(files)
+	if err := budget.rewrite(size, func() error { return dbOf(e).Compact(ctx, key, keyRange{key, key}.end(), false) }); err != nil {
+		return 0, err
+	}
+	return size, nil
 }
 
 // listFiles returns the database's files by level, and their highest sequence number. Files with none above cold are cold.
@@ -127,6 +177,7 @@ func listFiles(e *engine, cold uint64) (levels [][]tableFile, newest uint64, err
 			newest = max(newest, uint64(t.LargestSeqNum))
 			levels[i] = append(levels[i], tableFile{
 				keyRange:     keyRange{t.Smallest.UserKey, t.Largest.UserKey},
+				number:       uint64(t.FileNum),
 				size:         int64(t.Size),
 				content:      int64(t.TableStats.RawKeySize + t.TableStats.RawValueSize),
 				uncompressed: t.TableStats.CompressionType == sstable.NoCompression,
@@ -140,7 +191,7 @@ func listFiles(e *engine, cold uint64) (levels [][]tableFile, newest uint64, err
 // mergeFiles has the database rewrite the files of some keys. It compacts files of the lowest level only together with one above them, so
 // it gets a bridge: a file that deletes the range keys there. A store has no range keys, so that changes nothing, and the compaction drops it.
 func mergeFiles(ctx context.Context, e *engine, keys keyRange) error {
-	end := append(slices.Clip(keys.last), 0)
+	end := keys.end()
 	path := e.fs.PathJoin(e.dir, bridgeFile)
 	file, err := e.fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {

@@ -47,7 +47,7 @@ func aged(t *testing.T, o Options, spare func() int64) *Store {
 		m := dbOf(s.mu.engine).Metrics()
 		return m.Compact.NumInProgress == 0 && m.Levels[0].Sublevels < compactSublevels
 	})
-	check(t, s.mergePass(t.Context()))
+	check(t, s.mergePass(t.Context(), never))
 	if n := len(slotFiles(t, s)); n != agedWindows {
 		t.Fatalf("%d files before any is cold, want %d", n, agedWindows)
 	}
@@ -79,7 +79,7 @@ func TestColdFilesAreMergedAndCompressedOnce(t *testing.T) {
 	}
 	before := must[*View](t)(s.View())
 	for range 3 {
-		check(t, s.mergePass(t.Context()))
+		check(t, s.mergePass(t.Context(), never))
 	}
 	files, budget := slotFiles(t, s), s.opts.Merges
 	if len(files) != 1 || files[0].uncompressed || uint64(files[0].size) > budget.Bytes()/2 || budget.Merges() != 1 {
@@ -121,10 +121,10 @@ func TestAMergeDoesNotRewriteTheFullFilesOfEarlierOnes(t *testing.T) {
 	for time := int64(1); time <= windows; time++ {
 		written += writeMegabyte(t, s, time, random)
 		if time%perPass == 0 {
-			check(t, s.mergePass(t.Context()))
+			check(t, s.mergePass(t.Context(), never))
 		}
 	}
-	check(t, s.mergePass(t.Context()))
+	check(t, s.mergePass(t.Context(), never))
 	times, files := float64(s.opts.Merges.Bytes())/float64(written), len(slotFiles(t, s))
 	t.Logf("merges have rewritten the data %.1f times, and left %d files", times, files)
 	if most := int(written/fileWorth) + 3; times > 2 || files > most {
@@ -173,7 +173,7 @@ func TestAPowerLossDuringAMergeLosesNothing(t *testing.T) {
 	mu.Lock()
 	watched = true
 	mu.Unlock()
-	check(t, errors.Join(s.mergePass(t.Context()), s.Close()))
+	check(t, errors.Join(s.mergePass(t.Context(), never), s.Close()))
 
 	merged := map[bool]int{}
 	for _, fs := range crashes {
@@ -184,7 +184,7 @@ func TestAPowerLossDuringAMergeLosesNothing(t *testing.T) {
 			t.Errorf("left over: %s", names)
 		}
 		s.opts.Merges = NewMergeBudget(math.Inf(1), plenty)
-		check(t, errors.Join(s.mergePass(t.Context()), s.mergePass(t.Context())))
+		check(t, errors.Join(s.mergePass(t.Context(), never), s.mergePass(t.Context(), never)))
 		if n := len(slotFiles(t, s)); n != 1 {
 			t.Errorf("%d files after the merge was made again", n)
 		}
@@ -200,13 +200,13 @@ func TestAMergeWaitsForRoomOnTheDisk(t *testing.T) {
 	spare := int64(1 << 10)
 	s := aged(t, ingesting(t, vfs.NewMem()), func() int64 { return spare })
 	defer func() { check(t, s.Close()) }()
-	err := s.mergePass(t.Context())
+	err := s.mergePass(t.Context(), never)
 	if n := len(slotFiles(t, s)); err == nil || !strings.Contains(err.Error(), "1024 are available") || n != agedWindows || s.opts.Merges.Postponed() != 1 {
 		t.Errorf("without room: %v, %d files, %d merges postponed", err, n, s.opts.Merges.Postponed())
 	}
 	writeWindow(t, s, agedWindows)
 	spare = 1 << 20
-	check(t, s.mergePass(t.Context()))
+	check(t, s.mergePass(t.Context(), never))
 	if n := len(slotFiles(t, s)); n != 2 {
 		t.Errorf("%d files once there is room, want the merged one and the new one", n)
 	}
@@ -230,7 +230,7 @@ func TestADiskThatFillsDuringAMergeLosesNothing(t *testing.T) {
 		}
 		s := aged(t, o, plenty)
 		full.Store(true)
-		if err := s.mergePass(t.Context()); !errors.Is(err, syscall.ENOSPC) {
+		if err := s.mergePass(t.Context(), never); !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("with no room for %s: %v", file, err)
 		}
 		await(t, func() bool { return failed.Load() == fatal })
@@ -255,7 +255,7 @@ func TestALateRecordCountsOnceDuringAndAfterTheMergeOfItsWindow(t *testing.T) {
 	defer func() { check(t, s.Close()) }()
 	armed.Store(true)
 	merged := make(chan error)
-	go func() { merged <- s.mergePass(t.Context()) }()
+	go func() { merged <- s.mergePass(t.Context(), never) }()
 	<-reached
 	writeWindow(t, s, 3)
 	close(resume)
@@ -266,7 +266,7 @@ func TestALateRecordCountsOnceDuringAndAfterTheMergeOfItsWindow(t *testing.T) {
 		writeWindow(t, s, time)
 	}
 	checkWindows(t, s, 2*agedWindows+1)
-	check(t, errors.Join(s.mergePass(t.Context()), s.mergePass(t.Context())))
+	check(t, errors.Join(s.mergePass(t.Context(), never), s.mergePass(t.Context(), never)))
 	if n := len(slotFiles(t, s)); n != 1 {
 		t.Errorf("%d files once the late records are cold", n)
 	}
@@ -294,4 +294,58 @@ func TestABudgetHasOneMergeAtATimeAndKeepsItsRate(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestABacklogIsARunOfFastWrites(t *testing.T) {
+	b, now := NewMergeBudget(1000*backlogShare, plenty), time.Unix(0, 0)
+	for _, c := range []struct {
+		seconds, perSecond int64
+		backlog            bool
+	}{{60, 900, false}, {1, 1500, false}, {60, 5000, true}, {1, 0, true}, {1, 0, false}} {
+		for range 10 * c.seconds {
+			now = now.Add(time.Second / 10)
+			b.noteWrite(now, c.perSecond/10)
+		}
+		if b.inBacklog(now) != c.backlog {
+			t.Errorf("after %+v: %v", c, !c.backlog)
+		}
+	}
+}
+
+func TestColdFilesWaitForABacklogUntilTheyAreTooMany(t *testing.T) {
+	s := aged(t, ingesting(t, vfs.NewMem()), plenty)
+	defer func() { check(t, s.Close()) }()
+	pass := func() uint64 {
+		s.opts.Merges.paced = time.Now().Add(time.Hour)
+		check(t, s.mergePass(t.Context(), s.waitsForBacklog))
+		return s.opts.Merges.Bytes()
+	}
+	if n := pass(); n > 0 {
+		t.Errorf("%d bytes are rewritten in a backlog", n)
+	}
+	for time := range int64(backlogFiles) {
+		writeWindow(t, s, agedWindows+time)
+	}
+	if pass() == 0 {
+		t.Errorf("%d files are not merged", s.spareFiles())
+	}
+}
+
+func TestFilesThatSoonExpireAreMergedOnlyIfTheHorizonStops(t *testing.T) {
+	s := must[*Store](t)(Open(ingesting(t, vfs.NewMem())))
+	defer func() { check(t, s.Close()) }()
+	s.opts.Merges = NewMergeBudget(math.Inf(1), plenty)
+	for time := range int64(agedWindows) {
+		writeWindow(t, s, time)
+	}
+	for i, horizon := range []int64{-100, -1, -1} {
+		w := window(uint64(agedWindows+1+i), int64(1000+i))
+		w.Cut(testCopies[0], horizon)
+		check(t, s.Apply(w))
+		must[uint64](t)(s.awaitWritten())
+		check(t, s.mergePass(t.Context(), never))
+		if n := s.opts.Merges.Bytes(); (n > 0) != (i == 2) {
+			t.Errorf("pass %d has rewritten %d bytes", i, n)
+		}
+	}
 }

@@ -41,6 +41,8 @@ type Options struct {
 	// TableBytes is about how large the active memtable grows before it is frozen; up to two more wait to be written. Default
 	// 16 MiB.
 	TableBytes int64
+	// Tables is shared by the stores of a process, and lets memtables outgrow TableBytes while few stores are open. Default: they don't.
+	Tables *TableBudget
 	// MaxAge is the longest that a memtable stays active, so that a restart has little to replay. Default 5 s.
 	MaxAge time.Duration
 
@@ -60,6 +62,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.TableBytes = cmp.Or(o.TableBytes, 16<<20)
+	o.Tables = cmp.Or(o.Tables, new(TableBudget))
 	o.MaxAge = cmp.Or(o.MaxAge, 5*time.Second)
 	return o, nil
 }
@@ -83,6 +86,7 @@ type Store struct {
 	wake   chan struct{} // to the writer; holds one
 	purges chan struct{} // wakes reclaim
 	filed  chan struct{} // wakes the merger when the database has gained files
+	missed chan struct{} // wakes the merger when seeks have missed the cache
 	aged   *time.Timer   // wakes the writer; see ageLocked
 	turn   time.Time     // see firstTurn
 	broken chan struct{} // closed by fail
@@ -121,6 +125,7 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opts: o, wake: make(chan struct{}, 1), filed: make(chan struct{}, 1), broken: make(chan struct{}), quit: make(chan struct{})}
+	s.missed = make(chan struct{}, 1)
 	s.mu.changed = sync.NewCond(&s.mu.Mutex)
 	s.lock, err = lockDir(o.FS, o.Dir)
 	if err != nil {
@@ -135,6 +140,7 @@ func Open(o Options) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("open store %s: %w", o.Dir, err), e.release(), s.lock.Close())
 	}
 	s.installLocked(e, at)
+	o.Tables.stores.Add(1)
 	s.purges = make(chan struct{}, 1)
 	s.aged, s.turn = time.NewTimer(o.MaxAge), firstTurn(o)
 	s.aged.Stop()
@@ -145,7 +151,7 @@ func Open(o Options) (*Store, error) {
 		cancel()
 	})
 	if o.Merges != nil {
-		s.tasks.Go(func() { s.mergeColdFiles(ctx) })
+		s.tasks.Go(func() { s.runMerger(ctx) })
 	}
 	s.tasks.Go(func() { s.reclaim(ctx) })
 	s.tasks.Go(s.run)
@@ -159,7 +165,7 @@ const minPebbleMemtable = 64 << 10
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
 		fs: s.opts.FS, cache: s.opts.Cache, pebbleMemtable: uint64(max(s.opts.TableBytes, minPebbleMemtable)), logger: s.opts.Logger, fatal: s.fail,
-		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed,
+		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed, missed: s.missed,
 	}
 }
 
@@ -224,10 +230,12 @@ func (s *Store) Apply(w *Writes) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.bytes >= (Tables-1)*s.opts.TableBytes {
+	size := s.tableBytes()
+	if s.mu.bytes >= (Tables-1)*size {
 		s.mu.stalls++
+		s.wantLocked(s.mu.frozen[len(s.mu.frozen)-1].last) // the size may have shrunk since they were frozen
 	}
-	for s.usableLocked() == nil && s.mu.bytes >= (Tables-1)*s.opts.TableBytes {
+	for s.usableLocked() == nil && s.mu.bytes >= (Tables-1)*size {
 		s.mu.changed.Wait()
 	}
 	if err := s.usableLocked(); err != nil {
@@ -236,11 +244,15 @@ func (s *Store) Apply(w *Writes) error {
 	if w.Index <= s.mu.applied.index {
 		return fmt.Errorf("apply Raft index %d to a state store at index %d: %w", w.Index, s.mu.applied.index, ErrStale)
 	}
+	held := s.mu.active.bytes
 	s.mu.active.apply(w)
+	if s.opts.Merges != nil {
+		s.opts.Merges.noteWrite(time.Now(), s.mu.active.bytes-held)
+	}
 	s.ageLocked()
 	s.notePurgedLocked(w)
 	s.mu.applied = position{w.Index, w.Chain}
-	if s.mu.active.bytes >= s.opts.TableBytes {
+	if s.mu.active.bytes >= size {
 		s.freezeLocked()
 		s.wantLocked(w.Index)
 	}
@@ -287,7 +299,7 @@ func (s *Store) freezeLocked() {
 	s.mu.frozen = append(s.mu.frozen, s.mu.active)
 	s.mu.bytes += s.mu.active.bytes
 	s.mu.active = newMemtableAfter(s.mu.active)
-	if s.mu.bytes >= s.opts.TableBytes {
+	if s.mu.bytes >= s.tableBytes() {
 		s.wantLocked(s.mu.applied.index)
 	}
 }
@@ -313,6 +325,7 @@ func (s *Store) Close() error {
 	s.mu.changed.Broadcast()
 	s.mu.Unlock()
 	close(s.quit)
+	s.opts.Tables.stores.Add(-1)
 	s.tasks.Wait()
 	s.views.Wait()
 	if err == nil {

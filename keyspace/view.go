@@ -15,6 +15,7 @@ type View struct {
 	tables []*memtable // frozen, newest first
 	snap   snapshot
 	engine *engine
+	seeks  *seekSampler
 	at     position
 	merge  func() // runs on Close, when nobody waits for a lock that the reader holds; may be nil
 	closed func()
@@ -52,6 +53,7 @@ func (s *Store) View() (*View, error) {
 	s.freezeLocked()
 	frozen, written, writing := s.mu.frozen, s.mu.written, s.mu.writing > 0
 	v := &View{snap: dbOf(s.mu.engine).NewSnapshot(), engine: s.mu.engine.acquire(), at: s.mu.applied, closed: s.views.Done, reads: &s.reads}
+	v.seeks = &v.engine.seeks
 	if len(frozen)-s.mu.writing > mergeAbove {
 		v.merge = s.mergeFrozen
 	}
@@ -86,7 +88,7 @@ func (s *Store) Pinned(views []*View) (sizes []int64) {
 		counted[t] = true
 	}
 	s.mu.Unlock()
-	room := (Tables + 1) * s.opts.TableBytes
+	room := (Tables + 1) * s.tableBytes()
 	for _, v := range views {
 		var size int64
 		for _, t := range v.tables {
@@ -204,7 +206,7 @@ func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 			return sum.result()
 		}
 	}
-	value, err := getCopy(v.snap, AppendDataKey(nil, c, s))
+	value, err := v.seeks.get(v.snap, AppendDataKey(nil, c, s))
 	if err != nil {
 		return nil, false, err
 	}

@@ -134,7 +134,7 @@ func (s *Store) pickMerge() (older, newer *memtable) {
 	}
 	for i := len(open) - 1; i > 0; i-- {
 		a, b := open[i-1], open[i]
-		if a.bytes <= 2*b.bytes && a.bytes+b.bytes <= s.opts.TableBytes/8 {
+		if a.bytes <= 2*b.bytes && a.bytes+b.bytes <= s.tableBytes()/8 {
 			return a, b
 		}
 	}
