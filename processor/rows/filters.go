@@ -1,6 +1,8 @@
 package rows
 
 import (
+	"math"
+	"math/bits"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +20,10 @@ const (
 	filterWords = 1 << 19
 	// A filter has a word for so many keys while there is room. With more than fullWord it would pass nearly all.
 	keysInWord, fullWord = 2, 32
+	// fewLanes is the most lanes in which a key is simply sought.
+	fewLanes = 4
+	// A seek pays for walking over keysPerSeek keys. The first walk is tried after firstWalk seeks, which is a power of four.
+	keysPerSeek, firstWalk = 8, 64
 )
 
 // filter is a Bloom filter of the keys of a slice. Without words it passes every key. It is safe for concurrent use.
@@ -39,13 +45,13 @@ func (f *filter) passes(hash uint64) bool {
 	if len(f.words) == 0 {
 		return true
 	}
-	word, bits := f.place(hash)
-	return word.Load()&bits == bits
+	word, mask := f.place(hash)
+	return word.Load()&mask == mask
 }
 
 func (f *filter) add(hash uint64) {
-	word, bits := f.place(hash)
-	word.Or(bits)
+	word, mask := f.place(hash)
+	word.Or(mask)
 }
 
 // hashOfKey has a seed, since the keys of a shard share the first bits of their usual hash.
@@ -66,16 +72,17 @@ type Filters struct {
 }
 
 type sliceKeys struct {
-	filter *filter // nil until a reader has made it
-	since  uint64  // it holds for views from this index on; without a filter, that of the last change
-	room   int     // for keys that come late
-	wanted int     // bytes that were refused for its filter, which then passes every key
+	filter *filter        // nil until a reader has made it
+	since  uint64         // it holds for views from this index on; without a filter, that of the last change
+	room   int            // for keys that come late
+	wanted int            // bytes that were refused for its filter, which then passes every key
+	seeks  *atomic.Uint64 // of all readers, while it has no filter; may be nil
 }
 
-// NeedsFilters reports whether a stage is a join with more slices in its reach than a reader has cursors.
+// NeedsFilters reports whether a stage is a join with more than a few slices in its reach.
 func NeedsFilters(s *plan.Stage) bool {
 	join := s.Join()
-	return join != nil && join.Kind == plan.Interval && s.Window.Size/s.Window.Every > maxSeekers
+	return join != nil && join.Kind == plan.Interval && s.Window.Size/s.Window.Every > fewLanes
 }
 
 // NewFilters returns the Filters of a stage that needs them. Note must get all that changes after an applied index.
@@ -103,9 +110,12 @@ func (f *Filters) Note(index uint64, deltas []crdt.Delta) {
 	for i := range deltas {
 		slot := &deltas[i].Slot
 		s := f.slices[slot.Time]
+		if s.filter == nil && s.since == index {
+			continue
+		}
 		if s.filter == nil || s.room == 0 {
 			f.memory.Shrink(s.filter.bytes())
-			f.set(slot.Time, sliceKeys{since: index})
+			f.set(slot.Time, sliceKeys{since: index, seeks: s.seeks})
 		} else if hash := hashOfKey(f.keys.UserKey(slot.Key)); !s.filter.passes(hash) {
 			s.filter.add(hash)
 			s.room--
@@ -143,6 +153,22 @@ func (f *Filters) get(time int64, index uint64) *filter {
 	return nil
 }
 
+// seeksIn returns the counter of the seeks in a slice without a filter.
+func (f *Filters) seeksIn(time int64) *atomic.Uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s, known := f.slices[time]
+	if s.seeks != nil {
+		return s.seeks
+	}
+	if !known {
+		s.since = f.floor
+	}
+	s.seeks = new(atomic.Uint64)
+	f.set(time, s)
+	return s.seeks
+}
+
 // put keeps a filter that was made from the view at an index, unless its slice may have changed since.
 func (f *Filters) put(time int64, index uint64, made *filter) {
 	f.mu.Lock()
@@ -158,7 +184,7 @@ func (f *Filters) put(time int64, index uint64, made *filter) {
 		s.wanted = made.bytes()
 		made = new(filter)
 	}
-	s.filter = made
+	s.filter, s.seeks = made, nil
 	s.room = 1 + keysInWord*len(made.words)
 	f.set(time, s)
 }
@@ -174,6 +200,7 @@ type sieve struct {
 type laneFilter struct {
 	time int64
 	*filter
+	seeks *atomic.Uint64 // while it has no filter
 }
 
 // Share lets the reader keep its filters for others. Its Store is the view at an applied index.
@@ -182,7 +209,7 @@ func (r *JoinReader) Share(f *Filters, index uint64) { r.sieve.shared, r.sieve.i
 // nextLane returns the first lane from one on that may have records of the present key, or one that begins after a time.
 func (r *JoinReader) nextLane(lane, input int, to int64) int {
 	n := len(r.lanes)
-	if n <= maxSeekers || r.comparesStores(input) {
+	if n <= fewLanes || r.comparesStores(input) {
 		return lane
 	}
 	if r.sieve.ring == nil {
@@ -193,10 +220,10 @@ func (r *JoinReader) nextLane(lane, input int, to int64) int {
 	at := (int(time/every%int64(n)) + n) % n
 	for start := r.laneStart(lane); lane < n && start <= to; lane++ {
 		held := &r.sieve.ring[at]
-		if held.filter == nil || held.time != time {
-			*held = laneFilter{time, r.filterOf(time)}
+		if held.time != time || *held == (laneFilter{}) {
+			*held = r.sieve.laneAt(time)
 		}
-		if held.passes(hash) {
+		if r.mayHave(lane, held, hash) {
 			break
 		}
 		time += every
@@ -208,22 +235,56 @@ func (r *JoinReader) nextLane(lane, input int, to int64) int {
 	return lane
 }
 
-func (r *JoinReader) filterOf(time int64) *filter {
-	shared := r.sieve.shared
-	if shared == nil {
-		return r.makeFilter(time)
-	}
-	f := shared.get(time, r.sieve.index)
-	if f == nil {
-		if f = r.makeFilter(time); r.err == nil {
-			shared.put(time, r.sieve.index, f)
+// mayHave reports whether a lane may have the key with a hash. It makes the lane's filter when that is due.
+func (r *JoinReader) mayHave(lane int, held *laneFilter, hash uint64) bool {
+	if held.filter == nil {
+		if keys := r.keysToWalk(lane, held); keys > 0 {
+			held.filter = r.makeFilter(held.time, keys)
+		}
+		if held.filter == nil {
+			return true
+		}
+		if r.sieve.shared != nil && r.err == nil {
+			r.sieve.shared.put(held.time, r.sieve.index, held.filter)
 		}
 	}
-	return f
+	return held.passes(hash)
 }
 
-// makeFilter walks over the keys of a slice.
-func (r *JoinReader) makeFilter(time int64) *filter {
+// keysToWalk counts a seek in a lane without a filter, and returns how many keys a walk for its filter may take now.
+//
+// Lanes that share cursors get their filters at once. For others, seeks have to pay first: a walk is tried whenever their number has
+// quadrupled. So neither a query for one key, nor a slice that changes too fast for its filter to be kept, costs a walk each time.
+func (r *JoinReader) keysToWalk(lane int, held *laneFilter) int {
+	if len(r.lanes) > maxSeekers {
+		return math.MaxInt
+	}
+	if lane == len(r.lanes)-1 { // most keys are sought because this lane has them
+		return 0
+	}
+	if s := r.seekers[lane]; s != nil && s.low.Time == held.time && (s.least == nil || s.least.at.Time > held.time) {
+		return 0 // the cursor is past the slice and stays there, as where keys ascend with time
+	}
+	seeks := held.seeks.Add(1)
+	if seeks < firstWalk || bits.OnesCount64(seeks) > 1 || bits.TrailingZeros64(seeks)%2 > 0 {
+		return 0
+	}
+	return int(seeks) * keysPerSeek
+}
+
+// laneAt returns what is known of the slice at a time.
+func (s *sieve) laneAt(time int64) laneFilter {
+	if s.shared == nil {
+		return laneFilter{time: time, seeks: new(atomic.Uint64)}
+	}
+	if f := s.shared.get(time, s.index); f != nil {
+		return laneFilter{time: time, filter: f}
+	}
+	return laneFilter{time: time, seeks: s.shared.seeksIn(time)}
+}
+
+// makeFilter walks over the keys of a slice. It returns nil if there are more than limit.
+func (r *JoinReader) makeFilter(time int64, limit int) *filter {
 	most := max(filterWords/len(r.lanes), 1)
 	hashes := r.sieve.hashes[:0]
 	for r.sought = r.sought[:0]; ; {
@@ -233,6 +294,9 @@ func (r *JoinReader) makeFilter(time int64) *filter {
 		}
 		if len(hashes) == most*fullWord {
 			return new(filter)
+		}
+		if len(hashes) == limit {
+			return nil
 		}
 		key, _ := record.Cut(s.least.at.Key)
 		hashes = append(hashes, hashOfKey(key))
