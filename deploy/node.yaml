@@ -147,7 +147,7 @@ kafka:
   #   pulsar: {url: "pulsar+ssl://HOST:6651/TENANT/NAMESPACE", admin_url: "https://HOST:8443", token: "file:/run/pulsar/token", tls: {ca: FILE}}
 
 # The memory limit of the node's process, however many keys it holds: 256MiB or more. The defaults of worker.memory, store.cache and
-# store.table shrink to fit, and the garbage collector stays within the rest. Set it a tenth below a container's limit. Processors are not
+# store.table follow it, and the garbage collector stays within the rest. Set it a tenth below a container's limit. Processors are not
 # part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
 #memory: 2GiB
 
@@ -259,7 +259,7 @@ edition: 2027
 
 # The shards' stores.
 #store:
-#  cache: 128MiB               # cache for blocks read, for all shards together. Default: 128MiB
+#  cache: 128MiB               # cache for blocks read, for all shards together. Default: up to a quarter of `memory`, or 128MiB without it
 #  table: 16MiB                # memory for data that is not written to the store yet, per shard; up to three times this. Default: 16MiB
 #  min_free: 1GiB              # free space to keep on the disk. A node with less leads no shard. If a majority of a shard's
                               # nodes has less, new writes fail with RESOURCE_EXHAUSTED until there is room again; reads

@@ -89,7 +89,7 @@ func (n *Node) openMerges() {
 	count := func(name, help string, value func() uint64) {
 		n.metrics.Now.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}
-	count("watershed_store_merges_total", "Merges of the stores' cold files.", n.merges.Merges)
+	count("watershed_store_merges_total", "Merges of the stores' cold or overlapping files.", n.merges.Merges)
 	count("watershed_store_merged_bytes_total", "Bytes of the files that those merges have rewritten.", n.merges.Bytes)
 	count("watershed_store_merges_postponed_total", "Merges that were put off for lack of disk space.", n.merges.Postponed)
 }
@@ -167,7 +167,7 @@ func (n *Node) exportBounds() {
 		func() uint64 {
 			return n.sumOverShards(func(x *replica.Replica) uint64 { return x.Backlog().Refused() })
 		})
-	n.bounds.Show("shard_table_bytes", func() int64 { return keyspace.Tables * int64(c.Store.Table) },
+	n.bounds.Show("shard_table_bytes", func() int64 { return keyspace.Tables * n.tables.Each() },
 		func() int64 {
 			return n.maxOverShards(func(x *replica.Replica) int64 { held, _ := x.MemtableUse(); return held })
 		},

@@ -133,6 +133,7 @@ type Node struct {
 	lock     *os.File
 	cache    *keyspace.Cache
 	merges   *keyspace.MergeBudget
+	tables   *keyspace.TableBudget
 	bounds   *limit.Set
 	disk     *limit.Disk
 	readers  *limit.Readers
@@ -244,6 +245,7 @@ func (n *Node) openHost() (err error) {
 		return err
 	}
 	n.cache = keyspace.NewCache(int64(c.BlockCache()))
+	n.tables = keyspace.NewTableBudget(int64(c.Shards)*int64(c.Store.Table), int64(c.LargestTable()))
 	return nil
 }
 

@@ -228,7 +228,7 @@ func (k *checker) tuning(c Config) {
 	duration("checkpoints.max_age", c.Checkpoints.MaxAge, time.Minute, 10*366*24*time.Hour)
 	between(k, "worker.tasks", c.Worker.Tasks, 0, 1024)
 	between(k, "worker.memory", c.Worker.Memory, 16<<20, 1<<40)
-	between(k, "store.cache", c.Store.Cache, 1<<20, 1<<40)
+	between(k, "store.cache", c.Store.Cache, 1<<20, maxCache)
 	between(k, "store.table", c.Store.Table, 64<<10, 1<<30)
 	between(k, "raft.log_bytes", c.Raft.LogBytes, MinLogBytes, 1<<40)
 	o := c.Ownership

@@ -10,6 +10,10 @@ const (
 	minHeap Size = 64 << 20
 	// minFetchMemory holds a few of a producer's batches.
 	minFetchMemory Size = 4 << 20
+	// smallMemory is the Memory up to which a node needs nearly all of it for its buffers.
+	smallMemory Size = 1 << 30
+	// maxTable bounds the default of Store.Table, and maxCache any Store.Cache.
+	maxTable, maxCache Size = 16 << 20, 1 << 40
 	// A database holds at most this many tables in memory: the one that is written, those that are flushed, and one for
 	// reuse.
 	storeTables, logTables = 3, 4
@@ -26,8 +30,28 @@ func (c Config) share(parts int, least, most Size) Size {
 // fitMemory fills in the sizes that were not given, so that they fit into Memory together.
 func (c *Config) fitMemory() {
 	or(&c.Worker.Memory, c.share(16, 16<<20, 256<<20))
-	or(&c.Store.Cache, c.share(16, 1<<20, 128<<20))
-	or(&c.Store.Table, c.share(32*c.Shards, 64<<10, 16<<20))
+	or(&c.Store.Table, c.defaultTable())
+	or(&c.Store.Cache, c.defaultCache())
+}
+
+// defaultTable leaves room for a replica of every shard, since a node may come to hold them all.
+func (c Config) defaultTable() Size { return c.share(32*c.Shards, 64<<10, maxTable) }
+
+// LargestTable returns how far Store.Table may grow while the node has replicas of only some shards. Only the default grows.
+func (c Config) LargestTable() Size {
+	if c.Store.Table == c.defaultTable() && !c.Witness() {
+		return maxTable
+	}
+	return c.Store.Table
+}
+
+// defaultCache returns a sixteenth of smallMemory, and a quarter of the rest of Memory. Where sizes that were given leave little of the
+// heap, it grows less.
+func (c Config) defaultCache() Size {
+	c.Store.Cache = c.share(16, 1<<20, 128<<20)
+	wanted := smallMemory/16 + (c.Memory-smallMemory)/4
+	spare := c.Heap() - 2*c.Worker.Memory - storeTables*Size(c.Shards)*c.Store.Table
+	return c.Store.Cache + max(min(min(wanted, maxCache)-c.Store.Cache, spare/2), 0)&^(64<<10-1)
 }
 
 // FetchMemory returns the bound on the records that were fetched for all jobs. The worker's own memory is for what it makes of them.

@@ -12,8 +12,33 @@ func TestDefaultsFitIntoAnyMemory(t *testing.T) {
 		}
 	}
 	without, plenty := Config{Shards: 8}.Defaults(), Config{Shards: 8, Memory: 64 << 30}.Defaults()
-	if without.Store != plenty.Store || without.Worker != plenty.Worker || without.Store.Table != 16<<20 {
+	if without.Store.Table != plenty.Store.Table || without.Worker != plenty.Worker || without.Store.Table != 16<<20 {
 		t.Errorf("without a limit %+v %+v, with a high one %+v %+v", without.Store, without.Worker, plenty.Store, plenty.Worker)
+	}
+}
+
+func TestTheCacheFollowsMemory(t *testing.T) {
+	for memory, want := range map[Size]Size{0: 128 << 20, MinMemory: 16 << 20, 1 << 30: 64 << 20, 1800 << 20: 258 << 20, 8 << 30: 1856 << 20, 64 << 30: 16192 << 20} {
+		if got := (Config{Memory: memory, Shards: 32}).Defaults().Store.Cache; got != want {
+			t.Errorf("%s of memory give a cache of %s, want %s", memory, got, want)
+		}
+	}
+}
+
+func TestTheCacheLeavesRoomForSizesThatWereGiven(t *testing.T) {
+	for _, c := range []Config{{Worker: Worker{Memory: 7 << 30}}, {Store: Store{Table: 300 << 20}}} {
+		c.Memory, c.Shards = 8<<30, 8
+		if c = c.Defaults(); c.Store.Cache != 128<<20 || c.Heap() < c.Worker.Memory {
+			t.Errorf("%+v leaves a heap of %s for a worker of %s", c.Store, c.Heap(), c.Worker.Memory)
+		}
+	}
+}
+
+func TestOnlyTheDefaultTableGrows(t *testing.T) {
+	for given, want := range map[Size]Size{0: 16 << 20, 1 << 20: 1 << 20, 20 << 20: 20 << 20} {
+		if got := (Config{Memory: 4 << 30, Shards: 32, Store: Store{Table: given}}).Defaults().LargestTable(); got != want {
+			t.Errorf("a table of %s grows to %s, want %s", given, got, want)
+		}
 	}
 }
 

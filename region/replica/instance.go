@@ -63,7 +63,7 @@ func (r *Replica) start() error {
 	fail := func(err error) { r.fail(l, err) }
 	store, err := keyspace.Open(keyspace.Options{
 		Dir: r.o.Dir, Fatal: fail, Cache: r.o.Cache, Logger: r.logger.Named("store"), TableBytes: r.o.TableBytes,
-		FS: r.o.Host.WatchFS(vfs.Default), Merges: r.o.Merges,
+		FS: r.o.Host.WatchFS(vfs.Default), Merges: r.o.Merges, Tables: r.o.Tables,
 	})
 	if err != nil {
 		l.ended.Store(true)

@@ -35,6 +35,7 @@ type Options struct {
 	Await  bool
 	Cache  *keyspace.Cache       // shared by the stores of the node; nil for one of its own
 	Merges *keyspace.MergeBudget // shared likewise; nil if cold files are not merged
+	Tables *keyspace.TableBudget // shared likewise; nil if TableBytes is fixed
 	// TableBytes is the size of the store's in-memory table; 0 for the default.
 	TableBytes int64
 	// ReadMemory, if set, bounds what the reads of all the node's replicas hold.
