@@ -22,6 +22,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"profile":    profile,
 	"region":     measureRegion,
 	"memory":     measureMemory,
+	"large":      measureLargeJoin,
 	"distinct":   measureDistinct,
 	"table":      measureTable,
 	"loss":       measureLoss,

@@ -2,7 +2,7 @@
 # Measures Watershed on this machine and prints Markdown tables: `watershed run` beside a hand-written scan of the same
 # files, then one region of three nodes fed from an embedded Kafka, and what the
 # loss of a node costs it. bench/RESULTS.md says what they mean.
-# Usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|sustain|many|sizing|steady|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
+# Usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|large|watchers|emit|flip|failover|peers|latency|sustain|many|sizing|steady|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
 # CHECKPOINT_EVENTS, CHECKPOINT_KEYS, CHECKPOINT_PAD and RESTART from the environment.
 # Exit status 75 says that a measurement was left out for want of its data.
 set -euo pipefail
@@ -135,6 +135,7 @@ flip) flip ;;
 failover) failover ;;
 soak) soak ;;
 week) for restarts in true false; do "$dir/bench" week --watershed "$dir/watershed" --restarts=$restarts; done ;;
+large) "$dir/bench" large --watershed "$dir/watershed" ;;
 loss) loss ;;
 stop) stop ;;
 shards) shards ;;
@@ -147,6 +148,6 @@ run) run ;;
 region) region ;;
 checkpoint) checkpoint ;;
 all) run && region && loss && shards && reads && checkpoint && flip ;;
-*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|watchers|emit|flip|failover|peers|latency|sustain|many|sizing|steady|all]" >&2 && exit 2 ;;
+*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|share|replay|restart|checkpoint|soak|week|large|watchers|emit|flip|failover|peers|latency|sustain|many|sizing|steady|all]" >&2 && exit 2 ;;
 esac
 [ -z "$left_out" ] || { echo "LEFT OUT: $left_out" >&2 && exit 75; }
