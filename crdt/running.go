@@ -58,6 +58,28 @@ func (c *Running) Size() int {
 	return n
 }
 
+// CutSets returns a copy of an encoded cell without its sets, and calls each with their members, which are valid during the call.
+// It is for Watershed's own packages.
+func CutSets(cell []byte, each func(column int, member []byte)) ([]byte, error) {
+	var whole splitter
+	if err := whole.read(cell); err != nil {
+		return nil, fmt.Errorf("cell: %w", err)
+	}
+	for i, set := range whole.payloads {
+		if set == nil || whole.columns[i].op != OpDistinct {
+			continue
+		}
+		var key []byte
+		r := open(set)
+		for range r.Size() {
+			key = r.keyAfter(key)
+			each(i, key)
+		}
+		whole.payloads[i] = nil
+	}
+	return whole.appendCell(nil, whole.payloads), nil
+}
+
 // blockedSet is a set in small encoded blocks. It takes a fraction of a hash table's memory, and never moves all members at once.
 type blockedSet struct {
 	blocks  [][]byte // in the order of their keys

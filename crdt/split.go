@@ -1,6 +1,9 @@
 package crdt
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // SplitCell cuts an encoded cell into cells that add up to it, and calls each with them until it returns false. It cuts between
 // columns and between the members of a set, of counts, of a ranking and of a Patch.
@@ -48,6 +51,8 @@ func (s *splitter) read(cell []byte) error {
 	n, spans := r.cellHead()
 	s.head.spans = spans
 	s.head.mergeHead(&r)
+	room := min(n, len(r.B))
+	s.columns, s.payloads = slices.Grow(s.columns, room), slices.Grow(s.payloads, room)
 	for i := 0; i < n && !r.Failed(); i++ {
 		op, param, empty := r.columnHead()
 		a, from := column{op: op, param: param}, r.B

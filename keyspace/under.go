@@ -1,6 +1,10 @@
 package keyspace
 
-import "github.com/watershed-db/watershed/crdt"
+import (
+	"bytes"
+
+	"github.com/watershed-db/watershed/crdt"
+)
 
 // Under returns the copy for a reader who sees only the slots whose keys begin with a prefix, and sees them without it. The result is for
 // View.Iter and View.Slot, and never for a write.
@@ -24,6 +28,20 @@ func (c Copy) Without(f Filter) Copy {
 // Stored undoes Under and Without.
 func (c Copy) Stored() Copy {
 	return Copy{Generation: c.Generation, Origin: c.Origin, Number: c.Number}
+}
+
+// Sees returns some stored deltas as a reader of the copy sees them. The result may share their memory.
+func (c Copy) Sees(stored []crdt.Delta) (seen []crdt.Delta) {
+	if c.prefix == "" && c.filter == nil {
+		return stored
+	}
+	for _, d := range stored {
+		if key, under := bytes.CutPrefix(d.Slot.Key, []byte(c.prefix)); under && (c.filter == nil || !c.filter.Hides(d.Slot)) {
+			d.Slot.Key = key
+			seen = append(seen, d)
+		}
+	}
+	return seen
 }
 
 // leastUnder is least for the slots under the iterator's prefix. It jumps over the others, with two seeks for each time at most.

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/internal/cache"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/group"
@@ -30,6 +31,8 @@ const queueWait = 500 * time.Millisecond
 type memories struct {
 	readMemory, totalsMemory, viewMemory, batchMemory *limit.Limit
 	feedMemory                                        *feeding.Memory
+	// caches is totalsMemory for its users. It evicts idle entries to make room.
+	caches *cache.Pool
 	// bufferMemory is batchMemory for all other buffers. It is nil on a node without `memory`, where that displaces nothing.
 	bufferMemory budget.Memory
 }
@@ -42,8 +45,7 @@ func (n *Node) openBounds() (err error) {
 	n.metrics.Now.MustRegister(n.bounds)
 	n.metrics.Old.MustRegister(n.bounds.Old())
 	n.readMemory = limit.New("read_bytes", "bytes", int64(c.ReadMemory()), queueWait)
-	n.totalsMemory = limit.New("totals_bytes", "bytes", int64(c.ReadMemory()/2), queueWait)
-	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, n.totalsMemory.Refused)
+	n.openCaches()
 	n.viewMemory = limit.New("view_bytes", "bytes", int64(c.ViewMemory()), queueWait)
 	n.bounds.Mention("view_bytes", n.viewMemory.Most, n.viewMemory.Used, n.viewMemory.Refused)
 	n.openBuffers()
@@ -62,6 +64,23 @@ func (n *Node) openBounds() (err error) {
 	n.bounds.Mention("disk_free_bytes", n.disk.Floor, n.disk.Free, n.disk.Refused)
 	n.openMerges()
 	return nil
+}
+
+// openCaches sets up the memory for what shards keep between reads.
+func (n *Node) openCaches() {
+	n.totalsMemory = limit.New("totals_bytes", "bytes", int64(n.o.Config.ReadMemory()/2), queueWait)
+	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, n.totalsMemory.Refused)
+	n.caches = cache.NewPool(n.totalsMemory)
+	count := func(name, help string, value func() uint64) {
+		n.metrics.Now.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+	}
+	count("watershed_accumulator_cache_hits_total", "Reads that used cached accumulators.", func() uint64 { return n.caches.Stats().Hits })
+	count("watershed_accumulator_cache_misses_total", "Reads that computed costly rows from stored state.", func() uint64 { return n.caches.Stats().Misses })
+	count("watershed_accumulator_cache_evictions_total", "Cache entries that were dropped to make room.", func() uint64 { return n.caches.Stats().Evictions })
+	count("watershed_accumulator_cache_rejections_total", "Cache entries that found no room.", func() uint64 { return n.caches.Stats().Rejections })
+	n.metrics.Now.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "watershed_accumulator_cache_bytes", Help: "Estimated memory of the cached accumulators.",
+	}, func() float64 { return float64(n.caches.Stats().Bytes) }))
 }
 
 // openBuffers sets up the memory for buffers. What they need beyond it is taken from the caches.

@@ -35,7 +35,7 @@ func (n *Node) emission(id keyspace.ShardID) *emission.Emission {
 // newEmission returns the sender of a shard's rows, which works while this node leads the shard.
 func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
 	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Scans: n.scans, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
-		AskOwner: n.server.AskOwner, Beginning: n.beginning, Budget: &n.beats, BatchMemory: n.batchMemory, CalendarMemory: n.totalsMemory,
+		AskOwner: n.server.AskOwner, Beginning: n.beginning, Budget: &n.beats, BatchMemory: n.batchMemory, CalendarMemory: n.caches,
 		AwaitRegion: n.server.AwaitRegion, SinkMemory: n.bufferMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
 }
 

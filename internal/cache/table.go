@@ -49,6 +49,13 @@ func (t *Table[K, V]) Get(key K) *V {
 	return e.value
 }
 
+// Miss counts a miss, for a holder that looks with Peek because most of its keys are not worth caching.
+func (t *Table[K, V]) Miss() {
+	t.pool.mu.Lock()
+	defer t.pool.mu.Unlock()
+	t.pool.stats.Misses++
+}
+
 // Peek is Get for upkeep: it does not count as a use.
 func (t *Table[K, V]) Peek(key K) *V {
 	t.pool.mu.Lock()

@@ -117,7 +117,7 @@ var may = map[string][]string{
 	"region/owner":                   {"region/internal/overload", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/internal/state/registry", "region/shard", "region/staging"},
 	"region/staging":                 {"region/shard"},
 	"region/internal/state/registry": {"processor/plan", "crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
-	"region/internal/totals":         {"crdt"},
+	"region/internal/totals":         {"crdt", "processor/rows"},
 	"region/shard": {"processor/inherit", "processor/meter", "region/internal/totals", "processor", "processor/record", "processor/plan", "processor/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
 		"region/internal/state/foldlog", "region/internal/state/ownedlog", "region/internal/state/outbox", "region/internal/state/registry",
 		"region/internal/state/tables", "region/internal/state/members", "region/internal/state/seals", "region/internal/state/verdict"},

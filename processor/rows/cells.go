@@ -129,13 +129,18 @@ func (f *folded) Next() bool {
 	return true
 }
 
-// foldKey folds the records of the next key, and reports whether there is one.
-func (f *folded) foldKey() bool {
+// reset forgets the cells of the last key.
+func (f *folded) reset() {
 	for _, c := range f.classes {
 		c.cell.Reset()
 		f.spare = append(f.spare, c.cell)
 	}
 	f.classes, f.at, f.name = f.classes[:0], 0, f.name[:0]
+}
+
+// foldKey folds the records of the next key, and reports whether there is one.
+func (f *folded) foldKey() bool {
+	f.reset()
 	for r := &f.records; f.ahead && f.err == nil; f.ahead = r.Next() {
 		key, name := record.Cut(r.Slot.Key)
 		if len(f.classes) == 0 {

@@ -173,7 +173,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	}
 	stored := storedRows{store: m.o.Store}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)
-	m.noteTotals(st, next, &stored, &w, &change)
+	m.noteTotals(st, next, &stored, &w)
 	if stored.close(); stored.err != nil {
 		return Result{}, Change{}, stored.err
 	}

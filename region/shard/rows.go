@@ -22,6 +22,11 @@ func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) 
 	if g.Spec.Needs().Pairs {
 		return s.joined(g, nil, span, func(r *rows.JoinReader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
 	}
+	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && maker.ManySlices() {
+		if done, err := s.totalsOf(g, span, false).slicedRows(nil, each); done || err != nil {
+			return err
+		}
+	}
 	if s.memory != nil && rows.NewMaker(g.Spec).HoldsSlices() {
 		return s.slicedRows(g, span, each)
 	}
@@ -45,8 +50,8 @@ func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each f
 	if g.Spec.Computed != nil && len(keys) > 0 {
 		return s.computedRows(g, keys, span, each)
 	}
-	if rows.NewMaker(g.Spec).KeepsTotals() {
-		return s.totalRowsOf(g, keys, span, each)
+	if rows.NewMaker(g.Spec).KeepsTotals() && len(keys) > 0 {
+		return s.totalsOf(g, span, true).rowsOf(keys, each)
 	}
 	if !g.Spec.Needs().Pairs {
 		return s.storedRowsOf(g, keys, span, each)
@@ -94,8 +99,9 @@ func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 		defer func() { err = errors.Join(err, cells.close()) }()
 		return rows.NewMaker(g.Spec).Sessions(span, job.MergeStreams(streams...), cells.lookup, g.markComplete(each))
 	}
-	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() {
-		return maker.RowsWithTotals(span, job.MergeStreams(streams...), stageTotals{s, g}, g.markComplete(each))
+	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && !maker.Window.Sliced() && len(streams) > 0 {
+		_, keyed := streams[0].(*keyStream)
+		return maker.RowsWithTotals(span, job.MergeStreams(streams...), s.totalsOf(g, span, keyed), keyed, g.markComplete(each))
 	}
 	return rows.NewMaker(g.Spec).Rows(span, job.MergeStreams(streams...), g.markComplete(each))
 }

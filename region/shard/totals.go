@@ -3,7 +3,6 @@ package shard
 import (
 	"bytes"
 	"errors"
-	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -12,38 +11,92 @@ import (
 	"github.com/watershed-db/watershed/region/internal/totals"
 )
 
-// stageTotals is the rows.Totals of a stage in a snapshot.
+// stageTotals makes a span's rows from the running totals of a stage in a snapshot. It is a rows.Totals and a totals.Source.
 type stageTotals struct {
-	snap *Snapshot
-	g    *StageView
+	*rows.Maker
+	snap  *Snapshot
+	g     *StageView
+	span  rows.Span
+	keyed bool // the read names its keys, as one does that follows changes
+}
+
+func (s *Snapshot) totalsOf(g *StageView, span rows.Span, keyed bool) *stageTotals {
+	return &stageTotals{Maker: rows.NewMaker(g.Spec), snap: s, g: g, span: s.shardSpan(g, span), keyed: keyed}
 }
 
 func (g *StageView) totalsName() totals.Stage {
 	return totals.Stage{Generation: g.ID, Number: g.Spec.Number}
 }
 
-// Costly implements rows.Totals.
-func (t stageTotals) Costly(key []byte) { t.snap.totals.Watch(t.g.totalsName(), key) }
-
-// Of implements rows.Totals.
-func (t stageTotals) Of(key []byte) (*crdt.Total, error) {
-	return t.snap.totals.Of(t.g.totalsName(), key, t.snap.Index, func(fits func(int) bool) (_ *crdt.Running, err error) {
-		iters, err := t.g.openGlobal(t.snap.view)
-		defer func() { err = errors.Join(err, closeAll(iters)) }()
-		if err != nil {
-			return nil, err
-		}
-		streams := lists.Map(iters, func(it *keyspace.Iter) rows.Stream {
-			return t.g.keyStream(it, [][]byte{key}, crdt.MaxTime, crdt.MaxTime)
-		})
-		return rows.NewMaker(t.g.Spec).AddUp(rows.MergeStreams(streams...), fits)
-	})
+// scopeOf returns the scope that has a key's slots of a time.
+func (g *StageView) scopeOf(time int64, key []byte) totals.Scope {
+	if g.Spec.Window.Sliced() {
+		time = 0
+	}
+	return totals.Scope{Key: string(key), End: time}
 }
 
-// openGlobal opens the slots of a global stage. The iterators must be closed after an error too.
-func (g *StageView) openGlobal(view *keyspace.View) (iters []*keyspace.Iter, err error) {
+// read returns the read of some keys of a scope.
+func (t *stageTotals) read(scope totals.Scope, keys ...[]byte) totals.Read {
+	r := totals.Read{Stage: t.g.totalsName(), Scope: scope, View: t.snap.Index, Keys: keys, Source: t}
+	w, now := t.Window, t.g.Partial
+	if !w.Sliced() {
+		r.After, r.Floor, r.Until = scope.End-1, scope.End-1, scope.End
+		r.Recent = t.keyed || scope.End > now || w.Kind == keyspace.Global
+		return r
+	}
+	// Some closed windows stay, for late records and for the readers that are behind this one.
+	kept := min(t.Lateness, w.Size) + max(w.Size/4, 4*w.Every)
+	r.After = max(t.span.From, t.span.Horizon)
+	r.Floor = saturatingSub(min(r.After, now), kept)
+	r.Until = w.FinalAt(now, w.Size)
+	r.Recent = r.After >= saturatingSub(now, w.Size+kept)
+	return r
+}
+
+// Costly implements rows.Totals.
+func (t *stageTotals) Costly(end int64, key []byte) {
+	r := t.read(t.g.scopeOf(end, key))
+	t.snap.totals.Watch(&r)
+}
+
+// Of implements rows.Totals.
+func (t *stageTotals) Of(end int64, key []byte) (*rows.Total, error) {
+	r := t.read(t.g.scopeOf(end, key), key)
+	list, known, err := t.snap.totals.Of(&r)
+	switch {
+	case len(list) > 0:
+		return list[0].Total, nil
+	case known && t.Window.Sliced():
+		return new(rows.Total), nil
+	}
+	return nil, err
+}
+
+// AddUp implements totals.Source.
+func (t *stageTotals) AddUp(scope totals.Scope, keys [][]byte, floor int64, add func(crdt.Slot, []byte) error) (err error) {
+	from, to := floor+1, scope.End
+	if t.Window.Sliced() {
+		to = crdt.MaxTime
+	}
+	iters, err := t.g.openSlots(t.snap.view, from, to)
+	defer func() { err = errors.Join(err, closeAll(iters)) }()
+	if err != nil {
+		return err
+	}
+	streams := lists.Map(iters, func(it *keyspace.Iter) rows.Stream {
+		if keys == nil {
+			return it
+		}
+		return t.g.keyStream(it, keys, from, to)
+	})
+	return t.Maker.AddUp(rows.MergeStreams(streams...), add)
+}
+
+// openSlots opens the stage's slots whose times are in [from, to]. The iterators must be closed after an error too.
+func (g *StageView) openSlots(view *keyspace.View, from, to int64) (iters []*keyspace.Iter, err error) {
 	for _, c := range g.copies() {
-		it, err := view.Iter(c, crdt.MaxTime, crdt.MaxTime)
+		it, err := view.Iter(c, from, to)
 		if err != nil {
 			return iters, err
 		}
@@ -52,27 +105,75 @@ func (g *StageView) openGlobal(view *keyspace.View) (iters []*keyspace.Iter, err
 	return iters, nil
 }
 
-// totalRowsOf is RowsOfKeys for a stage that keeps totals. It does not even seek the keys that have one, since the store merges the
-// sets of each slot that it finds.
-func (s *Snapshot) totalRowsOf(g *StageView, keys [][]byte, span rows.Span, each func(*rows.Row) error) error {
-	read := 0
-	for i, key := range keys {
-		total, err := stageTotals{s, g}.Of(key)
-		if total != nil && read < i {
-			err = s.storedRowsOf(g, keys[read:i], span, each)
-		}
-		if total != nil && err == nil {
-			read = i + 1
-			err = rows.NewMaker(g.Spec).RowOfTotal(s.shardSpan(g, span), key, total, g.markComplete(each))
-		}
-		if err != nil {
+// slicedRows makes the rows of some keys, or of all for nil, if the totals of all keys are there. It reports whether it has.
+func (t *stageTotals) slicedRows(keys [][]byte, each func(*rows.Row) error) (done bool, err error) {
+	r := t.read(totals.AllKeys, keys...)
+	if r.After >= t.span.To || t.Window.NextEnd(r.After) > t.span.To {
+		return true, nil
+	}
+	list, known, err := t.snap.totals.Of(&r)
+	if known {
+		return true, t.NewTotalRows(t.span, t.g.markComplete(each)).MakeAll(list)
+	}
+	if keys == nil {
+		t.snap.totals.Watch(&r)
+	}
+	return false, err
+}
+
+// rowsOf is RowsOfKeys for at least one key. It does not even seek those that have a total, since the store merges the sets of each slot
+// that it finds.
+func (t *stageTotals) rowsOf(keys [][]byte, each func(*rows.Row) error) error {
+	sliced, end := t.Window.Sliced(), t.span.To
+	oneWindow := t.span.From == end-1 || t.Window.Kind == keyspace.Global
+	if sliced {
+		if done, err := t.slicedRows(keys, each); done || err != nil {
 			return err
 		}
+	} else if !oneWindow {
+		return t.snap.storedRowsOf(t.g, keys, t.span, each)
 	}
-	if read == len(keys) {
-		return nil
+	var known []rows.KeyTotal
+	var unknown [][]byte
+	for _, key := range keys {
+		total, err := t.Of(end, key)
+		switch {
+		case err != nil:
+			return err
+		case total != nil:
+			known = append(known, rows.KeyTotal{Key: key, Total: total})
+			continue
+		case sliced:
+			t.Costly(end, key)
+		}
+		unknown = append(unknown, key)
 	}
-	return s.storedRowsOf(g, keys[read:], span, each)
+	switch {
+	case oneWindow && known != nil:
+		return t.mergedRows(known, unknown, each)
+	case unknown == nil:
+		return t.NewTotalRows(t.span, t.g.markComplete(each)).MakeAll(known)
+	}
+	return t.snap.storedRowsOf(t.g, keys, t.span, each)
+}
+
+// mergedRows makes the rows of one window in the order of their keys: some of totals, and the others in one walk over their slots.
+func (t *stageTotals) mergedRows(known []rows.KeyTotal, unknown [][]byte, each func(*rows.Row) error) (err error) {
+	made := t.NewTotalRows(t.span, t.g.markComplete(each))
+	if unknown != nil {
+		err = t.snap.storedRowsOf(t.g, unknown, t.span, func(row *rows.Row) error {
+			for ; len(known) > 0 && bytes.Compare(known[0].Key, row.Key) < 0; known = known[1:] {
+				if err := made.Make(t.span.To, known[0]); err != nil {
+					return err
+				}
+			}
+			return each(row)
+		})
+	}
+	for i := 0; i < len(known) && err == nil; i++ {
+		err = made.Make(t.span.To, known[i])
+	}
+	return err
 }
 
 // UnfitTotals returns for how many keys of a generation this replica has no memory to keep a total.
@@ -80,88 +181,4 @@ func (m *Machine) UnfitTotals(id crdt.GenerationID) uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.totals.Unfit(id)
-}
-
-// noteTotals tells the cache of totals what a command does. The store does not have the command yet.
-func (m *Machine) noteTotals(before, after *State, stored storeReader, w *Writes, change *Change) {
-	for _, name := range m.totals.Begin(after.Index) {
-		was := before.Generation(name.Generation).Stage(name.Number)
-		g := after.Generation(name.Generation).Stage(name.Number)
-		switch {
-		case was == nil || g == nil || !slices.Equal(was.copies(), g.copies()) || w.takeFrom(g.copies()):
-			m.totals.Forget(name)
-		case change.Generation == g.ID:
-			if added, _ := change.Of(g.Spec); m.noteGains(g, stored, added) != nil { // a reader will meet that error
-				m.totals.Forget(name)
-			}
-		}
-	}
-}
-
-// takeFrom reports whether the writes delete or replace slots of the global window in any of some copies.
-func (w *Writes) takeFrom(copies []keyspace.Copy) bool {
-	copies = lists.Map(copies, keyspace.Copy.Stored)
-	return slices.ContainsFunc(w.Drops, func(d Drop) bool {
-		return d.All || (d.UpTo == crdt.MaxTime && slices.Contains(copies, keyspace.Copy{Generation: d.Generation, Origin: d.Origin, Number: d.Copy}))
-	}) || slices.ContainsFunc(w.Replaces, func(r Replace) bool {
-		return slices.Contains(copies, keyspace.Copy{Generation: r.Generation, Origin: r.Origin, Number: r.Copy})
-	})
-}
-
-// noteGains notes what deltas add to the watched keys of a stage.
-func (m *Machine) noteGains(g *StageView, stored storeReader, deltas []crdt.Delta) (err error) {
-	keys := g.Spec.Keys()
-	gains := gainFinder{g: g, stored: stored, unique: keys.Grouped}
-	defer func() { err = errors.Join(err, closeAll(gains.iters)) }()
-	for len(deltas) > 0 {
-		key := keys.UserKey(deltas[0].Slot.Key)
-		n := 1
-		for n < len(deltas) && bytes.Equal(keys.UserKey(deltas[n].Slot.Key), key) {
-			n++
-		}
-		if m.totals.Watches(g.totalsName(), key) {
-			cell, err := gains.of(deltas[:n])
-			if err != nil {
-				return err
-			}
-			m.totals.Add(g.totalsName(), key, cell)
-		}
-		deltas = deltas[n:]
-	}
-	return nil
-}
-
-// gainFinder turns a command's deltas into what they add to totals. It opens the store when it first has to look for repeats.
-type gainFinder struct {
-	g      *StageView
-	stored storeReader
-	unique bool
-	iters  []*keyspace.Iter
-	gains  *rows.Gains
-}
-
-// of returns the cell that the deltas of one key add, as rows.Gains does.
-func (f *gainFinder) of(deltas []crdt.Delta) (cell []byte, err error) {
-	if !f.unique {
-		cell = bytes.Clone(deltas[0].Cell)
-		for i := 1; i < len(deltas) && err == nil; i++ { // further slices of a ttl
-			cell, err = crdt.MergeCells(nil, cell, deltas[i].Cell)
-		}
-		return cell, err
-	}
-	if f.gains == nil {
-		f.gains, err = rows.NewMaker(f.g.Spec).NewGains(f.open)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return f.gains.Of(deltas)
-}
-
-func (f *gainFinder) open() ([]rows.Cursor, error) {
-	view, err := f.stored.View()
-	if err == nil {
-		f.iters, err = f.g.openGlobal(view)
-	}
-	return lists.Map(f.iters, func(it *keyspace.Iter) rows.Cursor { return it }), err
 }

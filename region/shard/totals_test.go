@@ -142,7 +142,7 @@ func TestATotalFollowsTheSlicesOfATTL(t *testing.T) {
 		w.visit("a", keys[0], 1_000_000, 1) // in the second slice
 		w.visit("a", keys[0], 2_000_000, 1)
 		w.flush()
-		if expect(202); !w.m.totals.Watches(totals.Stage{Generation: w.id}, crdt.Int(keys[0]).AppendKey(nil)) {
+		if expect(202); !w.m.totals.Watches(totals.Stage{Generation: w.id}, totals.Scope{Key: string(crdt.Int(keys[0]).AppendKey(nil)), End: crdt.MaxTime}) {
 			t.Errorf("%s: the key has no total", source)
 		}
 		w.apply(&Horizon{Generation: w.id, H: 999})

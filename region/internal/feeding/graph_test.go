@@ -99,6 +99,12 @@ stages:
   z: {sources: [{as: a, stage: x, key: [g]}, {as: b, stage: y, key: [g]}], join: {type: anti, on: a.v > b.v}, select: {v: a.v}}
 sources: [{stage: z}, {stage: y}]
 select: {g: g, v: v}`},
+	{"long windows", `retention: 4s
+stages:
+  x: {sources: [{topic: a, EVENTS, SUMS}], window: {hopping: 6s, every: 500ms}, having: g != 3}
+  y: {sources: [{topic: b, EVENTS, SUMS, unique: g}], window: {cumulative: 6s, every: 500ms}}
+sources: [{stage: x, key: [g], aggregates: {v: sum(v)}}, {stage: y, key: [g], aggregates: {most: max(v), d: distinct(v)}}]
+window: {hopping: 6s, every: 500ms}`},
 }
 
 // Records come late and shards get them at different times, Feeds and their answers are lost, leaders change, origins are installed,

@@ -1,143 +1,235 @@
 package totals
 
 import (
+	"errors"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// total is a watched key. The Cache's lock guards it.
-type total struct {
-	since  uint64 // the gains of all later commands are noted
-	read   uint64 // when it was last asked for
-	gains  []gain // that the sum lacks, in order
-	sum    *sum   // nil until the slots are added up
-	adding bool   // a reader does that
-	void   bool   // it was dropped, or does not fit
+// Read asks for totals in an open view.
+type Read struct {
+	Stage Stage
+	Scope Scope
+	View  uint64
+	Keys  [][]byte // sorted; nil for all of AllKeys
 
-	ownBytes, gainBytes, sumBytes budget.Reservation
+	After int64 // it wants the windows that end after this
+	Floor int64 // windows up to this end need not be kept; at most After
+	Until int64 // once the watermark has passed this, the entry is unlikely to be read again
+	// Recent says that the windows are likely to be read again. No other read makes the cache watch or fill an entry.
+	Recent bool
+
+	Source Source
 }
 
-// gain is what one command adds to a key.
-type gain struct {
-	index uint64
-	cell  []byte
+// Source is a stage's slots in the view of a Read.
+type Source interface {
+	// Accumulators is as that of rows.Maker.
+	Accumulators() func() rows.Accumulator
+	// AddUp calls add with the cells of some sorted keys of a scope, or of all for nil, whose slot times are above a floor.
+	AddUp(scope Scope, keys [][]byte, floor int64, add func(crdt.Slot, []byte) error) error
 }
 
-// sum is what a key's slots add up to. Its lock is taken before the Cache's, and never by a command.
-type sum struct {
-	mu   sync.Mutex
-	cell *crdt.Running
-	from uint64                 // the cell is that of the views from this index up to the next gain
-	past map[uint64]*crdt.Total // of the earlier views that are open
+// errUncached says that a read has to do without totals.
+var errUncached = errors.New("internal signal: the rows are computed without running totals")
+
+// Of returns the totals of those keys of a read that have slots, in order. known is false if the slots have to be read instead.
+func (c *Cache) Of(r *Read) (list []rows.KeyTotal, known bool, err error) {
+	e, s := c.find(r)
+	if e == nil {
+		return nil, false, nil
+	}
+	if s == nil {
+		s, err = c.fill(e, r)
+	}
+	var stale [][]byte
+	if err == nil {
+		list, stale, err = c.totalsOf(e, s, r)
+	}
+	if err == nil && stale != nil {
+		if err = c.reload(e, s, r, stale); err == nil {
+			list, stale, err = c.totalsOf(e, s, r)
+		}
+	}
+	if errors.Is(err, errUncached) || (err == nil && stale != nil) {
+		return nil, false, nil
+	}
+	if err == nil {
+		e.stage.entries.Get(e.scope) // counts the hit, and defers the eviction
+	}
+	return list, err == nil, err
 }
 
-// AddUp reads a key's slots. It returns nil if their sum does not fit.
-type AddUp func(fits func(bytes int) bool) (*crdt.Running, error)
-
-// Of returns a key's total in an open view, or nil if that is not known. addUp reads that view.
-func (c *Cache) Of(s Stage, key []byte, view uint64, addUp AddUp) (*crdt.Total, error) {
-	t, known := c.find(s, key, view)
+// find returns the entry that may serve a read, and its sums if it has them.
+func (c *Cache) find(r *Read) (*entry, *sums) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.stages[r.Stage]
+	if s == nil || r.After < s.cut {
+		return nil, nil
+	}
+	e := s.entries.Peek(r.Scope)
 	switch {
-	case t == nil:
+	case e == nil || r.View < e.since:
 		return nil, nil
-	case known == nil:
-		return c.fill(t, view, addUp)
+	case r.Scope == AllKeys && r.Keys != nil: // a few keys are no reason to load all, or to keep them
+		if e.sums == nil {
+			return nil, nil
+		}
+	case e.sums == nil && !r.Recent:
+		return nil, nil
+	default:
+		e.read, e.changed, e.until = c.applied, 0, r.Until
 	}
-	known.mu.Lock()
-	defer known.mu.Unlock()
-	if view < known.from {
-		return known.past[view], nil
-	}
-	return c.catchUp(t, known, view)
+	return e, e.sums
 }
 
-// find returns a key's total, if a view can use it. If that has no sum, the caller must fill it.
-func (c *Cache) find(s Stage, key []byte, view uint64) (*total, *sum) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	t := c.stages[s][string(key)]
-	if t == nil || t.void || t.adding || view < t.since {
-		return nil, nil
+// fill gives an entry its sums.
+func (c *Cache) fill(e *entry, r *Read) (*sums, error) {
+	if !c.beginLoad(e, nil, r) {
+		return nil, errUncached
 	}
-	t.read = c.applied
-	t.adding = t.sum == nil
-	return t, t.sum
-}
-
-// fill gives a total its sum. It holds no lock while it reads, since a reader may be made to wait for its share of the cores.
-func (c *Cache) fill(t *total, view uint64, addUp AddUp) (*crdt.Total, error) {
-	cell, err := addUp(func(bytes int) bool { return c.fits(t, bytes) })
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	t.adding = false
-	if err != nil || t.void {
-		t.sumBytes.Release()
+	defer c.endLoad(e)
+	s, err := c.load(e, r, r.Keys, r.Floor)
+	if err != nil {
 		return nil, err
 	}
-	t.sum = &sum{cell: cell, from: t.since, past: map[uint64]*crdt.Total{}}
-	if had := t.takeGains(view); len(had) > 0 {
-		t.sum.from = had[len(had)-1].index
-	}
-	return cell.Total(), nil
-}
-
-// catchUp adds the gains up to a view to a sum, whose lock is held.
-func (c *Cache) catchUp(t *total, s *sum, view uint64) (*crdt.Total, error) {
 	c.mu.Lock()
-	void, gains, open := t.void, t.takeGains(view), slices.Collect(maps.Keys(c.views))
+	defer c.mu.Unlock()
+	e.skipGains(r.View)
+	e.sums, e.sumBytes, e.loadedBytes = s, s.bytes, 0
+	return s, nil
+}
+
+// reload reads the slots of some keys again.
+func (c *Cache) reload(e *entry, s *sums, r *Read, keys [][]byte) error {
+	if !c.beginLoad(e, s, r) {
+		return errUncached
+	}
+	defer c.endLoad(e)
+	s.mu.Lock()
+	floor := s.floor
+	s.mu.Unlock()
+	loaded, err := c.load(e, r, keys, floor)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.adopt(loaded, keys, r.View)
+	return nil
+}
+
+// beginLoad makes the caller the one reader that adds up slots for an entry, if that is as the caller has found it.
+func (c *Cache) beginLoad(e *entry, found *sums, r *Read) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e.loading || e.sums != found || r.View < e.since {
+		return false
+	}
+	e.loading = true
+	return true
+}
+
+func (c *Cache) endLoad(e *entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.loading, e.loadedBytes = false, 0
+	e.fits()
+}
+
+// load adds up slots. It holds no lock while it reads, since a reader may be made to wait for its share of the cores.
+func (c *Cache) load(e *entry, r *Read, keys [][]byte, floor int64) (*sums, error) {
+	s := &sums{empty: r.Source.Accumulators(), floor: floor}
+	reserved := 0
+	return s, r.Source.AddUp(r.Scope, keys, floor, func(slot crdt.Slot, cell []byte) error {
+		if err := s.load(slot, cell); err != nil || s.bytes < reserved+headroom/2 {
+			return err
+		}
+		reserved = s.bytes
+		return c.reserve(e, r.Stage, reserved)
+	})
+}
+
+// reserve finds room for what is loaded. A scope that gets none is left alone for a while, so that not every read tries again.
+func (c *Cache) reserve(e *entry, name Stage, bytes int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.loadedBytes = bytes
+	switch {
+	case e.fits():
+		return nil
+	case c.stages[name] != e.stage:
+	case e.scope == AllKeys:
+		e.stage.resting = restingReads
+	default:
+		e.stage.unfit.Put(e.scope, new(struct{}), len(e.scope.Key))
+	}
+	return errUncached
+}
+
+// totalsOf is sums.totals, after the gains up to the read's view.
+func (c *Cache) totalsOf(e *entry, s *sums, r *Read) (list []rows.KeyTotal, stale [][]byte, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.mu.Lock()
+	gains, open := e.takeGains(r.View), c.openViews()
 	c.mu.Unlock()
-	if void {
-		return nil, nil
-	}
-	maps.DeleteFunc(s.past, func(index uint64, _ *crdt.Total) bool { return !slices.Contains(open, index) })
-	for _, g := range gains {
-		for _, index := range open {
-			if index >= s.from && index < g.index {
-				s.past[index] = s.cell.Total()
-			}
-		}
-		s.from = g.index
-		if err := s.cell.MergeEncoded(g.cell); err != nil {
-			c.mu.Lock()
-			t.empty()
-			c.mu.Unlock()
-			return nil, err
-		}
-	}
-	c.fits(t, s.size())
-	return s.cell.Total(), nil
+
+	s.add(gains, open)
+	list, stale, err = s.totals(r, open)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.account()
+	return list, stale, err
 }
 
-func (s *sum) size() int {
-	n := s.cell.Size()
-	for _, t := range s.past {
-		n += len(t.Cell) + 8*len(t.Counts)
+// relieve rids an entry of its gains, between two commands. It never waits for a reader.
+func (c *Cache) relieve(e *entry) {
+	open := c.openViews()
+	switch {
+	case e.sums != nil && e.sums.mu.TryLock():
+		defer e.sums.mu.Unlock()
+		e.sums.add(e.takeGains(c.applied), open)
+		e.account()
+	case e.sums == nil && !e.loading: // only the open views can still need them
+		open = append(open, c.applied)
+		oldest, _ := slices.BinarySearch(open, e.since)
+		e.skipGains(open[oldest])
+		e.fits()
 	}
-	return n
 }
 
-// takeGains removes and returns the gains that a view has. The Cache's lock is held.
-func (t *total) takeGains(view uint64) []gain {
-	n, bytes := 0, 0
-	for ; n < len(t.gains) && t.gains[n].index <= view; n++ {
-		bytes += gainBytes + len(t.gains[n].cell)
+func (c *Cache) openViews() views { return slices.Sorted(maps.Keys(c.views)) }
+
+// account follows a change of an entry's sums. Their lock is held, and the Cache's.
+func (e *entry) account() {
+	e.sumBytes = e.sums.bytes
+	if e.fits() && e.sums.corrupt {
+		e.stage.entries.Delete(e.scope)
 	}
-	taken := t.gains[:n]
-	t.gains = append([]gain(nil), t.gains[n:]...)
-	t.gainBytes.Shrink(bytes)
+}
+
+// takeGains removes and returns the gains that a view has.
+func (e *entry) takeGains(view uint64) []gain {
+	n := 0
+	for ; n < len(e.gains) && e.gains[n].index <= view; n++ {
+		e.gainBytes -= e.gains[n].size()
+	}
+	taken := e.gains[:n]
+	if n > 0 {
+		e.gains = append([]gain(nil), e.gains[n:]...)
+	}
 	return taken
 }
 
-// fits reserves the memory of a sum. A total that gets none stays in the cache, void, so that not every read tries again.
-func (c *Cache) fits(t *total, bytes int) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !t.void && !t.sumBytes.Resize(int64(bytes)) {
-		t.empty()
+// skipGains drops the gains that a view has. Views that lack one of them can no longer use the entry.
+func (e *entry) skipGains(view uint64) {
+	if had := e.takeGains(view); len(had) > 0 {
+		e.since = had[len(had)-1].index
 	}
-	return !t.void
 }

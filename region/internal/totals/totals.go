@@ -1,16 +1,19 @@
-// Package totals remembers what the slots of a replica's costly keys add up to: large sets, and the records of `unique`.
-// So reading such a row costs what has changed since the last read.
+// Package totals evaluates a replica's costly rows incrementally: long hopping and cumulative windows, large sets, the slices of a ttl, and
+// the records of `unique`. It keeps their accumulators between reads, so reading such a row costs what has changed since the last read.
 //
-// It is a cache, and never state. A key is watched once a read has found it costly. From then on commands note what they add to it.
-// The first read whose view is that new adds up its slots, and later ones only what was noted.
+// It is a cache, and never state. A Scope is watched once a read has found it costly. From then on commands note what they add to it.
+// The first read whose view is that new adds up its slots, and later ones only what was noted. Any entry may be evicted at any time.
 package totals
 
 import (
-	"maps"
+	"bytes"
+	"cmp"
+	"slices"
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
+	"github.com/watershed-db/watershed/internal/cache"
 )
 
 // Stage names a stage of a generation.
@@ -19,11 +22,27 @@ type Stage struct {
 	Number     int
 }
 
+// Scope names the slots of a stage that one entry adds up.
+type Scope struct {
+	Key string
+	End int64 // of a tumbling or global window; 0 for sliced windows, which share their entry
+	all bool
+}
+
+// AllKeys is the Scope of a whole stage with sliced windows. Only it can tell which keys a window has.
+var AllKeys = Scope{all: true}
+
 const (
-	// idleCommands is for how many commands at least a key stays watched without being read, or is left alone after it did not fit.
+	// idleCommands is for how many commands at least an entry stays without being read, and a key is left alone after it did not fit.
 	idleCommands = 1 << 13
-	// keyBytes and gainBytes are what a watched key and a gain take besides their bytes.
-	keyBytes, gainBytes = 256, 48
+	// restingReads is how many reads do without AllKeys after that did not fit.
+	restingReads = 32
+	// entryBytes and gainBytes are about what an entry and a gain take besides their keys and cells.
+	entryBytes, gainBytes = 512, 96
+	// headroom must be free for an entry to begin. So a full cache does not add up slots only to reject their sum.
+	headroom = 16 << 10
+	// maxGainBytes is how much of an entry's gains waits for a reader. Beyond that the next command merges them.
+	maxGainBytes = 256 << 10
 )
 
 // Cache has the totals of one replica. It is safe for concurrent use.
@@ -32,15 +51,47 @@ type Cache struct {
 
 	mu      sync.Mutex
 	applied uint64         // the last command that has begun
-	swept   uint64         // when idle keys were last dropped
+	swept   uint64         // when idle entries were last dropped
 	views   map[uint64]int // how many are open, by applied index
-	stages  map[Stage]map[string]*total
+	stages  map[Stage]*stage
+	crowded []*entry // the last command has left them with more than maxGainBytes
 	closed  bool
 }
 
+type stage struct {
+	entries   *cache.Table[Scope, entry]
+	unfit     *cache.Table[Scope, struct{}] // keys that are left alone
+	resting   int                           // see restingReads
+	cut       int64                         // windows up to this end have lost slots
+	watermark int64
+}
+
+// entry is a watched Scope. The Cache's lock guards it.
+type entry struct {
+	stage   *stage
+	scope   Scope
+	since   uint64 // the gains of all later commands are noted
+	read    uint64 // when it was last asked for
+	changed uint64 // the first command that has changed it since then, or 0
+	until   int64  // as in the last Read
+	gains   []gain // that the sums lack, in order
+	sums    *sums  // nil until the slots are added up
+	loading bool   // a reader adds up slots for it
+
+	gainBytes, sumBytes, loadedBytes int
+}
+
+// gain is what a command adds to a slot. Without a cell it says that the key's slots must be read again.
+type gain struct {
+	index uint64
+	crdt.Delta
+}
+
+func (g *gain) size() int { return gainBytes + len(g.Slot.Key) + len(g.Cell) }
+
 // New returns the empty cache of a replica at an applied index.
 func New(memory budget.Memory, applied uint64) *Cache {
-	return &Cache{memory: memory, applied: applied, swept: applied, views: map[uint64]int{}, stages: map[Stage]map[string]*total{}}
+	return &Cache{memory: memory, applied: applied, swept: applied, views: map[uint64]int{}, stages: map[Stage]*stage{}}
 }
 
 // Open notes a view of the replica's newest state. Totals stay available as of that view until it calls closed.
@@ -58,15 +109,18 @@ func (c *Cache) Open(index uint64) (closed func()) {
 	}
 }
 
-// Begin announces a command, and returns the stages that have watched keys. Before any view has the command, it must call Add for each
-// watched key that it changes, or Forget.
+// Begin announces a command, and returns the stages that are watched. Before any view has the command, it must call Add for each
+// watched key that it changes and Follow, or else Forget.
 func (c *Cache) Begin(index uint64) (watched []Stage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for _, e := range c.crowded {
+		c.relieve(e)
+	}
+	c.crowded = nil
 	c.applied = index
 	if index >= c.swept+idleCommands {
-		c.dropIf(func(_ Stage, t *total) bool { return t.read < c.swept })
-		c.swept = index
+		c.dropIdle()
 	}
 	for s := range c.stages {
 		watched = append(watched, s)
@@ -74,62 +128,123 @@ func (c *Cache) Begin(index uint64) (watched []Stage) {
 	return watched
 }
 
-// Watch begins to note what commands add to a key.
-func (c *Cache) Watch(s Stage, key []byte) {
+// dropIdle drops what nobody reads any more, as on a former leader. An entry that does not change costs commands nothing, and waits for
+// its eviction. AllKeys is read only when a window closes, however many commands come before that.
+func (c *Cache) dropIdle() {
+	for name, s := range c.stages {
+		s.unfit.Clear()
+		s.entries.DeleteFunc(func(scope Scope, e *entry) bool {
+			ignored := scope != AllKeys && e.changed != 0 && e.changed <= c.swept
+			return ignored || (e.read < c.swept && e.until < s.watermark)
+		})
+		if s.entries.Len() == 0 && s.resting == 0 {
+			delete(c.stages, name)
+		}
+	}
+	c.swept = c.applied
+}
+
+// Watch begins to note what commands add to the Scope of a read that has found no totals.
+func (c *Cache) Watch(r *Read) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	none := budget.In(c.memory)
-	t := &total{since: c.applied, read: c.applied, ownBytes: none, gainBytes: none, sumBytes: none}
-	if c.closed || c.stages[s][string(key)] != nil || !t.ownBytes.Grow(keyBytes+len(key)) {
+	if c.closed || !r.Recent {
 		return
 	}
-	if c.stages[s] == nil {
-		c.stages[s] = map[string]*total{}
+	s := c.stages[r.Stage]
+	if s == nil {
+		s = &stage{cut: crdt.MinTime, watermark: crdt.MinTime}
+		s.entries, s.unfit = cache.NewTable[Scope, entry](c.memory), cache.NewTable[Scope, struct{}](c.memory)
+		c.stages[r.Stage] = s
 	}
-	c.stages[s][string(key)] = t
+	s.entries.Miss()
+	switch {
+	case s.entries.Peek(r.Scope) != nil || s.unfit.Peek(r.Scope) != nil:
+	case r.Scope == AllKeys && s.resting > 0:
+		s.resting--
+	default:
+		e := &entry{stage: s, scope: r.Scope, since: c.applied, read: c.applied, until: r.Until}
+		s.entries.Put(r.Scope, e, headroom)
+		e.fits()
+	}
+}
+
+// fits reserves an entry's memory, and reports whether it is still in the cache.
+func (e *entry) fits() bool {
+	return e.stage.entries.Resize(e.scope, e, entryBytes+len(e.scope.Key)+e.gainBytes+e.sumBytes+e.loadedBytes)
 }
 
 // Watches reports whether the command that has begun must call Add if it changes a key.
-func (c *Cache) Watches(s Stage, key []byte) bool {
+func (c *Cache) Watches(s Stage, key Scope) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := c.stages[s][string(key)]
-	return t != nil && !t.void && t.since < c.applied
+	return c.watcher(s, AllKeys) != nil || c.watcher(s, key) != nil
 }
 
-// Add notes the cell that the command adds to a watched key, and keeps it. nil says that the key's slots must be read again.
-func (c *Cache) Add(s Stage, key, cell []byte) {
+func (c *Cache) watcher(name Stage, scope Scope) *entry {
+	if s := c.stages[name]; s != nil {
+		if e := s.entries.Peek(scope); e != nil && e.since < c.applied {
+			return e
+		}
+	}
+	return nil
+}
+
+// Add notes the cells that the command adds to the slots of a watched key, and keeps none of their bytes. nil says that the key's slots
+// must be read again.
+func (c *Cache) Add(s Stage, key Scope, deltas []crdt.Delta) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch t := c.stages[s][string(key)]; {
-	case t == nil || t.void:
-	case cell != nil && t.gainBytes.Grow(gainBytes+len(cell)):
-		t.gains = append(t.gains, gain{c.applied, cell})
-	default:
-		t.drop()
-		delete(c.stages[s], string(key))
+	if deltas == nil {
+		deltas = []crdt.Delta{{}}
+	}
+	for _, e := range [...]*entry{c.watcher(s, AllKeys), c.watcher(s, key)} {
+		if e == nil {
+			continue
+		}
+		for _, d := range deltas {
+			d.Slot.Key, d.Cell = []byte(key.Key), bytes.Clone(d.Cell)
+			e.gains = append(e.gains, gain{c.applied, d})
+			e.gainBytes += e.gains[len(e.gains)-1].size()
+		}
+		e.changed = cmp.Or(e.changed, c.applied)
+		if e.fits() && e.gainBytes > maxGainBytes && !slices.Contains(c.crowded, e) {
+			c.crowded = append(c.crowded, e)
+		}
 	}
 }
 
-// Forget drops the totals of a stage whose slots the command changes other than by adding to them.
-func (c *Cache) Forget(stage Stage) {
+// Follow notes a stage's watermark, and the slot time up to which the command drops its slots.
+func (c *Cache) Follow(name Stage, watermark, cut int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.dropIf(func(s Stage, _ *total) bool { return s == stage })
+	if s := c.stages[name]; s != nil {
+		s.watermark, s.cut = watermark, max(s.cut, cut)
+	}
+}
+
+// Forget drops the totals of a stage in which the command may change any slot.
+func (c *Cache) Forget(name Stage) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.stages[name]; s != nil {
+		s.clear()
+		delete(c.stages, name)
+	}
+}
+
+func (s *stage) clear() {
+	s.entries.Clear()
+	s.unfit.Clear()
 }
 
 // Unfit returns how many keys of a generation are left alone, since their totals did not fit.
 func (c *Cache) Unfit(id crdt.GenerationID) (n uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for s, keys := range c.stages {
-		if s.Generation != id {
-			continue
-		}
-		for _, t := range keys {
-			if t.void {
-				n++
-			}
+	for name, s := range c.stages {
+		if name.Generation == id {
+			n += uint64(s.unfit.Len())
 		}
 	}
 	return n
@@ -140,32 +255,8 @@ func (c *Cache) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
-	c.dropIf(func(Stage, *total) bool { return true })
-}
-
-func (c *Cache) dropIf(goes func(Stage, *total) bool) {
-	maps.DeleteFunc(c.stages, func(s Stage, keys map[string]*total) bool {
-		for key, t := range keys {
-			if goes(s, t) {
-				t.drop()
-				delete(keys, key)
-			}
-		}
-		return len(keys) == 0
-	})
-}
-
-// drop frees a total that leaves the cache.
-func (t *total) drop() {
-	t.empty()
-	t.ownBytes.Release()
-}
-
-// empty makes a total void.
-func (t *total) empty() {
-	t.void = true
-	t.gains = nil
-	t.sum = nil
-	t.gainBytes.Release()
-	t.sumBytes.Release()
+	for _, s := range c.stages {
+		s.clear()
+	}
+	clear(c.stages)
 }

@@ -1,68 +1,76 @@
 package totals
 
 import (
-	"errors"
 	"sync"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget/budgettest"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
-type bound struct{ used, most int64 }
+// sets makes one row, which counts distinct values in the window that ends at 1.
+var sets = &rows.Maker{Windows: plan.Windows{
+	Window:     keyspace.Window{Kind: keyspace.Hopping, Size: 100, Every: 1},
+	Aggregates: []plan.Aggregate{{Op: crdt.OpDistinct}},
+}}
 
-func (b *bound) Most() int64    { return b.most }
-func (b *bound) Charge(n int64) { b.used += n }
-func (b *bound) Give(n int64)   { b.used -= n }
-func (b *bound) Take(n int64) error {
-	if b.used+n > b.most {
-		return errors.New("full")
-	}
-	b.used += n
-	return nil
-}
-
-var sets = &crdt.Schema{Ops: []crdt.Op{crdt.OpDistinct}}
-
-func setOf(from, to uint64) []byte {
-	cell := crdt.NewCell(sets)
+// setOf returns a slot with some members. They are spread over the window's slices.
+func setOf(from, to uint64) crdt.Delta {
+	cell := crdt.NewCell(sets.Schema())
 	for i := from; i < to; i++ {
 		cell.Add(0, crdt.Int(int64(i)), crdt.Order{})
 	}
-	return cell.AppendTo(nil)
+	return crdt.Delta{Slot: crdt.Slot{Time: 1 + int64(from%100)}, Cell: cell.AppendTo(nil)}
 }
 
 // apply adds one member, so that a view has as many as its index says.
 func apply(c *Cache, index uint64) {
-	if c.Begin(index); c.Watches(Stage{}, nil) {
-		c.Add(Stage{}, nil, setOf(index-1, index))
+	if c.Begin(index); c.Watches(Stage{}, Scope{}) {
+		c.Add(Stage{}, Scope{}, []crdt.Delta{setOf(index-1, index)})
 	}
+}
+
+type members struct {
+	*rows.Maker
+	n     uint64
+	added bool
+}
+
+func (m *members) AddUp(_ Scope, _ [][]byte, _ int64, add func(crdt.Slot, []byte) error) error {
+	m.added = true
+	d := setOf(0, m.n)
+	return add(d.Slot, d.Cell)
 }
 
 // read reports whether a view finds its total, and whether it has read the slots for that.
-func read(t *testing.T, c *Cache, view uint64) (found, added bool) {
-	total, err := c.Of(Stage{}, nil, view, func(fits func(int) bool) (*crdt.Running, error) {
-		added = true
-		sum := crdt.NewRunning(sets)
-		if err := sum.MergeEncoded(setOf(0, view)); err != nil || !fits(sum.Size()) {
-			return nil, err
-		}
-		return sum, nil
-	})
-	if err != nil || (total != nil && total.Counts[0] != int64(view)) {
-		t.Errorf("view %d has %+v, %v", view, total, err)
+func read(t *testing.T, c *Cache, scope Scope, view uint64) (found, added bool) {
+	source := &members{Maker: sets, n: view}
+	r := &Read{Scope: scope, View: view, Until: 100, Recent: true, Source: source}
+	list, found, err := c.Of(r)
+	var count int64
+	if found {
+		err = sets.NewTotalRows(rows.Span{To: 1}, func(row *rows.Row) error {
+			count = row.Values[0].Int()
+			return nil
+		}).MakeAll(list)
+	} else {
+		c.Watch(r)
 	}
-	if total == nil {
-		c.Watch(Stage{}, nil)
+	if err != nil || (found && count != int64(view)) {
+		t.Errorf("view %d has %d members, %v", view, count, err)
 	}
-	return total != nil, added
+	return found, source.added
 }
 
 func TestASetThatDoesNotFitIsTriedOnceAndIdleKeysGiveTheirMemoryBack(t *testing.T) {
-	for most, fits := range map[int64]bool{2000: false, 1 << 20: true} {
-		memory := &bound{most: most}
+	for most, fits := range map[int64]bool{2 * headroom: false, 1 << 20: true} {
+		memory := &budgettest.Memory{Limit: most}
 		c := New(memory, 1000)
 		for try := range 3 {
-			if found, added := read(t, c, 1000); found != (fits && try > 0) || added != (try == 1) {
+			if found, added := read(t, c, Scope{}, 1000); found != (fits && try > 0) || added != (try == 1) {
 				t.Errorf("with %d bytes, read %d: found %t, added up %t", most, try, found, added)
 			}
 		}
@@ -71,31 +79,70 @@ func TestASetThatDoesNotFitIsTriedOnceAndIdleKeysGiveTheirMemoryBack(t *testing.
 		}
 		apply(c, 1000+idleCommands)
 		apply(c, 1000+2*idleCommands)
-		if memory.used != 0 {
-			t.Errorf("%d of %d bytes stay in use", memory.used, most)
-		}
+		memory.WantReleased(t, headroom)
 	}
 }
 
+func TestAStageThatDoesNotFitIsSeldomTriedAgain(t *testing.T) {
+	c := New(&budgettest.Memory{Limit: 2 * headroom}, 1000)
+	tries := 0
+	for range 2 * restingReads {
+		if _, added := read(t, c, AllKeys, 1000); added {
+			tries++
+		}
+	}
+	if tries != 2 {
+		t.Errorf("%d tries", tries)
+	}
+}
+
+func TestAStageStaysThroughALongStepAndGoesOnceNobodyReadsItsWindows(t *testing.T) {
+	memory := &budgettest.Memory{Limit: 1 << 30}
+	c := New(memory, 1)
+	read(t, c, AllKeys, 1)
+	read(t, c, AllKeys, 1)
+	closed := c.Open(1)
+	const last = 3 * idleCommands
+	for index := uint64(2); index <= last; index++ {
+		apply(c, index)
+	}
+	if waiting := c.watcher(Stage{}, AllKeys).gainBytes; waiting > 2*maxGainBytes {
+		t.Errorf("%d bytes of gains wait", waiting)
+	}
+	for _, view := range []uint64{1, last} {
+		if found, added := read(t, c, AllKeys, view); !found || added {
+			t.Errorf("view %d: found %t, added up %t", view, found, added)
+		}
+	}
+	closed()
+	c.Follow(Stage{}, 101, crdt.MinTime)
+	apply(c, last+idleCommands)
+	apply(c, last+2*idleCommands)
+	memory.WantReleased(t, maxGainBytes)
+}
+
 func TestReadersBesideCommandsFindTheTotalsOfTheirViews(t *testing.T) {
-	memory := &bound{most: 1 << 20}
+	memory := &budgettest.Memory{Limit: 1 << 20}
 	c := New(memory, 0)
 	var readers sync.WaitGroup
 	for index := uint64(1); index <= 1000; index++ {
 		if apply(c, index); index%300 == 0 {
 			c.Forget(Stage{})
+		} else if index%73 == 0 {
+			c.Add(Stage{}, Scope{}, nil)
 		}
 		closed := c.Open(index)
 		readers.Go(func() {
 			defer closed()
-			read(t, c, index)
+			read(t, c, Scope{}, index)
 		})
 		if index%10 == 0 {
 			readers.Wait()
 		}
 	}
-	found, added := read(t, c, 1000)
-	if c.Close(); !found || added || memory.used != 0 {
-		t.Errorf("found %t, added up %t, and %d bytes stay in use", found, added, memory.used)
+	if found, added := read(t, c, Scope{}, 1000); !found || added {
+		t.Errorf("found %t, added up %t", found, added)
 	}
+	c.Close()
+	memory.WantReleased(t, headroom)
 }
