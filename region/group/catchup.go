@@ -44,7 +44,7 @@ func (c *catchUp) deliver(rpc raft.RPC) {
 	case *raft.AppendEntriesRequest:
 		c.leaderCommit.Store(max(c.leaderCommit.Load(), args.LeaderCommitIndex))
 		c.goal.CompareAndSwap(0, args.LeaderCommitIndex)
-		rpc.Command = c.withoutCompacted(args)
+		rpc.Command = c.withoutCompacted(withCommitCapped(args))
 	}
 	c.g.transport.hand(rpc)
 }
@@ -53,6 +53,18 @@ func (c *catchUp) deliver(rpc raft.RPC) {
 func (c *catchUp) reached(commit uint64) bool {
 	goal := c.goal.Load()
 	return goal > 0 && commit >= goal
+}
+
+// withCommitCapped returns a request that commits nothing beyond its last entry, as in the Raft paper. The library would commit up to the
+// end of this member's log, whose later entries may not be the leader's.
+func withCommitCapped(args *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	last := args.PrevLogEntry + uint64(len(args.Entries))
+	if args.LeaderCommitIndex <= last {
+		return args
+	}
+	capped := *args
+	capped.LeaderCommitIndex = last
+	return &capped
 }
 
 // withoutCompacted returns a request that does not refer to entries which a snapshot has replaced here. Applied entries are
@@ -69,7 +81,6 @@ func (c *catchUp) withoutCompacted(args *raft.AppendEntriesRequest) *raft.Append
 	rest := *args
 	rest.PrevLogEntry, rest.PrevLogTerm = 0, 0 // Raft then compares nothing
 	rest.Entries = args.Entries[min(applied-previous, count):]
-	rest.LeaderCommitIndex = min(args.LeaderCommitIndex, previous+count) // later entries here may not be the leader's
 	return &rest
 }
 

@@ -185,3 +185,14 @@ func TestAFollowerIsCatchingUpUntilItHasWhatItsLeaderCommitted(t *testing.T) {
 	f.send(leaderTerm, 13, 14, 13)
 	want("at the end", false, 13)
 }
+
+func TestAFollowerCommitsNothingBeyondTheEntriesOfARequest(t *testing.T) {
+	for _, last := range []uint64{1, 4} { // without entries, and with some that it has
+		f := newFollower(t)
+		f.send(leaderTerm, 2, 9, 0)
+		f.send(leaderTerm, 2, last, 9)
+		if commit := f.group().raft.CommitIndex(); commit != last {
+			t.Errorf("a request that ends at %d commits up to %d", last, commit)
+		}
+	}
+}
