@@ -34,7 +34,16 @@ type batcher struct {
 type waiter struct {
 	group    *Group
 	submit   func()
+	proposal *Proposal      // set by submit
+	deferred bool           // it follows the other commands of its batch
+	joined   bool           // guarded by batcher.mu
 	released chan []*waiter // holds one: the commands that this one's goroutine is to submit, or nil once its own is submitted
+}
+
+func (g *Group) newWaiter(ctx context.Context, command []byte) *waiter {
+	x := &waiter{group: g, released: make(chan []*waiter, 1)}
+	x.submit = func() { x.proposal = g.submit(ctx, command, true) }
+	return x
 }
 
 // arrive counts a sender whose commands are all waiting, and reports whether it is the last one that is expected.
@@ -51,11 +60,18 @@ func (b *batcher) arrive(sender *clock.Burst, now time.Time) bool {
 	return len(b.senders) >= b.expected || now.Sub(b.began) >= batchWithin
 }
 
-// join makes x wait until its batch is released.
-func (b *batcher) join(x *waiter, sender *clock.Burst) {
+// join makes commands wait until their batch is released. A deferred one may be offered several times, and joins only once.
+func (b *batcher) join(sender *clock.Burst, commands ...*waiter) {
 	b.mu.Lock()
-	b.waiting = append(b.waiting, x)
+	commands = slices.DeleteFunc(commands, func(x *waiter) bool { return x.joined })
+	for _, x := range commands {
+		x.joined = true
+	}
+	b.waiting = append(b.waiting, commands...)
 	b.mu.Unlock()
+	if len(commands) == 0 {
+		return
+	}
 	sender.Arrive(func() {
 		b.mu.Lock()
 		last := b.arrive(sender, time.Now())
@@ -93,18 +109,30 @@ func (b *batcher) release() {
 	}
 }
 
-// SubmitBatched is Submit, after a short wait for other commands to join.
-func (g *Group) SubmitBatched(ctx context.Context, command []byte) (p *Proposal) {
-	x := &waiter{g, func() { p = g.submit(ctx, command, true) }, make(chan []*waiter, 1)}
-	g.host.batcher.join(x, clock.BurstOf(ctx))
-	list := <-x.released
-	for _, each := range list { // one right after the other, so that Raft finds them together
-		each.submit()
+// SubmitBatched is Submit, after a short wait for other commands to join. The deferred commands that still wait follow them all.
+func (g *Group) SubmitBatched(ctx context.Context, command []byte, behind ...*Deferred) *Proposal {
+	x := g.newWaiter(ctx, command)
+	commands := []*waiter{x}
+	for _, d := range behind {
+		commands = append(commands, d.waiter)
 	}
-	for _, each := range list {
-		each.released <- nil
+	g.host.batcher.join(clock.BurstOf(ctx), commands...)
+	submitAll(<-x.released)
+	return x.proposal
+}
+
+// submitAll submits a group's commands one right after the other, so that Raft finds them together.
+func submitAll(list []*waiter) {
+	for _, deferred := range []bool{false, true} {
+		for _, x := range list {
+			if x.deferred == deferred {
+				x.submit()
+			}
+		}
 	}
-	return p
+	for _, x := range list {
+		x.released <- nil
+	}
 }
 
 // UpdateFollowers makes followers learn within 50 ms that a batched command is committed, during the next duration and for the commands

@@ -33,8 +33,8 @@ func (g *Group) Propose(ctx context.Context, command []byte) (index uint64, resu
 
 // ProposeBatched is Propose for commands that several nodes send at about the same time. It may wait a moment for the others, since
 // a batch in the log costs little more than one command.
-func (g *Group) ProposeBatched(ctx context.Context, command []byte) (index uint64, result any, err error) {
-	return g.propose(ctx, command, g.SubmitBatched)
+func (g *Group) ProposeBatched(ctx context.Context, command []byte, behind ...*Deferred) (index uint64, result any, err error) {
+	return g.propose(ctx, command, func(ctx context.Context, command []byte) *Proposal { return g.SubmitBatched(ctx, command, behind...) })
 }
 
 func (g *Group) propose(ctx context.Context, command []byte, submit func(context.Context, []byte) *Proposal) (index uint64, result any,
@@ -44,13 +44,17 @@ func (g *Group) propose(ctx context.Context, command []byte, submit func(context
 	for from := time.Now(); ; {
 		g.awaitLeader(ctx, from)
 		index, result, err = submit(ctx, command).Wait(ctx)
-		var elsewhere *NotLeaderError
-		open := errors.Is(err, errTransferring) || errors.As(err, &elsewhere) && elsewhere.Leader.ID == ""
-		if !open || time.Since(from) > leaderWait || ctx.Err() != nil {
+		if !leaderUndecided(err) || time.Since(from) > leaderWait || ctx.Err() != nil {
 			return index, result, err
 		}
 		g.pauseUntil(ctx, g.leaderships.known(), leaderRetryPause)
 	}
+}
+
+// leaderUndecided reports whether a command was turned away because it is not known yet who leads.
+func leaderUndecided(err error) bool {
+	var elsewhere *NotLeaderError
+	return errors.Is(err, errTransferring) || (errors.As(err, &elsewhere) && elsewhere.Leader.ID == "")
 }
 
 // Submit proposes command and returns without waiting for its outcome. If one goroutine submits several commands to a
