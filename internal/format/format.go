@@ -62,6 +62,7 @@ const (
 	Evolution   = 18 // jobs pin the versions that follow changes of their sources
 	LargeRows   = 18 // a row may have more than 1 MiB
 	SinkWriters = 18 // each sink says which regions write it, and upserts say which revisions are comparable
+	EagerSinks  = 18 // the command that closes a sink's batch may open the next
 	WholeJoins  = 18 // jobs pin the versions in which a join keeps all its rows
 )
 

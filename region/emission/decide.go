@@ -31,6 +31,7 @@ const (
 	openBatch                    // propose a plan
 	sendBatch                    // write and commit the open batch
 	closeBatch                   // record that the sink has it
+	closeEagerly                 // the same, in a command that also opens the next batch
 	askRepair                    // add to the pending repair
 	noteOthers                   // record that other regions have sent more
 	beginPass                    // begin to compare the sink with the shard
@@ -45,7 +46,7 @@ const (
 // action is a runner's next step.
 type action struct {
 	verb   verb
-	pause  time.Duration // how long to wait at most, or before closeBatch
+	pause  time.Duration // how long to wait at most, or before a batch is closed
 	plan   *outbox.Batch // of openBatch
 	causes outbox.Causes // of askRepair
 
@@ -127,6 +128,9 @@ func (s *situation) decide() action {
 		return action{verb: renewCursor}
 	// The sink has committed the open batch, perhaps under an earlier leader. It must not be written again.
 	case s.written(s.g):
+		if s.eager() {
+			return action{verb: closeEagerly, pause: s.beat.Next().Sub(s.now)}
+		}
 		return action{verb: closeBatch, pause: s.doneIn()}
 	// A sibling generation could still commit rows over this one's. A cancelled batch writes nothing, and need not wait.
 	case !o.Void && s.awaitsSibling:

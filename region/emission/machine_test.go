@@ -58,6 +58,10 @@ func (m *machine) Propose(_ context.Context, c shard.Command) (shard.Result, err
 	return r, nil
 }
 
+func (m *machine) ProposeDeferred(ctx context.Context, c shard.Command, _ *shard.OutletView, _ time.Duration) (shard.Result, error) {
+	return m.Propose(ctx, c)
+}
+
 func (m *machine) Linearizable(context.Context) error { return nil }
 
 func (m *machine) must(c shard.Command) {

@@ -34,6 +34,9 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.OutletView,
 	case closeBatch:
 		clock.Sleep(ctx, a.pause)
 		return r.recordDone(ctx)
+	case closeEagerly:
+		clock.Sleep(ctx, a.pause)
+		return r.closeEagerly(ctx, g)
 	case askRepair:
 		return r.askRepair(ctx, st, a.causes)
 	case noteOthers:
@@ -125,7 +128,11 @@ func (r *runner) propose(ctx context.Context, c outbox.Command) error {
 	if _, inherits := c.(*outbox.Inherit); inherits { // rows may then be due that have not changed
 		r.last = lastBatch{}
 	}
-	res, err := r.e.c.Replica.Propose(ctx, r.command(c))
+	return accepted(r.e.c.Replica.Propose(ctx, r.command(c)))
+}
+
+// accepted returns why a proposal has failed or was refused.
+func accepted(res shard.Result, err error) error {
 	if err != nil {
 		return err
 	}

@@ -28,12 +28,13 @@ func (r *Replica) Submit(ctx context.Context, c shard.Command, raw []byte) (wait
 	if err != nil {
 		return refuse(fmt.Errorf("shard %d: %w", r.id, err))
 	}
-	submit := l.group.Submit
+	var p *group.Proposal
 	if clock.BurstOf(ctx) != nil {
-		submit = l.group.SubmitBatched
 		r.updateFollowersAfter(l.group, c)
+		p = l.group.SubmitBatched(ctx, raw, r.deferrals.behind(c)...)
+	} else {
+		p = l.group.Submit(ctx, raw)
 	}
-	p := submit(ctx, raw)
 	return func(ctx context.Context) (shard.Result, error) {
 		_, applied, err := p.Wait(ctx)
 		return r.result(c, shard.KindOf(raw), 0, applied, err)
@@ -47,6 +48,7 @@ func (r *Replica) result(c shard.Command, k shard.Kind, took time.Duration, appl
 	}
 	switch x := applied.(type) {
 	case shard.Result:
+		r.deferrals.applied(c, r.State())
 		r.outcomes.count(k, x.Code)
 		if r.o.Observe != nil {
 			r.o.Observe(c, x, took)

@@ -83,6 +83,8 @@ type Replica struct {
 	guard    atomic.Pointer[RegistryGuard] // see GuardRegistry
 	shared   singleflight.Group            // see proposeShared
 
+	deferrals deferrals
+
 	quit    chan struct{}
 	closing sync.Once
 	err     error // of closing
@@ -219,13 +221,21 @@ func (r *Replica) Config() *shard.Config { return r.instance.Load().machine.Conf
 // not lead, with shard.ErrInvalid if the command's content doesn't fit the shard, and as group.Propose describes. Any
 // command may be proposed again after group.ErrIndefinite.
 func (r *Replica) Propose(ctx context.Context, c shard.Command) (shard.Result, error) {
+	raw, err := r.encode(c)
+	if err != nil {
+		return shard.Result{}, err
+	}
+	return r.propose(ctx, c, raw)
+}
+
+func (r *Replica) encode(c shard.Command) ([]byte, error) {
 	raw := shard.Encode(c)
 	if _, often := c.(*shard.Advance); !often { // those are checked as a whole by Validate
 		if _, err := shard.Decode(raw); err != nil { // once in the log, it would stop every replica
-			return shard.Result{}, fmt.Errorf("shard %d: %w: %w", r.id, shard.ErrInvalid, err)
+			return nil, fmt.Errorf("shard %d: %w: %w", r.id, shard.ErrInvalid, err)
 		}
 	}
-	return r.propose(ctx, c, raw)
+	return raw, nil
 }
 
 // ProposeEncoded is Propose for a command encoded by shard.Encode. The caller must not change the bytes afterwards. Other
@@ -258,13 +268,14 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 		return shard.Result{}, err
 	}
 	defer done()
-	propose := l.group.Propose
-	if _, ok := c.(*shard.Advance); ok || clock.BurstOf(ctx) != nil { // workers flush at the same moments
-		propose = l.group.ProposeBatched
-		r.updateFollowersAfter(l.group, c)
-	}
 	began := time.Now()
-	_, applied, err := propose(ctx, raw)
+	var applied any
+	if _, ok := c.(*shard.Advance); ok || clock.BurstOf(ctx) != nil { // workers flush at the same moments
+		r.updateFollowersAfter(l.group, c)
+		_, applied, err = l.group.ProposeBatched(ctx, raw, r.deferrals.behind(c)...)
+	} else {
+		_, applied, err = l.group.Propose(ctx, raw)
+	}
 	return r.result(c, shard.KindOf(raw), time.Since(began), applied, err)
 }
 

@@ -60,3 +60,13 @@ func TestThinnedArrivalsNeverLoseTheOldestRecord(t *testing.T) {
 		t.Errorf("it keeps %v", list)
 	}
 }
+
+func TestAnEagerDoneNeedsItsFormat(t *testing.T) {
+	done := &outbox.Done{Generation: registry.GenerationOf(1, 1), N: 4, Index: 9, All: true, Written: true, Eager: true}
+	for _, c := range []Command{done, outbox.To("postgres", done)} {
+		raw := Encode(c)
+		if got, err := Decode(raw); err != nil || !outbox.ClosesEagerly(got) || raw[1] != format.EagerSinks {
+			t.Errorf("%+v has format %d, and came back as %+v, %v", c, raw[1], got, err)
+		}
+	}
+}

@@ -259,5 +259,8 @@ func (a *applier) feedDone(c *FeedDone) {
 		a.end(Malformed, "it names a shard that does not exist")
 		return
 	}
-	a.onOutbox(c.Generation, FeederOutlet(c.Edge), func(_ *Generation, s *outbox.Step) { s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor, c.Eager) })
+	a.onOutbox(c.Generation, FeederOutlet(c.Edge), func(g *Generation, s *outbox.Step) {
+		unreadable := a.st.Format >= format.EagerSinks && !g.Stage(g.readBy(s.State)).Fed() // a plan would keep this view
+		s.FeedDone(c.N, c.Cursor, c.Behind, c.Floor, c.Eager && !unreadable)
+	})
 }

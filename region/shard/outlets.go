@@ -147,6 +147,12 @@ func (a *applier) onOutlet(name string, c outbox.Command) {
 			s.Refuse("not all shards have fed stage %d", k)
 			return
 		}
+		if done, ok := c.(*outbox.Done); ok && done.Eager && s.Feeds == 0 {
+			if view := g.For(s.Outlet); view.Fed() {
+				s.DoneEagerly(done, view.Partial)
+				return
+			}
+		}
 		s.Apply(c)
 	})
 }

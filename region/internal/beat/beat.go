@@ -61,10 +61,12 @@ type Pace struct {
 	ended    time.Time // the last work
 	took     time.Duration
 	commands int
+	follows  bool // it began within SteadyWithin of the work before
 }
 
 // Worked notes work that has taken some commands.
 func (p *Pace) Worked(began, ended time.Time, commands int) {
+	p.follows = began.Sub(p.ended) <= SteadyWithin
 	p.ended, p.took = ended, ended.Sub(began)
 	p.commands = commands
 	p.Budget.pay(ended, p.Job, commands)
@@ -85,3 +87,11 @@ const brief = 50 * time.Millisecond
 
 // Free reports whether the next work may begin whenever it is due, even at once.
 func (p *Pace) Free() bool { return p.took <= brief && p.Budget.debt(p.Job, p.ended) == 0 }
+
+// SteadyWithin is the longest pause in steady work. It outlasts two of the workers' default flush intervals.
+const SteadyWithin = 100 * time.Millisecond
+
+// Steady reports whether brief work keeps coming, so that more is likely to begin within SteadyWithin.
+func (p *Pace) Steady() bool {
+	return p.follows && p.took <= brief && p.Next().Sub(p.ended) <= SteadyWithin
+}

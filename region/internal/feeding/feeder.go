@@ -304,8 +304,21 @@ func (f *feeder) feed(ctx context.Context, g *shard.OutletView, to int64, rows b
 	if err := errors.Join(snap.KeepPlanned(g), snap.Close()); err != nil {
 		return err
 	}
-	return f.propose(ctx, &shard.FeedDone{Generation: f.generation, Edge: f.edge, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
+	return f.closePlan(ctx, snap.Format, g, &shard.FeedDone{Generation: f.generation, Edge: f.edge, N: g.Outbox.Last, Cursor: r.feed.Cursor, Floor: f.floor(),
 		Behind: r.behind(), Eager: !r.catchesUp && f.schedule.eager(g, now())})
+}
+
+// closePlan proposes a FeedDone. While a global stage keeps changing, that waits for the next change and shares its commit. In other stages
+// it must come first, since only a command with rows can open a plan for a new window.
+func (f *feeder) closePlan(ctx context.Context, inForce uint32, g *shard.OutletView, done *shard.FeedDone) error {
+	if !done.Eager || g.Spec.Window.Kind != keyspace.Global || !f.schedule.beat.Steady() || inForce < format.EagerSinks {
+		return f.propose(ctx, done)
+	}
+	res, err := f.c.Replica.ProposeDeferred(together(ctx, len(f.targets)), done, g, beat.SteadyWithin)
+	if err != nil {
+		return err
+	}
+	return refusal(res)
 }
 
 // plannedView returns the view that the open plan is fed from, or nil if there is nothing to feed. That is the one which all replicas took

@@ -23,6 +23,8 @@ import (
 // Replica is what feeding needs from a shard's replica.
 type Replica interface {
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
+	// ProposeDeferred is Propose, but waits up to some time to share the commit of the outlet's next input.
+	ProposeDeferred(ctx context.Context, c shard.Command, g *shard.OutletView, wait time.Duration) (shard.Result, error)
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
 	Changed() <-chan struct{}

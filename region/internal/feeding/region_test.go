@@ -41,6 +41,10 @@ func (m *machine) Propose(_ context.Context, c shard.Command) (shard.Result, err
 	return res, nil
 }
 
+func (m *machine) ProposeDeferred(ctx context.Context, c shard.Command, _ *shard.OutletView, _ time.Duration) (shard.Result, error) {
+	return m.Propose(ctx, c)
+}
+
 func (m *machine) Linearizable(context.Context) error { return nil }
 
 // region is some machines with one job. A test steps their feeders, by a clock of its own.

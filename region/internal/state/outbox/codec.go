@@ -224,6 +224,12 @@ func Repairing(c Body) bool {
 	return repairs || (closes && done.Written)
 }
 
+// ClosesEagerly reports whether an entry of a shard's log needs format.EagerSinks.
+func ClosesEagerly(c Body) bool {
+	done, ok := bare(c).(*Done)
+	return ok && done.Eager
+}
+
 // bare is the inverse of To.
 func bare(c Body) Body {
 	if named, ok := c.(*For); ok {

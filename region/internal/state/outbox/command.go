@@ -27,6 +27,7 @@ type Done struct {
 	Dirty      []DirtyRow // which dirty rows the batch covered; their own Index is not used
 	All        bool       // it covered all that the view had, so Dirty is empty. It belongs to format.Stages
 	Written    bool       // the sink has committed it, which an empty batch does not need. It belongs to format.Repair
+	Eager      bool       // it also opens the next batch, if rows have changed; see Step.DoneEagerly. It belongs to format.EagerSinks
 }
 
 // DirtyRow is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start; see Session.
@@ -122,11 +123,12 @@ func (c *Batch) ReadBody(r *registry.Reader) {
 const (
 	doneAll = 1 << iota
 	doneWritten
+	doneEager
 )
 
 func (c *Done) AppendBody(b []byte) []byte {
 	b = appendDirty(wire.AppendNumbers(append(b, c.Generation[:]...), c.N, c.Index), c.Dirty)
-	if flags := wire.Flag(c.All, doneAll) | wire.Flag(c.Written, doneWritten); flags != 0 {
+	if flags := wire.Flag(c.All, doneAll) | wire.Flag(c.Written, doneWritten) | wire.Flag(c.Eager, doneEager); flags != 0 {
 		b = append(b, flags)
 	}
 	return b
@@ -140,7 +142,8 @@ func (c *Done) ReadBody(r *registry.Reader) {
 	flags := r.Byte()
 	c.All = flags&doneAll != 0
 	c.Written = flags&doneWritten != 0
-	if flags == 0 || flags > doneAll|doneWritten || (c.All && len(c.Dirty) > 0) {
+	c.Eager = flags&doneEager != 0
+	if flags == 0 || flags > doneAll|doneWritten|doneEager || (c.All && len(c.Dirty) > 0) {
 		r.Fail("a Done for all dirty rows, and for some")
 	}
 }

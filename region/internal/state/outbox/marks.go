@@ -79,6 +79,9 @@ func (o *State) OnlyGrown() bool { return o.marks.altered <= o.marks.sent && o.D
 // OnlyGrownSincePlan is OnlyGrown for what has changed since the open plan.
 func (o *State) OnlyGrownSincePlan() bool { return o.marks.altered <= o.Open.Index }
 
+// MarkedSincePlan reports whether a row has changed since the open plan.
+func (o *State) MarkedSincePlan() bool { return o.marks.latest > o.Open.Index }
+
 // SweptAfter reports whether a table has got a sweep since the last batch, and so after which index.
 func (o *State) SweptAfter() (index uint64, swept bool) {
 	return o.marks.sent, o.Pending > 0 && o.marks.swept > o.marks.sent

@@ -271,6 +271,27 @@ func (s *Step) Done(c *Done) {
 	s.Note()
 }
 
+// DoneEagerly is Done, and then opens a batch for the rows of a global window that have changed meanwhile. That saves the outlet a
+// commit. Anything else that is due needs the leader's decision. partial is the outlet's partial watermark.
+func (s *Step) DoneEagerly(c *Done, partial int64) {
+	onlyChanges := s.SendsOnlyChanges()
+	s.Done(c)
+	if !onlyChanges || s.Open != nil || s.Pending == 0 || !s.Emits || s.AwaitsSibling {
+		return
+	}
+	next := &Batch{N: s.Last + 1, To: GlobalEnd}
+	if s.Delivery.ByRow {
+		next.Release = s.Release.To(partial, partial)
+	}
+	s.OpenBatch(next)
+}
+
+// SendsOnlyChanges reports whether the open batch has the changed rows of a global window, and the outbox owes its sink nothing else.
+func (o *State) SendsOnlyChanges() bool {
+	repairs := o.PendingRepair.Owed() || o.PendingRepair.Unsure || o.Away || o.Rescan > 0 || len(o.Restatements) > 0
+	return o.Open != nil && !o.Void && o.Full == GlobalEnd && o.From == "" && !repairs
+}
+
 // Unsent closes a plan of which nothing was sent.
 func (s *Step) Unsent(c *Unsent) {
 	switch {
