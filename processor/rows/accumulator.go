@@ -98,7 +98,8 @@ type manyWindows struct {
 func (a *manyWindows) Add(slot crdt.Slot, cell []byte) (err error) {
 	first, last := a.workspace.window.Windows(slot.Time, slot.Class)
 	p := pane{endRange: endRange{max(first, crdt.MinTime+1) - 1, last}}
-	if p.cell, err = a.takeSets(cell, p.endRange); err != nil {
+	p.cell, err = a.takeSets(cell, p.endRange)
+	if err != nil {
 		return err
 	}
 	if a.root == nil {
@@ -138,7 +139,8 @@ func (a *manyWindows) Total(after int64) (_ *Total, err error) {
 		return a.total, nil
 	}
 	t := &Total{panes: a.root}
-	if t.bytes, err = a.root.seal(a.workspace); err != nil {
+	t.bytes, err = a.root.seal(a.workspace)
+	if err != nil {
 		return nil, err
 	}
 	for i := range a.sets {

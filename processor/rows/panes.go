@@ -131,7 +131,8 @@ func (n *paneNode) after(end int64) *paneNode {
 			return n
 		}
 		n = n.unsealed()
-		if n.children[0] = first; first == nil {
+		n.children[0] = first
+		if first == nil {
 			n.children = n.children[1:]
 		}
 	}

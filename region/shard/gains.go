@@ -105,7 +105,8 @@ func (n *gainNoter) note(deltas []crdt.Delta, adds bool) (err error) {
 // withoutRepeats is rows.Gains.Of.
 func (n *gainNoter) withoutRepeats(records []crdt.Delta) (_ []crdt.Delta, err error) {
 	if n.gains == nil {
-		if n.gains, err = rows.NewMaker(n.g.Spec).NewGains(n.open); err != nil {
+		n.gains, err = rows.NewMaker(n.g.Spec).NewGains(n.open)
+		if err != nil {
 			return nil, err
 		}
 	}
