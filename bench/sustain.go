@@ -77,7 +77,7 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 	f.StringVar(&r.watershed, "watershed", "", "the binary of watershed")
 	f.StringVar(&r.baseline, "baseline", "", "another binary of watershed")
 	f.IntVar(&r.nodes, "nodes", nodes, "Watershed's nodes")
-	f.IntVar(&r.shards, "shards", usualShards, "Watershed's shards")
+	f.IntVar(&r.shards, "shards", 2, "Watershed's shards; Flink's parallelism is 2")
 	backends := f.String("flink", "heap,rocksdb", "Flink's state backends, with commas, or none")
 	f.StringVar(&r.guarantee, "flink-guarantee", atLeastOnce, "at-least-once, with a checkpoint every 15 s, or exactly-once, with one every 500 ms")
 	f.Func("flink-option", "KEY=VALUE for Flink's configuration; repeatable", func(option string) error {
@@ -89,7 +89,7 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 	f.Float64Var(&r.scale, "scale", 1, "a factor for the number of keys, and so for the size of the state")
 	f.DurationVar(&r.step, "step", 3*time.Second, "for how long the events of each rate are timed")
 	f.DurationVar(&r.search, "search", 0, "after how long a search begins no further step (default 5 times --step)")
-	f.DurationVar(&r.warmUp, "warm-up", 4*time.Second, "for how long a job gets bursts before its search; five times that in a new Flink")
+	f.DurationVar(&r.warmUp, "warm-up", 4*time.Second, "for how long a job gets bursts before its search; five times that with a new JVM")
 	f.DurationVar(&r.overload, "overload", 0, "after each search, give Watershed twice its sustained rate for so long")
 	f.DurationVar(&r.within, "within", 2*time.Minute, "how long a job may take in an engine, beyond its search and overload")
 	f.BoolVar(&r.fill, "fill", false, "instead of searching, compare the CPU time for an event with full and nearly empty windows; leaves Flink out")
@@ -146,9 +146,10 @@ func (r *sustainRun) table(ctx context.Context, engines []namedEngine) (failed e
 		table = slices.Concat(sustain.SearchColumns, sustain.OverloadColumns)
 	}
 	fmt.Printf("\n%s; scale: %g; nodes: %d; shards: %d; real Kafka: %t; load %s\n\n%s", title, r.scale, r.nodes, r.shards, !r.embedded, load(), table.Head())
-	for _, job := range r.jobs {
-		for _, e := range engines {
+	for i, job := range r.jobs {
+		for k, e := range engines {
 			turn := &sustainTurn{run: r, job: job, engine: e.engine, name: job.Name + "-" + strings.ReplaceAll(e.name, " ", "-")}
+			turn.newBroker = i == 0 && k == 0 && !r.embedded
 			cells, err := turn.measure(ctx)
 			if ctx.Err() != nil {
 				return ctx.Err()

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/bench/internal/sustain"
 )
 
-// newJVMWarmUps is how many times longer a Flink warms up for its first job, in which it compiles most of its code.
+// newJVMWarmUps is how many times longer the first job of a Flink or a broker warms up, while the JVM compiles most of its code.
 const newJVMWarmUps = 5
 
 // sustainTurn is one job of `bench sustain` in one engine.
@@ -23,7 +23,9 @@ type sustainTurn struct {
 	job    sustain.Job
 	engine engine
 	name   string
-	trial  *sustain.Trial
+	// newBroker says that this is the first turn of a real broker.
+	newBroker bool
+	trial     *sustain.Trial
 }
 
 func (t *sustainTurn) log(format string, args ...any) {
@@ -34,12 +36,14 @@ func (t *sustainTurn) log(format string, args ...any) {
 func (t *sustainTurn) measure(ctx context.Context) (cells []string, err error) {
 	topics := script.Topics{Broker: t.run.broker, Prefix: t.name + "-"}
 	text, file := t.job.Script(topics, t.engine.guarantee()), filepath.Join(t.run.dir, t.name+".sql")
-	warmUp := t.run.warmUp
+	newJVM := t.newBroker
 	if flink, ok := t.engine.(*flinkEngine); ok {
 		text = t.job.FlinkTuning() + text
-		if !flink.running() {
-			warmUp *= newJVMWarmUps
-		}
+		newJVM = !flink.running()
+	}
+	warmUp := t.run.warmUp
+	if newJVM {
+		warmUp *= newJVMWarmUps
 	}
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		return nil, err
@@ -93,7 +97,7 @@ func (t *sustainTurn) throughput(ctx context.Context, warmUp time.Duration) ([]s
 		return nil, err
 	}
 	t.log("preloaded at %.0f events/s", rate)
-	rate, err = t.trial.WarmUp(ctx, rate, warmUp)
+	rate, err = t.trial.WarmUp(ctx, rate/4, warmUp) // live events can cost far more than a backlog
 	if err != nil {
 		return nil, err
 	}

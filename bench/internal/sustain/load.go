@@ -93,6 +93,14 @@ func (t *Trial) step(ctx context.Context, rate float64, duration, mostLag time.D
 	if err := errors.Join(beforeErr, err, afterErr); err != nil {
 		return Step{}, err
 	}
+	// The load goes on, or the last rows would be faster than the others, and hide a growing lag.
+	end := t.job.released(after.produced)
+	for !abandoned && t.ledger.progress().pending < end && t.now() < after.at+bound {
+		abandoned, err = t.follow(ctx, s, t.now()+tick, mostLag)
+		if err != nil {
+			return Step{}, err
+		}
+	}
 	if err := t.drain(ctx); err != nil {
 		return Step{}, fmt.Errorf("at %.0f events a second: %w", rate, err)
 	}
@@ -103,7 +111,7 @@ func (t *Trial) step(ctx context.Context, rate float64, duration, mostLag time.D
 		Throughput: float64(after.answered-before.answered) / seconds,
 		Cores:      (after.cpu - before.cpu).Seconds() / seconds,
 	}
-	latencies := t.ledger.between(first, t.job.released(after.produced))
+	latencies := t.ledger.between(first, end)
 	for i, arrival := range latencies {
 		latencies[i] = max(0, arrival-s.due(t.job.releaser(first+i)))
 	}
