@@ -162,6 +162,10 @@ func (w *incrementalShard) compare(snap *Snapshot, byKey bool) {
 	if byKey {
 		keys = w.keys[r.IntN(2):][:1+r.IntN(4)]
 	}
+	w.compareIn(snap, span, keys...)
+}
+
+func (w *incrementalShard) compareIn(snap *Snapshot, span rows.Span, keys ...int64) {
 	got, cached := w.rowsIn(snap, span, keys...), snap.totals
 	snap.totals = totals.New(nil, snap.Index)
 	snap.totals.Close()
@@ -247,6 +251,28 @@ func TestTheNextRowsOfFullWindowsReadNoSlots(t *testing.T) {
 					}
 				}
 			}
+		}
+	}
+}
+
+func TestABackfillLoadsItsSlicesInStretches(t *testing.T) {
+	for _, window := range []string{"{hopping: 600ms, every: 10ms}", "{cumulative: 600ms, every: 10ms}"} {
+		w := newIncrementalShard(t, window+", allowed_lateness: 1m", incrementalSources["distinct"], 100<<10) // for a tenth of the history
+		for step := range int64(4000) {
+			w.event(twoRegions().Regions[step%2], w.keys[0], 10*step, step, step)
+		}
+		for step := range int64(150) {
+			w.event("a", w.keys[0], 10*step+step%7*100, -step, 1) // on both sides of the stretch's end
+			w.flush()
+			snap, err := w.m.Snapshot()
+			w.must(err)
+			func() {
+				defer func() { w.must(snap.Close()) }()
+				w.compareIn(snap, w.windowAt(10*step))
+			}()
+		}
+		if got := w.pool.Stats(); got.Hits < 145 || got.Rejections > 0 {
+			t.Errorf("%s: %+v", window, got)
 		}
 	}
 }

@@ -42,7 +42,8 @@ func (t *stageTotals) read(scope totals.Scope, keys ...[]byte) totals.Read {
 	w, now := t.Window, t.g.Partial
 	if !w.Sliced() {
 		r.After, r.Floor, r.Until = scope.End-1, scope.End-1, scope.End
-		r.Recent = t.keyed || scope.End > now || w.Kind == keyspace.Global
+		r.Last, r.Ceiling = scope.End, scope.End
+		r.Recurs = t.keyed || scope.End > now || w.Kind == keyspace.Global
 		return r
 	}
 	// Some closed windows stay, for late records and for the readers that are behind this one.
@@ -50,7 +51,15 @@ func (t *stageTotals) read(scope totals.Scope, keys ...[]byte) totals.Read {
 	r.After = max(t.span.From, t.span.Horizon)
 	r.Floor = saturatingSub(min(r.After, now), kept)
 	r.Until = w.FinalAt(now, w.Size)
-	r.Recent = r.After >= saturatingSub(now, w.Size+kept)
+	_, r.Last = rows.SlotTimes(w, t.span)
+	switch {
+	case r.After >= saturatingSub(now, w.Size+kept):
+		r.Recurs, r.Ceiling = true, crdt.MaxTime
+	case !t.keyed && r.After >= saturatingSub(t.span.To, w.Size/8):
+		// A backfill takes a few windows at a time, and all slots up to the watermark would not fit. So it loads them in stretches.
+		r.Recurs, r.Floor = true, r.After
+		_, r.Ceiling = w.SlotRange(w.FinalAt(t.span.To, w.Size/2))
+	}
 	return r
 }
 
@@ -74,11 +83,8 @@ func (t *stageTotals) Of(end int64, key []byte) (*rows.Total, error) {
 }
 
 // AddUp implements totals.Source.
-func (t *stageTotals) AddUp(scope totals.Scope, keys [][]byte, floor int64, add func(crdt.Slot, []byte) error) (err error) {
-	from, to := floor+1, scope.End
-	if t.Window.Sliced() {
-		to = crdt.MaxTime
-	}
+func (t *stageTotals) AddUp(keys [][]byte, floor, ceiling int64, add func(crdt.Slot, []byte) error) (err error) {
+	from, to := floor+1, ceiling
 	iters, err := t.g.openSlots(t.snap.view, from, to)
 	defer func() { err = errors.Join(err, closeAll(iters)) }()
 	if err != nil {

@@ -19,8 +19,10 @@ type Read struct {
 	After int64 // it wants the windows that end after this
 	Floor int64 // windows up to this end need not be kept; at most After
 	Until int64 // once the watermark has passed this, the entry is unlikely to be read again
-	// Recent says that the windows are likely to be read again. No other read makes the cache watch or fill an entry.
-	Recent bool
+	// Last is the latest slot time that it needs, and Ceiling the latest that a new entry should keep.
+	Last, Ceiling int64
+	// Recurs says that these or the next windows are likely to be read again. No other read makes the cache watch or fill an entry.
+	Recurs bool
 
 	Source Source
 }
@@ -29,8 +31,8 @@ type Read struct {
 type Source interface {
 	// Accumulators is as that of rows.Maker.
 	Accumulators() func() rows.Accumulator
-	// AddUp calls add with the cells of some sorted keys of a scope, or of all for nil, whose slot times are above a floor.
-	AddUp(scope Scope, keys [][]byte, floor int64, add func(crdt.Slot, []byte) error) error
+	// AddUp calls add with the cells of some sorted keys, or of all for nil, whose slot times are in (floor, ceiling].
+	AddUp(keys [][]byte, floor, ceiling int64, add func(crdt.Slot, []byte) error) error
 }
 
 // errUncached says that a read has to do without totals.
@@ -73,13 +75,13 @@ func (c *Cache) find(r *Read) (*entry, *sums) {
 	}
 	e := s.entries.Peek(r.Scope)
 	switch {
-	case e == nil || r.View < e.since:
+	case e == nil || r.View < e.since || r.Last > e.ceiling:
 		return nil, nil
 	case r.Scope == AllKeys && r.Keys != nil: // a few keys are no reason to load all, or to keep them
 		if e.sums == nil {
 			return nil, nil
 		}
-	case e.sums == nil && !r.Recent:
+	case e.sums == nil && (!r.Recurs || e.ceiling > r.Ceiling):
 		return nil, nil
 	default:
 		e.read, e.changed, e.until = c.applied, 0, r.Until
@@ -145,7 +147,7 @@ func (c *Cache) endLoad(e *entry) {
 func (c *Cache) load(e *entry, r *Read, keys [][]byte, floor int64) (*sums, error) {
 	s := &sums{empty: r.Source.Accumulators(), floor: floor}
 	reserved := 0
-	return s, r.Source.AddUp(r.Scope, keys, floor, func(slot crdt.Slot, cell []byte) error {
+	return s, r.Source.AddUp(keys, floor, e.ceiling, func(slot crdt.Slot, cell []byte) error {
 		if err := s.load(slot, cell); err != nil || s.bytes < reserved+headroom/2 {
 			return err
 		}

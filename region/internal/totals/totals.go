@@ -73,6 +73,7 @@ type entry struct {
 	since   uint64 // the gains of all later commands are noted
 	read    uint64 // when it was last asked for
 	changed uint64 // the first command that has changed it since then, or 0
+	ceiling int64  // as in the first Read; it never changes
 	until   int64  // as in the last Read
 	gains   []gain // that the sums lack, in order
 	sums    *sums  // nil until the slots are added up
@@ -148,7 +149,7 @@ func (c *Cache) dropIdle() {
 func (c *Cache) Watch(r *Read) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed || !r.Recent {
+	if c.closed || !r.Recurs {
 		return
 	}
 	s := c.stages[r.Stage]
@@ -158,15 +159,20 @@ func (c *Cache) Watch(r *Read) {
 		c.stages[r.Stage] = s
 	}
 	s.entries.Miss()
-	switch {
-	case s.entries.Peek(r.Scope) != nil || s.unfit.Peek(r.Scope) != nil:
+	switch old := s.entries.Peek(r.Scope); {
+	case (old != nil && !old.yieldsTo(r)) || s.unfit.Peek(r.Scope) != nil:
 	case r.Scope == AllKeys && s.resting > 0:
 		s.resting--
 	default:
-		e := &entry{stage: s, scope: r.Scope, since: c.applied, read: c.applied, until: r.Until}
+		e := &entry{stage: s, scope: r.Scope, since: c.applied, read: c.applied, ceiling: r.Ceiling, until: r.Until}
 		s.entries.Put(r.Scope, e, headroom)
 		e.fits()
 	}
+}
+
+// yieldsTo reports whether a read may begin an entry anew: it has passed the ceiling, or the watermark has run away before the entry was filled.
+func (e *entry) yieldsTo(r *Read) bool {
+	return r.Last > e.ceiling || (e.sums == nil && e.ceiling > r.Ceiling && e.until < e.stage.watermark)
 }
 
 // fits reserves an entry's memory, and reports whether it is still in the cache.
@@ -190,16 +196,16 @@ func (c *Cache) watcher(name Stage, scope Scope) *entry {
 	return nil
 }
 
-// Add notes the cells that the command adds to the slots of a watched key, and keeps none of their bytes. nil says that the key's slots
+// Add notes the cells that the command adds to a watched key at one slot time, and keeps none of their bytes. nil says that the key's slots
 // must be read again.
 func (c *Cache) Add(s Stage, key Scope, deltas []crdt.Delta) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if deltas == nil {
-		deltas = []crdt.Delta{{}}
+		deltas = []crdt.Delta{{Slot: crdt.Slot{Time: crdt.MinTime}}}
 	}
 	for _, e := range [...]*entry{c.watcher(s, AllKeys), c.watcher(s, key)} {
-		if e == nil {
+		if e == nil || deltas[0].Slot.Time > e.ceiling {
 			continue
 		}
 		for _, d := range deltas {

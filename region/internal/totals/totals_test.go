@@ -39,7 +39,7 @@ type members struct {
 	added bool
 }
 
-func (m *members) AddUp(_ Scope, _ [][]byte, _ int64, add func(crdt.Slot, []byte) error) error {
+func (m *members) AddUp(_ [][]byte, _, _ int64, add func(crdt.Slot, []byte) error) error {
 	m.added = true
 	d := setOf(0, m.n)
 	return add(d.Slot, d.Cell)
@@ -48,7 +48,7 @@ func (m *members) AddUp(_ Scope, _ [][]byte, _ int64, add func(crdt.Slot, []byte
 // read reports whether a view finds its total, and whether it has read the slots for that.
 func read(t *testing.T, c *Cache, scope Scope, view uint64) (found, added bool) {
 	source := &members{Maker: sets, n: view}
-	r := &Read{Scope: scope, View: view, Until: 100, Recent: true, Source: source}
+	r := &Read{Scope: scope, View: view, Until: 100, Ceiling: crdt.MaxTime, Recurs: true, Source: source}
 	list, found, err := c.Of(r)
 	var count int64
 	if found {
