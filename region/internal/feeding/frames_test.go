@@ -68,6 +68,9 @@ func playFrames(r *region, seed uint64) {
 			r.totals.most = 1 + r.totals.used.Load()*3/4
 		case 1:
 			r.flushByInstall()
+			if r.generation(0).First().Spec.Over() != nil && r.totals.used.Load() != 0 {
+				r.t.Fatal("frames outlive the copy that they were read from")
+			}
 		case 2:
 			r.restart(0)
 		case 3, 4: // the next leader reads the view of this plan, which is then no longer the newest
