@@ -171,6 +171,9 @@ type Point struct {
 	Counts  Counts
 	// Passed counts the invalid records that a verdict skipped. It shows a shard whether a worker knew of the verdicts.
 	Passed uint32
+	// Peak stands for the most extreme value of a field in the source's newest window, if a join needs only the records that reach it.
+	// Otherwise it is 0.
+	Peak uint64
 }
 
 // Mark is the part of a Point that identifies a prefix: what an Advance's `from` carries.

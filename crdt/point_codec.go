@@ -171,11 +171,14 @@ const (
 	plainVersion    pointVersion = iota + 1
 	answeredVersion              // with Answers
 	passedVersion                // with Passed too
+	peakVersion                  // and with Peak
 )
 
 // version returns the least version that holds the point.
 func (p *Point) version() pointVersion {
 	switch {
+	case p.Peak > 0:
+		return peakVersion
 	case p.Passed > 0:
 		return passedVersion
 	case p.Answers != Hash{}:
@@ -186,11 +189,11 @@ func (p *Point) version() pointVersion {
 
 // pointVersion takes a version byte.
 func (r *reader) pointVersion() pointVersion {
-	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(passedVersion) {
+	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(peakVersion) {
 		return pointVersion(r.Byte())
 	}
-	r.version(byte(passedVersion))
-	return passedVersion
+	r.version(byte(peakVersion))
+	return peakVersion
 }
 
 // leastVersion fails unless what was read in a version needs that version: each value has one encoding.
@@ -230,6 +233,9 @@ func appendPoint(b []byte, p Point, offset, watermark int64, version pointVersio
 	if version >= passedVersion {
 		b = appendUvarint(b, uint64(p.Passed))
 	}
+	if version >= peakVersion {
+		b = appendUvarint(b, p.Peak)
+	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {
 		b = appendUvarint(b, p.Counts[o])
@@ -248,6 +254,9 @@ func (r *reader) point(offset, watermark int64, version pointVersion) (p Point) 
 	}
 	if version >= passedVersion {
 		p.Passed = uint32(r.below(1 << 32))
+	}
+	if version >= peakVersion {
+		p.Peak = r.Uvarint()
 	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {

@@ -46,6 +46,7 @@ func genPoint(from int64) *rapid.Generator[Point] {
 			p.Answers = genHash().Draw(t, "answers")
 		}
 		p.Passed = rapid.OneOf(rapid.Just[uint32](0), rapid.Just[uint32](0), rapid.Uint32()).Draw(t, "passed")
+		p.Peak = rapid.OneOf(rapid.Just[uint64](0), rapid.Just[uint64](0), rapid.Uint64()).Draw(t, "peak")
 		for o := range p.Counts {
 			p.Counts[o] = rapid.OneOf(rapid.Uint64Range(0, 9), rapid.Uint64()).Draw(t, "count")
 		}

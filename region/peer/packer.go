@@ -32,6 +32,7 @@ const (
 const (
 	newAnswers = 1 << (crdt.Outcomes + iota)
 	newPassed
+	newPeak
 )
 
 // packer leaves out of an Advance what the stream has carried before: a range nearly always begins where its source's last one ended.
@@ -190,7 +191,7 @@ func appendStep(b []byte, from, to crdt.Point, watermark int64) []byte {
 	b = append(append(b, to.Chain[:]...), to.Last[:]...)
 	from.Counts[crdt.Counted] += uint64(to.Offset - from.Offset)
 	flags := len(b)
-	b = append(b, wire.Flag(to.Answers != from.Answers, newAnswers)|wire.Flag(to.Passed != from.Passed, newPassed))
+	b = append(b, wire.Flag(to.Answers != from.Answers, newAnswers)|wire.Flag(to.Passed != from.Passed, newPassed)|wire.Flag(to.Peak != from.Peak, newPeak))
 	for o := range to.Counts {
 		if more := int64(to.Counts[o] - from.Counts[o]); more != 0 {
 			b[flags] |= 1 << o
@@ -203,6 +204,9 @@ func appendStep(b []byte, from, to crdt.Point, watermark int64) []byte {
 	if to.Passed != from.Passed {
 		b = wire.AppendNumbers(b, to.Passed)
 	}
+	if to.Peak != from.Peak {
+		b = binary.AppendUvarint(b, to.Peak)
+	}
 	return b
 }
 
@@ -210,7 +214,7 @@ func readStep(r *registry.Reader, p crdt.Point, watermark int64) crdt.Point {
 	records := r.Uvarint()
 	p.Offset, p.Watermark, p.Chain, p.Last = p.Offset+int64(records), watermark+r.Varint(), r.Take16(), r.Take16()
 	p.Counts[crdt.Counted] += records
-	flags := r.UvarintTo(2*newPassed - 1)
+	flags := r.Byte()
 	for o := range p.Counts {
 		if flags&(1<<o) != 0 {
 			p.Counts[o] += uint64(r.Varint())
@@ -221,6 +225,9 @@ func readStep(r *registry.Reader, p crdt.Point, watermark int64) crdt.Point {
 	}
 	if flags&newPassed != 0 {
 		p.Passed = r.Uint32()
+	}
+	if flags&newPeak != 0 {
+		p.Peak = r.Uvarint()
 	}
 	return p
 }
