@@ -26,7 +26,7 @@ steps:
   - name: engine
     seconds: 80
     packages: [processor/worker, processor/bounded, processor/job, processor/remote, processor/rows, processor/sql/meaning, processor/sql/query,
-      processor/sql/scalar, region/internal/pgwire, jepsen/cases]
+      processor/sql/scalar, processor/sqljob, region/internal/pgwire, jepsen/cases]
     paths: [processor/expr, processor/plan, processor/decode]
   - name: commands
     seconds: 80

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/prefetch"
+	"github.com/watershed-db/watershed/processor/record"
 )
 
 // Batch gathers what records contribute to one shard: a cell for each slot they touched. It is not safe for concurrent
@@ -38,7 +39,7 @@ type Batch struct {
 const lengthShift, cellShift = 16, 32
 
 // keepsRecord marks the head of a slot that keeps one record. Its encoded cell follows the key, and the rest of the head's high half is
-// that cell's length. The table does not have such a slot, so a repeat gets another one, and Drain merges them.
+// that cell's length. The table need not have such a slot: a repeat gets another one, and Drain merges them.
 const keepsRecord = 1 << 63
 
 // keepsBundle marks the head of a bundle. The rest of its high half is the number of the last member.
@@ -106,6 +107,9 @@ func (b *Batch) anyKey(matches func(key []byte) bool) bool {
 
 // Fold adds the record that o counted last.
 func (b *Batch) Fold(o *Operator) {
+	if o.surpassed {
+		return
+	}
 	if o.keeper != nil {
 		var r keptRecord
 		o.kept(&r)
@@ -195,11 +199,22 @@ func (b *Batch) record(head int) []byte {
 	return unsafe.Slice(unsafe.SliceData(key), len(key)+b.recordSize(head))[len(key):]
 }
 
-// keep adds a slot that keeps one record.
-func (b *Batch) keep(s crdt.Slot, cell []byte) {
+// keep adds a slot that keeps one record, and returns its head.
+func (b *Batch) keep(s crdt.Slot, cell []byte) int {
 	head := b.newSlot(&s, len(cell))
 	b.words[head] |= keepsRecord | uint64(len(cell))<<cellShift
 	b.kept += copy(b.record(head), cell)
+	return head
+}
+
+// keepDistinct is keep for a record whose duplicates have the same cell. Those are the rule, so the table has the slot, and it counts them.
+func (b *Batch) keepDistinct(s *crdt.Slot, cell []byte) {
+	hash := hashOf(xxh3.Hash(s.Key), s.Time, s.Class)
+	place := b.placeOf(hash, s)
+	if head := int(uint32(b.table[place])); head != 0 && record.AddCopy(b.record(head), cell) {
+		return
+	}
+	b.enter(place, hash, b.keep(*s, cell))
 }
 
 // bundle adds a record of some time to the slot of a bundle.
@@ -233,18 +248,31 @@ func (b *Batch) holds(head int, s *crdt.Slot) bool {
 
 // find returns the head of a slot of that hash, a new one if the batch has none. The slot's key is copied.
 func (b *Batch) find(hash uint32, s *crdt.Slot) int {
+	place := b.placeOf(hash, s)
+	if t := b.table[place]; t != 0 {
+		return int(uint32(t))
+	}
+	head := b.newSlot(s, 0)
+	b.enter(place, hash, head)
+	return head
+}
+
+// placeOf returns where the table has a slot of that hash, or else where it is free for it.
+func (b *Batch) placeOf(hash uint32, s *crdt.Slot) int {
 	mask, i := len(b.table)-1, int(hash>>b.shift)
 	for ; b.table[i] != 0; i = (i + 1) & mask {
 		if t := b.table[i]; uint32(t>>32) == hash && b.holds(int(uint32(t)), s) {
-			return int(uint32(t))
+			break
 		}
 	}
-	head := b.newSlot(s, 0)
-	b.table[i] = uint64(hash)<<32 | uint64(head)
+	return i
+}
+
+func (b *Batch) enter(place int, hash uint32, head int) {
+	b.table[place] = uint64(hash)<<32 | uint64(head)
 	if 2*b.slots > len(b.table) {
 		b.grow()
 	}
-	return head
 }
 
 // widen gives a slot a cell with what its tally holds.

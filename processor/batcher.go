@@ -234,7 +234,7 @@ func (r Reader) take(offset int64, l *evaluation) (Decision, error) {
 	if err != nil {
 		return v, err
 	}
-	if v.Outcome != crdt.Counted {
+	if v.Outcome != crdt.Counted || s.op.surpassed {
 		return v, nil
 	}
 	if l.made == nil {

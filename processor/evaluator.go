@@ -34,6 +34,7 @@ type evaluation struct {
 	remark   *decode.Remark
 	cause    error   // of an invalid record, if there is more to it than its reason
 	version  version // of a table
+	height   uint64  // of an input with a plan.PeakFilter
 	flatRow  flatRow // of an input with UniqueRows
 }
 
@@ -48,6 +49,7 @@ type evaluator struct {
 	keeper   *keeper              // nil unless each record gets a slot of its own
 	table    *table               // nil unless the input is one
 	patcher  *patcher             // nil unless its updates may leave fields out
+	peak     *plan.PeakFilter     // nil without
 	writers  map[writerKey]*writer
 	decoder  decode.Decoder // nil if there is a view
 	view     *view
@@ -67,6 +69,7 @@ type evaluator struct {
 	composed  []composed
 	lists     []byte // backs the arguments that are lists; the caller resets it
 	cause     error  // see because
+	eventAt   int64  // the event time of the record that is evaluated
 	rowNumber int    // which of its record's rows is evaluated
 	oversized bool   // a key or the kept values have passed their limit; the caller resets it
 
@@ -94,6 +97,7 @@ func newEvaluator(stage *plan.Stage, source crdt.Source, layout decode.Layout) (
 		k.keeper = newKeeper(stage, source, nil)
 	case *plan.Select:
 		k.keeper = newKeeper(stage, source, body)
+		k.peak = stage.PeakFilterOf(int(source.Input))
 	case *plan.Fold:
 		k.event = &body.Events[source.Input]
 	}
@@ -219,7 +223,7 @@ func (k *evaluator) judge(r *log.Record, l *evaluation) (v Decision) {
 		v.Reason = k.because(err)
 		return v
 	}
-	v.Time = et
+	v.Time, k.eventAt = et, et
 	if k.view != nil {
 		k.view.times.setEvent(k.row, et)
 	}

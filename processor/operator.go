@@ -76,6 +76,8 @@ type Operator struct {
 	slot crdt.Slot
 	at   int64
 	args []crdt.Value
+	// surpassed says that it is not stored; see plan.PeakFilter.
+	surpassed bool
 	// Of a fold's event: the time at which it is folded, and which of its record's rows it is.
 	place   int64
 	number  int
@@ -180,6 +182,9 @@ func (o *Operator) settle(offset int64, l *evaluation) (Decision, error) {
 		if l.made.passed {
 			o.point.Passed++
 		}
+	}
+	if o.peak != nil {
+		o.surpassed = o.followPeak(v, l.height, watermark)
 	}
 	o.point.Step(offset, l.hash, watermark, v.Outcome)
 	return v, nil

@@ -55,6 +55,9 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 	}
 	k.kept = selects.Kept[source.Input]
 	k.lateness = selects.Lateness
+	if in.Distinct != nil {
+		k.source = crdt.AppendSource(nil, anySource(source.Input))
+	}
 	switch {
 	case selects.Join != nil && selects.Join.Kind == plan.Interval:
 		k.late = lateBySlice
@@ -66,7 +69,7 @@ func newKeeper(stage *plan.Stage, source crdt.Source, selects *plan.Select) *kee
 
 // idSize returns how many bytes at the end of an evaluation's key are the record's id.
 func (k *evaluator) idSize() int {
-	if k.input.Unique == nil {
+	if k.input.Unique == nil && k.input.Distinct == nil {
 		return 0
 	}
 	return record.HashSize
@@ -77,6 +80,9 @@ func (k *evaluator) identify(l *evaluation) (reason string) {
 	if len(l.key) > record.MaxUserKey {
 		k.oversized = true
 		return fmt.Sprintf("the key takes more than %d bytes", record.MaxUserKey)
+	}
+	if k.input.Distinct != nil {
+		return k.identifyDistinct(l)
 	}
 	if k.input.Unique == nil {
 		return ""
@@ -127,6 +133,9 @@ func (k *evaluator) keep(l *evaluation) (reason string) {
 			v = crdt.Null()
 		}
 		l.args[i] = v
+	}
+	if k.peak != nil {
+		l.height = height(k.peak, k.row.Values)
 	}
 	return k.checkSize(l.args)
 }
@@ -183,11 +192,12 @@ func (k *keeper) applyLateRule(w *keyspace.Placer, time, watermark, slot int64, 
 
 // keptRecord is a record on its way into a batch. It is valid until the operator's next one.
 type keptRecord struct {
-	slot    crdt.Slot
-	at      crdt.Order
-	member  crdt.Value // of a bundle
-	cell    []byte     // nil for a bundle
-	keyHash uint64     // chooses its shard
+	slot     crdt.Slot
+	at       crdt.Order
+	member   crdt.Value // of a bundle
+	cell     []byte     // nil for a bundle
+	keyHash  uint64     // chooses its shard
+	distinct bool       // its input has Distinct
 }
 
 // kept sets r to the last judged record, which must have been counted.
@@ -211,7 +221,10 @@ func (o *Operator) kept(r *keptRecord) {
 		r.cell = nil
 	} else {
 		c := record.Cell{Copies: 1, Values: k.values, Time: o.at, Offset: r.at.Offset, Source: k.source}
-		if o.flatRow.named {
+		if o.input.Distinct != nil {
+			c.Time, c.Offset = o.slot.Time-1, 0
+			r.distinct = true
+		} else if o.flatRow.named {
 			o.orderVersions(&c)
 		}
 		k.key = record.Close(record.AppendRank(o.appendID(record.AppendHead(key, int(o.source.Input), c.Time)), rank))
@@ -227,7 +240,7 @@ func (o *Operator) kept(r *keptRecord) {
 
 // appendID appends the id of the last judged record to its name.
 func (o *Operator) appendID(name []byte) []byte {
-	if o.input.Unique != nil {
+	if o.idSize() > 0 {
 		return append(name, o.slot.Key[len(o.slot.Key)-record.HashSize:]...)
 	}
 	if o.flatRow.named {
@@ -239,9 +252,12 @@ func (o *Operator) appendID(name []byte) []byte {
 // into adds the record to a batch, and returns by how many bytes that has grown.
 func (r *keptRecord) into(b *Batch) (grown int) {
 	before := b.Size()
-	if r.cell == nil {
+	switch {
+	case r.cell == nil:
 		b.bundle(&r.slot, r.at.Time, r.member)
-	} else {
+	case r.distinct:
+		b.keepDistinct(&r.slot, r.cell)
+	default:
 		b.keep(r.slot, r.cell)
 	}
 	return b.Size() - before

@@ -21,6 +21,7 @@ import (
 
 // Relay takes one shard's rows of a stage through the next stage's explode, where, key and aggregates or select, and gathers the slots
 // that they give to each shard. What a row gives depends on the row alone, so nothing is late, and the order of the calls does not show.
+// The exception is an input with a plan.PeakFilter: it must be given whole windows in the order of their keys, and can withdraw nothing.
 // It is not safe for concurrent use.
 type Relay struct {
 	// LeftOut, if set, is told of each row, or item of an exploded list, that Add leaves out, as when an expression fails. It must not
@@ -60,6 +61,7 @@ type Relay struct {
 
 	added, withdrawn batches
 	old              oldRows
+	rowPeak          rowPeak
 
 	evaluation evaluation
 	given      contribution // of the present row
@@ -184,6 +186,9 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 		return
 	}
 	r.load(row)
+	if r.peak != nil && r.rowPeak.surpasses(row, height(r.peak, r.row.Values)) {
+		return
+	}
 	if r.input.Explode == "" {
 		r.relayOne(row, 0, withdraw)
 		return

@@ -174,7 +174,7 @@ var may = map[string][]string{
 		"region/internal/state/registry", "region/peer", "region/shard"},
 	"region/internal/digest": {"crdt", "processor/rows"},
 	"region/internal/demand": {},
-	"region/internal/audit": {"processor/rows", "crdt", "processor/plan", "keyspace", "proto", "region/internal/digest", "region/internal/state/registry",
+	"region/internal/audit": {"processor/times", "processor/rows", "crdt", "processor/plan", "keyspace", "proto", "region/internal/digest", "region/internal/state/registry",
 		"region/peer", "region/replica", "region/router", "region/shard", "region/workflow"},
 	"region/internal/integrity": {"crdt", "keyspace", "proto", "region/group", "region/replica", "region/router", "region/shard", "region/upkeep"},
 	"region/internal/admission": {"crdt", "failover/election", "internal/objects", "keyspace", "proto", "region/carrier", "region/checkpoint",

@@ -23,7 +23,7 @@ func (m *Match) compareSlots() string {
 		return "only one of the two versions reads it as a table"
 	case !slices.EqualFunc(old.Key, changed.Key, m.same):
 		return m.keyChange()
-	case !m.same(old.Unique, changed.Unique) || old.UniqueRows != changed.UniqueRows:
+	case !m.same(old.Unique, changed.Unique) || old.UniqueRows != changed.UniqueRows, !slices.EqualFunc(old.Distinct, changed.Distinct, m.same):
 		return "its deduplication has changed"
 	case old.storesRecords() && !changed.storesRecords():
 		return "the job stores its records, and the new query aggregates them"
@@ -33,13 +33,23 @@ func (m *Match) compareSlots() string {
 		return "its records would move to other shards"
 	case old.Table:
 		return m.compareTables()
-	case !SameWindow(old.stage.Window, changed.stage.Window):
+	case !plan.SameWindow(old.stage.Window, changed.stage.Window):
 		return "its windows have changed"
 	case old.stage.TTL != changed.stage.TTL:
 		return "the job's ttl has changed"
 	case old.stage.Plan.Start != changed.stage.Plan.Start:
 		return "the job's start has changed"
 	}
+	return ""
+}
+
+// comparePeakFilters returns why the new input may need records that the old one has not stored, or "".
+func (m *Match) comparePeakFilters() string {
+	old, changed := m.old.stage.PeakFilterText(m.old.index), m.new.stage.PeakFilterText(m.new.index)
+	if old != "" && (old != changed || plan.ReadingChanges(m.old.Input, m.new.Input) != nil) {
+		return "the job stores only the records that can be the maximum or minimum of their window, and the new query may need others"
+	}
+	m.differs = m.differs || old != changed
 	return ""
 }
 
@@ -69,15 +79,6 @@ func (m *Match) compareTables() string {
 	m.differs = m.old.FollowsSweeps && len(m.old.stage.Inputs) > 1 // see Conversion.convert
 	m.differs = m.differs || m.old.RanksRevisions != m.new.RanksRevisions
 	return ""
-}
-
-// SameWindow reports whether two windows divide time alike.
-func SameWindow(a, b keyspace.Window) bool {
-	if a.Zone.String() != b.Zone.String() {
-		return false
-	}
-	a.Zone = b.Zone
-	return a == b
 }
 
 func (s side) shardsByName() bool { return s.storesRecords() && !s.stage.Keys().Grouped }
@@ -123,7 +124,7 @@ func (m *Match) compareLateness() {
 		return
 	}
 	old, changed := m.old.stage, m.new.stage
-	sameCloser := old.ClosedBy == changed.ClosedBy || (old.ClosedBy != nil && changed.ClosedBy != nil && SameWindow(*old.ClosedBy, *changed.ClosedBy))
+	sameCloser := old.ClosedBy == changed.ClosedBy || (old.ClosedBy != nil && changed.ClosedBy != nil && plan.SameWindow(*old.ClosedBy, *changed.ClosedBy))
 	if old.Lateness != changed.Lateness || !sameCloser || m.old.postponesLateRecords() != m.new.postponesLateRecords() {
 		m.add(NoItem, "the changed rule for late records")
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // compareFilters finds out whether the new filter can be applied to what is stored. It must pass nothing that the old one has dropped.
@@ -36,17 +37,10 @@ func (m *Match) compareFilters(stored facts) {
 
 // conjuncts returns the conditions that must all hold for a filter to pass a record.
 func conjuncts(where *expr.Program) []*expr.Node {
-	var split func(*expr.Node) []*expr.Node
-	split = func(n *expr.Node) []*expr.Node {
-		if n.Op == expr.Binary && n.Name == "&&" {
-			return append(split(n.Args[0]), split(n.Args[1])...)
-		}
-		return []*expr.Node{n}
-	}
 	if where == nil {
 		return nil
 	}
-	return split(expr.Tree(where))
+	return plan.Conjuncts(expr.Tree(where))
 }
 
 // implies reports whether a new condition is known to hold only where an old one does.

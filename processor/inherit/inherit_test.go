@@ -66,6 +66,8 @@ var exact = map[string][2]string{
 	"a table leaves its join":                {joined(e, r, "a: e.n, b: r.city, c: r.n"), rowsOf("", "x: n + 1, y: city")},
 	"a filter on an unchanged value":         {rowsOf("", "a: city, b: n"), rowsOf(`, where: 'city != "c1"'`, "a: upper(city), b: 'city + string(n)'")},
 	"a filter on a field that is not stored": replaced(rowsOf(`, where: 'city != "c1" && n > 1'`, "a: n"), "a: n", "a: n + 1"),
+	"a join with a maximum drops a column":   replaced(highest, ", b: e.n}", "}"),
+	"a join of distinct rows drops a column": replaced(distinctPairs, ", b: e.n}", "}"),
 	"a table gains a filter":                 {rowsOf("", "a: city, b: n"), rowsOf(", where: n > 4", "a: k + 1")},
 }
 

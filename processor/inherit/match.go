@@ -116,7 +116,7 @@ func (m *Match) takesWholeCells(all []*Match) bool {
 
 func match(old, changed *plan.Plan, from, to int) *Match {
 	m := &Match{From: from, Fit: None, old: sideOf(old, from), new: sideOf(changed, to)}
-	m.Why = cmp.Or(m.compareSlots(), m.compareReading())
+	m.Why = cmp.Or(m.compareSlots(), m.compareReading(), m.comparePeakFilters())
 	if m.Why != "" {
 		return m
 	}

@@ -60,7 +60,7 @@ func (j *Job) givesEvents() bool {
 	if j.selects == nil && !j.picksRecords() {
 		return false
 	}
-	return j.isFedEvents() || slices.ContainsFunc(j.Inputs, func(in Input) bool { return !in.Staged && in.Envelope != plan.JobRows })
+	return j.isFedEvents() || slices.ContainsFunc(j.Inputs, func(in Input) bool { return !in.Staged && in.Envelope != plan.JobRows && in.Distinct == nil })
 }
 
 func (j *Job) isFedEvents() bool {

@@ -22,6 +22,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"connect", 1, 7},
 	{"connect", 2, 8},
 	{"copy", 1, 10},
+	{plan.DistinctPin, 1, format.LeanJoins},
 	{plan.EditionPin, 1, format.Editions},
 	{"envelope", 1, 5},
 	{"envelope", 2, 7},

@@ -55,6 +55,8 @@ var corrections = []correction{
 	{builtinRow{plan.DeliveryPin, 1, format.Delivery}, "", (*Job).hasRows},
 	{builtinRow{plan.DeliveryPin, 1, format.Delivery}, "rows wait for the end of their slice of time", (*Job).waitsForSlices},
 	{builtinRow{plan.OpenWindowsPin, 1, format.WholeJoins}, "queries lack open windows unless a sink gets early rows", (*Job).hidesOpenWindows},
+	{builtinRow{plan.PeakRowsPin, 1, format.LeanJoins}, "", filtersByPeak(plan.PeakRowsPin)},
+	{builtinRow{plan.PeakRecordsPin, 1, format.LeanJoins}, "", filtersByPeak(plan.PeakRecordsPin)},
 	{builtinRow{plan.PatchesPin, 1, format.Evolution}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, plan.MayPatch) }},
 	{builtinRow{plan.UpsertRevisionsPin, 1, format.SinkWriters}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, j.mergesUpserts) }},
 	{builtinRow{plan.LargeRowsPin, 1, format.LargeRows}, "", func(j *Job) bool { return j.Pipe == nil || !j.Needs().Verbatim }},
@@ -102,6 +104,18 @@ func (j *Job) CorrectionWarnings() []string {
 	wrong := strings.Join(lists.Map(lacks, func(c correction) string { return c.wrong }), "; ")
 	needs := slices.Max(lists.Map(lacks, func(c correction) uint32 { return c.format }))
 	return []string{fmt.Sprintf("the %s keeps the versions that it began with, whose faults may affect it: %s. With format %d in force, %s", j.Kind(), wrong, needs, how)}
+}
+
+// filtersByPeak returns the test for a stage whose plan.PeakFilter has a pin.
+func filtersByPeak(pin string) func(*Job) bool {
+	return func(j *Job) bool {
+		if j.join() == nil || !j.wiring.IsFed() {
+			return false
+		}
+		stages := lists.Map(j.Stages(), (*Job).stage)
+		f := plan.FindPeakFilter(stages, stages[j.number])
+		return f != nil && f.Pin(stages[j.number]) == pin
+	}
 }
 
 func notesMatter(j *Job) bool {

@@ -67,6 +67,9 @@ func (p *parser) sourceMembers() []string {
 	if p.job.versions.has("join") {
 		known = append(known, "as")
 	}
+	if p.stage.joins {
+		known = append(known, p.job.versions.those(plan.DistinctPin)...)
+	}
 	if p.stage.unites {
 		known = append(known, "select")
 	}
@@ -111,6 +114,7 @@ func (p *parser) source(n *yaml.Node, what string, index int) {
 	}
 	after := p.process(m["process"], what+".process", s, &in)
 	p.unique(m["unique"], what+".unique", s, after, &in)
+	in.Distinct = p.distinct(m, what+".distinct", s)
 	p.alias(n, m, what, &in)
 	s.ofKey = in.Envelope == plan.Upsert && in.Reading.FromKey == nil
 	p.sourceKey(n, m, what, after, &in)

@@ -107,6 +107,7 @@ func (p *parser) readStage(n *yaml.Node, m map[string]strict.Pair) {
 	if p.job.Fold == nil {
 		p.settleWindow(n, m)
 	}
+	p.checkDistinct()
 	p.derive(m)
 	p.show(m["show"])
 }

@@ -127,7 +127,7 @@ func (p Pinned) KeepsResults() bool {
 // begin with a copy of those. That holds for large rows too, except that the copy lacks the records which were too large.
 func (p Pinned) KeepsCells() bool {
 	return slices.Contains([]string{plan.EditionPin, idlePin, totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin, plan.DeliveryPin,
-		plan.OpenWindowsPin, plan.FixedEpochPin, plan.LargeRowsPin}, p.Name)
+		plan.OpenWindowsPin, plan.FixedEpochPin, plan.LargeRowsPin, plan.PeakRowsPin}, p.Name)
 }
 
 func sortedPins(versions map[string]uint16) []Pinned {

@@ -103,7 +103,7 @@ func (s *Stage) keptOf(input int) (single, summed []*expr.Program) {
 		}
 	}
 	if HasUnique(s.Inputs) { // each record has a slot of its own
-		return append(slices.Concat(single, summed), s.Inputs[input].Unique), nil
+		return append(slices.Concat(single, summed, s.Inputs[input].Distinct), s.Inputs[input].Unique), nil
 	}
 	return single, summed
 }

@@ -54,7 +54,8 @@ func (s *Stage) ReadsTopics() bool { return s.Number == 0 || len(s.Edges) < len(
 
 // LikeTable reports whether an input is a table, or has rows that stand for no events.
 func (s *Stage) LikeTable(input int) bool {
-	return s.Inputs[input].Table || slices.ContainsFunc(s.Edges, func(e Edge) bool { return e.Input == input && e.LikeTable })
+	return s.Inputs[input].Table || s.Inputs[input].Distinct != nil ||
+		slices.ContainsFunc(s.Edges, func(e Edge) bool { return e.Input == input && e.LikeTable })
 }
 
 // Chained reports whether the stage could be one of a chain: the first, unless it is a union or a global select of events; or one that

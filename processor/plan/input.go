@@ -11,6 +11,9 @@ import (
 	"github.com/watershed-db/watershed/processor/sourcemap"
 )
 
+// DistinctPin is pinned by a job with an Input that has Distinct.
+const DistinctPin = "distinct"
+
 // NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
 const NoMaxFuture int64 = -1
 
@@ -47,6 +50,8 @@ type Input struct {
 	As          string // its name in a join; "" without
 	// Unique is nil, or gives the id of a record: those with equal id, key and event time count once. It reads what Key does.
 	Unique *expr.Program
+	// Distinct is nil, or the fields by which a window join drops duplicates: records that agree in them count once in each window.
+	Distinct []*expr.Program
 	// UniqueRows says that the records of one flat row of another job count once, with the values of its highest version.
 	UniqueRows bool
 	// FollowsRebuilds says that another job's rows in a new incarnation of their topic outrank all in the earlier ones.
@@ -252,6 +257,9 @@ func (in *Input) describe(d *description, prefix string, keys []string) {
 	if in.Unique != nil {
 		d.meaning(prefix+"unique", "%s", canon(in.Unique))
 	}
+	if in.Distinct != nil {
+		d.meaning(prefix+"distinct", "%q", lists.Map(in.Distinct, canon))
+	}
 	if in.Table {
 		d.meaning(prefix+"table", "%d", in.KeyFormat)
 	}
@@ -309,6 +317,7 @@ func (in *Input) pin(p *pins) {
 		return
 	}
 	p.useIf(in.Unique != nil, "unique")
+	p.useIf(in.Distinct != nil, DistinctPin)
 	p.useIf(in.UniqueRows, UniqueRowsPin)
 	p.useIf(in.Table, "table")
 	p.useIf(in.IsPlainTable(), PlainTablePin)

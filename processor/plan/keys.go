@@ -40,15 +40,17 @@ func (s *Stage) Keys() Keys {
 	return k
 }
 
-// HasUnique reports whether any of a stage's inputs has `unique` or UniqueRows. Then the records of all of them have slots of their own.
+// HasUnique reports whether any of a stage's inputs drops duplicates. Then the records of all of them have slots of their own.
 func HasUnique(inputs []Input) bool {
 	for i := range inputs {
-		if inputs[i].Unique != nil || inputs[i].UniqueRows {
+		if inputs[i].deduplicates() {
 			return true
 		}
 	}
 	return false
 }
+
+func (in *Input) deduplicates() bool { return in.Unique != nil || in.UniqueRows || in.Distinct != nil }
 
 // WithoutPart returns a slot's key without its feeding shard.
 func (k Keys) WithoutPart(slotKey []byte) []byte {

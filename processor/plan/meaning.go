@@ -172,6 +172,9 @@ func (p *Plan) SameCells(other *Plan) bool {
 			d.meaning("parameters", "%v", s.Schema().Params) // a later stage may give a ranking more room
 			s.Start.describe(&d)
 			d.meaning("processing time", "%t", lists.Map(s.Inputs, func(in Input) bool { return in.ProcessingTime })) // later stages set its default
+			for i := range s.Inputs {
+				d.meaning("peak filter", "%s", s.PeakFilterText(i))
+			}
 			if s.ClosedBy != nil {
 				d.slots(nil, &Windows{Window: *s.ClosedBy})
 			}

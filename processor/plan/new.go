@@ -18,6 +18,11 @@ func New(p Plan) *Plan {
 	for i, derived := range PropertiesOf(p.Stages) {
 		p.Stages[i].Properties = derived
 	}
+	for _, s := range p.Stages {
+		if f := FindPeakFilter(p.Stages, s); f != nil && p.Versions[f.Pin(s)] > 0 {
+			s.peak = f
+		}
+	}
 	p.neverExpires = p.Versions[StatelessPin] > 0 && p.Last().Stateless && p.Last().Window.Kind != keyspace.Global
 	p.capsWatermark = p.Versions[EventWatermarkPin] > 0 && TablesCloseWindows(p.Stages)
 	p.Fold, _ = p.First().Body.(*Fold)

@@ -100,6 +100,7 @@ type Stage struct {
 	// TellsDue says that the stage's rows have a Due, and TellsTime that they have a Time although the stage is global.
 	TellsDue, TellsTime bool
 	original            *Stage // nil unless it is a preview
+	peak                *PeakFilter
 	prepared
 }
 

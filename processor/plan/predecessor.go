@@ -32,7 +32,7 @@ func (p *Plan) After(predecessor *Predecessor) *Plan {
 // ReadingChanges names the options by which two inputs read a topic differently. It leaves out what concerns single fields: see FieldReading.
 func ReadingChanges(old, changed *Input) []string {
 	describe := func(in Input) (d description) {
-		in.Where, in.Key, in.Unique = nil, nil, nil
+		in.Where, in.Key, in.Unique, in.Distinct = nil, nil, nil, nil
 		in.Reading.As.Types, in.Reading.FromKey = nil, nil
 		in.describe(&d, "", nil)
 		d = slices.DeleteFunc(d, func(it item) bool { return it.name == "columns" || it.name == "$fields" })

@@ -97,6 +97,7 @@ func (s *Stage) ownProperties(byArrival bool) (p Properties) {
 		p.WaitsForWindow = !global && HasUnique(s.Inputs) // each copy of a record raises its row's revision
 	case join != nil:
 		p.addJoin(join, global)
+		p.WaitsForWindow = p.WaitsForWindow || slices.ContainsFunc(s.Inputs, func(in Input) bool { return in.Distinct != nil }) // as its GROUP BY would
 	case aggregates && !global:
 		p.WaitsForWindow = true
 	case aggregates:

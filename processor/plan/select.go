@@ -83,7 +83,7 @@ func (j *Join) Reach() int64 {
 // With a ttl they expire one by one.
 func (s *Stage) Bundles(input int) bool {
 	in := &s.Inputs[input]
-	return s.Body.Needs().Pairs && in.Unique == nil && !in.Table && !in.Staged && s.TTL == 0
+	return s.Body.Needs().Pairs && in.Unique == nil && in.Distinct == nil && !in.Table && !in.Staged && s.TTL == 0
 }
 
 // OnlyGrows reports whether a join's records of an input never change or go, and have their offsets in their names.

@@ -58,6 +58,16 @@ func (c *Cell) AppendTo(b []byte, s *crdt.Schema) []byte {
 	return b
 }
 
+// AddCopy merges an encoded Cell of one copy into another in place. It reports false unless only their counts differ, and the sum fits.
+func AddCopy(cell, single []byte) bool {
+	const copiesAt, mostInAByte = 2, 0x7f
+	if cell[copiesAt] >= mostInAByte || string(cell[copiesAt+1:]) != string(single[copiesAt+1:]) {
+		return false
+	}
+	cell[copiesAt]++
+	return true
+}
+
 // Read sets c to an encoded cell, whose bytes it then shares. It fails with crdt.ErrEncoding.
 func (c *Cell) Read(cell []byte) error {
 	r := wire.Reader{B: cell}

@@ -133,6 +133,12 @@ func (d Deployment) open(r result) (*File, error) {
 		return nil, err
 	}
 	corrected, refusal := r.openNewest()
+	if refusal == nil && corrected.fused {
+		if r, err = d.likeRunning(r, corrected); err != nil {
+			return nil, err
+		}
+		corrected, refusal = r.openNewest()
+	}
 	earlier, differ := r.latestCandidate(corrected)
 	if !differ {
 		return corrected, refusal

@@ -42,6 +42,7 @@ type File struct {
 
 	keyJobs     []sinkKey
 	version     version
+	fused       bool           // see fuseDistinct
 	hasDefaults bool           // an edition has set options of its sinks
 	report      []dialect.Note // of the whole text in that version, and of its own plan
 }
@@ -103,6 +104,7 @@ type result struct {
 
 	edition  edition.Edition // unless the view names one
 	defaults sinkDefaults    // those that open is trying
+	unfused  bool            // see like
 }
 
 // openEach returns what open makes of each result, or the first mistake of each.
@@ -193,7 +195,7 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 		if s, err = scriptOf(r.ctx, v, t.Statements, r.name); err != nil {
 			return nil, err
 		}
-		s.timing = chosen
+		s.timing, s.unfused = chosen, r.unfused
 		s.setDefaults(r.defaults)
 		return s, t.CheckNames(r.ctx, s.job())
 	})
@@ -205,6 +207,7 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 	f := &File{Name: r.file, Job: r.jobName(), Pipe: source.Pipe, keyJobs: s.keyJobs, OnlyOrder: t.OnlyOrder, version: v}
 	f.report = slices.Concat(t.Report, s.fallbackNotes(dialect.IsScript(r.text)))
 	f.Several = s.several || s.keyJobs != nil || r.key != nil
+	f.fused = s.fused != nil
 	f.hasDefaults = r.defaults != sinkDefaults{}
 	if f.hasDefaults {
 		source.Edition = r.edition

@@ -105,7 +105,8 @@ func (s *script) checkFinal(p *plan.Plan) error {
 	}
 	// A last join has one more stage in the plan, which is updating only if the join is.
 	first := slices.IndexFunc(p.Stages, func(s *plan.Stage) bool { return s.Updating })
-	return sql.Errorf(s.stages[first], sql.Unsupported, otherwise, "these rows change, and the topic %s takes each row once", topic)
+	written := lists.Filter(s.stages, func(stage *stage) bool { return !slices.Contains(s.fused, stage) })
+	return sql.Errorf(written[first], sql.Unsupported, otherwise, "these rows change, and the topic %s takes each row once", topic)
 }
 
 // neverCloses reports whether the stage has aggregates that wait for no watermark.

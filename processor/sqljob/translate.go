@@ -27,6 +27,8 @@ type script struct {
 	choices   *choices          // of its planners
 	timing    timing
 	stages    []*stage // once the view is planned
+	fused     []*stage // those of them that the file lacks; see fuseDistinct
+	unfused   bool     // as in result
 
 	appendsOnce []*sql.CreateSink // the sinks that reject corrections, once they are written
 	formless    []*sql.CreateSink // those that leave their form to the edition
@@ -141,6 +143,7 @@ func (s *script) jobFile() (*node, error) {
 	if s.version.Has(translation.TimeTypes) {
 		followZone(stages)
 	}
+	s.fuseDistinct(root)
 	for _, s := range stages {
 		s.placeByStart()
 		s.node.order("name", "nulls", "stages", "sources", "join", "over", "window", "select", "*", "derive", "having", "show", "emit", "side_outputs")

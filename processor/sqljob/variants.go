@@ -30,7 +30,7 @@ func VariantsOf(ctx context.Context, p *plan.Plan) (v Variants, ok bool) {
 	if source.Text() == "" || dialect.IsScript(source.SQL) {
 		return v, false
 	}
-	r := result{ctx: ctx, file: source.File, text: source.SQL, edition: source.Edition, kept: source.SQL, name: p.Name, beside: schemasOf(p.File)}
+	r := result{ctx: ctx, file: source.File, text: source.SQL, edition: source.Edition, kept: source.SQL, name: p.Name, beside: schemasOf(p.File)}.like(p)
 	own, ok := r.runningAs(p, source.Version)
 	if !ok || !sourcemap.Same(r.textIn(own), p.File) {
 		return v, false

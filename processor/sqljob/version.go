@@ -39,6 +39,7 @@ func nameOf(v version) string { return strings.TrimSpace(fmt.Sprintf("%d %s", v.
 // runningAs returns the version of a job that was translated from the result's text, and has recorded a version's name or "".
 // A job that the newest version would give the same file has that version, so that it gains what an edit of its text adds.
 func (r result) runningAs(running *plan.Plan, recorded string) (_ version, ok bool) {
+	r = r.like(running)
 	v, known := lists.Find(versionsOf(r.text), func(v version) bool { return nameOf(v) == recorded })
 	switch {
 	case !known:

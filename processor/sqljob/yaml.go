@@ -67,6 +67,10 @@ func tall(n *node) *node {
 
 func (n *node) add(parts ...*node) { n.parts = append(n.parts, parts...) }
 
+func (n *node) remove(part *node) {
+	n.parts = slices.DeleteFunc(n.parts, func(p *node) bool { return p == part })
+}
+
 // part returns the part of a name, or nil.
 func (n *node) part(name string) *node {
 	if i := slices.IndexFunc(n.parts, func(p *node) bool { return p.name == name }); i >= 0 {

@@ -61,5 +61,6 @@ const (
 	Batching      Feature = 7 // Flink's intervals for buffers and mini-batches are followed
 	CastTotals    Feature = 7 // a cast gives its places to a decimal that is computed from a sum of integers
 	KeylessTables Feature = 7 // Flink's table of changes without a primary key is a multiset
+	DistinctJoins Feature = 7 // a window join drops the duplicates of its sides itself
 	ReplacedReads Feature = 7 // a table's startup mode, read_uncommitted and EARLY_FIRE are reported, and not rejected
 )

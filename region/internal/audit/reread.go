@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/times"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/digest"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -152,7 +153,10 @@ func after(t, d int64) int64 { return min(t, crdt.MaxTime-d) + d }
 
 // lacks notes that records up to an event time can't be read, and reports that if a window which is still held needs them.
 func (c *recount) lacks(in *plan.Input, eventTime int64, why string) {
-	stage, _ := c.spec.Plan.ReaderOf(in.Index)
+	stage, input := c.spec.Plan.ReaderOf(in.Index)
+	if f := stage.PeakFilterOf(input); f != nil && times.InRange(eventTime) { // they decide which later records of their window are stored
+		eventTime = f.Window.NextEnd(eventTime) - 1
+	}
 	slot := slotOf(stage, eventTime)
 	if stage.TTL > 0 {
 		slot = eventTime

@@ -23,7 +23,7 @@ func (r *round) correct(held shard.FeedCursor) (compares bool, err error) {
 	defer func() { err = errors.Join(err, past.Close()) }()
 	compares = past.Exact && held == r.g.Outbox.Fed
 	err = r.snap.Marks(r.g, held.To, func(marks []rows.ChangeMark) error {
-		if compares {
+		if compares && !r.link.filtered {
 			if err := r.compare(past, marks); !errors.Is(err, errTooMany) {
 				return err
 			}

@@ -105,6 +105,12 @@ stages:
   y: {sources: [{topic: b, EVENTS, SUMS, unique: g}], window: {cumulative: 6s, every: 500ms}}
 sources: [{stage: x, key: [g], aggregates: {v: sum(v)}}, {stage: y, key: [g], aggregates: {most: max(v), d: distinct(v)}}]
 window: {hopping: 6s, every: 500ms}`},
+	{"peaks", highestSums},
+	{"distinct", `retention: 4s
+sources: [{as: a, topic: a, EVENTS, distinct: [k, v]}, {as: b, topic: b, EVENTS, distinct: [k, g]}]
+join: {type: left}
+window: {tumbling: 3s}
+BOTH`},
 }
 
 // Records come late and shards get them at different times, Feeds and their answers are lost, leaders change, origins are installed,

@@ -16,6 +16,8 @@ type link struct {
 	sorted   int   // how many of the first members of a row's key begin the next key too, if a window's rows feed one slot time
 	records  bool  // each slot of the fed stage keeps one record
 	stays    bool  // both keys are the same, so a shard's rows feed no other shard
+	keyless  bool  // the fed stage is a join that has all its rows on one shard
+	filtered bool  // by a plan.PeakFilter, so one changed row can decide whether the others of its window are fed
 }
 
 func newLink(p *plan.Plan, e plan.Edge) link {
@@ -26,6 +28,8 @@ func newLink(p *plan.Plan, e plan.Edge) link {
 	}
 	in, members := &next.Inputs[e.Input], len(reads.Inputs[0].Key)
 	l.byStart, l.anyTime = in.ByStart, in.ByEventTime
+	l.keyless = len(in.Key) == 0 && next.Needs().Pairs
+	l.filtered = next.PeakFilterOf(e.Input) != nil
 	same := 0 // of the first members of both keys
 	for ; same < min(len(in.Key), members); same++ {
 		f, bare := in.Key[same].Bare()

@@ -160,7 +160,12 @@ func (r *round) newRelay() *processor.Relay {
 }
 
 // feeds reports whether a shard can have slots from this one.
-func (r *round) feeds(id keyspace.ShardID) bool { return !r.link.stays || id == r.feed.From }
+func (r *round) feeds(id keyspace.ShardID) bool {
+	if r.link.keyless {
+		return id == keyspace.ShardOf(nil, len(r.targets))
+	}
+	return !r.link.stays || id == r.feed.From
+}
 
 // markStale has a span replaced on every shard of the group that it feeds.
 func (r *round) markStale(x span) {

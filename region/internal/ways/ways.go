@@ -185,6 +185,6 @@ func isGlobal(p *plan.Plan) bool { return p.Last().Window.Kind == keyspace.Globa
 // reachesFurther reports whether a plan may need older windows of its first stages than another keeps.
 func reachesFurther(p, than *plan.Plan) bool {
 	return p.Retention > than.Retention || slices.ContainsFunc(p.Stages, func(s *plan.Stage) bool {
-		return !slices.ContainsFunc(than.Stages, func(old *plan.Stage) bool { return inherit.SameWindow(old.Window, s.Window) })
+		return !slices.ContainsFunc(than.Stages, func(old *plan.Stage) bool { return plan.SameWindow(old.Window, s.Window) })
 	})
 }

@@ -1,0 +1,56 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/expr"
+	"github.com/watershed-db/watershed/processor/plan"
+)
+
+// distinct reads the fields by which a source of a window join drops duplicates.
+func (p *parser) distinct(m map[string]strict.Pair, what string, s *scope) (fields []*Program) {
+	list := m["distinct"]
+	if !list.Given() {
+		return nil
+	}
+	p.without(m, "a source with distinct", "an earlier stage that groups its records", "explode", "process", "table", "unique")
+	const expected = "a list of fields such as [id, name]"
+	for _, item := range p.Items(list.Value, what, expected) {
+		name, ok := p.Text(item, "a part of "+what, expected)
+		if !ok {
+			continue
+		}
+		if field := p.field(item, name, s); field != nil {
+			fields = append(fields, field)
+		}
+	}
+	if len(fields) == 0 && len(p.Errs) == 0 {
+		p.Fail(list.Value, expected, "%s is empty", what)
+	}
+	return fields
+}
+
+// checkDistinct checks that only a window join has sources with distinct, and that it can't tell their duplicates apart.
+func (p *parser) checkDistinct() {
+	j := p.job
+	for i, in := range j.Inputs {
+		if in.Distinct == nil || len(p.Errs) > 0 {
+			continue
+		}
+		at := memberOf(p.stage.sources[i].node, "distinct")
+		if j.join() == nil || j.hasOver() || j.join().Kind != plan.InWindow || j.Window.Kind != keyspace.Tumbling {
+			p.Fail(at, "unique; or a stage with these fields as its key", "distinct is only for the sources of a join with a tumbling window")
+			continue
+		}
+		listed := lists.Map(in.Distinct, func(field *Program) string { return expr.Tree(field).Name })
+		for _, read := range slices.Concat(in.Key, j.selects.Kept[i]) {
+			if f, ok := lists.Find(expr.Tree(read).Fields(), func(f *expr.Node) bool { return !slices.Contains(listed, f.Name) }); ok {
+				p.Fail(at, "all fields that key, on and select read", "distinct lacks the field %s, in which duplicates may differ", f.Name)
+				break
+			}
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package sqljob
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
+)
+
+// A window join of two stages that only drop duplicates would store each row twice, and shuffle it in between. With `distinct` the join
+// reads their topics itself. It works on the written nodes, so the join keeps its key, columns and row ids.
+
+// fuseDistinct merges such stages into their joins.
+func (s *script) fuseDistinct(root *node) {
+	if !s.version.Has(translation.DistinctJoins) || s.unfused || root.part("ttl") != nil {
+		return
+	}
+	for _, joined := range slices.Clone(s.stages) {
+		if !s.canFuse(joined) {
+			continue
+		}
+		entries := root.part("stages")
+		joined.node.add(joined.join.sides[0].in.before.windows.node)
+		for _, side := range joined.join.sides {
+			grouped := side.in.before
+			side.readDistinct(grouped.in.node)
+			entries.remove(grouped.node)
+			s.fused = append(s.fused, grouped)
+		}
+		if len(entries.parts) == 0 {
+			root.remove(entries)
+		}
+	}
+}
+
+func (s *script) canFuse(joined *stage) bool {
+	if joined.join == nil || joined.join.lookup || joined.windows == nil || joined.node.part("window") != nil {
+		return false
+	}
+	var windows [2][]byte
+	for i, side := range joined.join.sides {
+		grouped := side.in.before
+		if grouped == nil || !grouped.onlyDropsDuplicates() || !side.readsOnlyGroups() || s.readersOf(grouped) > 1 {
+			return false
+		}
+		windows[i], _ = write(grouped.windows.node)
+	}
+	return bytes.Equal(windows[0], windows[1])
+}
+
+func (s *script) readersOf(read *stage) (n int) {
+	for _, reader := range s.stages {
+		n += lists.Count(reader.inputs(), func(input *stage) bool { return input.in.before == read })
+	}
+	return n
+}
+
+// onlyDropsDuplicates reports whether the stage groups a topic's events by tumbling windows and some of their fields, and filters no group.
+func (s *stage) onlyDropsDuplicates() bool {
+	if !s.grouped || s.ranking != nil || s.union != nil || s.in.before != nil || !s.cuts() || s.windows.call.Kind != "tumble" {
+		return false
+	}
+	has := func(option string) bool { return s.in.node.part(option) != nil }
+	if s.having != nil || s.in.time == recordTime || slices.ContainsFunc([]string{"explode", "process", "unique", "envelope"}, has) {
+		return false
+	}
+	for _, e := range s.groups { // a key changes values of other types: 1.0 becomes 1
+		if c := columnOf(e); c == nil || !slices.Contains([]scalar.Kind{scalar.Int, scalar.Text, scalar.Bool}, c.Type.Kind) {
+			return false
+		}
+	}
+	return len(s.groups) > 0 && s.in.node.part("key").kind == listKind
+}
+
+// readsOnlyGroups reports whether the side takes all rows of its stage, and only what those are grouped by.
+func (s *side) readsOnlyGroups() bool {
+	return s.where == nil && lists.All(s.in.copies, func(c *column) bool {
+		return !c.used || (c.original().of != nil && indexOf(s.in.before.groups, c.original().of) >= 0)
+	})
+}
+
+// readDistinct gives the side the source of its stage, whose key becomes the list of distinct fields.
+func (s *side) readDistinct(source *node) {
+	source.part("key").name = "distinct"
+	source.remove(source.part("aggregates"))
+	own := s.in.node
+	own.Pos = source.Pos
+	own.parts = slices.Concat([]*node{own.part("as")}, source.parts, []*node{own.part("key")})
+}
+
+// like returns the result as it is translated for a running job. One that began without fused joins keeps its stages, so that an edit can
+// take over their state.
+func (r result) like(running *plan.Plan) result {
+	r.unfused = !slices.ContainsFunc(running.Sources(), func(in plan.Input) bool { return in.Distinct != nil })
+	return r
+}
+
+// likeRunning is result.like for the job that runs under the name of a translation, if there is one.
+func (d Deployment) likeRunning(r result, f *File) (result, error) {
+	p, invalid := f.Plan()
+	if d.Running == nil || invalid != nil {
+		return r, nil
+	}
+	stored, err := d.Running(p)
+	if running, invalid := job.LoadEither(r.name, stored.File); invalid == nil {
+		r = r.like(running)
+	}
+	return r, err
+}

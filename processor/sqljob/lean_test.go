@@ -1,0 +1,162 @@
+package sqljob
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/sourcemap"
+	"github.com/watershed-db/watershed/processor/sql/translation"
+)
+
+// leanJoin is a query of testdata/lean.
+type leanJoin struct{ pin, query string }
+
+func leanJoins(t *testing.T) (all []leanJoin) {
+	text := replace(read(t, "testdata/lean"), `(?m)^#.*\n+`, "")
+	text = replace(text, `SAME\(p, q\)`, "p.window_start = q.window_start AND p.window_end = q.window_end")
+	for entry := range strings.SplitSeq(replace(text, "WINDOW", "window_start, window_end"), "\n\n") {
+		pin, query, _ := strings.Cut(entry, "\n")
+		all = append(all, leanJoin{pin, query})
+	}
+	return all
+}
+
+func replace(text, pattern, with string) string {
+	return regexp.MustCompile(pattern).ReplaceAllString(text, with)
+}
+
+func (l leanJoin) file() string {
+	query := replace(l.query, `TUMBLE\((\w)\)`, "TUMBLE($1, ts, INTERVAL '4' SECOND)")
+	query = replace(query, `HOP\((\w)\)`, "HOP($1, ts, INTERVAL '2' SECOND, INTERVAL '4' SECOND)")
+	return replace(fileOf(query), "AS ts", "AS ts - INTERVAL '2' SECOND")
+}
+
+func isLeanPin(p job.Pinned) bool {
+	return p.Name == plan.PeakRowsPin || p.Name == plan.PeakRecordsPin || p.Name == plan.DistinctPin
+}
+
+func leanPinOf(j *job.Job) string {
+	pin, _ := lists.Find(j.Builtins(), isLeanPin)
+	return cmp.Or(pin.Name, "none")
+}
+
+// writeDisordered writes the files of a and b, with times that go back by up to some seconds. It returns the statements that give
+// PostgreSQL the same, and their windows as views.
+func writeDisordered(t *testing.T, dir string, seconds int) (script string) {
+	random := rand.New(rand.NewPCG(3, 4))
+	oneOf := func(values ...string) string { return values[random.IntN(len(values))] }
+	for _, name := range []string{"a", "b"} {
+		// The third record is exactly at the end of the first one's window, and comes after a higher one of its own window.
+		lines := []string{`{"id":-3,"k":1,"ts":3000}`, `{"id":-2,"k":2,"ts":4000}`, `{"id":-1,"k":1,"ts":4000}`}
+		for id := range 600 {
+			ts := 1000*(10+id/2-random.IntN(seconds)) + []int{-1, 0, 0, 1}[random.IntN(4)]
+			lines = append(lines, fmt.Sprintf(`{"id":%d,"k":%s,"x":%s,"t":%s,"ts":%d}`,
+				id, oneOf("-2", "-1", "0", "1", "2", "3", "4", "null"), oneOf("0", "1", "2", "3", "null"), oneOf(`"u"`, `"v"`, "null"), ts))
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		script += fmt.Sprintf(`CREATE TABLE %s AS SELECT * FROM json_to_recordset('[%s]') AS r(id int, k int, x int, t text, ts int);
+			CREATE VIEW hop_%[1]s AS SELECT *, window_start + 4000 AS window_end
+				FROM %[1]s, generate_series(ts / 2000 * 2000 - 2000, ts, 2000) AS window_start;
+			CREATE VIEW tumble_%[1]s AS SELECT * FROM hop_%[1]s WHERE window_start %% 4000 = 0;`, name, strings.Join(lines, ","))
+	}
+	return script
+}
+
+func TestLeanJoinsGiveTheRowsThatPostgreSQLGives(t *testing.T) {
+	server, dir := postgres.Serve(t), t.TempDir()
+	server.Query(t, writeDisordered(t, dir, 2))
+	for _, l := range leanJoins(t) {
+		query := replace(replace(l.query, `(TUMBLE|HOP)\((\w)\)`, "${1}_$2"), `INTERVAL '(\d+)' SECOND`, "${1}000")
+		var theirs []map[string]any
+		if err := json.Unmarshal([]byte(server.Query(t, "SELECT jsonb_agg(r)::text FROM ("+query+") r")), &theirs); err != nil {
+			t.Fatalf("%s\ngives no rows in PostgreSQL: %v", query, err)
+		}
+		line := func(row map[string]any) string {
+			return fmt.Sprintln(lists.Map(lists.SortedKeys(theirs[0]), func(name string) any { return row[name] }))
+		}
+		f, j := mustParse(t, "x.sql", l.file())
+		got, want := lists.Map(flatRows(t, asOnANode(t, f, j), dir), line), lists.Map(theirs, line)
+		slices.Sort(got)
+		slices.Sort(want)
+		if !slices.Equal(got, want) {
+			t.Errorf("%s\ngives\n%s\nwant\n%s", l.query, got, want)
+		}
+	}
+}
+
+// Many records are late. The rows include their keys, ids and windows.
+func TestLeanJoinsKeepTheRowsAndTheLayoutOfTheFifthRelease(t *testing.T) {
+	dir := t.TempDir()
+	writeDisordered(t, dir, 7)
+	layout := func(j *job.Job) []any {
+		return []any{j.KeyColumns(), j.ValueColumns(), j.Plan().Last().Properties, j.Retention}
+	}
+	for _, l := range leanJoins(t) {
+		f, j := mustParse(t, "x.sql", l.file())
+		if got := leanPinOf(j); got != l.pin {
+			t.Errorf("%s\npins %s, want %s:\n%s", l.query, got, l.pin, f.Translation())
+		}
+		if l.pin == "none" {
+			continue
+		}
+		plain, err := job.ParsePinned("x.sql", translated(t, version{Version: translation.FifthRelease}, l.file()), job.BuiltinsAt(format.LeanJoins-1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := layout(j), layout(plain); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s\nhas the layout\n%+v, want\n%+v", l.query, got, want)
+		}
+		if got, want := flatRows(t, asOnANode(t, f, j), dir), flatRows(t, plain, dir); len(want) == 0 || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s\ngives\n%v, want\n%v", l.query, got, want)
+		}
+	}
+}
+
+func TestOnlyANewJobHasItsJoinsFused(t *testing.T) {
+	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.pin == plan.DistinctPin })
+	released := version{Version: translation.FifthRelease}
+	for name, c := range map[string]struct {
+		running []byte
+		inForce uint32
+		gets    version
+	}{
+		"new":            {nil, format.Newest, newest},
+		"earlier format": {nil, format.LeanJoins - 1, released},
+		"fused":          {translated(t, newest, l.file()), format.Newest, newest},
+		"with stages":    {translated(t, released, l.file()), format.Newest, released},
+	} {
+		for _, text := range []string{l.file(), replace(l.file(), `p\.t FROM`, "upper(p.t) AS t FROM")} {
+			f, err := only(OpenAt(t.Context(), OfNode(c.inForce, func(string) []byte { return c.running }), "x.sql", []byte(text), beside))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !sourcemap.Same(f.Text, translated(t, c.gets, text)) || Outdated(t.Context(), f.Text) != nil {
+				t.Errorf("%s: it is applied as\n%s%q", name, f.Translation(), Outdated(t.Context(), f.Text))
+			}
+		}
+	}
+}
+
+func TestNEXMarkHasLeanJoins(t *testing.T) {
+	for name, want := range map[string]string{"q5": plan.PeakRowsPin, "q7": plan.PeakRecordsPin, "q8": plan.DistinctPin} {
+		if _, j := mustParse(t, "x.sql", read(t, "../../jepsen/nexmark/queries/"+name+".sql")); leanPinOf(j) != want {
+			t.Errorf("%s pins %s, want %s", name, leanPinOf(j), want)
+		}
+	}
+}

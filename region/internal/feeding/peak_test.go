@@ -1,0 +1,41 @@
+package feeding
+
+import (
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// highestSums has the keys with the greatest sum of each window.
+const highestSums = `retention: 4s
+stages:
+  x: {sources: [{topic: a, EVENTS, SUMS}], window: {hopping: 4s, every: 2s}}
+  y: {sources: [{stage: x, aggregates: {v: max(v)}}]}
+sources: [{as: a, stage: x}, {as: b, stage: y}]
+join: {on: a.v == b.v}
+select: {k: a.k}`
+
+func TestSurpassedRowsAreFedOnlyOnceThePeakHasFallen(t *testing.T) {
+	const keys, windows, intoJoin = 300, 2, 2
+	r := newRegion(t, 1, "name: a\nallowed_lateness: 3s\n"+inGraphs.Replace(highestSums), usualLimits)
+	for k := range keys {
+		r.put(0, 100_000, k, 0, 1)
+	}
+	r.put(0, 104_000, -1, 0, 0)
+	for _, step := range []struct{ add, best int }{{5, 1}, {-5, keys}, {1, 1}} {
+		r.put(0, 100_000, 0, 0, step.add)
+		r.pass(time.Minute)
+		rows := 0
+		r.view(0, len(r.job.Stages())-1, func(snap *shard.Snapshot, g *shard.StageView) error {
+			return snap.Rows(g, job.Span{To: 104_000}, func(*job.Row) error {
+				rows++
+				return nil
+			})
+		})
+		if stored := len(r.held(intoJoin)); rows != windows*step.best || stored != rows {
+			t.Errorf("after adding %d the join stores %d rows and gives %d, want %d", step.add, stored, rows, windows*step.best)
+		}
+	}
+}
