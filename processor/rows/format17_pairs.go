@@ -62,7 +62,7 @@ func (r *JoinReader) tries(p *pass, limit int) (n int) {
 	own := r.own(p)
 	for run := own.next(); len(run) > 0 && n <= limit; run = own.next() {
 		if p.Pairs {
-			r.meet(p, run, func(_ int, partners []kept) bool {
+			r.meet(p, run, r.scan, func(_ int, partners []kept) bool {
 				n += len(partners)
 				return n <= limit
 			})

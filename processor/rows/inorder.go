@@ -38,9 +38,6 @@ func (r *JoinReader) InOrder(room int, memory budget.Memory) {
 	r.sorter.room, r.sorter.memory = cmp.Or(room, sortBytes), budget.In(memory)
 }
 
-// Only makes the reader give no rows but those whose keys pass a test.
-func (r *JoinReader) Only(wanted func(key []byte) bool) { r.wanted = wanted }
-
 // skips reports whether nobody wants the row whose key was just made, and is not closed yet.
 func (r *JoinReader) skips() bool {
 	s := &r.sorter

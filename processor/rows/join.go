@@ -62,6 +62,7 @@ type JoinReader struct {
 	texts textBlocks
 
 	wanted func(key []byte) bool // nil for all rows
+	named  [][]byte              // their keys
 	sorter sorter
 	comparison
 	tableReader
@@ -255,20 +256,25 @@ func (r *JoinReader) ownTimes(p *pass) (from, to int64) {
 // own returns the records that a pass takes.
 func (r *JoinReader) own(p *pass) scan {
 	from, to := r.ownTimes(p)
-	if p.input == 1 { // their partners of the same times lie before them, and a cursor is slow to go back
+	first, last := r.namedTimes()
+	if p.input == 1 && p.Pairs { // those are the times of its partners
+		first, last = first-p.high, last-p.low
+	}
+	from, to = max(from, first), min(to, last)
+	if p.input == 1 && r.named == nil { // their partners of the same times lie before them, and a cursor is slow to go back
 		partners := r.scan(0, from+max(p.low, 0), to+min(p.high, 0))
 		partners.next()
 	}
-	return r.scan(p.input, from, to)
+	return r.scanNamed(p.input, from, to)
 }
 
 // meet calls each with a record of a run and some of its partners, until it has had them all or returns false. It reads the partners of
-// the whole run once, so a hot key's pages are not read for each record.
-func (r *JoinReader) meet(p *pass, run []kept, each func(i int, partners []kept) bool) {
+// the whole run once, so a hot key's pages are not read for each record. open is scan or probe.
+func (r *JoinReader) meet(p *pass, run []kept, open func(input int, from, to int64) scan, each func(i int, partners []kept) bool) {
 	if r.null {
 		return
 	}
-	all := r.scan(1-p.input, run[0].time+p.low, run[len(run)-1].time+p.high)
+	all := open(1-p.input, run[0].time+p.low, run[len(run)-1].time+p.high)
 	for some := all.next(); len(some) > 0; some = all.next() {
 		for i := range run {
 			if partners := between(some, run[i].time+p.low, run[i].time+p.high); len(partners) > 0 && !each(i, partners) {
@@ -296,7 +302,7 @@ func (r *JoinReader) run(p *pass) {
 // pairUp makes a row of each record of a run with each of its partners, and notes which have any.
 func (r *JoinReader) pairUp(p *pass, run []kept) {
 	r.meeting.Begin(p.Rule, len(run))
-	r.meet(p, run, func(i int, partners []kept) bool {
+	r.meet(p, run, r.scan, func(i int, partners []kept) bool {
 		copy(r.side(p.input), run[i].values)
 		return r.meeting.Meet(i, len(partners), func(j int) (bool, error) {
 			paired := r.pairWith(p, &run[i], &partners[j])
@@ -325,7 +331,7 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 	left := len(run)
 	tells := limit == math.MaxInt && r.body.Join.Type.Filters() // other joins tell of an error where its pair belongs
 	r.meeting.Begin(p.WithoutPairs(), len(run))
-	r.meet(p, run, func(i int, partners []kept) bool {
+	r.meet(p, run, r.probe, func(i int, partners []kept) bool {
 		copy(r.side(p.input), run[i].values)
 		err := r.meeting.Meet(i, len(partners), func(j int) (bool, error) {
 			copy(r.side(1-p.input), partners[j].values)

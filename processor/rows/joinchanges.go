@@ -131,10 +131,10 @@ func headOf(slot crdt.Slot) (input int, time int64) {
 func (r *JoinReader) fillMarked(input int, slots []crdt.Slot) []crdt.Slot {
 	p := &r.marked[input].page
 	for p.reset(); len(slots) > 0 && !p.full() && r.err == nil; slots = slots[1:] {
-		r.read(p, input, markedSeeker, slots[0], len(slots[0].Key))
+		r.read(p, input, markedSeeker, slots[0], len(slots[0].Key), pageRecords)
 	}
 	p.records = appendChanged(p.records[:0], p.records)
-	p.sort()
+	sortByTime(p.records)
 	return slots
 }
 
@@ -222,7 +222,7 @@ func (r *JoinReader) reads(input int) bool {
 // records with changed partners. Its own records have the times in [from, to].
 func (r *JoinReader) changePairs(p *pass, from, to int64) {
 	for run := range r.changed(p.input, from, to) {
-		r.meet(p, run, func(i int, partners []kept) bool {
+		r.meet(p, run, r.scan, func(i int, partners []kept) bool {
 			for j := range partners {
 				r.changePair(p, &run[i], &partners[j])
 			}
@@ -269,7 +269,8 @@ func (r *JoinReader) changeAlone(p *pass, from, to int64) {
 		first = min(first, partners[0].time-p.high)
 		last = max(last, partners[len(partners)-1].time-p.low)
 	}
-	own := r.scan(p.input, max(from, first), min(to, last))
+	from, to = max(from, first), min(to, last)
+	own := r.scan(p.input, r.skipPartnered(p, from, to), to)
 	for run := own.next(); len(run) > 0; run = own.next() {
 		r.changeSingles(p, r.touchedOf(p, run))
 	}
@@ -281,11 +282,34 @@ func (r *JoinReader) keepsPartners(p *pass) bool {
 		return false
 	}
 	r.moment = before
-	had := r.scan(1-p.input, -far, far).count(0) > 0
+	had := r.probe(1-p.input, -far, far).count(0) > 0
 	r.moment = after
-	has := r.scan(1-p.input, -far, far).count(0) > 0
+	has := r.probe(1-p.input, -far, far).count(0) > 0
 	r.moment = always
 	return had == has
+}
+
+// skipPartnered returns a time before which all records of an interval join's pass in [from, to] have an unchanged partner, so that none of
+// them is alone at either moment. The latest such partner serves the most records. Cursors can't step back, so it gallops.
+func (r *JoinReader) skipPartnered(p *pass, from, to int64) int64 {
+	if j := r.body.Join; j.Kind != plan.Interval || j.On != nil || r.seam != nil || r.bounded || r.probe(p.input, from, to).count(0) == 0 {
+		return from
+	}
+	earliest, latest := from+p.low, from+p.high // the partners of the first record
+	for back := int64(0); ; back = 4*back + record.BundleTimes {
+		since := max(min(to+p.low, latest)-back, earliest)
+		partners := r.probe(1-p.input, since, latest)
+		for run := partners.next(); len(run) > 0; run = partners.next() {
+			for i := range slices.Backward(run) {
+				if run[i].only == always {
+					return run[i].time - p.low + 1
+				}
+			}
+		}
+		if since == earliest {
+			return from
+		}
+	}
 }
 
 // touchedOf returns the unchanged records of a run that a changed partner fits, or did fit.

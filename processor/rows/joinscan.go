@@ -15,6 +15,9 @@ import (
 // A page ends when it has this many records or bytes.
 const pageRecords, pageBytes = 1024, 1 << 20
 
+// probeRecords is how many records a probe reads at first.
+const probeRecords = 2
+
 // maxSeekers bounds the cursors that a join keeps open on each origin. Further lanes share them.
 const maxSeekers = 32
 
@@ -58,6 +61,7 @@ type page struct {
 	last    bool   // no page follows
 	final   []byte // else the name of its last slot,
 	until   int64  // before whose time no later page has a record
+	grown   bool   // by a probe, so only each of its steps is in order
 	records []kept
 	values  []crdt.Value
 	bytes   []byte
@@ -81,6 +85,7 @@ type scan struct {
 	from, to int64
 	lane     int
 	more     bool // the lane's next page is due
+	probes   bool
 }
 
 func (r *JoinReader) scan(input int, from, to int64) scan {
@@ -88,6 +93,14 @@ func (r *JoinReader) scan(input int, from, to int64) scan {
 	if first := r.laneStart(0); len(r.lanes) > 1 && from > first {
 		s.lane = int((from - first) / r.body.Window.Every)
 	}
+	return s
+}
+
+// probe is scan for a caller that may stop at the first record. It fills a page in doubling steps, so a busy key costs no more than another.
+// A join with MaxPairs reads whole pages, since the pairs that it counts depend on their order.
+func (r *JoinReader) probe(input int, from, to int64) scan {
+	s := r.scan(input, from, to)
+	s.probes = !r.bounded
 	return s
 }
 
@@ -99,24 +112,12 @@ func (s *scan) next() []kept {
 		if s.lane >= len(r.lanes) || r.laneStart(s.lane) > s.to {
 			break
 		}
-		p, from := &r.lanes[s.lane].pages[s.input], max(s.from, r.laneStart(s.lane))
-		grain := int64(1) // a slot's records are later than its name's time by less than this
-		if r.bundles[s.input] {
-			from, grain = record.BundleTime(from), record.BundleTimes
-		}
-		switch {
-		case s.more:
-			r.sought = append(record.AppendName(append(r.sought[:0], r.key...), p.final), 0)
-			r.fill(s.lane, s.input, p.until+grain)
-		case p.visit != r.visit || from < p.from || !p.last && from > p.until:
-			r.sought = record.AppendSeek(append(r.sought[:0], r.key...), s.input, from)
-			r.fill(s.lane, s.input, from)
-		}
+		p := &r.lanes[s.lane].pages[s.input]
+		run := between(s.load(p), s.from, s.to)
 		s.more = !p.last && p.until <= s.to
 		if !s.more {
 			s.lane++
 		}
-		run := between(p.records, s.from, s.to)
 		if r.moment != always {
 			run = appendAt(r.shown[s.input][:0], run, r.moment)
 			r.shown[s.input] = run
@@ -140,21 +141,58 @@ func (s scan) count(limit int) (n int) {
 	return n
 }
 
-// fill reads a page, from the key r.sought on.
-func (r *JoinReader) fill(lane, input int, from int64) {
-	p := &r.lanes[lane].pages[input]
-	p.reset()
-	p.visit, p.from = r.visit, from
-	r.read(p, input, lane%maxSeekers, crdt.Slot{Time: r.laneTime(lane), Key: r.sought}, len(r.key)+record.InputSize)
-	p.sort()
+// load returns the next records of the scan's lane, which it reads into the lane's page unless they are there.
+func (s *scan) load(p *page) []kept {
+	r := s.r
+	from := max(s.from, r.laneStart(s.lane))
+	grain := int64(1) // a slot's records are later than its name's time by less than this
+	if r.bundles[s.input] {
+		from, grain = record.BundleTime(from), record.BundleTimes
+	}
+	switch {
+	case s.more:
+		if p.full() {
+			p.begin(r.visit, p.until+grain)
+		}
+		return s.resume(p)
+	case p.visit != r.visit || from < p.from || !p.last && from > p.until:
+		p.begin(r.visit, from)
+		r.sought = record.AppendSeek(append(r.sought[:0], r.key...), s.input, from)
+		return s.fill(p)
+	case !s.probes && !p.last && !p.full():
+		s.resume(p)
+	}
+	if p.grown {
+		sortByTime(p.records)
+		p.grown = false
+	}
+	return p.records
 }
 
-// read adds slots to a page until it is full: those from one on that share its time, and that many bytes of its key.
-func (r *JoinReader) read(p *page, input, seeker int, from crdt.Slot, shared int) {
+// resume is fill for the slots after the last one that the page has had.
+func (s *scan) resume(p *page) []kept {
+	s.r.sought = append(record.AppendName(append(s.r.sought[:0], s.r.key...), p.final), 0)
+	return s.fill(p)
+}
+
+// fill adds the slots from the key r.sought on to a page, and returns their records.
+func (s *scan) fill(p *page) []kept {
+	r, had, most := s.r, len(p.records), pageRecords
+	if s.probes {
+		most = max(2*had, probeRecords)
+	}
+	r.read(p, s.input, s.lane%maxSeekers, crdt.Slot{Time: r.laneTime(s.lane), Key: r.sought}, len(r.key)+record.InputSize, most)
+	p.grown = had > 0
+	sortByTime(p.records[had:])
+	return p.records[had:]
+}
+
+// read adds slots to a page until it is full or has most records: those from one on that share its time, and that many bytes of its key.
+func (r *JoinReader) read(p *page, input, seeker int, from crdt.Slot, shared, most int) {
 	present := r.open(seeker, from, shared)
 	past := r.comparesStores(input) && r.past.open(seeker, from, shared)
 	last := r // the reader of the last slot
-	for (present || past) && !p.full() {
+	for (present || past) && !p.full() && len(p.records) < most {
 		order := 0
 		if present && past {
 			order = bytes.Compare(r.within.Slot().Key, r.past.within.Slot().Key)
@@ -207,11 +245,16 @@ func (p *page) reset() {
 	*p = page{final: p.final, records: p.records[:0], values: p.values[:0], bytes: borrowed.Release(p.bytes)}
 }
 
+func (p *page) begin(visit uint64, from int64) {
+	p.reset()
+	p.visit, p.from = visit, from
+}
+
 func (p *page) full() bool { return len(p.records) >= pageRecords || len(p.bytes) >= pageBytes }
 
-func (p *page) sort() {
-	if !slices.IsSortedFunc(p.records, byTime) {
-		slices.SortStableFunc(p.records, byTime)
+func sortByTime(run []kept) {
+	if !slices.IsSortedFunc(run, byTime) {
+		slices.SortStableFunc(run, byTime)
 	}
 }
 

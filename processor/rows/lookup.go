@@ -25,7 +25,8 @@ type tableReader struct {
 // versions come newest first: one seek serves all records that see the same version.
 func (r *JoinReader) lookUp() {
 	table := r.body.Join.Table
-	own := r.scan(1-table, -far, far)
+	from, to := r.namedTimes()
+	own := r.scanNamed(1-table, from, to)
 	for run := own.next(); len(run) > 0; run = own.next() {
 		since := int64(crdt.MaxTime) // the time of r.current
 		for i := range slices.Backward(run) {

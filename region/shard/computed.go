@@ -51,7 +51,10 @@ func (s *Snapshot) computedRows(g *StageView, keys [][]byte, span rows.Span, eac
 	switch {
 	case source.Spec.Needs().Pairs:
 		return s.joined(source, from, span, func(r *rows.JoinReader, span rows.Span) error {
-			if r.Only(wanted); !span.AnyOrder {
+			if wanted != nil {
+				r.Only(keys)
+			}
+			if !span.AnyOrder {
 				r.InOrder(0, s.memory)
 			}
 			if keys == nil {

@@ -1,0 +1,44 @@
+package rows
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/watershed-db/watershed/processor/record"
+)
+
+// Only makes the reader give no rows but those with some sorted keys, which end with the rows' names.
+func (r *JoinReader) Only(keys [][]byte) {
+	r.named = keys
+	r.wanted = func(key []byte) bool {
+		_, found := slices.BinarySearchFunc(keys, key, bytes.Compare)
+		return found
+	}
+}
+
+// namedTimes returns the least and the greatest time in the names of the present key's wanted rows. A name has the time of its record,
+// or of the first one of its pair. So a few rows of a busy key are found without reading its other records.
+func (r *JoinReader) namedTimes() (from, to int64) {
+	if r.named == nil || r.bounded { // MaxPairs counts all rows
+		return -far, far
+	}
+	from, to = far, -far
+	prefix := r.openKey()
+	first, _ := slices.BinarySearchFunc(r.named, prefix, bytes.Compare)
+	for _, key := range r.named[first:] {
+		if !bytes.HasPrefix(key, prefix) {
+			break
+		}
+		_, time := record.Head(key[len(prefix):])
+		from, to = min(from, time), max(to, time)
+	}
+	return from, to
+}
+
+// scanNamed is scan for a range that namedTimes has narrowed. A whole page would reach far beyond it.
+func (r *JoinReader) scanNamed(input int, from, to int64) scan {
+	if r.named == nil {
+		return r.scan(input, from, to)
+	}
+	return r.probe(input, from, to)
+}
