@@ -13,6 +13,10 @@ type Trail struct {
 	key    []byte
 	lookup Lookup
 	cells  map[int64]trailCell // by slot time
+
+	stretches Stretches // may be nil
+	known     *Stretch  // what those have given, or nil
+	edited    bool      // by Put
 }
 
 // trailCell is one cell of a trail, over all origins.
@@ -36,7 +40,7 @@ func (w Window) Trail(key []byte, lookup Lookup) *Trail {
 func (t *Trail) Put(time int64, cell []byte) {
 	s := t.at(time)
 	t.join(&s, cell)
-	t.cells[time] = s
+	t.cells[time], t.edited = s, true
 }
 
 func (t *Trail) join(s *trailCell, cell []byte) {
@@ -91,10 +95,11 @@ func (t *Trail) Run(time, limit int64) (Run, bool) {
 	if r.End > limit {
 		return r, false
 	}
-	for s = t.at(time); t.Near(r.Head-gap, s.first, s.last); s = t.at(r.Head) {
-		r.Head -= gap
+	head, walked := t.headOf(time)
+	r.Head, r.Start = head, t.at(head).first
+	if walked > minStretch && t.stretches != nil && !t.edited {
+		t.stretches.Renew(t.key, func(before int64) *Stretch { return t.stretchOf(r, before) })
 	}
-	r.Start = s.first
 	return r, true
 }
 

@@ -137,6 +137,8 @@ type Maker struct {
 	TellsEvents bool // as in plan.Stage
 	Total       bool // the stage is global and has no key, and its row exists also without any slot
 
+	Stretches keyspace.Stretches // of the sessions that it looks up; may be nil
+
 	timing timing
 	stage  *plan.Stage // only tables with Patches need it
 }

@@ -58,7 +58,7 @@ type ending struct {
 
 // follow adds the session whose last cell is in a slot, if there is one.
 func (b *ending) follow(slot crdt.Slot) error {
-	trail := b.Window.Trail(slot.Key, b.lookup)
+	trail := b.Window.Trail(slot.Key, b.lookup).With(b.Stretches)
 	r, ok := trail.Run(slot.Time, min(b.span.To, slot.Time-1))
 	if trail.Err != nil {
 		return fmt.Errorf("make rows: %w", trail.Err)
@@ -91,14 +91,12 @@ func compareRuns(x, y *run) int {
 func (k *walk) sum(key []byte, trail *keyspace.Trail, r keyspace.Run) (*run, error) {
 	w := k.Window
 	whole := &run{string(key), w.SlotStart(r.Head), r.Start, r.End - w.Size, crdt.NewCell(k.schema)}
-	for time := r.Head; time <= r.Tail; time += w.Size {
-		for _, cell := range trail.Cells(time) {
-			if err := k.fold(whole.cell, cell); err != nil {
-				return whole, err
-			}
+	for cell := range trail.Between(r.Head, r.Tail) {
+		if err := k.fold(whole.cell, cell); err != nil {
+			return whole, err
 		}
 	}
-	return whole, nil
+	return whole, trail.Err
 }
 
 // session makes the row of a session, unless it may have lost its first cells to the horizon.
@@ -117,7 +115,7 @@ func (k *walk) session(r *run) error {
 // bounds of span are ignored.
 func (m *Maker) SessionOver(key []byte, end int64, span Span, lookup keyspace.Lookup, emit func(*Row) error) error {
 	k := m.newWalk(span, emit)
-	trail := m.Window.Trail(key, lookup)
+	trail := m.Window.Trail(key, lookup).With(m.Stretches)
 	r, ok := trail.Run(m.Window.LastCell(end), crdt.MaxTime)
 	if trail.Err != nil {
 		return fmt.Errorf("make rows: %w", trail.Err)

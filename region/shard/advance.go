@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -166,6 +167,9 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 	for box := range a.outboxesOf(g, stage) {
 		if !tracksDirtyRows(box) {
 			continue
+		}
+		if box.Stage.Window.Kind == keyspace.Session {
+			box.Stretches = a.Stretches(g.Stage(stage))
 		}
 		err := box.Touch(deltas, a.lookup(g.Stage(stage)))
 		if err == nil && box.Delivery.Once {

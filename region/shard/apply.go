@@ -86,6 +86,8 @@ type storeReader interface {
 	Get(key []byte) (value []byte, ok bool)
 	// View returns the store with its slots, valid during the command. It is expensive, so few commands use it.
 	View() (*keyspace.View, error)
+	// Stretches returns what is cached of the sessions in View, or nil.
+	Stretches(*StageView) keyspace.Stretches
 	// Fail tells the Machine that the stored data is unusable.
 	Fail(err error)
 }

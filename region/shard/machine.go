@@ -67,6 +67,7 @@ type Machine struct {
 	leftOut   leftOut
 	arrivals  arrivals
 	endings   *endings      // replaced under mu, with a state that commands have not led to
+	stretches *stretches    // the same
 	views     *batchViews   // the same
 	filters   *joinFilters  // the same
 	frames    *frameCaches  // the same
@@ -110,6 +111,8 @@ func (m *Machine) reload() error {
 	}
 	m.totals = totals.New(m.o.TotalsMemory, st.Index)
 	m.views = &batchViews{store: m.o.Store, memory: budget.In(m.o.ViewMemory)}
+	m.stretches.close()
+	m.stretches = newStretches(m.o.TotalsMemory, st.Index)
 	m.filters.close()
 	m.filters = &joinFilters{memory: m.o.TotalsMemory, applied: st.Index, of: map[stageID]*rows.Filters{}}
 	m.frames.close()
@@ -171,13 +174,14 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 			return Result{}, Change{}, err
 		}
 	}
-	stored := storedRows{store: m.o.Store}
+	stored := storedRows{store: m.o.Store, stretches: m.stretches}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)
 	m.noteTotals(st, next, &stored, &w)
 	if stored.close(); stored.err != nil {
 		return Result{}, Change{}, stored.err
 	}
 	defer w.recycle()
+	m.stretches.note(next, &w)
 	batch := &w.buffers.batch
 	batch.Index, batch.Chain, batch.LendsCells = index, next.Chain, w.fill(raw)
 	w.into(batch)
@@ -213,6 +217,13 @@ type storedRows struct {
 	store *keyspace.Store
 	view  *keyspace.View // nil until it is asked for
 	err   error
+
+	stretches *stretches
+}
+
+func (r *storedRows) Stretches(g *StageView) keyspace.Stretches {
+	index, _ := r.store.AppliedIndex()
+	return r.stretches.in(g, index)
 }
 
 func (r *storedRows) Get(key []byte) ([]byte, bool) {
@@ -316,7 +327,7 @@ func (m *Machine) snapshot() (*Snapshot, error) {
 	})
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, overflows: &m.overflows, leftOut: &m.leftOut, chainAt: m.ChainAt,
 		everFound: &m.everFound, endings: m.endings, machine: m, views: m.views, filters: m.filters, frames: m.frames,
-		memory: m.o.Memory, totals: m.totals, closed: closed}, nil
+		stretches: m.stretches, memory: m.o.Memory, totals: m.totals, closed: closed}, nil
 }
 
 // ChainAt returns the hash chain at an index, if it was applied recently.
@@ -397,6 +408,7 @@ func (m *Machine) Close() error {
 	m.mu.Unlock()
 	m.reading.Wait()
 	m.totals.Close()
+	m.stretches.close()
 	m.filters.close()
 	m.frames.close()
 	m.dirty.Release()

@@ -97,7 +97,7 @@ func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 	if ends {
 		cells := g.finder(s.view)
 		defer func() { err = errors.Join(err, cells.close()) }()
-		return rows.NewMaker(g.Spec).Sessions(span, job.MergeStreams(streams...), cells.lookup, g.markComplete(each))
+		return s.sessionMaker(g).Sessions(span, job.MergeStreams(streams...), cells.lookup, g.markComplete(each))
 	}
 	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && !maker.Window.Sliced() && len(streams) > 0 {
 		_, keyed := streams[0].(*keyStream)
@@ -111,7 +111,13 @@ func (s *Snapshot) SessionOver(g *StageView, key []byte, end int64, span job.Spa
 	span = s.shardSpan(g, span)
 	cells := g.finder(s.view)
 	defer func() { err = errors.Join(err, cells.close()) }()
-	return rows.NewMaker(g.Spec).SessionOver(key, end, span, cells.lookup, g.markComplete(each))
+	return s.sessionMaker(g).SessionOver(key, end, span, cells.lookup, g.markComplete(each))
+}
+
+func (s *Snapshot) sessionMaker(g *StageView) *rows.Maker {
+	maker := rows.NewMaker(g.Spec)
+	maker.Stretches = s.stretches.in(g, s.view.Index())
+	return maker
 }
 
 // markComplete marks each row as complete or not, and passes it on.

@@ -29,6 +29,7 @@ type Snapshot struct {
 	everFound *foundCaveats // the machine's
 	leftOut   *leftOut
 	endings   *endings
+	stretches *stretches
 	machine   *Machine
 	views     *batchViews
 	filters   *joinFilters

@@ -39,6 +39,8 @@ type Step struct {
 	*State       // the next one
 	Changed bool // by the command: else it leaves the generation alone
 
+	Stretches keyspace.Stretches // of the sessions that Touch looks up; may be nil
+
 	Generation                  crdt.GenerationID
 	Stage                       *plan.Stage   // whose rows the outbox sends
 	Seams                       []plan.Seam   // of its join

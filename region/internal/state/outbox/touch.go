@@ -189,8 +189,8 @@ func (s *Step) touchSessions(deltas []crdt.Delta, stored keyspace.Lookup) error 
 // touchKey is touchSessions for the deltas of one key.
 func (s *Step) touchKey(key []byte, deltas []*crdt.Delta, stored keyspace.Lookup) error {
 	w := s.Stage.Window
-	before := w.Trail(key, stored)
-	after := w.Trail(key, func(slot crdt.Slot) ([][]byte, error) { return before.Cells(slot.Time), before.Err })
+	before := w.Trail(key, stored).With(s.Stretches)
+	after := w.Trail(key, func(slot crdt.Slot) ([][]byte, error) { return before.Cells(slot.Time), before.Err }).With(s.Stretches)
 	for _, d := range deltas {
 		after.Put(d.Slot.Time, d.Cell)
 	}
