@@ -401,7 +401,7 @@ func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[
 			return nil, err
 		}
 	}
-	if closed >= g.Watermark {
+	if closed >= g.Watermark || f.window.Sliced() && f.window.LastEnd(g.Watermark) <= closed { // a walk would read slices for nothing
 		return rows, nil
 	}
 	part := span
