@@ -23,6 +23,10 @@ steps:
     seconds: 140
     packages: [region/emission, region/folding, region/internal/feeding, processor/emit/files, processor/emit/postgres, processor/emit/valkey]
     paths: [processor/emit, region/internal/repair, region/internal/state/outbox]
+  - name: cliffs
+    seconds: 110
+    packages: [region/internal/read]
+    paths: [processor/rows, processor/frame, region/shard, region/internal/totals, region/internal/feeding, region/emission]
   - name: engine
     seconds: 80
     packages: [processor/worker, processor/bounded, processor/job, processor/remote, processor/rows, processor/sql/meaning, processor/sql/query,

@@ -1,0 +1,199 @@
+package read_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// form is a query with a column x. $size is an interval that grows with the time that the state covers, and $n is its seconds.
+type form struct {
+	name, query, options string
+	// scale multiplies both states of a growth, where the small one would be too small to have the form's constant costs.
+	scale map[string]int
+	// spikes says that it walks each slice once, for its filter. A phase is then the cheapest of several, since a cliff is in all of them.
+	spikes bool
+}
+
+const (
+	tumble   = " FROM TUMBLE(clicks, ts, $size) GROUP BY window_start, window_end, k"
+	hop      = " FROM HOP(clicks, ts, INTERVAL '2' SECOND, $size) GROUP BY window_start, window_end, k"
+	cumulate = " FROM CUMULATE(clicks, ts, INTERVAL '2' SECOND, $size) GROUP BY window_start, window_end, k"
+	windowed = "SELECT window_start, window_end, k, "
+	within   = " AND b.ts BETWEEN a.ts - $size AND a.ts"
+	ahead    = " AND b.ts BETWEEN a.ts AND a.ts + $size"
+	ttl      = "WITH (ttl = '$ns')"
+)
+
+var forms = []form{
+	{name: "select", query: "SELECT id, v AS x FROM clicks"},
+	{name: "select of a table", query: "SELECT id, v AS x FROM orders"},
+	{name: "union all", query: "SELECT v AS x FROM clicks UNION ALL SELECT v FROM visits"},
+	{name: "intersect", query: "SELECT k AS x FROM clicks INTERSECT SELECT k FROM visits"},
+
+	{name: "global", query: "SELECT k, sum(v) AS x, max(v), avg(v), stddev(v) FROM clicks GROUP BY k"},
+	{name: "global with ttl", query: "SELECT k, sum(v) AS x, max(v) FROM clicks GROUP BY k", options: ttl},
+	{name: "tumbling", query: windowed + "sum(v) AS x" + tumble},
+	{name: "hopping", query: windowed + "max(v) AS x" + hop},
+	{name: "hopping in two slices", query: windowed + "max(v) AS x FROM HOP(clicks, ts, INTERVAL '16' SECOND, INTERVAL '32' SECOND) GROUP BY window_start, window_end, k"},
+	{name: "cumulative", query: windowed + "max(v) AS x" + cumulate},
+	{name: "short sessions", query: windowed + "sum(v) AS x FROM SESSION(clicks, ts, INTERVAL '0.005' SECOND) GROUP BY window_start, window_end, k"},
+	{name: "long sessions", query: windowed + "sum(v) AS x FROM SESSION(clicks, ts, INTERVAL '3' SECOND) GROUP BY window_start, window_end, k"},
+	{name: "windows of windows", query: "WITH seconds AS (SELECT k, sum(v) AS v FROM TUMBLE(clicks, ts, INTERVAL '1' SECOND) GROUP BY window_start, k) " +
+		windowed + "max(v) AS x FROM TUMBLE(seconds, window_time, $size) GROUP BY window_start, window_end, k"},
+
+	{name: "global distinct", query: "SELECT k, count(DISTINCT v) AS x FROM clicks GROUP BY k"},
+	{name: "tumbling distinct", query: windowed + "count(DISTINCT v) AS x" + tumble},
+	{name: "hopping distinct", query: windowed + "count(DISTINCT v) AS x" + hop},
+	{name: "global unique", query: "SELECT k, sum(v) AS x FROM payments GROUP BY k"},
+	{name: "tumbling unique", query: windowed + "sum(v) AS x FROM TUMBLE(payments, ts, $size) GROUP BY window_start, window_end, k"},
+	{name: "keep first", query: "SELECT k, v AS x FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts) = 1"},
+	{name: "keep last", query: "SELECT k, v AS x FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts DESC) = 1"},
+
+	{name: "sum of a table", query: "SELECT k, sum(v) AS x FROM orders GROUP BY k"},
+	{name: "extremes of a table", query: "SELECT k, max(v) - min(v) AS x FROM orders GROUP BY k"},
+	{name: "tied extremes of a table", query: "SELECT k, max(v % 2) AS x FROM orders GROUP BY k"},
+	{name: "distinct of a table", query: "SELECT k, count(DISTINCT v) AS x FROM orders GROUP BY k"},
+	{name: "sketch of a table", query: "SELECT k, approx_count_distinct(v % 16) AS x FROM orders GROUP BY k"},
+	{name: "maximum of sums", query: "SELECT max(s) AS x FROM (SELECT k, sum(v) AS s FROM clicks GROUP BY k)"},
+	{name: "maximum of a window", query: "SELECT window_start, max(s) AS x FROM (" + windowed + "sum(v) AS s" + tumble + ") GROUP BY window_start"},
+
+	{name: "top of events", query: "SELECT k, v AS x FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY v DESC) <= 3"},
+	{name: "top of a table", query: "SELECT k, v AS x FROM orders QUALIFY row_number() OVER (PARTITION BY k ORDER BY v DESC) <= 3"},
+	{name: "top of tied counts", query: "SELECT k, count(*) AS x FROM clicks GROUP BY k ORDER BY x DESC LIMIT 3"},
+	{name: "top of a window", query: "SELECT window_start, k, x FROM (" + windowed + "sum(v) AS x" + tumble + ") " +
+		"QUALIFY rank() OVER (PARTITION BY window_start ORDER BY x DESC) <= 3"},
+
+	{name: "lag", query: "SELECT lag(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+	{name: "over rows", query: "SELECT max(v) OVER (PARTITION BY k ORDER BY ts ROWS $n PRECEDING) AS x FROM clicks"},
+	{name: "over a range", query: "SELECT max(v) OVER (PARTITION BY k ORDER BY ts RANGE $size PRECEDING) AS x FROM clicks"},
+	{name: "over all before", query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+
+	{name: "join by id", query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b USING (id)"},
+	{name: "join with ttl", query: "SELECT a.v + b.v AS x FROM clicks a JOIN users b USING (k)", options: ttl},
+	{name: "left join", query: "SELECT a.v + b.v AS x FROM signups a LEFT JOIN clicks b USING (k)"},
+	{name: "left join on a condition", query: "SELECT a.v + b.v AS x FROM signups a LEFT JOIN clicks b ON a.k = b.k AND a.v <> b.v"},
+	{name: "full join", query: "SELECT a.v + b.v AS x FROM clicks a FULL JOIN users b USING (k)"},
+	{name: "semi join", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k)"},
+	{name: "anti join", query: "SELECT v AS x FROM users a WHERE NOT EXISTS (SELECT 1 FROM orders b WHERE a.k = b.k)"},
+	{name: "join of tables", query: "SELECT a.v + b.v AS x FROM orders a JOIN users b USING (k)"},
+	{name: "join with a maximum", query: "SELECT id AS x FROM orders WHERE v = (SELECT max(v) FROM orders)"},
+	{name: "window join", query: "SELECT a.v + b.v AS x FROM TUMBLE(clicks, ts, $size) a LEFT JOIN TUMBLE(visits, ts, $size) b USING (id, window_start)"},
+	{name: "interval join", query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b ON a.id = b.id" + within},
+	{name: "left interval join", query: "SELECT a.v + b.v AS x FROM clicks a LEFT JOIN signups b ON a.k = b.k" + within, spikes: true},
+	{name: "semi interval join", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k" + within + ")",
+		spikes: true, scale: map[string]int{longerTime: 4}}, // a seek in a slice begins with a few steps
+	{name: "semi interval join ahead", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k" + ahead + ")"},
+	{name: "temporal join", query: "SELECT a.v + b.v AS x FROM clicks a JOIN rates FOR SYSTEM_TIME AS OF a.ts AS b ON a.k = b.k"},
+}
+
+// knownCliffs has, by form, where an event still costs more: a growth, or output/growth/phase. docs/reference/limits.md lists them for users.
+var knownCliffs = map[string][]string{
+	// These aggregates can't subtract and have no sorted slots, so a changed row makes the feeder read all rows of the window again.
+	"sketch of a table":   {moreKeys, busierKey, longerTime},
+	"maximum of a window": {moreKeys},
+	"top of a window":     {moreKeys},
+	"windows of windows":  {moreKeys},
+	// A sink counts all slices before a batch of several windows, to bound that.
+	"hopping":          sinkBackfills,
+	"hopping distinct": sinkBackfills,
+	"cumulative":       sinkBackfills,
+	// A seek begins with the bundles of its second.
+	"semi interval join ahead": {busierKey},
+	// The same. In a backfill its sinks also read a little over twice as much with longer slices.
+	"semi interval join": append([]string{busierKey}, sinkBackfills...),
+}
+
+var sinkBackfills = []string{"rows/" + longerTime + "/backfill", "appends/" + longerTime + "/backfill"}
+
+// output is a way in which the rows of a query leave it.
+type output struct{ name, script string }
+
+const (
+	view    = "CREATE MATERIALIZED VIEW result $options AS $query;"
+	toTopic = "CREATE SINK FROM result WITH (kafka.topic = 'out', "
+)
+
+var outputs = []output{
+	{"rows", view + toTopic + "kafka.form = 'rows')"},
+	{"early rows", view + toTopic + "kafka.form = 'rows', kafka.early = true)"},
+	{"appends", view + toTopic + "kafka.form = 'append', kafka.corrections = 'auto')"},
+	{"upserts", "CREATE MATERIALIZED VIEW result (PRIMARY KEY (x)) $options AS $query;" + toTopic + "kafka.form = 'upsert')"},
+	{"later stage", "CREATE VIEW earlier AS $query; CREATE MATERIALIZED VIEW result $options AS SELECT x, count(*) FROM earlier GROUP BY x;" +
+		toTopic + "kafka.form = 'rows')"},
+	{"watch", view},
+}
+
+// event is one step of a history. Each topic gets a record for it, so that all watermarks move.
+type event struct {
+	id, key int
+	newKey  bool
+	time    int64
+}
+
+type record struct{ key, value []byte }
+
+// topic is a source with the columns id, k, v and ts.
+type topic struct {
+	name, primaryKey, options string
+	records                   func(event) []event
+}
+
+var topics = []topic{
+	{name: "clicks", records: each},
+	{name: "visits", records: each},
+	{name: "payments", options: ", unique = 'id'", records: each},
+	{name: "signups", records: oncePerKey},
+	{name: "users", primaryKey: "k", records: oncePerKey},
+	{name: "rates", primaryKey: "k", records: each},
+	{name: "orders", primaryKey: "id", records: withUpdate},
+}
+
+func each(e event) []event { return []event{e} }
+
+// oncePerKey gives the later events of a key to keys that nothing joins.
+func oncePerKey(e event) []event {
+	if !e.newKey {
+		e.key = -e.id
+	}
+	return []event{e}
+}
+
+// withUpdate also changes an older row.
+func withUpdate(e event) []event {
+	older := e
+	older.id /= 2
+	return []event{e, older}
+}
+
+func (e event) recordsOf(name string) (list []record) {
+	t := topics[slices.IndexFunc(topics, func(t topic) bool { return t.name == name })]
+	for _, r := range t.records(e) {
+		key := fmt.Appendf(nil, `{"id":%d}`, r.id)
+		if t.primaryKey == "k" {
+			key = fmt.Appendf(nil, `{"k":%d}`, r.key)
+		}
+		v := (e.id + r.id) * 104_729 % 1_000_003 // in no order
+		if r.id%4 == 0 {
+			v = 2_000_000 + e.id + r.id // a new maximum
+		}
+		list = append(list, record{key, fmt.Appendf(nil, `{"id":%d,"k":%d,"v":%d,"ts":%d}`, r.id, r.key, v, r.time)})
+	}
+	return list
+}
+
+// declarationsFor declares the topics that a script names.
+func declarationsFor(script string) (text string) {
+	for _, t := range topics {
+		if !strings.Contains(script, t.name) {
+			continue
+		}
+		columns := "id BIGINT, k BIGINT, v BIGINT, ts TIMESTAMP, WATERMARK FOR ts AS ts - INTERVAL '0.02' SECOND"
+		if t.primaryKey != "" {
+			columns += ", PRIMARY KEY (" + t.primaryKey + ")"
+			t.options += ", envelope = 'upsert'"
+		}
+		text += fmt.Sprintf("CREATE TABLE %s (%s) WITH (format = 'json', time.unit = 'ms'%s);\n", t.name, columns, t.options)
+	}
+	return text
+}
