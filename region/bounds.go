@@ -69,8 +69,11 @@ func (n *Node) openBounds() (err error) {
 // openCaches sets up the memory for what shards keep between reads.
 func (n *Node) openCaches() {
 	n.totalsMemory = limit.New("totals_bytes", "bytes", int64(n.o.Config.ReadMemory()/2), queueWait)
-	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, n.totalsMemory.Refused)
 	n.caches = cache.NewPool(n.totalsMemory)
+	n.bounds.Mention("totals_bytes", n.totalsMemory.Most, n.totalsMemory.Used, func() uint64 {
+		stats := n.caches.Stats() // the limit's own count also rises with each eviction, which refuses nobody
+		return stats.Rejections + stats.Refusals
+	})
 	count := func(name, help string, value func() uint64) {
 		n.metrics.Now.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}

@@ -72,3 +72,22 @@ func TestAnIdleEntryThatGrowsMayEvictItself(t *testing.T) {
 	table.Clear()
 	memory.WantReleased(t, memory.Limit)
 }
+
+func TestWhatCannotFitEvictsNothing(t *testing.T) {
+	pool, memory := tenEntries()
+	table, half := NewTable[int, int](pool), memory.Limit/2
+	cycle(table, 10, 1)
+	if err := pool.Take(half); err != nil || pool.Stats().Refusals != 0 {
+		t.Fatalf("%v, %+v", err, pool.Stats())
+	}
+	for range 10 * idleRounds {
+		table.Miss()
+	}
+	if pool.Take(half+1) == nil || table.Put(10, new(10), int(half)) || table.Len() != 5 || pool.Stats().Refusals != 1 {
+		t.Errorf("beside another holder: %+v", pool.Stats())
+	}
+	pool.Give(half)
+	if err := pool.Take(half + 1); err != nil || table.Len() != 4 {
+		t.Errorf("once that has gone: %v, %+v", err, pool.Stats())
+	}
+}

@@ -7,6 +7,7 @@ package cache
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/watershed-db/watershed/internal/budget"
 )
@@ -18,6 +19,7 @@ const idleRounds = 8
 // It is safe for concurrent use.
 type Pool struct {
 	memory budget.Memory
+	pinned atomic.Int64 // the bytes of the holders that can't be evicted
 
 	mu    sync.Mutex // guards the tables too
 	ring  link       // next is the least recently used entry
@@ -29,6 +31,7 @@ type Stats struct {
 	Hits, Misses uint64
 	Evictions    uint64
 	Rejections   uint64 // values that found no room
+	Refusals     uint64 // calls of Take that found none
 	Entries      uint64
 	Bytes        int64
 }
@@ -58,21 +61,39 @@ func (p *Pool) Stats() Stats {
 	return p.stats
 }
 
-// Take implements budget.Memory. It evicts entries until the bytes fit.
+// Take implements budget.Memory. It evicts entries until the bytes fit, but none if they can't fit anyway.
 func (p *Pool) Take(bytes int64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.take(bytes, 0)
+	var idle uint64
+	if bytes > p.capacity() {
+		idle = math.MaxUint64
+	}
+	if err := p.take(bytes, idle); err != nil {
+		p.stats.Refusals++
+		return err
+	}
+	p.pinned.Add(bytes)
+	return nil
 }
 
 // Charge implements budget.Memory.
-func (p *Pool) Charge(bytes int64) { p.memory.Charge(bytes) }
+func (p *Pool) Charge(bytes int64) {
+	p.pinned.Add(bytes)
+	p.memory.Charge(bytes)
+}
 
 // Give implements budget.Memory.
-func (p *Pool) Give(bytes int64) { p.memory.Give(bytes) }
+func (p *Pool) Give(bytes int64) {
+	p.pinned.Add(-bytes)
+	p.memory.Give(bytes)
+}
 
 // Most implements budget.Memory.
 func (p *Pool) Most() int64 { return p.memory.Most() }
+
+// capacity returns how many bytes are free once all entries are evicted.
+func (p *Pool) capacity() int64 { return p.Most() - p.pinned.Load() }
 
 func (p *Pool) lookups() uint64 { return p.stats.Hits + p.stats.Misses }
 
@@ -95,7 +116,7 @@ func (p *Pool) resize(l *link, bytes int64) bool {
 	switch {
 	case more <= 0:
 		p.memory.Give(-more)
-	case bytes > p.Most() || p.take(more, idleRounds*p.stats.Entries) != nil:
+	case bytes > p.capacity() || p.take(more, idleRounds*p.stats.Entries) != nil:
 		p.remove(l)
 		p.stats.Rejections++
 		return false

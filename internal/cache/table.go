@@ -121,3 +121,15 @@ func (t *Table[K, V]) Len() int {
 	defer t.pool.mu.Unlock()
 	return len(t.entries)
 }
+
+// Count returns the number of values for which counts returns true. That must not use the pool.
+func (t *Table[K, V]) Count(counts func(*V) bool) (n int) {
+	t.pool.mu.Lock()
+	defer t.pool.mu.Unlock()
+	for _, e := range t.entries {
+		if counts(e.value) {
+			n++
+		}
+	}
+	return n
+}
