@@ -34,7 +34,7 @@ func (t *Total) Empty() bool { return t.single == nil && t.panes == nil }
 // Size returns about how many bytes the total keeps alive once its Accumulator has changed.
 func (t *Total) Size() int { return 64 + t.bytes }
 
-// Accumulators returns what makes the stage's empty Accumulators. They share buffers, so only one of them may be in use at a time.
+// Accumulators returns what makes the stage's empty Accumulators. They share buffers, so only one of them may be in Total at a time.
 func (m *Maker) Accumulators() func() Accumulator {
 	schema := m.Schema()
 	if !m.Window.Sliced() {

@@ -44,6 +44,7 @@ func (t *stageTotals) read(scope totals.Scope, keys ...[]byte) totals.Read {
 		r.After, r.Floor, r.Until = scope.End-1, scope.End-1, scope.End
 		r.Last, r.Ceiling = scope.End, scope.End
 		r.Recurs = t.keyed || scope.End > now || w.Kind == keyspace.Global
+		r.Scan = !t.keyed && w.Kind != keyspace.Global
 		return r
 	}
 	// Some closed windows stay, for late records and for the readers that are behind this one.

@@ -23,6 +23,8 @@ type Read struct {
 	Last, Ceiling int64
 	// Recurs says that these or the next windows are likely to be read again. No other read makes the cache watch or fill an entry.
 	Recurs bool
+	// Scan says that it only passes the key, as a query of an open window does. If the total does not fit, changes cost no more for that.
+	Scan bool
 
 	Source Source
 }
@@ -95,8 +97,8 @@ func (c *Cache) fill(e *entry, r *Read) (*sums, error) {
 		return nil, errUncached
 	}
 	defer c.endLoad(e)
-	s, err := c.load(e, r, r.Keys, r.Floor)
-	if err != nil {
+	s := &sums{empty: r.Source.Accumulators(), floor: r.Floor}
+	if err := c.load(e, s, r, r.Keys); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
@@ -113,10 +115,9 @@ func (c *Cache) reload(e *entry, s *sums, r *Read, keys [][]byte) error {
 	}
 	defer c.endLoad(e)
 	s.mu.Lock()
-	floor := s.floor
+	loaded := &sums{empty: s.empty, floor: s.floor} // new buffers would stay with each key, uncounted
 	s.mu.Unlock()
-	loaded, err := c.load(e, r, keys, floor)
-	if err != nil {
+	if err := c.load(e, loaded, r, keys); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -143,32 +144,31 @@ func (c *Cache) endLoad(e *entry) {
 	e.fits()
 }
 
-// load adds up slots. It holds no lock while it reads, since a reader may be made to wait for its share of the cores.
-func (c *Cache) load(e *entry, r *Read, keys [][]byte, floor int64) (*sums, error) {
-	s := &sums{empty: r.Source.Accumulators(), floor: floor}
+// load adds up slots in new sums. It holds no lock while it reads, since a reader may be made to wait for its share of the cores.
+func (c *Cache) load(e *entry, s *sums, r *Read, keys [][]byte) error {
 	reserved := 0
-	return s, r.Source.AddUp(keys, floor, e.ceiling, func(slot crdt.Slot, cell []byte) error {
+	return r.Source.AddUp(keys, s.floor, e.ceiling, func(slot crdt.Slot, cell []byte) error {
 		if err := s.load(slot, cell); err != nil || s.bytes < reserved+headroom/2 {
 			return err
 		}
 		reserved = s.bytes
-		return c.reserve(e, r.Stage, reserved)
+		return c.reserve(e, r, reserved)
 	})
 }
 
 // reserve finds room for what is loaded. A scope that gets none is left alone for a while, so that not every read tries again.
-func (c *Cache) reserve(e *entry, name Stage, bytes int) error {
+func (c *Cache) reserve(e *entry, r *Read, bytes int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.loadedBytes = bytes
 	switch {
 	case e.fits():
 		return nil
-	case c.stages[name] != e.stage:
+	case c.stages[r.Stage] != e.stage || e.stage.entries.Peek(e.scope) != nil: // it was forgotten or replaced, whatever its size
 	case e.scope == AllKeys:
 		e.stage.resting = restingReads
 	default:
-		e.stage.unfit.Put(e.scope, new(struct{}), len(e.scope.Key))
+		e.stage.unfit.Put(e.scope, &unfitKey{followed: !r.Scan, until: r.Until}, len(e.scope.Key))
 	}
 	return errUncached
 }
@@ -187,6 +187,9 @@ func (c *Cache) totalsOf(e *entry, s *sums, r *Read) (list []rows.KeyTotal, stal
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.account()
+	if r.After < e.stage.cut { // since find, a later view may have reloaded a key without the slots that were cut
+		return nil, nil, errUncached
+	}
 	return list, stale, err
 }
 

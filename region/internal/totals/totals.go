@@ -60,10 +60,16 @@ type Cache struct {
 
 type stage struct {
 	entries   *cache.Table[Scope, entry]
-	unfit     *cache.Table[Scope, struct{}] // keys that are left alone
+	unfit     *cache.Table[Scope, unfitKey] // keys that are left alone
 	resting   int                           // see restingReads
 	cut       int64                         // windows up to this end have lost slots
 	watermark int64
+}
+
+// unfitKey is a key whose total has found no room. The Cache's lock guards it.
+type unfitKey struct {
+	followed bool  // it has had a Read that is no Scan
+	until    int64 // as in the last of these
 }
 
 // entry is a watched Scope. The Cache's lock guards it.
@@ -155,12 +161,17 @@ func (c *Cache) Watch(r *Read) {
 	s := c.stages[r.Stage]
 	if s == nil {
 		s = &stage{cut: crdt.MinTime, watermark: crdt.MinTime}
-		s.entries, s.unfit = cache.NewTable[Scope, entry](c.memory), cache.NewTable[Scope, struct{}](c.memory)
+		s.entries, s.unfit = cache.NewTable[Scope, entry](c.memory), cache.NewTable[Scope, unfitKey](c.memory)
 		c.stages[r.Stage] = s
 	}
 	s.entries.Miss()
-	switch old := s.entries.Peek(r.Scope); {
-	case (old != nil && !old.yieldsTo(r)) || s.unfit.Peek(r.Scope) != nil:
+	old, unfit := s.entries.Peek(r.Scope), s.unfit.Peek(r.Scope)
+	switch {
+	case unfit != nil:
+		if !r.Scan {
+			*unfit = unfitKey{followed: true, until: r.Until}
+		}
+	case old != nil && !old.yieldsTo(r):
 	case r.Scope == AllKeys && s.resting > 0:
 		s.resting--
 	default:
@@ -244,13 +255,13 @@ func (s *stage) clear() {
 	s.unfit.Clear()
 }
 
-// Unfit returns how many keys of a generation are left alone, since their totals did not fit.
+// Unfit returns how many keys of a generation are read whole for each change, since their totals did not fit.
 func (c *Cache) Unfit(id crdt.GenerationID) (n uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, s := range c.stages {
 		if name.Generation == id {
-			n += uint64(s.unfit.Len())
+			n += uint64(s.unfit.Count(func(k *unfitKey) bool { return k.followed && k.until >= s.watermark }))
 		}
 	}
 	return n

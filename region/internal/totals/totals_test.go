@@ -1,6 +1,7 @@
 package totals
 
 import (
+	"errors"
 	"sync"
 	"testing"
 
@@ -145,4 +146,56 @@ func TestReadersBesideCommandsFindTheTotalsOfTheirViews(t *testing.T) {
 	}
 	c.Close()
 	memory.WantReleased(t, headroom)
+}
+
+func TestAKeyIsReportedAsUnfitOnlyWhileItsChangesAreRead(t *testing.T) {
+	c := New(&budgettest.Memory{Limit: 2 * headroom}, 1000)
+	expect := func(when string, want uint64) {
+		t.Helper()
+		if got := c.Unfit(crdt.GenerationID{}); got != want {
+			t.Errorf("%s, %d keys are reported", when, got)
+		}
+	}
+	scan := &Read{View: 1000, Until: 100, Ceiling: crdt.MaxTime, Recurs: true, Scan: true, Source: &members{Maker: sets, n: 1000}}
+	c.Watch(scan)
+	if _, found, err := c.Of(scan); found || err != nil {
+		t.Fatalf("found %t, %v", found, err)
+	}
+	c.Watch(scan)
+	expect("after a scan", 0)
+	read(t, c, Scope{}, 1000)
+	expect("after a read of the key", 1)
+	c.Follow(Stage{}, 101, crdt.MinTime)
+	expect("after its window has closed", 0)
+}
+
+func TestAnEntryThatIsReplacedWhileItLoadsIsNotTakenForTooLarge(t *testing.T) {
+	c := New(nil, 1000)
+	r := &Read{Scope: AllKeys, View: 1000, Ceiling: 200, Recurs: true, Source: &members{Maker: sets, n: 1000}}
+	c.Watch(r)
+	e, _ := c.find(r)
+	c.Watch(&Read{Scope: AllKeys, Last: 201, Ceiling: 400, Recurs: true})
+	if _, err := c.fill(e, r); !errors.Is(err, errUncached) || e.stage.resting != 0 {
+		t.Errorf("%v, and %d reads do without totals", err, e.stage.resting)
+	}
+}
+
+func TestAReadThatACutOvertakesUsesNoTotalOfALaterView(t *testing.T) {
+	c := New(nil, 1)
+	read(t, c, Scope{}, 1)
+	read(t, c, Scope{}, 1)
+	c.Begin(2)
+	c.Add(Stage{}, Scope{}, nil)
+	defer c.Open(2)()
+	early := &Read{View: 2}
+	e, s := c.find(early)
+
+	c.Begin(3)
+	c.Follow(Stage{}, 1, 1)
+	if _, found, err := c.Of(&Read{View: 3, After: 1, Source: &members{Maker: sets, n: 1}}); !found || err != nil {
+		t.Fatalf("found %t, %v", found, err)
+	}
+	if list, _, err := c.totalsOf(e, s, early); !errors.Is(err, errUncached) {
+		t.Errorf("%d totals, %v", len(list), err)
+	}
 }
