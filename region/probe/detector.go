@@ -45,6 +45,7 @@ type Detector struct {
 	late   uint64
 
 	received time.Time // the last packet of any node
+	lagged   time.Time // the last Tick that was minLag late
 	pauses   overload.Pauses
 	slack    time.Duration
 }
@@ -169,6 +170,7 @@ func (d *Detector) Forget(keep func(node string) bool) {
 // shards whose groups on this node should ask for votes now. stalled says that this node's disk hangs: it then can't
 // promise a vote, and asks for none. jitter is a fresh random number from 0 to 1.
 func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter float64) (campaign []uint32) {
+	d.noteLag(now)
 	// A node whose own tick is late can't tell who else is, so all others get a new grace period. If it is late repeatedly,
 	// as on a busy machine, a silent node gets that once, and afterwards only the time that this node missed. Otherwise
 	// nobody would ever count as dead.

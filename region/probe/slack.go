@@ -2,13 +2,24 @@ package probe
 
 import "time"
 
+// A node counts as busy for busyFor after a tick that was minLag late.
+const minLag, busyFor = 5 * time.Millisecond, 10 * time.Second
+
 // Slack returns how much longer than DeadAfter a node may be silent because this one is overloaded, as of the last Tick.
 func (d *Detector) Slack() time.Duration { return d.slack }
 
+// noteLag records whether the present Tick is late.
+func (d *Detector) noteLag(now time.Time) {
+	if !d.ticked.IsZero() && now.Sub(d.ticked)-d.pause >= minLag {
+		d.lagged = now
+	}
+}
+
 // noteArrival records a pause if this node has heard nobody for a while, although the packet shows that no probe was lost.
-// was is its sender, or nil for a new one.
+// Unless this node is busy, the network or the senders have caused the delay. was is the packet's sender, or nil for a new one.
 func (d *Detector) noteArrival(now time.Time, was *peer, p Packet) {
-	if was != nil && was.last.Boot == p.Boot && p.Sequence == was.last.Sequence+1 {
+	busy := now.Sub(d.lagged) < busyFor
+	if busy && was != nil && was.last.Boot == p.Boot && p.Sequence == was.last.Sequence+1 {
 		d.pauses.Add(now, now.Sub(d.received)-2*d.timing.Interval) // the pace of an idle node
 	}
 	d.received = now

@@ -94,14 +94,22 @@ func TestUnequalSlackIsNoPartialPartition(t *testing.T) {
 	}
 }
 
-func TestLateProbesGiveSlackAndLostOnesDoNot(t *testing.T) {
+func TestLateProbesGiveABusyNodeSlackAndLostOnesDoNot(t *testing.T) {
 	for name, c := range map[string]struct {
 		boots, sent uint64 // between two probes that arrive
-		want        time.Duration
-	}{"late": {0, 1, 1600 * time.Millisecond}, "lost": {0, 10, 0}, "restarts": {1, 1, 0}} {
+		lag, want   time.Duration
+	}{
+		"late":        {0, 1, minLag, 1800 * time.Millisecond},
+		"lost":        {0, 10, minLag, 0},
+		"restarts":    {1, 1, minLag, 0},
+		"a slow link": {0, 1, 0, 0},
+	} {
 		d, now := NewDetector("b", DefaultTiming()), start
 		for i := range uint64(5) {
-			now = now.Add(500 * time.Millisecond)
+			for range 10 {
+				now = now.Add(DefaultTiming().Interval + c.lag)
+				d.Tick(now, []Candidacy{{}}, false, 0) // without a leader it does not idle
+			}
 			d.Heard(now, Packet{Node: "a", Boot: i * c.boots, Sequence: i * c.sent})
 		}
 		if d.Tick(now, nil, false, 0); d.Slack() != c.want {
