@@ -24,6 +24,9 @@ func (s *situation) eager() bool {
 	// Something other than the node's budget decides when the next batch is due.
 	case !s.followsBeat() || g.Delivery.Holds || g.Delivery.Every > 0 || s.minInterval > 0 || s.hurries():
 		return false
+	// The next batch could not be sent yet, and a sibling generation may wait for its end.
+	case s.awaitsSibling:
+		return false
 	// Other work waits for a moment without an open batch.
 	case s.mustFence || s.othersSentMore || s.pass != noPass || s.repairStep().verb != wait || s.stale(s.st, s.epoch, g):
 		return false

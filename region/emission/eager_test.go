@@ -122,6 +122,18 @@ func TestAnEagerSinkOpensNoBatchWithoutChangesOrBeforeARepair(t *testing.T) {
 	}
 }
 
+func TestASinkThatAwaitsASiblingIsNotEager(t *testing.T) {
+	b := newSteadyBench(t, runningSum, format.EagerSinks)
+	b.stream(3, time.Millisecond)
+	s := b.runner.observe(b.State(), b.generation())
+	for awaits, want := range map[bool]verb{false: closeEagerly, true: closeBatch} {
+		s.awaitsSibling = awaits
+		if got := s.decide().verb; got != want {
+			t.Errorf("awaits a sibling: %t: the step is %d, want %d", awaits, got, want)
+		}
+	}
+}
+
 // Commits fail before and after they take effect, and leaders die at any step. Sums only grow, so a repeat shows.
 func TestAnEagerSinkGetsEachVersionOnceThroughSimulatedFaults(t *testing.T) {
 	const staged = `stages: {s: {` + runningSum + `}}, sources: [{stage: s, key: [k], aggregates: {n: sum(n)}}], window: {global: true, every: change}`
