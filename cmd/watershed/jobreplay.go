@@ -145,7 +145,8 @@ func newJobReplay() *cobra.Command {
 	cmd.Flags().StringVar(&name, "job", "", "the job's new `FILE`, in YAML or SQL (default the running one)")
 	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) (err error) {
 		if name != "" {
-			anew := sqljob.Deployment{Accepts: replays.Deployment(ctx, c).Accepts}
+			nodes := replays.Deployment(ctx, c)
+			anew := sqljob.Deployment{Replay: true, Running: nodes.Running, Accepts: nodes.Accepts}
 			files, err := openAt(ctx, anew, name, text)
 			if err == nil {
 				file, err = sqljob.Pick(files, args[0])

@@ -16,9 +16,10 @@ import (
 
 // Deployment is what OpenAt asks of the nodes that get a file.
 type Deployment struct {
-	// Running returns the job or pipe that runs under j's name. Its File is nil if there is none.
-	// It is nil itself for a replay, which keeps nothing.
+	// Running returns the job or pipe that runs under j's name. Its File is nil if there is none. It may be nil itself.
 	Running func(j *plan.Plan) (Running, error)
+	// Replay says that the file is for a replay, which keeps no earlier translation.
+	Replay bool
 	// LacksDelivery reports whether that job runs without plan.DeliveryPin. It is asked only if j's file needs that, and may be nil.
 	LacksDelivery func(j *plan.Plan) (bool, error)
 	// Accepts reports whether the nodes' build and format allow j's file for a new generation.
@@ -155,7 +156,7 @@ func (d Deployment) open(r result) (*File, error) {
 
 // kept returns the candidate with the version and the meaning of the job that runs under j's name, or nil.
 func (d Deployment) kept(r result, j *plan.Plan, corrected *File) (*File, error) {
-	if d.Running == nil {
+	if d.Running == nil || d.Replay {
 		return nil, nil
 	}
 	stored, err := d.Running(j)

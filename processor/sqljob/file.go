@@ -213,6 +213,12 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 		source.Edition = r.edition
 	}
 	f.Text = source.Attach(job.Bundle(text, r.beside), job.MaxFileBytes)
+	if f.fused {
+		if _, invalid := f.Plan(); invalid != nil { // an optimization must not reject a query, nor change its error
+			r.unfused = true
+			return r.openTimed(v, chosen)
+		}
+	}
 	if declares(s.view) {
 		f.Columns = lists.Map(s.outputs, func(o output) Column { return o.Column })
 	}

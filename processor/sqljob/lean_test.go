@@ -100,6 +100,14 @@ func TestLeanJoinsGiveTheRowsThatPostgreSQLGives(t *testing.T) {
 	}
 }
 
+func inFifthRelease(t *testing.T, file string) *job.Job {
+	j, err := job.ParsePinned("x.sql", translated(t, version{Version: translation.FifthRelease}, file), job.BuiltinsAt(format.LeanJoins-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
 // Many records are late. The rows include their keys, ids and windows.
 func TestLeanJoinsKeepTheRowsAndTheLayoutOfTheFifthRelease(t *testing.T) {
 	dir := t.TempDir()
@@ -115,10 +123,7 @@ func TestLeanJoinsKeepTheRowsAndTheLayoutOfTheFifthRelease(t *testing.T) {
 		if l.pin == "none" {
 			continue
 		}
-		plain, err := job.ParsePinned("x.sql", translated(t, version{Version: translation.FifthRelease}, l.file()), job.BuiltinsAt(format.LeanJoins-1))
-		if err != nil {
-			t.Fatal(err)
-		}
+		plain := inFifthRelease(t, l.file())
 		if got, want := layout(j), layout(plain); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s\nhas the layout\n%+v, want\n%+v", l.query, got, want)
 		}
@@ -149,6 +154,39 @@ func TestOnlyANewJobHasItsJoinsFused(t *testing.T) {
 			if !sourcemap.Same(f.Text, translated(t, c.gets, text)) || Outdated(t.Context(), f.Text) != nil {
 				t.Errorf("%s: it is applied as\n%s%q", name, f.Translation(), Outdated(t.Context(), f.Text))
 			}
+		}
+	}
+}
+
+func TestAReplayKeepsTheStagesWhoseStateItCanCopy(t *testing.T) {
+	l, _ := lists.Find(leanJoins(t), func(l leanJoin) bool { return l.pin == plan.DistinctPin })
+	edited := replace(l.file(), `p\.t FROM`, "upper(p.t) AS t FROM")
+	for _, v := range []version{{Version: translation.FifthRelease}, newest} {
+		d := OfNode(format.Newest, func(string) []byte { return translated(t, v, l.file()) })
+		d.Replay = true
+		f, err := only(OpenAt(t.Context(), d, "x.sql", []byte(edited), beside))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !sourcemap.Same(f.Text, translated(t, v, edited)) {
+			t.Errorf("a job of translation %s is replayed as\n%s", nameOf(v), f.Translation())
+		}
+	}
+}
+
+func TestDistinctJoinsWithoutAKeyOrWithARepeatedColumnKeepTheirRows(t *testing.T) {
+	const bounds = "window_start, window_end"
+	const partner = " p JOIN (SELECT DISTINCT " + bounds + ", x FROM TUMBLE(b)) q ON p.window_start = q.window_start AND p.window_end = q.window_end"
+	dir := t.TempDir()
+	writeDisordered(t, dir, 7)
+	for _, query := range []string{
+		"SELECT p.k, q.x FROM (SELECT DISTINCT " + bounds + ", k FROM TUMBLE(a))" + partner + " AND p.k < q.x",
+		"SELECT p.id FROM (SELECT " + bounds + ", k, k AS id FROM TUMBLE(a) GROUP BY " + bounds + ", k)" + partner + " AND p.k = q.x",
+	} {
+		file := leanJoin{query: query}.file()
+		f, j := mustParse(t, "x.sql", file)
+		if got, want := flatRows(t, asOnANode(t, f, j), dir), flatRows(t, inFifthRelease(t, file), dir); len(want) == 0 || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s\ngives\n%v, want\n%v", query, got, want)
 		}
 	}
 }

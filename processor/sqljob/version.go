@@ -78,7 +78,7 @@ func Outdated(ctx context.Context, file []byte) []string {
 	if v, ok := r.runningAs(running, source.Version); !ok || v == newest || r.isVariant(file) {
 		return nil
 	}
-	return r.keptWarnings(running)
+	return r.like(running).keptWarnings(running)
 }
 
 // Retranslate returns the newest translation of a running job's SQL. It is nil if the job has no SQL, or a new one would be refused.

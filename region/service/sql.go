@@ -30,9 +30,7 @@ func (s jobService) translate(ctx context.Context, name string, text []byte) ([]
 		return sqljob.LacksDelivery(live.Pinned), nil
 	}
 	d.Edition = func(j *plan.Plan) (edition.Edition, error) { return s.editionOf(ctx, j.Name), nil }
-	if s.replay {
-		d.Running = nil
-	}
+	d.Replay = s.replay
 	var wanted string
 	files, err := sqljob.OpenAt(ctx, d, name, text, func(schema string) ([]byte, error) {
 		wanted = schema
