@@ -124,10 +124,11 @@ func (p Pinned) KeepsResults() bool {
 }
 
 // KeepsCells reports whether the pin is known to change only what is made of the cells that topics give. A replay that gains it may
-// begin with a copy of those. That holds for large rows too, except that the copy lacks the records which were too large.
+// begin with a copy of those. That holds for large rows too, except that the copy lacks the records which were too large,
+// and for a peak filter on a topic, which begins at a cutover.
 func (p Pinned) KeepsCells() bool {
 	return slices.Contains([]string{plan.EditionPin, idlePin, totalsPin, computedPin, "sorted_slots", "busy_key", plan.OldNumbersPin, plan.DeliveryPin,
-		plan.OpenWindowsPin, plan.FixedEpochPin, plan.LargeRowsPin, plan.PeakRowsPin}, p.Name)
+		plan.OpenWindowsPin, plan.FixedEpochPin, plan.LargeRowsPin, plan.PeakRowsPin, plan.PeakRecordsPin}, p.Name)
 }
 
 func sortedPins(versions map[string]uint16) []Pinned {

@@ -172,16 +172,13 @@ func (p *Plan) SameCells(other *Plan) bool {
 			d.meaning("parameters", "%v", s.Schema().Params) // a later stage may give a ranking more room
 			s.Start.describe(&d)
 			d.meaning("processing time", "%t", lists.Map(s.Inputs, func(in Input) bool { return in.ProcessingTime })) // later stages set its default
-			for i := range s.Inputs {
-				d.meaning("peak filter", "%s", s.PeakFilterText(i))
-			}
 			if s.ClosedBy != nil {
 				d.slots(nil, &Windows{Window: *s.ClosedBy})
 			}
 		}
 		return slices.DeleteFunc(d, func(it item) bool { return it.inPlace || KeepsCells(it.name) })
 	}
-	return slices.Equal(describe(p), describe(other))
+	return slices.Equal(describe(p), describe(other)) && p.SamePeakFilters(other)
 }
 
 // Diff names what differs between two plans, in the order of the file: what changes the meaning and needs a new

@@ -60,6 +60,19 @@ func (s *Stage) PeakFilterText(input int) string {
 	return fmt.Sprintf("%s %s %d %d %q %v", f.Op, FieldReading(in, in.Fields[f.Field]), f.low, f.high, canon(in.Where), window)
 }
 
+// SamePeakFilters reports whether the PeakFilters of two plans drop the same records of their topics.
+func (p *Plan) SamePeakFilters(other *Plan) bool {
+	texts := func(p *Plan) (all []string) {
+		for _, s := range p.TopicStages() {
+			for i := range s.Inputs {
+				all = append(all, s.PeakFilterText(i))
+			}
+		}
+		return all
+	}
+	return slices.Equal(texts(p), texts(other))
+}
+
 // FindPeakFilter returns the filter that one of a job's stages can have, or nil. What it finds is a part of the two pins' version.
 func FindPeakFilter(stages []*Stage, s *Stage) *PeakFilter {
 	join := s.Join()

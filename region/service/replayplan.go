@@ -110,7 +110,7 @@ func (a replayAsk) copies(start int64) bool {
 	if a.in.FromMs != nil || len(changes) == 0 || !same || len(a.reg.VerdictsOf(old.ID)) > 0 {
 		return false
 	}
-	if a.corrects() || a.reg.Inheritance(old.ID).Inputs != nil {
+	if a.corrects() || !old.Plan.SamePeakFilters(a.job) || a.reg.Inheritance(old.ID).Inputs != nil {
 		return false
 	}
 	return a.inherits || !slices.ContainsFunc(slices.Collect(maps.Keys(old.Points())), func(s crdt.Source) bool {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -238,6 +240,37 @@ func TestVersionsThatChangeNoCellsOfTopicsAllowACopy(t *testing.T) {
 		ask := replayAsk{in: &watershedv1.ReplayRequest{}, job: load(after, 13), serving: w.serving, reg: w.reg, inherits: before == joined}
 		if !ask.copies(crdt.MinTime) {
 			t.Errorf("%s reads the log again for %v", before, job.BuiltinsOf(load(before, 13)))
+		}
+	}
+}
+
+// The stored records are still right, so the topic need not be read again. But shards copy at different offsets.
+func TestAJobThatGainsAPeakFilterIsCopiedWithACutover(t *testing.T) {
+	const file = `name: fares
+retention: 1d
+stages:
+  most: {sources: [{topic: a, format: json, time: ts, aggregates: {v: max(v)}}], window: {tumbling: 10s}}
+  best:
+    sources: [{as: a, topic: a, format: json, time: ts, key: [v]}, {as: m, stage: most, key: [v]}]
+    join: {type: inner}
+    window: {tumbling: 10s}
+    select: {k: a.k}
+sources: [{stage: best, key: [k], aggregates: {n: count()}}]
+`
+	load := func(file string, pins []job.Pinned) *plan.Plan {
+		j, err := job.Load("job.yaml", []byte(file), pins)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return j
+	}
+	for _, gains := range []bool{false, true} {
+		pins := lists.Filter(job.BuiltinsAt(format.LeanJoins), func(p job.Pinned) bool { return !gains || p.Name != plan.PeakRecordsPin })
+		w := newReplayWorld(t, load(file, pins))
+		edited := load(file+"having: n > 1", job.BuiltinsAt(format.LeanJoins))
+		ask := replayAsk{in: &watershedv1.ReplayRequest{}, job: edited, serving: w.serving, reg: w.reg}
+		if corrects, whole := ask.corrects(), ask.copies(crdt.MinTime); corrects || whole == gains {
+			t.Errorf("gains the filter: %t; counts as a correction: %t; is copied without a cutover: %t", gains, corrects, whole)
 		}
 	}
 }
