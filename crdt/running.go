@@ -53,7 +53,7 @@ func (c *Running) Total() *Total {
 func (c *Running) Size() int {
 	n := c.rest.Size()
 	for i := range c.sets {
-		n += c.sets[i].bytes + 24*cap(c.sets[i].blocks)
+		n += c.sets[i].size()
 	}
 	return n
 }
@@ -65,17 +65,13 @@ func CutSets(cell []byte, each func(column int, member []byte)) ([]byte, error) 
 	if err := whole.read(cell); err != nil {
 		return nil, fmt.Errorf("cell: %w", err)
 	}
-	for i, set := range whole.payloads {
-		if set == nil || whole.columns[i].op != OpDistinct {
-			continue
-		}
+	for i, set := range whole.takeSets {
 		var key []byte
 		r := open(set)
 		for range r.Size() {
 			key = r.keyAfter(key)
 			each(i, key)
 		}
-		whole.payloads[i] = nil
 	}
 	return whole.appendCell(nil, whole.payloads), nil
 }
@@ -90,17 +86,38 @@ type blockedSet struct {
 // blockBytes is the size of a new block. One of twice that size is split.
 const blockBytes = 384
 
+func (s *blockedSet) size() int { return s.bytes + 24*cap(s.blocks) }
+
 // add adds a valid encoded set, and keeps none of its bytes.
 func (s *blockedSet) add(set []byte) {
+	var room []byte
+	s.byBlock(set, func(at int, part []byte) { room = s.addTo(at, part, room) })
+}
+
+// countWith returns the size of the union with a valid encoded set.
+func (s *blockedSet) countWith(set []byte) int64 {
+	if s.members == 0 {
+		return membersOf(set)
+	}
+	n := s.members
+	var union []byte
+	s.byBlock(set, func(at int, part []byte) {
+		union = appendUnion(union[:0], s.blocks[at], part)
+		n += membersOf(union) - membersOf(s.blocks[at])
+	})
+	return n
+}
+
+// byBlock cuts a valid encoded set into one for each block that its keys belong in. each may split that block.
+func (s *blockedSet) byBlock(set []byte, each func(at int, part []byte)) {
 	var w setWriter      // the keys for one block
 	var at int           // that block
 	var key, next []byte // next begins the block after it
-	var union []byte
 	r := open(set)
 	for range r.Size() {
 		key = r.keyAfter(key)
 		if next != nil && bytes.Compare(key, next) >= 0 {
-			union = s.addTo(at, w.end(), union)
+			each(at, w.end())
 			w = setWriter{b: w.b[:0], last: w.last[:0]}
 		}
 		if w.n == 0 {
@@ -108,7 +125,7 @@ func (s *blockedSet) add(set []byte) {
 		}
 		w.put(key)
 	}
-	s.addTo(at, w.end(), union)
+	each(at, w.end())
 }
 
 // find returns the block for a key, and the first key of the block after it, if there is one.

@@ -11,8 +11,9 @@ const minStretch = 3
 
 // Stretch is consecutive cells of one session, merged. It is immutable.
 type Stretch struct {
-	Head, Tail int64 // the slot times of its first and last cell
-	Cell       []byte
+	Head, Tail int64  // the slot times of its first and last cell
+	Cell       []byte // without its sets
+	Sets       crdt.Sets
 }
 
 // Stretches keeps a Stretch for each key between reads, so that a long session is not walked again for each of its events.
@@ -44,12 +45,17 @@ func (t *Trail) headOf(time int64) (head int64, walked int) {
 	return time, walked
 }
 
-// Between yields encoded cells that add up to those with the slot times in [head, tail].
-func (t *Trail) Between(head, tail int64) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
+// Between returns sets and encoded cells that add up to the cells of a session with the slot times in [head, tail].
+func (t *Trail) Between(head, tail int64) (sets crdt.Sets, _ iter.Seq[[]byte]) {
+	k := t.known
+	within := k != nil && !t.edited && head <= k.Head && k.Tail <= tail
+	if within {
+		sets = k.Sets
+	}
+	return sets, func(yield func([]byte) bool) {
 		for time := head; time <= tail; time += t.window.Size {
 			cells := t.Cells(time)
-			if k := t.known; k != nil && !t.edited && k.Head == time && k.Tail <= tail {
+			if within && k.Head == time {
 				cells, time = [][]byte{k.Cell}, k.Tail
 			}
 			for _, cell := range cells {
@@ -69,7 +75,8 @@ func (t *Trail) stretchOf(r Run, before int64) *Stretch {
 		return nil
 	}
 	var sum *crdt.Cell
-	for cell := range t.Between(r.Head, tail) {
+	sets, cells := t.Between(r.Head, tail)
+	for cell := range cells {
 		var err error
 		if sum == nil {
 			sum, err = crdt.DecodeCell(cell)
@@ -83,5 +90,9 @@ func (t *Trail) stretchOf(r Run, before int64) *Stretch {
 	if t.Err != nil {
 		return nil
 	}
-	return &Stretch{Head: r.Head, Tail: tail, Cell: sum.AppendTo(nil)}
+	sets, rest, err := sets.With(sum.AppendTo(nil))
+	if err != nil {
+		return nil
+	}
+	return &Stretch{Head: r.Head, Tail: tail, Cell: rest, Sets: sets}
 }

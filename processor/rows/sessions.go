@@ -90,8 +90,9 @@ func compareRuns(x, y *run) int {
 // sum merges the cells of a session.
 func (k *walk) sum(key []byte, trail *keyspace.Trail, r keyspace.Run) (*run, error) {
 	w := k.Window
-	whole := &run{string(key), w.SlotStart(r.Head), r.Start, r.End - w.Size, crdt.NewCell(k.schema)}
-	for cell := range trail.Between(r.Head, r.Tail) {
+	sets, cells := trail.Between(r.Head, r.Tail)
+	whole := &run{string(key), w.SlotStart(r.Head), r.Start, r.End - w.Size, crdt.NewCell(k.schema), sets}
+	for cell := range cells {
 		if err := k.fold(whole.cell, cell); err != nil {
 			return whole, err
 		}
@@ -103,11 +104,27 @@ func (k *walk) sum(key []byte, trail *keyspace.Trail, r keyspace.Run) (*run, err
 func (k *walk) session(r *run) error {
 	w := k.Window
 	if !w.HeadLost(r.head, k.span.Horizon) {
+		if err := k.countSets(r); err != nil {
+			return err
+		}
 		return k.make(r.start, r.last+w.Size, []byte(r.key), r.cell)
 	}
 	if k.span.Lost != nil {
 		k.span.Lost([]byte(r.key), r.last+w.Size)
 	}
+	return nil
+}
+
+// countSets gives the next row the counts of a session whose older members are kept apart.
+func (k *walk) countSets(r *run) error {
+	if r.sets.Size() == 0 {
+		return nil
+	}
+	total, err := r.sets.TotalWith(r.cell.AppendTo(nil))
+	if err != nil {
+		return fmt.Errorf("make rows: %w", err)
+	}
+	k.counts = total.Counts
 	return nil
 }
 

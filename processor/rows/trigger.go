@@ -47,6 +47,13 @@ func (m *Maker) countAndPass(key []byte, cells [][]byte) (records uint64, shown 
 		return records, records > 0, nil
 	}
 	k := m.newWalk(Everything(), func(*Row) error { shown = true; return nil })
+	if m.hasSets() {
+		total, err := totalOf(cells)
+		if err != nil {
+			return 0, false, fmt.Errorf("make rows: %w", err)
+		}
+		cells, k.counts = [][]byte{total.Cell}, total.Counts
+	}
 	sum := crdt.NewCell(k.schema)
 	for _, cell := range cells {
 		if err := k.fold(sum, cell); err != nil {
@@ -55,4 +62,15 @@ func (m *Maker) countAndPass(key []byte, cells [][]byte) (records uint64, shown 
 	}
 	err = k.make(crdt.MinTime, crdt.MaxTime, key, sum)
 	return sum.Records, shown, err
+}
+
+// totalOf adds up at least one cell. It counts their sets without decoding them into hash tables.
+func totalOf(cells [][]byte) (_ *crdt.Total, err error) {
+	sum := cells[0]
+	for _, cell := range cells[1:] {
+		if sum, err = crdt.MergeCells(nil, sum, cell); err != nil {
+			return nil, err
+		}
+	}
+	return crdt.Sets{}.TotalWith(sum)
 }

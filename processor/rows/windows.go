@@ -109,6 +109,7 @@ type run struct {
 	start int64 // its first event
 	last  int64 // its last event
 	cell  *crdt.Cell
+	sets  crdt.Sets // further members, which the cell may lack
 }
 
 func (b *sessions) add(slot crdt.Slot, cell []byte) error {
@@ -142,7 +143,7 @@ func (b *sessions) join() {
 		return
 	}
 	key := string(b.key)
-	b.newer[key] = &run{key, b.Window.SlotStart(b.time), c.First, c.Last, c}
+	b.newer[key] = &run{key: key, head: b.Window.SlotStart(b.time), start: c.First, last: c.Last, cell: c}
 }
 
 // step advances to the cells at time. Runs that they can't continue are closed; those that end before these cells begin

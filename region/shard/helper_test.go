@@ -41,8 +41,12 @@ func cellOf(tb testing.TB, j *plan.Stage, times ...int64) []byte {
 	c := crdt.NewCell(j.Schema())
 	for _, t := range times {
 		c.Touch(t)
-		for i := range j.Aggregation().Aggregates {
-			c.Add(i, crdt.Null(), crdt.Order{Time: t})
+		for i, a := range j.Aggregation().Aggregates {
+			v := crdt.Null()
+			if a.Op == crdt.OpDistinct && j.Schema().Spans {
+				v = crdt.Int(t % 97) // a long session repeats its values
+			}
+			c.Add(i, v, crdt.Order{Time: t})
 		}
 	}
 	return c.AppendTo(nil)

@@ -145,7 +145,7 @@ func (c stageStretches) Renew(key []byte, build func(before int64) *keyspace.Str
 	}
 	if c.retains(built) && built.Tail < s.changed {
 		s.stretch, s.since, s.copies = built, s.watched, c.g.copies()
-		c.of.Resize(name, s, longSessionBytes+len(key)+cap(built.Cell))
+		c.of.Resize(name, s, longSessionBytes+len(key)+cap(built.Cell)+built.Sets.Size())
 	}
 	s.watched, s.changed = c.applied, crdt.MaxTime
 }
