@@ -55,7 +55,7 @@ var ops = [...]struct {
 		Spec: aggregate.Spec{Name: "last", Takes: aggregate.Any, Gives: aggregate.OneOfInput, Formats: []uint32{1}, Picks: aggregate.LastRecord, Sorts: true}},
 
 	OpApproxDistinct: {new: newRegisters,
-		Spec: aggregate.Spec{Name: "approx_distinct", Takes: aggregate.Canonical, Gives: aggregate.Count, Formats: []uint32{8}}},
+		Spec: aggregate.Spec{Name: "approx_distinct", Takes: aggregate.Canonical, Gives: aggregate.Count, Formats: []uint32{8}, Sorts: true}},
 	OpQuantile: {new: newCounts, stream: countStreamer{OpQuantile},
 		Spec: aggregate.Spec{Name: "quantile", Takes: aggregate.Number, Parameter: aggregate.Fraction, Gives: aggregate.Float, Formats: []uint32{8}, Subtracts: true}},
 	OpTopK: {new: newCounts, stream: countStreamer{OpTopK},

@@ -16,6 +16,11 @@ func (c *Cell) AppendRank(b []byte, col int) []byte {
 		return append(x.appendOnly(b), 0)
 	case *counts: // any value may be among the most frequent
 		return append(b, 0)
+	case *registers:
+		for only := range x.all {
+			b = append(b, registerTag, byte(only.index()>>8), byte(only.index()), ^only.rank())
+		}
+		return b
 	case *picked:
 		return reverseFrom(len(b), x.at.appendRank(b), x.last)
 	case *ranking:
@@ -27,6 +32,43 @@ func (c *Cell) AppendRank(b []byte, col int) []byte {
 		return e.at.appendRank(b)
 	}
 	return reverseFrom(len(b), a.extreme().appendRank(b), a.op == OpMax)
+}
+
+// registerTag begins what AppendRank appends for approx_distinct, so that counters can sort before it.
+const registerTag = 1
+
+// SortedRegister decodes what AppendRank has appended for approx_distinct: a prefix that names a register of the sketch, and the height
+// to which the value raises it, or 0 for other bytes. The highest value of a register sorts first. It is for Watershed's own packages.
+func SortedRegister(rank []byte) (prefix []byte, height uint8) {
+	if len(rank) != 4 || rank[0] != registerTag {
+		return rank, 0
+	}
+	return rank[:3], ^rank[3]
+}
+
+// RegisterHistogram says how many registers of a sketch have each height, which is all that its estimate depends on.
+// It is for Watershed's own packages.
+type RegisterHistogram struct {
+	ranks rankHistogram
+	used  uint64
+}
+
+// Add counts registers of one height, and reports whether a sketch can have them.
+func (h *RegisterHistogram) Add(height uint8, registers uint64) bool {
+	if height == 0 || height > maxRank || registers > registerCount-h.used {
+		return false
+	}
+	h.ranks[height] += float64(registers)
+	h.used += registers
+	return true
+}
+
+// Estimate returns the result of approx_distinct.
+func (h *RegisterHistogram) Estimate() int64 {
+	if h.used == 0 {
+		return 0
+	}
+	return h.ranks.estimate(int(h.used)).Int()
 }
 
 // appendRank appends the value's key and ends it, since that of a decimal may begin with another.

@@ -47,6 +47,19 @@ func (s Sorted) CounterKey() []byte {
 	return Sorted{Key: s.Key, Column: s.Column, Rank: []byte{0}, From: Counter}.AppendTo(nil, nil)
 }
 
+// HeightCounterKey is CounterKey for approx_distinct, which counts the registers of each height. It is for Watershed's own packages.
+func (s Sorted) HeightCounterKey(height uint8) []byte {
+	return Sorted{Key: s.Key, Column: s.Column, Rank: []byte{0, height}, From: Counter}.AppendTo(nil, nil)
+}
+
+// CountedHeight returns the height in a HeightCounterKey, or 0 for any other slot. It is for Watershed's own packages.
+func (s Sorted) CountedHeight() uint8 {
+	if s.From != Counter || len(s.Rank) != 2 {
+		return 0
+	}
+	return s.Rank[1]
+}
+
 // AppendColumn appends what the keys of a row's sorted slots of one column begin with.
 func AppendColumn(b, key []byte, column int) []byte {
 	return binary.BigEndian.AppendUint16(append(append(b, key...), sortedStart), uint16(column))

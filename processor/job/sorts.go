@@ -9,6 +9,9 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
+// sketchesPin extends sorted slots to approx_distinct.
+const sketchesPin = "sorted_sketches"
+
 // needsSorting reports whether a change would cost the stage all its rows without sorted slots, and only that change with them.
 // A window bounds that cost by itself. A distinct has it even if rows only grow, since its set is read whole.
 func (j *Job) needsSorting() bool {
@@ -17,7 +20,14 @@ func (j *Job) needsSorting() bool {
 		return false
 	}
 	grows := j.readsGrowingRows()
+	if j.hasSketch() {
+		return !grows && j.versions.has(sketchesPin)
+	}
 	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpDistinct || (a.Op.Spec().Sorts && !grows) })
+}
+
+func (j *Job) hasSketch() bool {
+	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Op == crdt.OpApproxDistinct })
 }
 
 // readsGrowingRows reports whether the stage's input normally only gains rows. A rare withdrawal, as when two duplicates

@@ -17,6 +17,8 @@ type leading struct {
 	needs  int    // so many more of the column's slots, and then those of the last one's rank
 	rank   []byte // of the last one
 	sought []byte
+
+	heights crdt.RegisterHistogram // of the column, if it is an approx_distinct
 }
 
 func newLeading(one *single, from Stream) *leading {
@@ -40,8 +42,11 @@ func (b *leading) add(slot crdt.Slot, cell []byte) error {
 	if s.Column != b.column {
 		b.column = s.Column
 		b.needs = b.Aggregates[s.Column].Param.Length()
+		b.heights = crdt.RegisterHistogram{}
 	}
 	switch {
+	case b.Aggregates[s.Column].Op == crdt.OpApproxDistinct:
+		return b.addToSketch(s, cell)
 	case s.From == keyspace.Counter:
 		values, _, _, err := crdt.CellHead(cell)
 		b.counts[s.Column] = int64(values)
@@ -56,6 +61,20 @@ func (b *leading) add(slot crdt.Slot, cell []byte) error {
 	records := b.cell.Records // the row's other slots have counted these
 	err := b.fold(b.cell, cell)
 	b.cell.Records = records
+	return err
+}
+
+// addToSketch takes a slot of an approx_distinct. Its counters come first, and are complete at its first value.
+func (b *leading) addToSketch(s keyspace.Sorted, cell []byte) error {
+	if s.From != keyspace.Counter {
+		b.counts[s.Column] = b.heights.Estimate()
+		b.skipColumn()
+		return nil
+	}
+	registers, _, _, err := crdt.CellHead(cell)
+	if err == nil && !b.heights.Add(s.CountedHeight(), registers) {
+		return fmt.Errorf("compute result rows: %w: corrupt job state: aggregate number %d has an invalid sketch. Check the job with `watershed audit JOB --recount`", crdt.ErrEncoding, s.Column)
+	}
 	return err
 }
 

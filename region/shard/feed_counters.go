@@ -9,17 +9,13 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// recount returns the counters of distinct (keyspace.Counter) that change when some sorted slots of one feeding shard are written.
+// recount returns the counters (keyspace.Counter) that change when some sorted slots of one feeding shard are written.
 // Only the fed shard can count, since several shards may feed it the same value.
 func (a *applier) recount(fed keyspace.Copy, schema *crdt.Schema, written ...[]crdt.Delta) (_ []crdt.Delta, err error) {
-	values := slices.DeleteFunc(slices.Concat(written...), func(d crdt.Delta) bool {
-		s, ok := keyspace.CutSorted(d.Slot.Key)
-		return !ok || s.Column >= len(schema.Ops) || schema.Ops[s.Column] != crdt.OpDistinct
-	})
-	if len(values) == 0 {
+	values, registers := sortedSlotsOf(crdt.OpDistinct, schema, written), sortedSlotsOf(crdt.OpApproxDistinct, schema, written)
+	if len(values)+len(registers) == 0 {
 		return nil, nil
 	}
-	slices.SortFunc(values, func(x, y crdt.Delta) int { return crdt.CompareSlots(x.Slot, y.Slot) })
 	view, err := a.View()
 	if err != nil {
 		return nil, err
@@ -29,19 +25,43 @@ func (a *applier) recount(fed keyspace.Copy, schema *crdt.Schema, written ...[]c
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, stored.Close()) }()
-	return countValues(stored, crdt.NewCell(schema), values)
+	cell := crdt.NewCell(schema)
+	counters, err := countValues(stored, cell, values)
+	if err != nil {
+		return nil, err
+	}
+	heights, err := countRegisters(stored, cell, registers)
+	return append(counters, heights...), err
 }
 
-// countValues is recount for values in slot order. It writes the counters with an empty cell.
+// sortedSlotsOf returns the written sorted slots of one kind of aggregate, in order.
+func sortedSlotsOf(op crdt.Op, schema *crdt.Schema, written [][]crdt.Delta) []crdt.Delta {
+	if !slices.Contains(schema.Ops, op) {
+		return nil
+	}
+	values := slices.DeleteFunc(slices.Concat(written...), func(d crdt.Delta) bool {
+		s, ok := keyspace.CutSorted(d.Slot.Key)
+		return !ok || s.Column >= len(schema.Ops) || schema.Ops[s.Column] != op
+	})
+	slices.SortFunc(values, func(x, y crdt.Delta) int { return crdt.CompareSlots(x.Slot, y.Slot) })
+	return values
+}
+
+func storedCount(stored *keyspace.Iter, counter crdt.Slot) (n uint64, err error) {
+	if stored.SeekGE(counter) && bytes.Equal(stored.Slot().Key, counter.Key) {
+		n, _, _, err = crdt.CellHead(stored.Cell())
+	}
+	return n, err
+}
+
+// countValues is recount for the values of distinct, in slot order. It writes the counters with an empty cell.
 func countValues(stored *keyspace.Iter, cell *crdt.Cell, values []crdt.Delta) (counters []crdt.Delta, err error) {
 	for len(values) > 0 {
 		s, _ := keyspace.CutSorted(values[0].Slot.Key)
 		counter := crdt.Delta{Slot: crdt.Slot{Time: crdt.MaxTime, Key: s.CounterKey()}}
-		var before uint64
-		if stored.SeekGE(counter.Slot) && bytes.Equal(stored.Slot().Key, counter.Slot.Key) {
-			if before, _, _, err = crdt.CellHead(stored.Cell()); err != nil {
-				return nil, err
-			}
+		before, err := storedCount(stored, counter.Slot)
+		if err != nil {
+			return nil, err
 		}
 		cell.Records = before
 		column := keyspace.AppendColumn(nil, s.Key, s.Column)

@@ -20,7 +20,7 @@ import (
 // allSorted has every aggregate that sorts, and two that subtract.
 const allSorted = `aggregates: {n: count(), s: sum(k), lo: min(v), hi: max(v), f: first(v), l: last(v), d: distinct(v), dk: distinct(k), ` +
 	`amin: "argmin(k, v)", amax: "argmax(k, v)", b: "bottomn(k, v, 3)", t: "topn(k, row(v, g), 4)", ties: "topn(k, v, 2, 'ties')", ` +
-	`c: "collect(v, 3)", often: "topk(v, 2)"}`
+	`c: "collect(v, 3)", often: "topk(v, 2)", about: approx_distinct(g)}`
 
 const leaders = `sources: [{stage: in, ` + allSorted + `}]`
 
@@ -117,6 +117,28 @@ func TestValuesOfAllKindsAndLengthsAreSorted(t *testing.T) {
 		r.pass(time.Second)
 		r.check()
 	}
+}
+
+// With so many values, some share a register.
+func TestASortedSketchHasTheEstimateOfAPlainOneAsItsValuesGo(t *testing.T) {
+	file := fileOf(table, `sources: [{stage: in, aggregates: {vs: approx_distinct(v), ks: approx_distinct(k), hi: max(v)}}]`)
+	r := newRegion(t, 2, file, usualLimits)
+	if old := newRegion(t, 1, file, usualLimits, "sorted_sketches"); old.job.Stages()[1].Stage().Sorts || !r.job.Stages()[1].Stage().Sorts {
+		t.Fatal("the pin does not decide whether the stage sorts")
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for round, values := range []int{5000, 5000, 500} {
+		for range 1000 {
+			r.put(0, 1000*int64(round+1), random.IntN(1500), 0, random.IntN(values))
+		}
+		r.pass(time.Minute)
+		r.check()
+	}
+	for k := range 1500 { // a wrong height hardly changes a small estimate, but it leaves a counter behind
+		r.put(0, 4000, k, 0, 0)
+	}
+	r.pass(time.Minute)
+	r.check()
 }
 
 // rowsFed returns how many rows all leaders have read.

@@ -45,6 +45,8 @@ var forms = []form{
 	{name: "global distinct", query: "SELECT k, count(DISTINCT v) AS x FROM clicks GROUP BY k"},
 	{name: "tumbling distinct", query: windowed + "count(DISTINCT v) AS x" + tumble},
 	{name: "hopping distinct", query: windowed + "count(DISTINCT v) AS x" + hop},
+	{name: "session distinct", query: windowed + "count(DISTINCT v) AS x FROM SESSION(clicks, ts, INTERVAL '3' SECOND) GROUP BY window_start, window_end, k"},
+	{name: "global distinct with having", query: "SELECT k, count(DISTINCT v) AS x FROM clicks GROUP BY k HAVING count(DISTINCT v) > 1"},
 	{name: "global unique", query: "SELECT k, sum(v) AS x FROM payments GROUP BY k"},
 	{name: "tumbling unique", query: windowed + "sum(v) AS x FROM TUMBLE(payments, ts, $size) GROUP BY window_start, window_end, k"},
 	{name: "keep first", query: "SELECT k, v AS x FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts) = 1"},
@@ -55,6 +57,8 @@ var forms = []form{
 	{name: "tied extremes of a table", query: "SELECT k, max(v % 2) AS x FROM orders GROUP BY k"},
 	{name: "distinct of a table", query: "SELECT k, count(DISTINCT v) AS x FROM orders GROUP BY k"},
 	{name: "sketch of a table", query: "SELECT k, approx_count_distinct(v % 16) AS x FROM orders GROUP BY k"},
+	{name: "growing sketch of a table", query: "SELECT k, approx_count_distinct(v) AS x, max(v) FROM orders GROUP BY k"},
+	{name: "quantile of a table", query: "SELECT k, quantile(v % 16, 0.5) AS x FROM orders GROUP BY k"},
 	{name: "maximum of sums", query: "SELECT max(s) AS x FROM (SELECT k, sum(v) AS s FROM clicks GROUP BY k)"},
 	{name: "maximum of a window", query: "SELECT window_start, max(s) AS x FROM (" + windowed + "sum(v) AS s" + tumble + ") GROUP BY window_start"},
 
@@ -89,8 +93,11 @@ var forms = []form{
 
 // knownCliffs has, by form, where an event still costs more: a growth, or output/growth/phase. docs/reference/limits.md lists them for users.
 var knownCliffs = map[string][]string{
+	// A command reads the key's set to decide whether its row is to be sent.
+	"global distinct with having": {busierKey, longerTime},
+	// The cells of a session's last few gaps are read whole.
+	"session distinct": {busierKey},
 	// These aggregates can't subtract and have no sorted slots, so a changed row makes the feeder read all rows of the window again.
-	"sketch of a table":   {moreKeys, busierKey, longerTime},
 	"maximum of a window": {moreKeys},
 	"top of a window":     {moreKeys},
 	"windows of windows":  {moreKeys},

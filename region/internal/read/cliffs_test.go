@@ -184,9 +184,9 @@ func TestAnEventCostsTheSameWithThirtyTimesTheState(t *testing.T) {
 }
 
 func TestACliffIsFound(t *testing.T) {
-	f := forms[slices.IndexFunc(forms, func(f form) bool { return f.name == "sketch of a table" })]
+	f := form{query: "SELECT k, topk(v, 3) AS x FROM orders GROUP BY k"}
 	if cliffs := cliffsOf(t, f, outputs[0], growths[1]); len(cliffs) != len(phases) {
-		t.Errorf("it finds %q. If the form has no cliff any more, remove it from knownCliffs and from the manual", cliffs)
+		t.Errorf("it finds %q. If the form has no cliff any more, remove it from the manual", cliffs)
 	}
 }
 
