@@ -2,6 +2,8 @@ package emission
 
 import (
 	"bytes"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -94,6 +96,9 @@ func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Batch, slots in
 	if w.Kind == keyspace.Session {
 		from, to = rows.EndTimes(g.Spec.Window, span)
 	}
+	if w.Kind == keyspace.Hopping { // a slot cuts only the windows from its time on
+		to = min(to, plan.To)
+	}
 	if from > to || !divisible(g, plan) || from == to && w.Kind == keyspace.Session { // plans are cut between slot times
 		return nil
 	}
@@ -103,10 +108,12 @@ func cut(snap *shard.Snapshot, g *shard.OutletView, plan *outbox.Batch, slots in
 	}
 	for _, stored := range g.Source().Holders() {
 		c := &cutter{window: w, suffixes: g.Spec.Keys(), most: slots, from: max(span.From, span.Horizon), to: plan.To}
-		see := func(it *keyspace.Iter) bool {
-			return c.see(crdt.Slot{Time: it.Slot().Time - ahead, Key: it.Slot().Key})
+		it, err := snap.Iter(stored, from+ahead, to+ahead)
+		if err != nil {
+			return fmt.Errorf("scan slots: %w", err)
 		}
-		if err := snap.Walk(stored, from+ahead, to+ahead, see); err != nil {
+		c.walk(it, ahead)
+		if err := it.Close(); err != nil {
 			return err
 		}
 		plan.To = c.end()
@@ -124,6 +131,27 @@ type cutter struct {
 	first    int64  // the time of the first slot
 	keys     int    // at that time
 	key      []byte // the last one
+	ofKey    int    // its slots so far
+}
+
+// stepsPerSeek is how many of a key's slots are stepped over before a seek skips the rest.
+const stepsPerSeek = 4
+
+// walk sees as many slots as it needs. Their times are ahead by so much.
+func (c *cutter) walk(it *keyspace.Iter, ahead int64) {
+	for it.Next() && c.see(crdt.Slot{Time: it.Slot().Time - ahead, Key: it.Slot().Key}) {
+		if c.ofKey == stepsPerSeek && it.Slot().Time-ahead == c.first { // only the keys count there
+			it.SkipTo(afterKey(it.Slot().Time, c.key))
+		}
+	}
+}
+
+// afterKey returns a place behind a key's slots of one time. The empty key is its stage's only one.
+func afterKey(time int64, key []byte) crdt.Slot {
+	if len(key) == 0 {
+		return crdt.Slot{Time: time + 1}
+	}
+	return crdt.Slot{Time: time, Key: slices.Concat(key, []byte{0xff})}
 }
 
 // see takes the next slot, and reports whether more are needed.
@@ -136,7 +164,9 @@ func (c *cutter) see(slot crdt.Slot) bool {
 	case c.window.Kind == keyspace.Cumulative && slot.Time == c.first:
 		if key := c.suffixes.UserKey(slot.Key); c.keys == 0 || !bytes.Equal(key, c.key) {
 			c.keys, c.key = c.keys+1, append(c.key[:0], key...)
+			c.ofKey = 0
 		}
+		c.ofKey++
 		return true
 	case c.window.Kind == keyspace.Cumulative && int64(c.slots)*(c.window.Size/c.window.Every) >= batchSlots:
 		c.to = min(c.to, c.window.Start(slot.Time))

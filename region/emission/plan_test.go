@@ -72,3 +72,28 @@ func TestAPlanWithoutCountingEndsAtTheFirstWindowWithSlots(t *testing.T) {
 		}
 	}
 }
+
+func TestTheKeysOfACumulativeWindowAreCountedWithoutAllTheirSlices(t *testing.T) {
+	m := newMachineOf(t, withWindow("{cumulative: 200ms, every: 10ms}", "true"))
+	slicesOf := map[string]int{"x": 20, "x\x00": 1, "xx": stepsPerSeek, "y": 20}
+	for key, n := range slicesOf {
+		for i := range int64(n) {
+			m.advance("a", key, 10*i, 0)
+		}
+	}
+	m.advance("a", "x", 200, 0) // the next period
+	snap, err := m.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer snap.Close()
+	it, err := snap.Iter(snap.Generation(m.id).Result().Holders()[0], 0, 400)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer it.Close()
+	c := &cutter{window: m.j.Window, most: batchSlots, to: 400}
+	if c.walk(it, 0); c.keys != len(slicesOf) || c.slots != 3*stepsPerSeek+2 {
+		t.Errorf("it finds %d keys in %d slots", c.keys, c.slots)
+	}
+}
