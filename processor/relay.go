@@ -31,6 +31,8 @@ type Relay struct {
 	Cut func(row *rows.Row)
 	// Wants, if set, chooses the slots that Add and Withdraw gather. It must not keep the slot's key.
 	Wants func(shard keyspace.ShardID, slot crdt.Slot) bool
+	// Mirror, if set, is told of what Add and Settle gather.
+	Mirror Mirror
 	// MaxSession is the job's, or 0. Longer sessions are left out: retention may cut them while the next stage has their window.
 	MaxSession int64
 
@@ -71,6 +73,8 @@ type Relay struct {
 	forms      []byte
 	identity   []byte
 	sources    sourceSlab
+	single     *crdt.Cell // of one row, for the Mirror
+	encoded    []byte
 }
 
 const (
@@ -462,6 +466,9 @@ func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 		c.at.Source, c.hash = &relayed, hashOf(xxh3.Hash(c.slot.Key), c.slot.Time, c.slot.Class)
 		if r.ordered {
 			c.at.Source = r.sources.make(identity)
+		}
+		if r.Mirror != nil && r.Mirror.Follows(c.slot.Time) {
+			r.tellMirror(into, b.schema)
 		}
 		if r.sorter != nil {
 			r.sorter.add(b, *c, func(s crdt.Slot) bool { return r.Wants == nil || r.Wants(shard, s) })

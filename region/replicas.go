@@ -78,7 +78,7 @@ func (n *Node) attach(r *replica.Replica) {
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
-	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Memory: n.feedMemory,
+	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.courier, Budget: &n.beats, Memory: n.feedMemory, Cache: n.caches,
 		Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })
 	flips := n.newAutoflip(r, owned)

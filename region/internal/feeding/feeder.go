@@ -55,6 +55,7 @@ type feeder struct {
 	queried  bool     // its last poll has told all shards that the job is
 	skipped  bool     // the last round has told some shards nothing
 	turn     turn
+	parts    *partCache
 	sent     atomic.Int64 // Feeds that it has proposed in the present round
 	calm     uint64       // the last index at which it had nothing to pass on
 
@@ -76,7 +77,7 @@ func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
 	name := stageName(g.Stage(g.Edge(edge).To))
 	return &feeder{Feeding: e, feederID: id, edge: edge, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
 		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, beat.Pace{Budget: e.c.Budget, Job: income.Job(id.generation)}),
-		targets: make([]target, shards), turn: turn{of: e.c.Memory, job: id.generation},
+		targets: make([]target, shards), turn: turn{of: e.c.Memory, job: id.generation}, parts: newPartCache(e.c.Cache),
 		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Spec.Original().Number})}
 }
 
@@ -94,6 +95,7 @@ func (f *feeder) dropFrames() {
 func (f *feeder) run(ctx context.Context) {
 	defer func() {
 		f.dropFrames()
+		f.parts.clear()
 		f.work.Close()
 		f.c.Metrics.end(f.series, f.in(f.c.Replica.State()) == nil)
 	}()

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
@@ -43,8 +44,9 @@ type Shards interface {
 type Config struct {
 	Replica Replica
 	Shards  Shards
-	Budget  *beat.Budget // of the node; nil for no bound
-	Memory  *Memory      // of the node; nil for no bound
+	Budget  *beat.Budget  // of the node; nil for no bound
+	Memory  *Memory       // of the node; nil for no bound
+	Cache   budget.Memory // of the node, for what can be read again; nil for no bound
 	Logger  hclog.Logger
 	Metrics *Metrics     // nil: counted and not shown
 	Meter   *meter.Meter // nil: no time is measured

@@ -16,6 +16,7 @@ type link struct {
 	sorted   int   // how many of the first members of a row's key begin the next key too, if a window's rows feed one slot time
 	records  bool  // each slot of the fed stage keeps one record
 	stays    bool  // both keys are the same, so a shard's rows feed no other shard
+	byKey    bool  // besides, the rows are aggregates of fixed windows, so those that feed a slot can be read by its key
 	keyless  bool  // the fed stage is a join that has all its rows on one shard
 	filtered bool  // by a plan.PeakFilter, so one changed row can decide whether the others of its window are fed
 }
@@ -38,6 +39,7 @@ func newLink(p *plan.Plan, e plan.Edge) link {
 		}
 	}
 	l.stays = same > 0 && same == members && same == len(in.Key)
+	l.byKey = l.stays && !l.byStart && !l.anyTime && !reads.Keys().Named && reads.Computed == nil && (l.from.Kind == keyspace.Tumbling || l.from.Sliced())
 	if (!next.Inherits && l.from.Kind != keyspace.Global) || l.from.Kind == keyspace.Session || l.anyTime {
 		return l
 	}

@@ -17,6 +17,15 @@ var errPast = errors.New("scan stopped early: the remaining rows are not needed 
 //
 // A slot is sent only when it is whole, so no reader sees a part of it. Slots that don't fit in memory until then wait for another pass.
 func (r *round) replace() ([]change, error) {
+	if r.parts.held != nil {
+		made, err := r.recall()
+		if err != nil || !r.anyStale() {
+			return made, err
+		}
+		if err := r.send(made); err != nil {
+			return nil, err
+		}
+	}
 	for {
 		p := pass{round: r, made: make([]change, len(r.targets))}
 		for _, id := range r.group {

@@ -102,6 +102,7 @@ func (r *round) bringAll(held []shard.FeedCursor) error {
 		err := r.bring(first)
 		err = cmp.Or(r.await(), err)
 		if r.turn.end(); err != nil {
+			r.parts.clear()
 			return err
 		}
 	}
@@ -119,6 +120,7 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 	if len(r.group) < len(r.targets) {
 		r.relay.Wants = func(id keyspace.ShardID, _ crdt.Slot) bool { return slices.Contains(r.group, id) }
 	}
+	r.mirror(held)
 	from, to, compared := held.To, r.feed.Cursor.To, false
 	switch {
 	case held == shard.FeedCursor{}:
@@ -148,6 +150,7 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 		r.cost.time, r.cost.corrects = r.cost.time+took, r.cost.corrects || compared
 		r.series.replacing.Add(took.Seconds())
 	}
+	r.parts.end(r.feed.Cursor, r.g.Partial)
 	return r.finish(changes, r.skipsEmpty && compared)
 }
 
@@ -169,6 +172,7 @@ func (r *round) feeds(id keyspace.ShardID) bool {
 
 // markStale has a span replaced on every shard of the group that it feeds.
 func (r *round) markStale(x span) {
+	r.parts.clear()
 	for _, id := range r.group {
 		if r.feeds(id) {
 			r.stale[id] = append(r.stale[id], x)
@@ -270,6 +274,7 @@ func (r *round) drain() []change {
 		}
 		r.stale[id] = union(r.stale[id])
 		if len(r.stale[id]) > r.limits.spans {
+			r.parts.clear()
 			r.stale[id] = union(wholeTimes(r.stale[id]))
 		}
 		if !r.relay.Subtracts() {

@@ -97,14 +97,6 @@ var knownCliffs = map[string][]string{
 	"global distinct with having": {busierKey, longerTime},
 	// The cells of a session's last few gaps are read whole.
 	"session distinct": {busierKey},
-	// These aggregates can't subtract and have no sorted slots, so a changed row makes the feeder read all rows of the window again.
-	"maximum of a window": {moreKeys},
-	"top of a window":     {moreKeys},
-	"windows of windows":  {moreKeys},
-	// A sink counts all slices before a batch of several windows, to bound that.
-	"hopping":          sinkBackfills,
-	"hopping distinct": sinkBackfills,
-	"cumulative":       sinkBackfills,
 	// A seek begins with the bundles of its second.
 	"semi interval join ahead": {busierKey},
 	// The same. In a backfill its sinks also read a little over twice as much with longer slices.
