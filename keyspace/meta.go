@@ -124,6 +124,43 @@ func (m *metaTable) search(key []byte) (value []byte, ok, known bool) {
 	return nil, false, m.hides(string(key))
 }
 
+// scanOver is View.Scan for a frozen memtable that lies over the database's values. It seeks past the ranges that it has deleted: after a
+// backlog those hold a mark for every row, and each round of a feeder or sink scans them until the memtable is written.
+func (m *metaTable) scanOver(it iterator, each func(key, value []byte) bool) error {
+	for ok, ops := it.First(), m.inOrder(); ok || len(ops) > 0; {
+		if len(ops) > 0 && (!ok || ops[0].key <= string(it.Key())) {
+			op := &ops[0]
+			if ops = ops[1:]; ok && op.key == string(it.Key()) {
+				ok = it.Next()
+			}
+			if !op.deleted && !each(op.keyBytes(), op.value) {
+				return nil
+			}
+			continue
+		}
+		if cut := m.cutOver(it.Key()); cut != nil {
+			ok = it.SeekGE(cut.to)
+			continue
+		}
+		value, err := it.ValueAndErr()
+		if err != nil || !each(it.Key(), value) {
+			return err
+		}
+		ok = it.Next()
+	}
+	return it.Error()
+}
+
+// cutOver returns a deletion of a range that covers the key, or nil.
+func (m *metaTable) cutOver(key []byte) *metaCut {
+	for i := range m.cuts {
+		if c := &m.cuts[i]; bytes.Compare(c.from, key) <= 0 && bytes.Compare(key, c.to) < 0 {
+			return c
+		}
+	}
+	return nil
+}
+
 // opsFrom returns the sorted ops from a key on.
 func opsFrom(ops []metaOp, key []byte) []metaOp {
 	return ops[sort.Search(len(ops), func(i int) bool { return ops[i].key >= string(key) }):]

@@ -157,29 +157,10 @@ func (v *View) Scan(from, to []byte, each func(key, value []byte) bool) (err err
 		return fmt.Errorf("scan the state store's metadata: %w", err)
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok, ops := it.First(), over.inOrder(); ok || len(ops) > 0; {
-		if len(ops) > 0 && (!ok || ops[0].key <= string(it.Key())) {
-			op := &ops[0]
-			if ops = ops[1:]; ok && op.key == string(it.Key()) {
-				ok = it.Next()
-			}
-			if !op.deleted && !each(op.keyBytes(), op.value) {
-				return nil
-			}
-			continue
-		}
-		if len(over.cuts) == 0 || !over.hides(string(it.Key())) {
-			value, err := it.ValueAndErr()
-			if err != nil {
-				return fmt.Errorf("scan the state store's metadata: %w", err)
-			}
-			if !each(it.Key(), value) {
-				return nil
-			}
-		}
-		ok = it.Next()
+	if err := over.scanOver(it, each); err != nil {
+		return fmt.Errorf("scan the state store's metadata: %w", err)
 	}
-	return it.Error()
+	return nil
 }
 
 // Slot returns the encoded cell of a slot, false if there is none. The cell must not be changed.
