@@ -73,7 +73,7 @@ func (j *Job) SessionOver(key []byte, end int64, span Span, lookup keyspace.Look
 
 // Fires reports whether a key's row of a global window is to be sent, or retracted, because a cell is added to its stored ones.
 func (j *Job) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup) (bool, error) {
-	return j.Maker().Fires(slot, added, lookup)
+	return j.Maker().Fires(slot, added, lookup, nil)
 }
 
 // AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its

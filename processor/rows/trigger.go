@@ -8,26 +8,40 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
+// SetCache spares Fires reading a key's sets for each command.
+type SetCache interface {
+	// Lookup returns sets and cells that add up to exactly what stored finds. There are no sets without a cell.
+	Lookup(slot crdt.Slot, stored keyspace.Lookup) (crdt.Sets, [][]byte, error)
+}
+
 // Fires reports whether a key's row of a global window is to be sent, or retracted, because a cell is added to its stored ones.
-// A row that many slots make always is: to judge it, every replica would have to read them all for each command.
-func (m *Maker) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup) (bool, error) {
+// A row that many slots make always is: to judge it, every replica would have to read them all for each command. cache may be nil.
+func (m *Maker) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup, cache SetCache) (bool, error) {
 	if !m.firingReadsCells() {
 		return true, nil
 	}
 	count := max(m.Trigger.Count, 1)
-	cells, err := lookup(slot)
+	sets, cells, err := m.setsAndCells(slot, lookup, cache)
 	if err != nil {
 		return false, err
 	}
-	before, shown, err := m.countAndPass(slot.Key, cells)
+	before, shown, err := m.countAndPass(slot.Key, sets, cells)
 	if err != nil {
 		return false, err
 	}
-	after, shows, err := m.countAndPass(slot.Key, append(cells, added))
+	after, shows, err := m.countAndPass(slot.Key, sets, append(cells, added))
 	if shows {
 		return after/count > before/count, err
 	}
 	return shown && before >= count, err
+}
+
+func (m *Maker) setsAndCells(slot crdt.Slot, lookup keyspace.Lookup, cache SetCache) (crdt.Sets, [][]byte, error) {
+	if cache != nil && m.hasSets() {
+		return cache.Lookup(slot, lookup)
+	}
+	cells, err := lookup(slot)
+	return crdt.Sets{}, cells, err
 }
 
 func (m *Maker) firingReadsCells() bool {
@@ -35,7 +49,7 @@ func (m *Maker) firingReadsCells() bool {
 }
 
 // countAndPass returns how many records some cells hold, and whether having passes their row.
-func (m *Maker) countAndPass(key []byte, cells [][]byte) (records uint64, shown bool, err error) {
+func (m *Maker) countAndPass(key []byte, sets crdt.Sets, cells [][]byte) (records uint64, shown bool, err error) {
 	if m.Having == nil || len(cells) == 0 {
 		for _, cell := range cells {
 			n, _, _, err := crdt.CellHead(cell)
@@ -48,7 +62,7 @@ func (m *Maker) countAndPass(key []byte, cells [][]byte) (records uint64, shown 
 	}
 	k := m.newWalk(Everything(), func(*Row) error { shown = true; return nil })
 	if m.hasSets() {
-		total, err := totalOf(cells)
+		total, err := totalOf(sets, cells)
 		if err != nil {
 			return 0, false, fmt.Errorf("make rows: %w", err)
 		}
@@ -64,13 +78,13 @@ func (m *Maker) countAndPass(key []byte, cells [][]byte) (records uint64, shown 
 	return sum.Records, shown, err
 }
 
-// totalOf adds up at least one cell. It counts their sets without decoding them into hash tables.
-func totalOf(cells [][]byte) (_ *crdt.Total, err error) {
+// totalOf adds up sets and at least one cell. It counts their sets without decoding them into hash tables.
+func totalOf(sets crdt.Sets, cells [][]byte) (_ *crdt.Total, err error) {
 	sum := cells[0]
 	for _, cell := range cells[1:] {
 		if sum, err = crdt.MergeCells(nil, sum, cell); err != nil {
 			return nil, err
 		}
 	}
-	return crdt.Sets{}.TotalWith(sum)
+	return sets.TotalWith(sum)
 }

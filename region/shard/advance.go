@@ -171,6 +171,9 @@ func (a *applier) touch(g *Generation, stage int, deltas []crdt.Delta) {
 		if box.Stage.Window.Kind == keyspace.Session {
 			box.Stretches = a.Stretches(g.Stage(stage))
 		}
+		if box.Stage.Trigger.Set() {
+			box.SetCache = a.SetCache(g.Stage(stage))
+		}
 		err := box.Touch(deltas, a.lookup(g.Stage(stage)))
 		if err == nil && box.Delivery.Once {
 			err = box.NoteBirths(a.rowsBefore(g.Stage(stage)))

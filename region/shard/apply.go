@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
@@ -88,6 +89,8 @@ type storeReader interface {
 	View() (*keyspace.View, error)
 	// Stretches returns what is cached of the sessions in View, or nil.
 	Stretches(*StageView) keyspace.Stretches
+	// SetCache returns what is cached of a global window's sets in View, or nil.
+	SetCache(*StageView) rows.SetCache
 	// Fail tells the Machine that the stored data is unusable.
 	Fail(err error)
 }

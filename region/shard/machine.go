@@ -68,6 +68,7 @@ type Machine struct {
 	arrivals  arrivals
 	endings   *endings      // replaced under mu, with a state that commands have not led to
 	stretches *stretches    // the same
+	sets      *triggerSets  // the same
 	views     *batchViews   // the same
 	filters   *joinFilters  // the same
 	frames    *frameCaches  // the same
@@ -113,6 +114,8 @@ func (m *Machine) reload() error {
 	m.views = &batchViews{store: m.o.Store, memory: budget.In(m.o.ViewMemory)}
 	m.stretches.close()
 	m.stretches = newStretches(m.o.TotalsMemory, st.Index)
+	m.sets.close()
+	m.sets = newTriggerSets(m.o.TotalsMemory)
 	m.filters.close()
 	m.filters = &joinFilters{memory: m.o.TotalsMemory, applied: st.Index, of: map[stageID]*rows.Filters{}}
 	m.frames.close()
@@ -174,7 +177,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 			return Result{}, Change{}, err
 		}
 	}
-	stored := storedRows{store: m.o.Store, stretches: m.stretches}
+	stored := storedRows{store: m.o.Store, stretches: m.stretches, sets: m.sets}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)
 	m.noteTotals(st, next, &stored, &w)
 	if stored.close(); stored.err != nil {
@@ -182,6 +185,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	}
 	defer w.recycle()
 	m.stretches.note(next, &w)
+	m.sets.note(&w)
 	batch := &w.buffers.batch
 	batch.Index, batch.Chain, batch.LendsCells = index, next.Chain, w.fill(raw)
 	w.into(batch)
@@ -219,7 +223,10 @@ type storedRows struct {
 	err   error
 
 	stretches *stretches
+	sets      *triggerSets
 }
+
+func (r *storedRows) SetCache(g *StageView) rows.SetCache { return r.sets.in(g) }
 
 func (r *storedRows) Stretches(g *StageView) keyspace.Stretches {
 	index, _ := r.store.AppliedIndex()
@@ -409,6 +416,7 @@ func (m *Machine) Close() error {
 	m.reading.Wait()
 	m.totals.Close()
 	m.stretches.close()
+	m.sets.close()
 	m.filters.close()
 	m.frames.close()
 	m.dirty.Release()

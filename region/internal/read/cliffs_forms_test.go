@@ -93,8 +93,6 @@ var forms = []form{
 
 // knownCliffs has, by form, where an event still costs more: a growth, or output/growth/phase. docs/reference/limits.md lists them for users.
 var knownCliffs = map[string][]string{
-	// A command reads the key's set to decide whether its row is to be sent.
-	"global distinct with having": {busierKey, longerTime},
 	// The cells of a session's last few gaps are read whole.
 	"session distinct": {busierKey},
 	// A seek begins with the bundles of its second.

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 )
 
 // Shard is the state machine, as a command on an outbox sees it. A command counts as applied unless it calls Duplicate or Refuse.
@@ -40,6 +41,7 @@ type Step struct {
 	Changed bool // by the command: else it leaves the generation alone
 
 	Stretches keyspace.Stretches // of the sessions that Touch looks up; may be nil
+	SetCache  rows.SetCache      // the same for global windows
 
 	Generation                  crdt.GenerationID
 	Stage                       *plan.Stage   // whose rows the outbox sends

@@ -149,7 +149,7 @@ func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
 		if maker == nil {
 			maker = rows.NewMaker(s.Stage)
 		}
-		fires, err := maker.Fires(deltas[i].Slot, deltas[i].Cell, stored)
+		fires, err := maker.Fires(deltas[i].Slot, deltas[i].Cell, stored, s.SetCache)
 		if err != nil {
 			return err
 		}
