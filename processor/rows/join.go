@@ -269,7 +269,7 @@ func (r *JoinReader) own(p *pass) scan {
 }
 
 // meet calls each with a record of a run and some of its partners, until it has had them all or returns false. It reads the partners of
-// the whole run once, so a hot key's pages are not read for each record. open is scan or probe.
+// the whole run once, so a hot key's pages are not read for each record. open is scan or probeAny.
 func (r *JoinReader) meet(p *pass, run []kept, open func(input int, from, to int64) scan, each func(i int, partners []kept) bool) {
 	if r.null {
 		return
@@ -331,7 +331,7 @@ func (r *JoinReader) search(p *pass, run []kept, limit int) (rejected int) {
 	left := len(run)
 	tells := limit == math.MaxInt && r.body.Join.Type.Filters() // other joins tell of an error where its pair belongs
 	r.meeting.Begin(p.WithoutPairs(), len(run))
-	r.meet(p, run, r.probe, func(i int, partners []kept) bool {
+	r.meet(p, run, r.probeAny, func(i int, partners []kept) bool {
 		copy(r.side(p.input), run[i].values)
 		err := r.meeting.Meet(i, len(partners), func(j int) (bool, error) {
 			copy(r.side(1-p.input), partners[j].values)

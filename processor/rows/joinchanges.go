@@ -258,22 +258,39 @@ func (r *JoinReader) changePair(p *pass, own, partner *kept) {
 
 // changeAlone is changePairs for the rows of single records.
 func (r *JoinReader) changeAlone(p *pass, from, to int64) {
+	first, last := r.touchedTimes(p, from, to)
+	unsure := r.skipPartnered(p, first, last)
 	for run := range r.changed(p.input, from, to) {
+		if unsure > first {
+			r.changeSingles(p, between(run, from, first-1))
+			r.changePartnered(p, between(run, first, unsure-1))
+			run = between(run, unsure, to)
+		}
 		r.changeSingles(p, run)
 	}
-	if r.null || !r.marked[1-p.input].some() || r.keepsPartners(p) {
-		return
+	own := r.scan(p.input, unsure, last)
+	for run := own.next(); len(run) > 0; run = own.next() {
+		r.changeSingles(p, r.touchedOf(p, run))
 	}
-	first, last := int64(far), int64(-far)
+}
+
+// touchedTimes narrows the times of a pass to those whose records may have got their first partner, or lost their last. There may be none.
+func (r *JoinReader) touchedTimes(p *pass, from, to int64) (first, last int64) {
+	first, last = far, -far
+	if r.null || !r.marked[1-p.input].some() || r.keepsPartners(p) {
+		return first, last
+	}
 	for partners := range r.changed(1-p.input, from+p.low, to+p.high) {
 		first = min(first, partners[0].time-p.high)
 		last = max(last, partners[len(partners)-1].time-p.low)
 	}
-	from, to = max(from, first), min(to, last)
-	own := r.scan(p.input, r.skipPartnered(p, from, to), to)
-	for run := own.next(); len(run) > 0; run = own.next() {
-		r.changeSingles(p, r.touchedOf(p, run))
-	}
+	return max(from, first), min(to, last)
+}
+
+// hasRecords reports whether an input has a record in [from, to] at either moment.
+func (r *JoinReader) hasRecords(input int, from, to int64) bool {
+	x := &r.marked[input]
+	return (x.whole && len(between(x.page.records, from, to)) > 0) || r.probeAny(input, from, to).count(0) > 0
 }
 
 // keepsPartners reports whether one look tells that no record has got its first partner, or lost its last.
@@ -292,24 +309,33 @@ func (r *JoinReader) keepsPartners(p *pass) bool {
 // skipPartnered returns a time before which all records of an interval join's pass in [from, to] have an unchanged partner, so that none of
 // them is alone at either moment. The latest such partner serves the most records. Cursors can't step back, so it gallops.
 func (r *JoinReader) skipPartnered(p *pass, from, to int64) int64 {
-	if j := r.body.Join; j.Kind != plan.Interval || j.On != nil || r.seam != nil || r.bounded || r.probe(p.input, from, to).count(0) == 0 {
+	if j := r.body.Join; j.Kind != plan.Interval || j.On != nil || r.seam != nil || r.bounded || !r.hasRecords(p.input, from, to) {
 		return from
 	}
 	earliest, latest := from+p.low, from+p.high // the partners of the first record
-	for back := int64(0); ; back = 4*back + record.BundleTimes {
-		since := max(min(to+p.low, latest)-back, earliest)
-		partners := r.probe(1-p.input, since, latest)
-		for run := partners.next(); len(run) > 0; run = partners.next() {
-			for i := range slices.Backward(run) {
-				if run[i].only == always {
-					return run[i].time - p.low + 1
-				}
-			}
-		}
-		if since == earliest {
-			return from
+	best := min(to+p.low, latest)               // no later one serves more
+	if time, found := r.probeAny(1-p.input, best, latest).firstUnchanged(); found {
+		return time - p.low + 1
+	}
+	for back, since := int64(0), best; since > earliest; back = 4*back + record.BundleTimes {
+		since = max(record.BundleTime(best)-back, earliest)
+		if time, found := r.probe(1-p.input, since, best).firstUnchanged(); found {
+			return time - p.low + 1
 		}
 	}
+	return from
+}
+
+// firstUnchanged returns the latest time of an unchanged record in the first of the scan's runs that has one.
+func (s scan) firstUnchanged() (time int64, found bool) {
+	for run := s.next(); len(run) > 0; run = s.next() {
+		for i := range slices.Backward(run) {
+			if run[i].only == always {
+				return run[i].time, true
+			}
+		}
+	}
+	return 0, false
 }
 
 // touchedOf returns the unchanged records of a run that a changed partner fits, or did fit.
@@ -361,6 +387,19 @@ func (r *JoinReader) changeSingles(p *pass, run []kept) {
 		if r.has[i] {
 			r.tell(after)
 			r.alone(p.input, run[i].at(after))
+		}
+		r.settle()
+	}
+}
+
+// changePartnered is changeSingles for changed records that have a partner at both moments.
+func (r *JoinReader) changePartnered(p *pass, run []kept) {
+	for i := range run {
+		for m := before; m <= after; m++ {
+			if k := run[i].at(m); k != nil && p.Single(true) {
+				r.tell(m)
+				r.alone(p.input, k)
+			}
 		}
 		r.settle()
 	}

@@ -86,6 +86,10 @@ type scan struct {
 	lane     int
 	more     bool // the lane's next page is due
 	probes   bool
+
+	mayDefer bool // see probeAny
+	deferred bool // the rest of the bundle time of skipped is yet to be read
+	skipped  int64
 }
 
 func (r *JoinReader) scan(input int, from, to int64) scan {
@@ -101,6 +105,14 @@ func (r *JoinReader) scan(input int, from, to int64) scan {
 func (r *JoinReader) probe(input int, from, to int64) scan {
 	s := r.scan(input, from, to)
 	s.probes = !r.bounded
+	return s
+}
+
+// probeAny is probe for a caller that takes records in any order. The bundles in which a range begins may have many earlier records.
+// If the first step finds only such, these bundles are read last.
+func (r *JoinReader) probeAny(input int, from, to int64) scan {
+	s := r.probe(input, from, to)
+	s.mayDefer = s.probes && r.body.Join.On == nil && record.BundleTime(from) < record.BundleTime(to) // the order decides which errors of `on` are met
 	return s
 }
 
@@ -123,8 +135,18 @@ func (s *scan) next() []kept {
 			r.shown[s.input] = run
 		}
 		if len(run) > 0 {
+			s.mayDefer = false
 			return run
 		}
+		if s.mayDefer && s.more && p.until < s.from {
+			skipped := s.from
+			*s = r.probe(s.input, record.BundleTime(skipped)+record.BundleTimes, s.to)
+			s.deferred, s.skipped = true, skipped
+		}
+	}
+	if s.deferred {
+		*s = s.r.probe(s.input, s.skipped, s.from-1)
+		return s.next()
 	}
 	return nil
 }
