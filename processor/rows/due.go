@@ -55,9 +55,9 @@ func (r *JoinReader) dueOf(first, second *kept) int64 {
 
 // due returns the Due of the present record's row, given the record's own. It waits for the last record that its frames reach.
 func (w *overWalk) due(own int64) int64 {
-	if !w.has(w.row + int64(w.Ahead)) {
+	last := w.following(w.Ahead)
+	if last == nil {
 		return Never
 	}
-	last := &w.read[w.Ahead]
 	return max(own, last.due, last.time+w.r.timing.margin)
 }

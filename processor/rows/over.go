@@ -24,6 +24,7 @@ type overWalk struct {
 	r       *JoinReader
 	columns []plan.RowColumn // of the frames' results
 	running bool             // some frame is unbounded
+	leads   []lead           // nil unless recent rows are cached
 	cache   *FrameCache      // may be nil
 	view    uint64           // the index by which the cache knows the reader's Store
 
@@ -41,6 +42,7 @@ type overWalk struct {
 	past     *JoinReader
 	counted  page
 	computed bool // by computeAhead: the args of the records are their results
+	behind   int  // if positive, the row being made is that of the recent record so far before the present one
 }
 
 // neighbour is a record with what the frames take of it.
@@ -60,7 +62,7 @@ func compareNeighbours(a, b *neighbour) int {
 }
 
 func newOverWalk(r *JoinReader, over *plan.Over) *overWalk {
-	w := &overWalk{Over: over, Extent: over.Extent(), r: r, running: over.Running(), pushed: make([]int64, len(over.Frames))}
+	w := &overWalk{Over: over, Extent: over.Extent(), r: r, running: over.Running(), leads: leadsOf(over), pushed: make([]int64, len(over.Frames))}
 	for i := range over.Frames {
 		w.columns = append(w.columns, over.Frames[i].Column())
 	}
@@ -107,6 +109,9 @@ func (w *overWalk) skipTo(time int64) *neighbour {
 
 // next moves to the next record, which is valid until the next call. It returns nil at the end and after an error.
 func (w *overWalk) next() *neighbour {
+	if w.leads != nil && w.cache != nil {
+		w.remember()
+	}
 	w.advance()
 	if w.row%releaseRows == 0 {
 		w.release()
@@ -253,21 +258,30 @@ func (w *overWalk) load(n *neighbour) error {
 		copy(r.pair, n.args)
 		return n.failure
 	}
+	if w.behind > 0 {
+		w.loadRecent()
+		return n.failure
+	}
 	if w.long >= 0 {
 		r.span.note(RowCut, r.end)
 		return fmt.Errorf("over.values.%s: %w", w.Frames[w.long].Name, errLongFrame)
 	}
 	for i, f := range w.frames {
-		var cut bool
-		r.pair[i], cut = f.Result()
-		if cut && r.pair[i].IsNull() {
-			r.span.note(TopKCut, r.end)
-		} else if cut {
-			r.span.note(ListCut, r.end)
-		}
+		w.loadResult(i, f)
 	}
 	plan.Fit(r.pair, w.columns)
 	return n.failure
+}
+
+func (w *overWalk) loadResult(i int, f *frame.Frame) {
+	r := w.r
+	var cut bool
+	r.pair[i], cut = f.Result()
+	if cut && r.pair[i].IsNull() {
+		r.span.note(TopKCut, r.end)
+	} else if cut {
+		r.span.note(ListCut, r.end)
+	}
 }
 
 // give makes the row of the present record.

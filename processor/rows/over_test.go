@@ -179,6 +179,8 @@ func TestARecordCostsNeitherItsFramesNorItsKey(t *testing.T) {
 		{"a: lag(v), b: {of: sum(v), rows: [-2, 0]}", 0, 0, 100},
 		{"a: lead(v), b: {of: sum(v), range: [-10s, 0s]}", 0, 1, 100},
 		{"a: lag(v), b: {of: sum(v), rows: [-2, 0]}", size - 100, 2, 2200}, // a page in each state
+		{"a: 'lead(v, 3000)', b: sum(v)", 0, 1, 20},
+		{"a: 'lead(v, 3000)', b: 'lead(v, 9000)'", 5, 2, 40},
 		{"a: count(), b: sum(v)", 0, 0, 100},
 		{"a: count(), b: sum(v)", 100, 100, 500},
 		{"a: distinct(v), b: {of: max(v), rows: [-3000, 0]}", 0, 0, 20},

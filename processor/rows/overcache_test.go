@@ -9,6 +9,14 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
+func noteMarks(frames *rows.FrameCache, index uint64, marks []rows.ChangeMark) {
+	for _, m := range marks {
+		for _, slot := range m.Slots {
+			frames.Note(index, []crdt.Delta{{Slot: slot}})
+		}
+	}
+}
+
 func TestCachedFramesGiveTheRowsOfRecomputation(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 4))
@@ -25,11 +33,7 @@ func TestCachedFramesGiveTheRowsOfRecomputation(t *testing.T) {
 			}
 			is := deltasOf(stage, arrivals[:has])
 			marks, want := marksOf(stage, was, is), allRows(t, stage, is)
-			for _, m := range marks {
-				for _, slot := range m.Slots {
-					frames.Note(uint64(has), []crdt.Delta{{Slot: slot}})
-				}
-			}
+			noteMarks(frames, uint64(has), marks)
 			reader, _ := readerOf(stage, is, crdt.MinTime)
 			if rng.IntN(6) > 0 { // else the cache misses a round
 				reader.CacheFrames(frames, uint64(has))

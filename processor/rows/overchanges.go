@@ -65,8 +65,12 @@ func (c *overChanges) compare(m *ChangeMark) {
 		_, time := headOf(slot)
 		return record.BundleTime(time)
 	})
-	for first := c.changed[0]; len(c.changed) > 0 && from < far; {
-		from = max(from, w.stepBack(c.changed[0], w.Ahead))
+	first := c.changed[0]
+	if c.compareRecent(first) {
+		from = first
+	}
+	for len(c.changed) > 0 && from < far {
+		from = max(from, w.stepBack(from, c.changed[0], w.Ahead))
 		if w.running { // all later rows change
 			c.changed = nil
 		}
@@ -172,27 +176,33 @@ func (c *overChanges) step(old, now *neighbour) (_, _ *neighbour) {
 		c.after.give(now)
 		c.after.r.emit = c.to.Add
 		return old, c.after.next()
-	case c.before.load(old) != nil || c.after.load(now) != nil || old.stamp != now.stamp || !slices.Equal(c.before.r.pair, c.after.r.pair),
-		c.after.r.timing.tellsDue && c.before.due(old.due) != c.after.due(now.due):
+	}
+	c.compareRow(old, now)
+	return c.before.next(), c.after.next()
+}
+
+// compareRow gives both versions of a record's row, if they may differ.
+func (c *overChanges) compareRow(old, now *neighbour) {
+	if c.before.load(old) != nil || c.after.load(now) != nil || old.stamp != now.stamp || !slices.Equal(c.before.r.pair, c.after.r.pair) ||
+		(c.after.r.timing.tellsDue && c.before.due(old.due) != c.after.due(now.due)) {
 		c.before.give(old)
 		c.after.give(now)
 	}
-	return c.before.next(), c.after.next()
 }
 
 // frameBefore returns a time at or before all bounds of the frames of the records from a time on, apart from the unbounded ones.
 func (w *overWalk) frameBefore(time int64) int64 {
-	return min(time-w.Reach, w.stepBack(record.BundleTime(time), w.Back))
+	return min(time-w.Reach, w.stepBack(-far, record.BundleTime(time), w.Back))
 }
 
-// stepBack returns a bundle time from which on the present key has at least n records before another one, or all that there are.
+// stepBack returns a bundle time from which on the present key has at least n records before another one, or all since the earliest.
 // Cursors only walk forwards, so it gallops back and then bisects, until it has not many more than n.
-func (w *overWalk) stepBack(to int64, n int) int64 {
-	if n == 0 || to == -far || !w.seek(-far) {
+func (w *overWalk) stepBack(earliest, to int64, n int) int64 {
+	if n == 0 || to <= earliest || !w.seek(-far) {
 		return to
 	}
 	_, first := headOf(w.r.within.Slot())
-	enough, tooFew := min(record.BundleTime(first), to), to
+	enough, tooFew := min(record.BundleTime(max(first, earliest)), to), to
 	for step := int64(record.BundleTimes); tooFew-enough > record.BundleTimes; step = min(8*step, far/8) {
 		time := max(tooFew-step, record.BundleTime(enough+(tooFew-enough)/2))
 		switch count := w.count(time, to, 2*n+8); {

@@ -25,6 +25,8 @@ type keyFrames struct {
 	floor, until int64
 	row          int64   // how many records were passed, and so the number of the next one
 	times        []int64 // of the last of them, among which are all from floor on
+	began        int64   // the time from which on they were read
+	recent       recentRows
 
 	// snapshots has copies from earlier times, in order. They spare an unbounded frame the key's whole history after a very late record.
 	snapshots    []*keyFrames
@@ -49,7 +51,7 @@ func (k *keyFrames) reset(floor int64) {
 
 // size returns about how many bytes of memory the frames take.
 func (k *keyFrames) size() int {
-	size := k.ownSize()
+	size := k.ownSize() + k.recent.bytes
 	for _, s := range k.snapshots {
 		size += s.ownSize()
 	}
@@ -64,12 +66,12 @@ func (k *keyFrames) ownSize() int {
 	return size
 }
 
-// clone returns a copy without snapshots.
+// clone returns a copy without snapshots and recent rows.
 func (k *keyFrames) clone() *keyFrames {
 	c := *k
 	c.frames = lists.Map(k.frames, (*frame.Frame).Clone)
 	c.times = slices.Clone(k.times)
-	c.snapshots = nil
+	c.snapshots, c.recent = nil, recentRows{}
 	return &c
 }
 
@@ -109,6 +111,7 @@ func (k *keyFrames) rewind(time int64) bool {
 	k.row -= int64(len(k.times) - stay)
 	k.times = k.times[:stay]
 	k.until = time
+	k.recent.rewind(time)
 	k.snapshots = slices.DeleteFunc(k.snapshots, func(s *keyFrames) bool { return s.until > time })
 	return time >= k.floor && lists.All(k.frames, func(f *frame.Frame) bool { return f.Rewind(placeOf(time, k.row)) })
 }

@@ -12,7 +12,8 @@ func (w *overWalk) begin(from int64) {
 		from = -far
 	}
 	w.reset(from)
-	w.readFrom(w.frameBefore(from))
+	w.began = w.frameBefore(from)
+	w.readFrom(w.began)
 }
 
 // resume is begin with cached frames, and starts at or before another time. It reports whether there are any that save work.
@@ -24,12 +25,17 @@ func (w *overWalk) resume(from, latest int64) bool {
 	if k != nil {
 		k = k.before(latest)
 	}
-	if k == nil || (!w.running && k.until < from && k.until < w.frameBefore(from)) {
+	if k == nil || !w.catchesUp(k.until, from) {
 		return false
 	}
 	w.keyFrames = k
 	w.readFrom(k.until)
 	return true
+}
+
+// catchesUp reports whether walking on from one time to another costs less than beginning again.
+func (w *overWalk) catchesUp(from, to int64) bool {
+	return w.running || from >= to || (w.leads != nil && w.count(from, to, w.Ahead) < w.Ahead) || from >= w.frameBefore(to)
 }
 
 // suspend ends a walk, and leaves its frames to the cache.
