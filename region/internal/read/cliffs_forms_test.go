@@ -69,6 +69,8 @@ var forms = []form{
 		"QUALIFY rank() OVER (PARTITION BY window_start ORDER BY x DESC) <= 3"},
 
 	{name: "lag", query: "SELECT lag(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+	{name: "lead", query: "SELECT lead(v, $n) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+	{name: "lead beside other frames", query: "SELECT lead(v, $n, 0) OVER w + lead(v) OVER w + sum(v) OVER w AS x FROM clicks WINDOW w AS (PARTITION BY k ORDER BY ts)"},
 	{name: "over rows", query: "SELECT max(v) OVER (PARTITION BY k ORDER BY ts ROWS $n PRECEDING) AS x FROM clicks"},
 	{name: "over a range", query: "SELECT max(v) OVER (PARTITION BY k ORDER BY ts RANGE $size PRECEDING) AS x FROM clicks"},
 	{name: "over all before", query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
@@ -88,20 +90,15 @@ var forms = []form{
 	{name: "semi interval join", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k" + within + ")",
 		spikes: true, scale: map[string]int{longerTime: 4}}, // a seek in a slice begins with a few steps
 	{name: "semi interval join ahead", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k" + ahead + ")"},
+	{name: "anti interval join", query: "SELECT v AS x FROM signups a WHERE NOT EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k" + within + ")", spikes: true},
 	{name: "temporal join", query: "SELECT a.v + b.v AS x FROM clicks a JOIN rates FOR SYSTEM_TIME AS OF a.ts AS b ON a.k = b.k"},
 }
 
-// knownCliffs has, by form, where an event still costs more: a growth, or output/growth/phase. docs/reference/limits.md lists them for users.
+// knownCliffs has, by form, the growths with which an event still costs more. docs/reference/limits.md lists them for users.
 var knownCliffs = map[string][]string{
 	// The cells of a session's last few gaps are read whole.
 	"session distinct": {busierKey},
-	// A seek begins with the bundles of its second.
-	"semi interval join ahead": {busierKey},
-	// The same. In a backfill its sinks also read a little over twice as much with longer slices.
-	"semi interval join": append([]string{busierKey}, sinkBackfills...),
 }
-
-var sinkBackfills = []string{"rows/" + longerTime + "/backfill", "appends/" + longerTime + "/backfill"}
 
 // output is a way in which the rows of a query leave it.
 type output struct{ name, script string }

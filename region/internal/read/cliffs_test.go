@@ -48,6 +48,9 @@ type history struct {
 	window       int // $size, in seconds
 }
 
+// recentKeys is how many keys the later events have at most.
+const recentKeys = 32
+
 // epoch is a multiple of every $size.
 const epoch = 1_200_000_000_000
 
@@ -55,7 +58,7 @@ func (h history) event(i int) event {
 	at := min(i, h.events)*h.span/h.events + max(i-h.events, 0)*h.pace
 	key := i
 	if i >= h.events { // later events return to recent keys, whose windows are open, but not to neighbours
-		key = h.events - 1 - i%32
+		key = h.events - 1 - i%recentKeys
 	}
 	return event{id: i, key: key * 37 % h.keys, newKey: i < h.keys, time: epoch + int64(at)}
 }
@@ -111,6 +114,9 @@ func play(t *testing.T, j *job.Job, h history, spikes bool) (costs []work) {
 			h.pace = 1000 * h.window
 			l.run(h, live)
 		}
+		if l.rows.Load() == 0 { // no key has the $n later records that its rows wait for
+			l.run(h, phase{flushes: 2, events: recentKeys * h.window, weight: 1})
+		}
 		if l.rows.Load() == 0 {
 			t.Error("the job gives no rows")
 		}
@@ -158,7 +164,7 @@ func cliffsOf(t *testing.T, f form, o output, g growth) (cliffs []string) {
 	for i, p := range phases {
 		text := fmt.Sprintf("%s: %v, then %v", p.name, small[i], large[i])
 		t.Log(text)
-		if large[i].exceeds(small[i], p) && !slices.Contains(knownCliffs[f.name], o.name+"/"+g.name+"/"+p.name) {
+		if large[i].exceeds(small[i], p) {
 			cliffs = append(cliffs, text)
 		}
 	}
