@@ -23,7 +23,7 @@ var (
 	ErrNoSource = errors.New("internal error: the worker is not reading this partition")
 )
 
-// Batcher turns the records of some sources of one origin into Advances for all shards. Sources are read one by one from the
+// Batcher turns the records of some sources of one origin into Advances for a job's shards. Sources are read one by one from the
 // lowest of the shards' points; records that a shard already has are not folded for it again. It is not safe for concurrent
 // use, and it is pure: its results depend only on the calls made.
 //
@@ -33,6 +33,7 @@ type Batcher struct {
 	plan       *plan.Plan
 	generation crdt.GenerationID
 	origin     crdt.RegionID
+	shards     keyspace.ShardRange
 	batches    []shardBatch // by shard
 	parked     []bool       // by shard: left behind, nothing is folded for it
 	expiries   []expiry     // by shard
@@ -78,10 +79,17 @@ type Rewind struct {
 
 // NewBatcher returns a Batcher without sources for a job's generation and origin. shards is the number of shards.
 func NewBatcher(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Batcher {
-	f := &Batcher{plan: p, generation: generation, origin: origin, batches: make([]shardBatch, shards)}
+	return NewRangeBatcher(p, generation, origin, keyspace.AllShards(shards))
+}
+
+// NewRangeBatcher is NewBatcher for a generation with any range. The Batcher has the shards up to the range's end, and those that don't
+// track the generation are parked.
+func NewRangeBatcher(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID, r keyspace.ShardRange) *Batcher {
+	shards := r.End()
+	f := &Batcher{plan: p, generation: generation, origin: origin, shards: r, batches: make([]shardBatch, shards)}
 	for _, stage := range p.TopicStages() {
 		cells := new(spare)
-		for shard := range shards {
+		for _, shard := range r.Trackers() {
 			b := NewBatch(stage.Schema())
 			b.spare = cells
 			b.prefix = stage.Prefix
@@ -89,6 +97,9 @@ func NewBatcher(p *plan.Plan, generation crdt.GenerationID, origin crdt.RegionID
 		}
 	}
 	f.parked, f.expiries = make([]bool, shards), slices.Repeat([]expiry{{crdt.MinTime, crdt.MaxTime, crdt.MaxTime}}, shards)
+	for shard := range f.parked {
+		f.parked[shard] = !r.Tracks(keyspace.ShardID(shard))
+	}
 	return f
 }
 
@@ -257,7 +268,7 @@ func (r Reader) fold(offset int64, first bool) (expired bool) {
 		return r.keep(offset, first)
 	}
 	hash := xxh3.Hash(s.op.slot.Key)
-	shard := keyspace.ShardOfHash(hash, len(f.batches))
+	shard := f.shards.OfHash(hash)
 	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
 		return false
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/inherit"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -95,7 +94,7 @@ func (r Reader) keepConverted(offset int64, d crdt.Delta, first bool) (expired b
 		r.broadcast(offset, &kept)
 		return false
 	}
-	shard := keyspace.ShardOf(s.stage.Keys().ShardKey(kept.slot.Key), len(f.batches))
+	shard := f.shards.Of(s.stage.Keys().ShardKey(kept.slot.Key))
 	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
 		return false
 	}

@@ -272,7 +272,7 @@ func (r Reader) keep(offset int64, first bool) (expired bool) {
 		r.broadcast(offset, &kept)
 		return false
 	}
-	shard := keyspace.ShardOfHash(kept.keyHash, len(f.batches))
+	shard := f.shards.OfHash(kept.keyHash)
 	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
 		return false
 	}

@@ -78,9 +78,9 @@ func boundIn(v crdt.Value) (ms int64, ok bool) {
 
 // broadcast adds a sweep to the batches of all shards that lack it.
 func (r Reader) broadcast(offset int64, sweep *keptRecord) {
-	for shard, batch := range r.feed.batches {
+	for _, shard := range r.feed.shards.IDs() {
 		if offset >= r.fed.shards[shard].taken.Offset && !r.feed.parked[shard] {
-			r.feed.bytes += sweep.into(batch[r.fed.batch])
+			r.feed.bytes += sweep.into(r.feed.batches[shard][r.fed.batch])
 		}
 	}
 }

@@ -256,7 +256,7 @@ func (n *Node) checkPins() error {
 		have[p.Name] = p.Version
 	}
 	for _, e := range n.local.Get(0).State().Registry().Jobs() {
-		for _, p := range e.Pinned {
+		for _, p := range job.WithShards(e.Pinned, keyspace.ShardRange{}) {
 			if have[p.Name] < p.Version {
 				return fmt.Errorf("%w: job %s uses %s in version %d, but this build has version %d; upgrade this node", ErrTooOld, e.Name, p.Name, p.Version, have[p.Name])
 			}
@@ -319,7 +319,7 @@ func (n *Node) wire() (err error) {
 	o.Emission = n.emission
 	n.scans = repair.NewScans(taggingOpener{n}, n.o.Config.Data, gatherScans)
 	n.emissionMetrics = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
-	n.courier = feeding.NewCourier(n.env.Router, n.o.Config.Shards, n.takesFeeds)
+	n.courier = feeding.NewCourier(n.env.Router, n.parallelism, n.takesFeeds)
 	n.feedingMetrics = feeding.NewMetrics(n.metrics.Now)
 	n.server = service.New(o)
 	if !c.Witness() {

@@ -97,6 +97,9 @@ func (n *Node) attach(r *replica.Replica) {
 	}
 }
 
+// parallelism returns the number of a generation's shards.
+func (n *Node) parallelism(id crdt.GenerationID) int { return n.env.Router.ShardsOf(id).Count }
+
 // takesFeeds reports whether a shard's format has shard.Feeds. Shard 0 stands for those that are not here.
 func (n *Node) takesFeeds(id keyspace.ShardID) bool {
 	st := cmp.Or(n.env.Router.State(id), n.env.Router.State(0))

@@ -106,7 +106,7 @@ func (s *sender) Look() (stepdown.Shard, bool) {
 		ID: s.replica.Shard(), Epoch: uint64(st.Epoch()), Outlets: map[stepdown.Outlet]string{}, Due: s.due(), Flips: s.flips,
 	}
 	for _, g := range st.Generations() {
-		if g.Regional() || !g.Plan.Needs().Shards {
+		if g.Regional() || g.Keyless || !g.Plan.Needs().Shards {
 			continue
 		}
 		if g.AbsentSources(s.node.o.Config.RegionID()) > 0 {

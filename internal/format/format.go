@@ -66,6 +66,7 @@ const (
 	LeanJoins   = 18 // a join stores no duplicates, and no rows that can't be the maximum that they are joined with
 	Registers   = 18 // a later stage keeps the registers of approx_distinct in sorted slots
 	WholeJoins  = 18 // jobs pin the versions in which a join keeps all its rows
+	Parallelism = 18 // a generation may run on a range of the shards
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

@@ -38,8 +38,9 @@ type Spec struct {
 	BeganTag string
 	// Siblings, if set, returns the job's other generations that write to the sink now. They come and go while the outlet is open.
 	Siblings func() []*plan.Stage
-	Shard    uint32
-	Shards   int // of the deployment; only rows of a later stage name it
+	// Shard is an index in the generation's range, which has Shards of them. Only rows of a later stage name the two.
+	Shard  uint32
+	Shards int
 	// Epoch is the one that rows are sent under. With 0 the outlet writes no rows: it only ends the region's earlier outlet and reads
 	// the cursor, whichever region owns the shard now. A Watched one can also commit that cursor again.
 	Epoch uint64

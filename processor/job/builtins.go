@@ -80,6 +80,7 @@ var builtins = slices.Concat(aggregateVersions(), sinkVersions(), functionVersio
 	{"syntax.lists", 1, 7},
 	{longPin, 1, format.LongExprs},
 	{maxLagPin, 1, format.MaxLag},
+	{parallelismPin, 1, format.Parallelism},
 	{"table", 1, 10},
 	{plan.DeletesPin, 1, format.TTL},
 	{"time", 1, 1},
@@ -126,6 +127,9 @@ const UnknownFormat = math.MaxUint32
 
 // Format returns the first shard format whose builds all have the version.
 func (p Pinned) Format() uint32 {
+	if p.ofShards() {
+		return format.Parallelism
+	}
 	for _, b := range builtins {
 		if b.name == p.Name && b.version == p.Version {
 			return b.format

@@ -79,6 +79,7 @@ type Job struct {
 	sourcesAt      map[int]position // in the file, by input
 	hasSinkRules   bool             // see sinkRulesPin
 	namedEdition   edition.Edition  // "" unless the file has one
+	parallelism    int              // as in plan.Plan
 	saysIdleAfter  []int            // the inputs for which the file does
 	foldAt         position
 	unfit          strict.ErrorList // for RequireNames

@@ -99,7 +99,7 @@ type taken struct {
 }
 
 func (p *parser) root(root *yaml.Node) {
-	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas", "scope", "regions", "edition"}
+	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas", "scope", "regions", "edition", "parallelism"}
 	if p.job.versions.has("fold") {
 		known = append(known, "fold")
 	}
@@ -133,6 +133,7 @@ func (p *parser) root(root *yaml.Node) {
 	if s := m["side_outputs"]; s.Given() {
 		p.sideOutputs(s.Value)
 	}
+	p.parallelism(m["parallelism"])
 }
 
 func isTrue(n *yaml.Node) bool {

@@ -37,7 +37,9 @@ func (v versions) those(names ...string) []string { return lists.Filter(names, v
 func versionsOf(pins []Pinned) versions {
 	v := maps.Clone(firstVersions)
 	for _, p := range pins {
-		v[p.Name] = p.Version
+		if !p.ofShards() {
+			v[p.Name] = p.Version
+		}
 	}
 	if v.of("time") > 1 && !v.has("zones") {
 		v["zones"] = 1 // they came together, and a job without a zone pins only the one
@@ -90,6 +92,7 @@ const (
 	maxLagPin  = syntaxPin + "max_lag"
 
 	namedEditionPin = syntaxPin + "edition"
+	parallelismPin  = syntaxPin + "parallelism"
 )
 
 // SyntaxPins returns those of the job's Builtins that a build needs to read its file.
@@ -114,6 +117,9 @@ func (j *Job) SyntaxPins() (pins []Pinned) {
 	}
 	if j.Emit.MaxLag > 0 {
 		pins = append(pins, Pinned{maxLagPin, 1})
+	}
+	if j.parallelism > 0 {
+		pins = append(pins, Pinned{parallelismPin, 1})
 	}
 	return pins
 }

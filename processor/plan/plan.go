@@ -21,6 +21,8 @@ type Plan struct {
 	SQLNulls bool  // see expr.Checker
 	Start    Start // as the file says it
 	Scope    Scope
+	// Parallelism is the number of shards that the file asks for, or 0. The catalog has the range that a generation runs on.
+	Parallelism int
 
 	// TTL is how long an event counts, or 0. ForgetsDeletes says of a job without one that its tables keep deletes only for Retention.
 	TTL            int64
@@ -59,6 +61,19 @@ func (p *Plan) First() *Stage { return p.Stages[0] }
 
 // Last returns the stage whose results are the job's.
 func (p *Plan) Last() *Stage { return p.Stages[len(p.Stages)-1] }
+
+// NeedsAllShards says why the job can't be rescaled, and so runs on all shards. It returns "" for any other job.
+func (p *Plan) NeedsAllShards() string {
+	switch {
+	case p.Pipe != nil:
+		return "it is a pipe, which has no keys"
+	case p.Fold != nil:
+		return "the state of a fold can't move to other shards"
+	case len(p.Emit.TopicsByShard()) > 0:
+		return "a sink is partitioned by shard"
+	}
+	return ""
+}
 
 // Stage takes the records of its inputs through their steps, and hands them to one body.
 type Stage struct {

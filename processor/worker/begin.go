@@ -9,32 +9,33 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 )
 
 // begin asks the shards for their points and creates the feed.
 func (t *task) begin(ctx context.Context, list []Source) error {
-	shards := t.f.w.config.Shards
-	t.feed = processor.NewBatcher(t.f.job, t.f.id, t.f.origin, shards)
-	t.targets = make([]*target, shards)
+	t.feed = processor.NewRangeBatcher(t.f.job, t.f.id, t.f.origin, t.f.shards)
 	byShard, err := t.points(ctx)
 	if err != nil {
 		return err
 	}
 	list, t.waiting = t.f.splitDeferred(time.Now(), list, byShard)
-	for shard := range t.targets {
-		t.targets[shard] = &target{shard: shard, horizon: crdt.MinTime, flushed: time.Now(), flags: make(map[crdt.Source]crdt.Mark), wanted: make(map[crdt.Source]int64)}
-		if byShard[shard] == nil {
-			t.feed.Park(shard)
+	for _, id := range t.f.shards.Trackers() {
+		to := &target{shard: int(id), keyless: !t.f.shards.Has(id), horizon: crdt.MinTime, flushed: time.Now(),
+			flags: make(map[crdt.Source]crdt.Mark), wanted: make(map[crdt.Source]int64)}
+		if byShard[id] == nil {
+			t.feed.Park(to.shard)
 		} else {
-			t.targets[shard].horizon = byShard[shard].Horizon
+			to.horizon = byShard[id].Horizon
 		}
+		t.targets = append(t.targets, to)
 	}
 	now := time.Now()
 	t.passed = crdt.MaxTime
 	for _, s := range list {
-		at := make([]crdt.Point, shards)
+		at := make([]crdt.Point, len(byShard))
 		for shard, progress := range byShard {
 			if progress == nil {
 				continue
@@ -87,7 +88,7 @@ func (t *task) findFlags(byShard []*Progress) {
 		}
 		for _, s := range progress.Idle {
 			if t.inputs[key{int(s.Input), partition(s)}] != nil {
-				t.targets[shard].flags[s] = progress.Points[s].Mark()
+				t.target(shard).flags[s] = progress.Points[s].Mark()
 			}
 		}
 	}
@@ -96,7 +97,7 @@ func (t *task) findFlags(byShard []*Progress) {
 // points asks the task's shards for their points. The main task parks shards that do not answer in time, and leaves their places in the
 // result nil.
 func (t *task) points(ctx context.Context) ([]*Progress, error) {
-	out := make([]*Progress, t.f.w.config.Shards)
+	out := make([]*Progress, t.f.shards.End())
 	errs := make([]error, len(out))
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -160,12 +161,20 @@ func (t *task) awaitAnswers(asked int, answers <-chan int, began time.Time, aban
 	}
 }
 
-// skips reports whether another task feeds the shard.
+// skips reports whether another task feeds the shard, or none has to.
 func (t *task) skips(shard int) bool {
 	if t.only >= 0 {
 		return shard != t.only
 	}
-	return t.f.isParked(shard)
+	return !t.f.shards.Tracks(keyspace.ShardID(shard)) || t.f.isParked(shard)
+}
+
+// target returns that of a shard, or nil if the shard does not track the generation.
+func (t *task) target(shard int) *target {
+	if i, ok := slices.BinarySearchFunc(t.targets, shard, func(to *target, shard int) int { return to.shard - shard }); ok {
+		return t.targets[i]
+	}
+	return nil
 }
 
 // awaitPeers waits until a source that another region was ahead in can be worked, and then returns errRestart.

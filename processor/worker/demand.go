@@ -94,7 +94,13 @@ func (t *task) demanded(d demand, now time.Time) bool {
 		}
 		return true
 	}
-	to := t.targets[d.Shard]
+	to := t.target(d.Shard)
+	if to == nil {
+		if d.ByKeys() {
+			d.answers <- nil
+		}
+		return false
+	}
 	if d.ByKeys() {
 		d.answers <- t.readKeys(to, d.Keys, now)
 		return to.read

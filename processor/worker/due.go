@@ -153,6 +153,9 @@ func (t *task) passTime(now time.Time) {
 		t.closed = now
 	}
 	for _, to := range t.targets {
+		if to.keyless {
+			continue
+		}
 		if to.moved && !to.passes && (!t.acts || to.arrived.IsZero()) {
 			to.arrived = now
 		}

@@ -13,8 +13,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -26,6 +28,7 @@ type feeder struct {
 	id     crdt.GenerationID
 	origin crdt.RegionID // the region whose sources these are
 	log    log.Readable  // where they are read from
+	shards keyspace.ShardRange
 	file   []byte
 	suffix string // see Assigned
 	logger hclog.Logger
@@ -94,7 +97,7 @@ func (f *feeder) expire(s crdt.Source, offset int64) {
 
 func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f := &feeder{w: w, job: j, id: a.Generation, origin: a.Origin, log: w.log(a.Origin), file: a.File, suffix: a.Suffix,
-		logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1)}
+		shards: job.ShardsOf(a.Pinned, w.config.Shards), logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1)}
 	f.limiter.setRate(time.Now(), a.Rate)
 	if f.copied() {
 		f.logger = f.logger.With("of", a.Origin)

@@ -131,7 +131,7 @@ func sourcesOf(a *crdt.Advance) (out []crdt.Source) {
 
 // replied handles a shard's answer.
 func (t *task) replied(r reply) error {
-	to := t.targets[r.shard]
+	to := t.target(r.shard)
 	to.inFlight, to.bytes = nil, 0
 	to.note(time.Since(to.flushed))
 	t.updateMemory()

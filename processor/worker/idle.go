@@ -84,7 +84,7 @@ func (t *task) askHorizons(ctx context.Context) map[int]int64 {
 	out := map[int]int64{}
 	ctx, cancel := context.WithTimeout(ctx, sideCallWithin)
 	defer cancel()
-	for shard := range t.f.w.config.Shards {
+	for shard := range t.f.shards.End() {
 		if _, here := t.f.w.region.Horizon(shard, t.f.id); here || t.skips(shard) {
 			continue
 		}
@@ -112,7 +112,7 @@ func (t *task) expire() error {
 // ended takes the logs' ends and the shards' horizons.
 func (t *task) ended(e ends) {
 	for shard, h := range e.horizons {
-		t.targets[shard].horizon = max(t.targets[shard].horizon, h)
+		t.target(shard).horizon = max(t.target(shard).horizon, h)
 	}
 	for _, s := range t.sources {
 		end, ok := e.of[partition(s.ID)]
@@ -271,7 +271,7 @@ func (t *task) sendFlags(ctx context.Context, group *errgroup.Group, to *target,
 // flagsAnswered handles a shard's answer. A shard that can't remove its idle flags because it takes no writes is left behind, as if
 // it took no records.
 func (t *task) flagsAnswered(x flagResult) error {
-	to := t.targets[x.shard]
+	to := t.target(x.shard)
 	to.flagging = false
 	switch {
 	case x.err != nil && !x.idle:

@@ -38,7 +38,7 @@ func (t *task) abandonSlowFlushes(now time.Time) {
 	least := t.f.w.config.ParkAfter
 	if t.only >= 0 {
 		// This task holds up others only by the memory it uses. The shard's next task uses none before the shard answers.
-		if to := t.targets[t.only]; to.inFlight != nil && now.Sub(to.flushed) >= 10*least && t.f.w.memory().Full(t.held) {
+		if to := t.target(t.only); to.inFlight != nil && now.Sub(to.flushed) >= 10*least && t.f.w.memory().Full(t.held) {
 			to.abandon()
 		}
 		return

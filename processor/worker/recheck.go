@@ -45,8 +45,8 @@ func (f *feeder) unfit() (out []Source) {
 // would be stopped again at once. All shards must answer.
 func (f *feeder) fits(ctx context.Context, c log.Cluster, s Source) error {
 	var furthest, least crdt.Point
-	for shard := range f.w.config.Shards {
-		progress, err := f.w.region.Points(ctx, shard, f.id)
+	for _, shard := range f.shards.Trackers() {
+		progress, err := f.w.region.Points(ctx, int(shard), f.id)
 		if err != nil {
 			return err
 		}

@@ -43,7 +43,7 @@ type task struct {
 	sources     []*source
 	inputs      map[key]*source
 	waiting     []crdt.Source // left out for now: another region is ahead in them
-	targets     []*target     // by shard
+	targets     []*target     // of the shards that track the generation, in order
 	side        side
 	batch       int                       // bytes that a shard's batch may grow to
 	remainder   *fetched                  // the rest of a poll that filled a batch; nil for none
@@ -101,6 +101,7 @@ type source struct {
 // target is what the task knows of a shard that it feeds.
 type target struct {
 	shard    int
+	keyless  bool  // it only keeps the points, so no row waits for it
 	horizon  int64 // as last heard of
 	flushed  time.Time
 	took     time.Duration         // of the last flush
@@ -449,7 +450,7 @@ func (t *task) tick(ctx context.Context, group *errgroup.Group) {
 		offsets[s.ID] = p.Offset
 	}
 	if t.only >= 0 {
-		if t.ending == nil && t.f.caughtUp(offsets, t.targets[t.only].took > 0) {
+		if t.ending == nil && t.f.caughtUp(offsets, t.target(t.only).took > 0) {
 			t.end(errDone)
 		}
 		return

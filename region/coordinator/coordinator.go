@@ -283,7 +283,7 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 		}
 	}
 	todo = append(todo, lineagesOf(untold)...)
-	for _, e := range reg.Jobs() {
+	for _, e := range jobsOn(reg, state.Shard) {
 		g := state.Generation(e.Generation)
 		decided := reg.Decided(e.Generation)
 		switch {
@@ -298,6 +298,11 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 		}
 	}
 	return append(todo, slices.DeleteFunc(untold, tellsLineages)...)
+}
+
+// jobsOn lists the live generations that a shard is told of.
+func jobsOn(reg *registry.Registry, id keyspace.ShardID) []registry.Entry {
+	return slices.DeleteFunc(reg.Jobs(), func(e registry.Entry) bool { return !e.TrackedBy(id) })
 }
 
 // lineagesOf returns the command among tells that goes after drops and before all else. A generation must know its start and its
@@ -316,16 +321,16 @@ func tellsLineages(c shard.Command) bool {
 
 // Everything lists the commands that bring a shard up to date with the registry, whatever it knows already. It is a pure
 // function.
-func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
+func Everything(reg *registry.Registry, id keyspace.ShardID, self crdt.RegionID) []shard.Command {
 	tells := shard.TellAll(reg)
 	var todo []shard.Command
 	for _, e := range reg.After(0) {
-		if e.Op == registry.JobAdded && reg.Gone(e.Generation, e.Name) {
+		if e.Op == registry.JobAdded && e.TrackedBy(id) && reg.Gone(e.Generation, e.Name) {
 			todo = append(todo, &shard.DropGeneration{ID: e.Generation})
 		}
 	}
 	todo = append(todo, lineagesOf(tells)...)
-	for _, e := range reg.Jobs() {
+	for _, e := range jobsOn(reg, id) {
 		todo = append(todo, addGeneration(e), updateGeneration(e))
 		todo = append(todo, addBorrowed(reg, e, nil, self)...)
 		if reg.HasDecided(e.Generation) {
@@ -354,7 +359,7 @@ func Settled(reg *registry.Registry, states []*shard.State) uint64 {
 	behind := func(state *shard.State) bool {
 		return state != nil && (len(state.Untold(reg)) > 0 ||
 			slices.ContainsFunc(state.Generations(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) ||
-			slices.ContainsFunc(reg.Jobs(), func(live registry.Entry) bool {
+			slices.ContainsFunc(jobsOn(reg, state.Shard), func(live registry.Entry) bool {
 				g := state.Generation(live.Generation)
 				return g == nil || outdated(g, live)
 			}))

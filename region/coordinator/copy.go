@@ -57,7 +57,7 @@ func (c *Coordinator) decideCopy(ctx context.Context, reg *registry.Registry, g 
 // lacksConverted reports whether a generation has converted state of this region that a shard has yet to get back, as after a restore.
 func (c *Coordinator) lacksConverted(reg *registry.Registry, of *shard.Generation) bool {
 	had := reg.Inheritance(of.ID).HasConverted(c.o.Region)
-	return had && !of.Regional() && slices.ContainsFunc(keyspace.Shards(c.o.Shards.Shards()), func(shardID keyspace.ShardID) bool {
+	return had && !of.Regional() && slices.ContainsFunc(of.Shards.Trackers(), func(shardID keyspace.ShardID) bool {
 		st := c.o.Shards.State(shardID)
 		if st == nil {
 			return false

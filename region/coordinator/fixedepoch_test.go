@@ -88,7 +88,7 @@ func TestAShardThatMissedTheFileOfAnOwnerLosesTheFixedEpoch(t *testing.T) {
 	}
 	f.wantFixedEpoch(false, f.c.registry(), 0, 1)
 
-	f.send(2, Everything(f.c.registry(), "a")...)
+	f.send(2, Everything(f.c.registry(), 2, "a")...)
 	if todo := Lacking(f.c.registry(), f.shards.State(2), "a"); len(todo) > 0 {
 		t.Errorf("a shard without a copy here still lacks a %T", todo[0])
 	}

@@ -23,7 +23,7 @@ type told struct {
 func (c *Coordinator) tell(ctx context.Context, id keyspace.ShardID, reg *registry.Registry) {
 	before := c.told[id]
 	c.told[id] = told{} // a command that fails may still take effect
-	list := Everything(reg, c.o.Region)
+	list := Everything(reg, id, c.o.Region)
 	for _, k := range registry.Tells {
 		if t := k.Of(reg); t.Empty() && t.AsOf() != (crdt.GenerationID{}) && c.o.Shards.State(0).Format >= uint32(k.Format) {
 			list = append(list, t) // the shard may know of an entry that was rolled back

@@ -27,7 +27,7 @@ func (n outletID) command(c outbox.Command) shard.Command { return outbox.To(n.s
 // spec describes an outlet of a generation under an epoch, or under 0 one that writes nothing.
 func (e *Emission) spec(g *shard.OutletView, outlet string, epoch election.Epoch) emit.Spec {
 	c := e.c.Replica.Config()
-	return emit.Spec{Region: string(c.Self), Stage: g.Spec, Generation: g.ID, Shard: uint32(c.Shard), Shards: c.Shards,
+	return emit.Spec{Region: string(c.Self), Stage: g.Spec, Generation: g.ID, Shard: uint32(g.Shards.Index(c.Shard)), Shards: g.Shards.Count,
 		Epoch: uint64(epoch), Sinks: g.Plan.Emit.SinksOf(outlet), SharedTarget: g.Outbox.SharedTarget}
 }
 

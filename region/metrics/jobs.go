@@ -51,7 +51,7 @@ type timesByJob map[string]jobTimes
 // add takes up another shard.
 func (all timesByJob) add(st *shard.State) {
 	for _, g := range st.Generations() {
-		if !g.Plan.Needs().Time || g.Dormant() {
+		if !g.Plan.Needs().Time || g.Dormant() || g.Keyless {
 			continue
 		}
 		name := st.NameOf(g)

@@ -22,7 +22,7 @@ type stagesByName map[stageName]*stageSum
 // add takes up another shard.
 func (all stagesByName) add(r *replica.Replica, st *shard.State) {
 	for _, g := range st.Generations() {
-		if g.Stages() == 1 || g.Dormant() {
+		if g.Stages() == 1 || g.Dormant() || g.Keyless {
 			continue
 		}
 		sums := make([]*stageSum, g.Stages())

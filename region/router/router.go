@@ -76,6 +76,14 @@ func New(o Options) *Router {
 // Shards returns how many shards there are.
 func (r *Router) Shards() int { return r.o.Local.Shards() }
 
+// ShardsOf returns the range of a generation. That is all shards if this node's copy of the catalog does not have it.
+func (r *Router) ShardsOf(id crdt.GenerationID) keyspace.ShardRange {
+	if first := r.State(0); first != nil {
+		return first.Registry().ShardsOf(id, r.Shards())
+	}
+	return keyspace.AllShards(r.Shards())
+}
+
 // Local returns this node's replicas.
 func (r *Router) Local() *Local { return r.o.Local }
 

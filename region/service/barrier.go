@@ -31,12 +31,12 @@ type barrierService struct {
 	*Server
 }
 
-// atAllLeaders calls one method of the service at the leader of each shard.
-func atAllLeaders[In, Out any](ctx context.Context, s *Server, request func(keyspace.ShardID) *In,
+// atAllLeaders calls one method of the service at the leader of each shard of a range. The results are by index.
+func atAllLeaders[In, Out any](ctx context.Context, s *Server, shards keyspace.ShardRange, request func(keyspace.ShardID) *In,
 	local func(barrierService, context.Context, *In) (*Out, error),
 	remote func(mirrorv1.BarrierServiceClient, context.Context, *In, ...grpc.CallOption) (*Out, error),
 ) (all []*Out, err error) {
-	answers := workflow.Each(keyspace.Shards(s.o.Router.Shards()), workflow.All, func(id keyspace.ShardID) (out *Out, err error) {
+	answers := workflow.Each(shards.IDs(), workflow.All, func(id keyspace.ShardID) (out *Out, err error) {
 		err = s.o.Router.AtLeader(ctx, id, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
 			if here != nil {
 				out, err = local(barrierService{Server: s}, ctx, request(id))
@@ -129,31 +129,31 @@ func (s barrierService) passStages(ctx context.Context, b *mirrorv1.Barrier, ver
 	if err != nil {
 		return "", err
 	}
-	if len(b.GetShards()) != s.o.Shards {
-		return "", status.Errorf(codes.InvalidArgument, "the barrier has %d shards; expected %d", len(b.GetShards()), s.o.Shards)
-	}
 	st := s.o.Router.State(0)
 	g := st.Generation(id)
 	if g == nil || g.Regional() || !barrier.Agrees(st, id, b) {
 		return "", status.Errorf(codes.FailedPrecondition, "region %s has another version of the job", s.o.Region)
 	}
+	if len(b.GetShards()) != g.Shards.Count {
+		return "", status.Errorf(codes.InvalidArgument, "the barrier has %d shards; expected %d", len(b.GetShards()), g.Shards.Count)
+	}
 	request := func(shard keyspace.ShardID) *mirrorv1.PassShardRequest {
 		return &mirrorv1.PassShardRequest{
-			Deployment: s.o.Deployment, Shard: uint32(shard), Generation: id[:], Sources: b.Sources, Progress: b.Shards[shard], Stage: b.Stage, Verify: verify,
+			Deployment: s.o.Deployment, Shard: uint32(shard), Generation: id[:], Sources: b.Sources, Progress: b.Shards[g.Shards.Index(shard)], Stage: b.Stage, Verify: verify,
 		}
 	}
 	for ; int(b.Stage) < g.Stages(); b.Stage++ {
 		if time.Now().After(until) {
 			return "the job's next stage", nil
 		}
-		shards, err := atAllLeaders(ctx, s.Server, request, barrierService.PassShard, mirrorv1.BarrierServiceClient.PassShard)
+		shards, err := atAllLeaders(ctx, s.Server, g.Shards, request, barrierService.PassShard, mirrorv1.BarrierServiceClient.PassShard)
 		if err != nil {
 			return "", err
 		}
 		for i, shard := range shards {
 			b.Shards[i].Index, b.Shards[i].Passed = shard.GetIndex(), shard.GetWaitsFor() == ""
 			if waitsFor == "" && shard.GetWaitsFor() != "" {
-				waitsFor = fmt.Sprintf("%s (shard %d)", shard.GetWaitsFor(), i)
+				waitsFor = fmt.Sprintf("%s (shard %d)", shard.GetWaitsFor(), g.Shards.At(keyspace.ShardID(i)))
 			}
 		}
 		if waitsFor != "" {

@@ -66,6 +66,10 @@ func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) 
 	if j, err = s.pin(ctx, name, j, format, regions); err != nil {
 		return nil, findingsOf(err)
 	}
+	ofShards, err := checkParallelism(s.o.Router.State(0).Registry(), j, s.o.Shards)
+	if err != nil {
+		return nil, findings{problems: []string{name + ": " + err.Error()}}
+	}
 	problems, ofSinks := s.checkSinks(name, j)
 	if problems != nil {
 		return nil, findings{problems: problems}
@@ -88,7 +92,7 @@ func (s jobService) checkParsed(ctx context.Context, name string, j *plan.Plan) 
 	if _, err = s.copiesToStart(j, s.before...); err == nil {
 		warnings, err = s.o.Coordinator.Check(ctx, j, s.before...)
 	}
-	warnings = slices.Concat(j.Review.Warnings, lacking, ofSinks, ofRegions, ofTargets, s.unwritable(j), s.waitWarnings(j), s.scopeWarnings(j), warnings)
+	warnings = slices.Concat(j.Review.Warnings, lacking, ofShards, ofSinks, ofRegions, ofTargets, s.unwritable(j), s.waitWarnings(j), s.scopeWarnings(j), warnings)
 	if err != nil {
 		return nil, findings{problems: []string{name + ": " + err.Error()}, warnings: warnings}
 	}
@@ -105,7 +109,7 @@ func (s jobService) pin(ctx context.Context, name string, j *plan.Plan, format u
 		return nil, tooNew{fmt.Errorf("%s: the job's use of `emit.sinks`, `side_outputs`, or a window's `every` or `count` needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`", name, needs)}
 	}
 	if needs := j.Review.SyntaxFormat; needs > max(format, 1) {
-		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `edition`, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
+		return nil, tooNew{fmt.Errorf("%s: the job file needs storage format %d, which is not in force in every region: run `watershed upgrade --to %[2]d`. The file uses at least one of these features: YAML aliases, an expression beyond %[3]d bytes, `edition`, `parallelism`, `scope`, `retention: forever`", name, needs, job.MaxExpressionBytes)}
 	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	live, runs := s.o.Router.State(0).Registry().Serving(j.Name)
@@ -473,8 +477,8 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 		warnOfFile(out, sharedTargetWarnings(g, states)...)
 		out.Outage = outageOf(states[0], g)
 	}
-	for i, st := range states {
-		if st == nil && stands[keyspace.ShardID(i)].GetState() == nil || st != nil && st.Generation(e.Generation) == nil {
+	for _, id := range job.ShardsOf(e.Pinned, len(states)).Trackers() {
+		if st := states[id]; st == nil && stands[id].GetState() == nil || st != nil && st.Generation(e.Generation) == nil {
 			warn(out, "not every shard of "+s.o.Region+" has been told of the job yet")
 			break
 		}

@@ -108,7 +108,7 @@ func (l *jobLook) addShard(st *shard.State, number uint32, waits []emission.Wait
 		j.AllInvalid = j.AllInvalid || number == 0 && allInvalid(g.Points())
 		j.Job.ChangedRows += uint64(g.Pending())
 		switch at := g.Result().Watermark; {
-		case !g.Plan.Needs().Time || at == crdt.MaxTime:
+		case g.Keyless || !g.Plan.Needs().Time || at == crdt.MaxTime:
 		case at == crdt.MinTime:
 			j.Incomplete = true
 		case j.Job.WatermarkMs == nil || at < *j.Job.WatermarkMs:

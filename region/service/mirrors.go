@@ -35,7 +35,8 @@ func topicWriters(st *shard.State) (list []topicWriter) {
 		if g.Regional() || !g.Sends() {
 			continue
 		}
-		for outlet, box := range g.Outboxes() {
+		for _, view := range st.Sinks(g) {
+			outlet, box := view.Outbox.Outlet, &view.Outbox
 			for _, sink := range g.Plan.Emit.SinksOf(outlet) {
 				if t := sinks.TraitsOf(sink); t.Topic != "" && t.Flat != nil && box.EveryRegion(g.Plan) && box.Serves() {
 					list = append(list, topicWriter{g.ID, outlet, t.Topic, t.Flat.Upsert})
@@ -103,7 +104,7 @@ func (s *Server) noteBarriers(ctx context.Context, topic string) (list []*mirror
 		request := func(id keyspace.ShardID) *mirrorv1.NoteRequest {
 			return &mirrorv1.NoteRequest{Deployment: s.o.Deployment, Shard: uint32(id), Generation: w.generation[:], Outlet: w.outlet}
 		}
-		notes, err := atAllLeaders(ctx, s, request, barrierService.Note, mirrorv1.BarrierServiceClient.Note)
+		notes, err := atAllLeaders(ctx, s, st.Generation(w.generation).Shards, request, barrierService.Note, mirrorv1.BarrierServiceClient.Note)
 		if err != nil {
 			return nil, err
 		}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/replica"
@@ -50,7 +49,7 @@ func (s shardService) OldRows(ctx context.Context, in *regionv1.OldRowsRequest) 
 
 // oldRows is shard.Snapshot.OldRows for all shards.
 func (s *Server) oldRows(ctx context.Context, id crdt.GenerationID, input int, before registry.Offsets) (sum shard.OldRows, err error) {
-	for _, shardID := range keyspace.Shards(s.o.Router.Shards()) {
+	for _, shardID := range s.o.Router.ShardsOf(id).IDs() {
 		in := &regionv1.OldRowsRequest{Deployment: s.o.Deployment, Shard: uint32(shardID), Generation: id[:], Input: uint32(input), Before: before.AppendTo(nil)}
 		var out *regionv1.OldRowsResponse
 		// A scan may take longer than the router allows for one attempt.

@@ -9,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/offsets"
-	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -97,7 +96,7 @@ func stagesFollow(id, serving crdt.GenerationID, now, earlier []*shard.State) bo
 			continue
 		}
 		g, served := st.Generation(id), earlier[i].Generation(serving).Result()
-		if g == nil || served == nil || g.Stages() == 1 {
+		if g == nil || served == nil || g.Stages() == 1 || g.Keyless {
 			continue
 		}
 		if g.Queried() && !g.Result().ForQueries().Fed() {
@@ -132,9 +131,9 @@ func (s *Server) reading(ctx context.Context, g registry.Generation) (r reading)
 		there := func(p *watershedv1.SourcePoint) bool { return p.GetRegion() == string(region) }
 		want := lists.Count(r.sources, func(src *watershedv1.JobSource) bool { return there(src.GetPoint()) })
 		known := first != nil && first.Declared(region)
-		for i, st := range states {
-			if st == nil {
-				known = known && lists.Count(stands[keyspace.ShardID(i)].GetState().GetPoints(), there) == want
+		for _, id := range s.o.Router.ShardsOf(g.ID).Trackers() {
+			if st := states[id]; st == nil {
+				known = known && lists.Count(stands[id].GetState().GetPoints(), there) == want
 			} else {
 				known = known && st.Generation(g.ID) != nil && st.Generation(g.ID).SourceCount(region) == want
 			}

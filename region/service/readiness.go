@@ -121,9 +121,10 @@ func (s *Server) sinkChecks(ref jobRef, g *shard.Generation) []standby.Check {
 
 // trialSpec describes one of a job's sinks for an emit.Trier.
 func (s *Server) trialSpec(ref jobRef, j *plan.Plan, sink job.Sink) emit.Spec {
+	shards := job.ShardsOf(ref.entry.Pinned, s.o.Shards).Count
 	spec := emit.Spec{
 		Deployment: s.o.Deployment, Region: s.o.Region, Stage: j.Last(), Generation: ref.generation.ID, Tag: ref.entry.Tag.Suffix(),
-		Shard: uint32(s.o.Shards - 1), Shards: s.o.Shards, Sinks: []job.Sink{sink},
+		Shard: uint32(shards - 1), Shards: shards, Sinks: []job.Sink{sink},
 	}
 	// Another region in the target is no obstacle if the owner would take it over.
 	spec.SharedTarget = s.o.Router.State(0).Format >= format.SinkWriters && j.FallsBackToOwner(job.OutletOf(sink))

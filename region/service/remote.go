@@ -103,10 +103,10 @@ func leastElsewhere(stands map[keyspace.ShardID]*regionv1.StandResponse) map[crd
 	return least
 }
 
-// remoteStates asks the leaders of shards without a replica here for their state. Shards whose leaders do not answer are missing
-// from out. all reports whether all answered.
+// remoteStates asks the leaders of a generation's shards without a replica here for their state. Shards whose leaders do not answer
+// are missing from out. all reports whether all answered.
 func (s *Server) remoteStates(ctx context.Context, id crdt.GenerationID) (out map[keyspace.ShardID]*regionv1.StandResponse, all bool) {
-	missing := lists.Filter(keyspace.Shards(s.o.Router.Shards()), func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })
+	missing := lists.Filter(s.o.Router.ShardsOf(id).IDs(), func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })
 	return s.atLeaders(ctx, id, missing, false)
 }
 

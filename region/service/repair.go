@@ -161,7 +161,7 @@ func (s *Server) pollRepair(ctx context.Context, order repairOrder, regions []st
 
 // unanswered counts the shards of which some outlet is missing from a list.
 func (s *Server) unanswered(order repairOrder, list []*watershedv1.SinkRepair) int {
-	return lists.Count(keyspace.Shards(s.o.Router.Shards()), func(id keyspace.ShardID) bool {
+	return lists.Count(s.o.Router.ShardsOf(crdt.GenerationID(order.GetGeneration())).IDs(), func(id keyspace.ShardID) bool {
 		return lists.Count(list, func(r *watershedv1.SinkRepair) bool { return slices.Contains(r.GetShards(), uint32(id)) }) < len(order.Outlets)
 	})
 }
@@ -202,7 +202,8 @@ func (s peerService) Repair(ctx context.Context, in *peerv1.RepairRequest) (*pee
 
 // repairHere gives an order to the leaders of this region's shards.
 func (s *Server) repairHere(ctx context.Context, order *peerv1.RepairOrder) (list []*watershedv1.SinkRepair) {
-	answers, _ := s.askLeaders(ctx, crdt.GenerationID(order.GetGeneration()), keyspace.Shards(s.o.Router.Shards()), true, order)
+	id := crdt.GenerationID(order.GetGeneration())
+	answers, _ := s.askLeaders(ctx, id, s.o.Router.ShardsOf(id).IDs(), true, order)
 	for _, answer := range answers {
 		list = append(list, answer.GetRepairs()...)
 	}

@@ -36,12 +36,12 @@ func (s *Server) restate(ctx context.Context, topic, region string, origin, loca
 		return nil
 	}
 	for _, g := range st.Generations() {
-		for outlet := range g.Outboxes() {
-			if !slices.Contains(emission.RestatedTopics(st, g.For(outlet)), topic) {
+		for _, sink := range st.Sinks(g) {
+			if !slices.Contains(emission.RestatedTopics(st, sink), topic) {
 				continue
 			}
-			c := outbox.To(outlet, &outbox.Repair{Generation: g.ID, Step: outbox.RepairRestate, Restatement: x})
-			if err := s.proposeOnAllShards(ctx, c); err != nil {
+			c := outbox.To(sink.Outbox.Outlet, &outbox.Repair{Generation: g.ID, Step: outbox.RepairRestate, Restatement: x})
+			if err := s.proposeOnAll(ctx, g.Shards.IDs(), c); err != nil {
 				return status.Errorf(codes.Unavailable, "keys of topic %s can't be restated yet: %v", topic, err)
 			}
 		}
@@ -49,16 +49,16 @@ func (s *Server) restate(ctx context.Context, topic, region string, origin, loca
 	return nil
 }
 
-func (s *Server) proposeOnAllShards(ctx context.Context, c shard.Command) error {
-	answers := workflow.Each(keyspace.Shards(s.o.Router.Shards()), workflow.All, func(id keyspace.ShardID) (shard.Result, error) {
+func (s *Server) proposeOnAll(ctx context.Context, shards []keyspace.ShardID, c shard.Command) error {
+	answers := workflow.Each(shards, workflow.All, func(id keyspace.ShardID) (shard.Result, error) {
 		return s.o.Router.Propose(ctx, id, c)
 	})
-	for id, a := range answers {
+	for i, a := range answers {
 		if a.Err != nil {
-			return fmt.Errorf("shard %d: %w", id, a.Err)
+			return fmt.Errorf("shard %d: %w", shards[i], a.Err)
 		}
 		if !a.Value.Code.Accepted() {
-			return fmt.Errorf("shard %d: %s", id, a.Value.Reason)
+			return fmt.Errorf("shard %d: %s", shards[i], a.Value.Reason)
 		}
 	}
 	return nil

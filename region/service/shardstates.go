@@ -19,9 +19,9 @@ import (
 func (s *Server) shardStates(ctx context.Context, id crdt.GenerationID, in *watershedv1.ShowJobRequest,
 	asked map[keyspace.ShardID]*regionv1.StandResponse,
 ) (list []*watershedv1.ShardState, next uint32) {
-	all := keyspace.Shards(s.o.Router.Shards())
+	left := lists.Filter(s.o.Router.ShardsOf(id).IDs(), func(id keyspace.ShardID) bool { return uint32(id) >= in.GetFromShard() })
 	var size answer.Page
-	for some := range slices.Chunk(all[min(in.GetFromShard(), uint32(len(all))):], read.AskAtOnce) {
+	for some := range slices.Chunk(left, read.AskAtOnce) {
 		stands := asked
 		if asked == nil {
 			missing := lists.Filter(some, func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })

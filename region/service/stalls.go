@@ -13,7 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -80,7 +79,7 @@ func (s jobService) ownStalls(ctx context.Context, name string) *watershedv1.Sho
 // addStalls asks the leaders of all shards for a generation's stalls and repairs. It warns of leaders that do not answer, of rows with an
 // overflowed topk, and of rows that are left out. withWaits adds the errors that its rows wait for.
 func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watershedv1.Job, withWaits bool) {
-	all := keyspace.Shards(s.o.Router.Shards())
+	all := s.o.Router.ShardsOf(id).Trackers()
 	answers, _ := s.atLeaders(ctx, id, all, true)
 	var silent []string
 	var overflowed, unfit, overdue uint64

@@ -10,7 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -49,8 +48,9 @@ func (s *Server) copyProgress(ctx context.Context, g registry.Generation) *water
 	if g.CopyOf == (crdt.GenerationID{}) {
 		return nil
 	}
-	stands, _ := s.atLeaders(ctx, g.ID, keyspace.Shards(s.o.Router.Shards()), true)
-	out := &watershedv1.CopyProgress{Shards: uint32(s.o.Router.Shards())}
+	shards := s.o.Router.ShardsOf(g.ID)
+	stands, _ := s.atLeaders(ctx, g.ID, shards.IDs(), true)
+	out := &watershedv1.CopyProgress{Shards: uint32(shards.Count)}
 	for _, stand := range stands {
 		if stand.GetCopy().GetCopying() {
 			out.ShardsLeft++
@@ -95,7 +95,7 @@ func (s *Server) recoverCopies(ctx context.Context, reg *registry.Registry) (due
 			if !h.HasConverted(c.Origin) || (!c.Done && !c.Lost) {
 				continue
 			}
-			arrived := len(s.copied(ctx, h.Generation, c.Origin).Shards) == s.o.Router.Shards()
+			arrived := len(s.copied(ctx, h.Generation, c.Origin).Shards) == len(s.o.Router.ShardsOf(h.Generation).Trackers())
 			if arrived && !c.Lost {
 				continue
 			}
@@ -133,7 +133,7 @@ func (s *Server) recordCutovers(ctx context.Context, reg *registry.Registry) (du
 func (s *Server) recordCutover(ctx context.Context, job string, id crdt.GenerationID, origin crdt.RegionID) error {
 	ctx, cancel := context.WithTimeout(ctx, cutoverWithin)
 	defer cancel()
-	for _, shardID := range keyspace.Shards(s.o.Router.Shards()) {
+	for _, shardID := range s.o.Router.ShardsOf(id).Trackers() {
 		at, err := s.o.Router.Points(ctx, shardID, id)
 		// After a restore, another region may still have a later copy, which the shard is about to take.
 		if err != nil || !at.Known || slices.ContainsFunc(at.Ahead, func(source crdt.Source) bool { return source.Region == origin }) {
@@ -166,7 +166,7 @@ type copiedOrigin struct {
 
 // copied asks the shards' leaders.
 func (s *Server) copied(ctx context.Context, id crdt.GenerationID, origin crdt.RegionID) copiedOrigin {
-	shards := keyspace.Shards(s.o.Router.Shards())
+	shards := s.o.Router.ShardsOf(id).Trackers()
 	stands, _ := s.atLeaders(ctx, id, shards, true)
 	out, extent := copiedOrigin{done: true}, switching.Nowhere()
 	for _, shardID := range shards {

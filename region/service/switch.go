@@ -57,10 +57,11 @@ func (s *Server) survey(ctx context.Context, in *peerv1.SurveyRequest) (*peerv1.
 	if !ok || !bytes.Equal(l.At[:], in.GetLineage()) {
 		return nil, status.Error(codes.Unavailable, "the region has not yet received the latest change to the job: try again")
 	}
-	out, shards := &peerv1.SurveyResponse{}, keyspace.Shards(s.o.Router.Shards())
+	out := &peerv1.SurveyResponse{}
 	for _, g := range l.Generations {
 		all := switching.Nowhere()
 		all.WholeFrom = wholeFrom(reg, l, g.ID)
+		shards := s.o.Router.ShardsOf(g.ID).Trackers()
 		stands, _ := s.atLeaders(ctx, g.ID, shards, true)
 		for _, id := range shards {
 			// One state gives both the lineage and the extent. So even a deposed leader tells the truth: under a hold no watermark moves.
@@ -87,6 +88,10 @@ func wholeFrom(reg *registry.Registry, l registry.Lineage, id crdt.GenerationID)
 // extentOf returns how far a generation is in a replica's state, or nil if that can't be read.
 func extentOf(r *replica.Replica, st *shard.State, g *shard.Generation) *peerv1.Extent {
 	x := switching.Nowhere()
+	if g.Keyless { // it has shown no row, but a cutover must cover the points that it has copied
+		x.Conversions = switching.Conversions(st, r.Config(), g)
+		return workflow.EncodeExtent(x)
+	}
 	// A hold stops only the first stage. Later ones go on as far as that lets them.
 	last := g.Result()
 	x.Closed, x.Due, x.Watermark = g.WatermarkOf(last.Number(), g.Partial), g.WatermarkOf(last.Number(), g.Watermark), last.Watermark

@@ -33,8 +33,8 @@ type FeedCursor = outbox.Cursor
 // without it, and a shard may lose what it was fed.
 type Feed struct {
 	Generation    crdt.GenerationID
-	Edge          int // its number
-	From          keyspace.ShardID
+	Edge          int              // its number
+	From          keyspace.ShardID // the feeding shard's index in the generation's range
 	After, Cursor FeedCursor
 	// More says that this is a chunk, and another one follows. That one's After is the Cursor of this one's Result.
 	More bool
@@ -90,7 +90,7 @@ func headOf(chain crdt.Hash) uint64 { return binary.BigEndian.Uint64(chain[:]) }
 
 // NewFeed returns the Feed of a feeder's open plan, yet without After and without slots. g is from Generation.For.
 func (s *Snapshot) NewFeed(g *OutletView) Feed {
-	c := Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: s.cfg.Shard, Watermark: g.Watermark, Horizon: g.Horizon,
+	c := Feed{Generation: g.ID, Edge: g.Outbox.Feeds, From: g.Shards.Index(s.cfg.Shard), Watermark: g.Watermark, Horizon: g.Horizon,
 		Cursor: FeedCursor{Index: s.Index, Chain: headOf(s.Chain), To: g.Outbox.Open.To}, Settled: g.SettledUpTo(g.Outbox.Open.To),
 		Partial: s.Format >= format.Absence && g.FeedsPartial(g.Outbox.Open.To)}
 	if g.Plan.Delivers() {
@@ -145,7 +145,7 @@ func (a *applier) feed(c *Feed) {
 		a.unknown()
 		return
 	}
-	if c.Edge > len(g.edges) || g.Plan.Last().Computed != nil || int(c.From) >= a.cfg.Shards {
+	if c.Edge > len(g.edges) || g.Plan.Last().Computed != nil || int(c.From) >= g.Shards.Count || g.Keyless {
 		a.end(Malformed, "there is no edge %d, or no shard %d", c.Edge, c.From)
 		return
 	}
@@ -255,7 +255,11 @@ func (a *applier) setPart(g *Generation, number int, from keyspace.ShardID, p pa
 }
 
 func (a *applier) feedDone(c *FeedDone) {
-	if slices.ContainsFunc(c.Behind, func(b outbox.Behind) bool { return int(b.Shard) >= a.cfg.Shards }) {
+	shards := a.cfg.Shards
+	if g := a.st.generations[c.Generation]; g != nil {
+		shards = g.Shards.Count
+	}
+	if slices.ContainsFunc(c.Behind, func(b outbox.Behind) bool { return int(b.Shard) >= shards }) {
 		a.end(Malformed, "it names a shard that does not exist")
 		return
 	}

@@ -25,6 +25,9 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 		}
 		least = min(least, floor)
 	}
+	if g.Keyless {
+		least = min(least, s.impliedFloor(g))
+	}
 	if g.Plan.Last().Computed != nil {
 		least = min(least, g.edges[0].link.up(s.laterFloor(s.cfg, g.Result())))
 	}

@@ -29,6 +29,10 @@ func (a *applier) addGeneration(c *AddGeneration) {
 		a.end(Duplicate, "")
 		return
 	}
+	if r := job.ShardsOf(c.Pinned, a.cfg.Shards); r.Count == 0 || r.End() > a.cfg.Shards || !r.Tracks(a.cfg.Shard) {
+		a.end(Malformed, "the generation runs on %v, and this is shard %d of %d", r, a.cfg.Shard, a.cfg.Shards)
+		return
+	}
 	j, err := job.Load(c.Name, bytes.Clone(c.File), c.Pinned)
 	if err != nil {
 		a.end(Malformed, "%v", err)
@@ -209,7 +213,7 @@ func (c *Config) validateDeltas(s *State, x *crdt.Advance) error {
 		own := *x
 		own.Deltas = stage.Own(x.Deltas)
 		named += len(own.Deltas)
-		if err := c.validateSlots(stage, &own); err != nil {
+		if err := c.validateSlots(g, stage, &own); err != nil {
 			return err
 		}
 	}
@@ -220,13 +224,13 @@ func (c *Config) validateDeltas(s *State, x *crdt.Advance) error {
 }
 
 // validateSlots checks an Advance that has only the slots of one stage.
-func (c *Config) validateSlots(stage *plan.Stage, x *crdt.Advance) error {
+func (c *Config) validateSlots(g *Generation, stage *plan.Stage, x *crdt.Advance) error {
 	if err := x.Validate(stage.Schema()); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	keys := stage.Keys()
 	for i, d := range x.Deltas {
-		belongs := isSweep(stage, d.Slot) || keyspace.ShardOf(keys.ShardKey(d.Slot.Key), c.Shards) == c.Shard
+		belongs := (isSweep(stage, d.Slot) && !g.Keyless) || g.Shards.Of(keys.ShardKey(d.Slot.Key)) == c.Shard
 		if len(stage.Prefix)+len(d.Slot.Key) > keyspace.MaxUserKey || !belongs {
 			return fmt.Errorf("%w: the key of state update %d is too long, or does not belong to shard %d; this is an internal error in the node that sent the batch", ErrInvalid, i, c.Shard)
 		}

@@ -48,6 +48,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
+	st.Shard = cfg.Shard
 	st.restored = st.own.Incarnation != cfg.founding().Incarnation
 	reach, known, err := v.Get(reachKey())
 	if err != nil {
@@ -82,7 +83,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 			origin.sources.seal()
 		}
 		if g.Plan != nil { // else the load has failed
-			g.outboxes.Loaded(g.Plan.Emit.Outlets())
+			g.outboxes.Loaded(g.outlets())
 			st.loadShares(g)
 		}
 	}

@@ -32,7 +32,7 @@ func (a *applier) addEntry(c registry.Command) {
 		a.end(Elsewhere, "another region owns the registry")
 		return
 	}
-	e, followers, err := registry.Entries(c, a.st.registry, registry.Deployment{Self: a.cfg.Self, Founders: a.cfg.Regions})
+	e, followers, err := registry.Entries(c, a.st.registry, registry.Deployment{Self: a.cfg.Self, Founders: a.cfg.Regions, Shards: a.cfg.Shards})
 	a.res.Generation = e.Generation
 	var same registry.NoChange
 	last, _ := a.st.registry.Last()

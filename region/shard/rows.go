@@ -66,7 +66,7 @@ func (s *Snapshot) storedRowsOf(g *StageView, keys [][]byte, span job.Span, each
 func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 	stream func(it *keyspace.Iter, from, to int64) job.Stream) (err error) {
 	span = s.shardSpan(g, span)
-	span.EmptyKey = keyspace.ShardOf(nil, s.cfg.Shards) == s.cfg.Shard
+	span.EmptyKey = g.Shards.Of(nil) == s.cfg.Shard
 	from, to := rows.SlotTimes(g.Spec.Window, span)
 	ends := g.Spec.Window.Kind == keyspace.Session && span.From > span.Horizon // the cells before those are looked up as needed
 	if ends {

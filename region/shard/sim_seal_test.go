@@ -299,7 +299,7 @@ func (s *simSeals) enter(b *simBallot) bool {
 	if w.up(b.by, origin) {
 		seal.First = s.broken[b.log].from
 	}
-	seal.Ends, seal.Whole = b.Ends(len(w.shards[0]))
+	seal.Ends, seal.Whole = b.Ends(func(crdt.GenerationID) keyspace.ShardRange { return keyspace.AllShards(len(w.shards[0])) })
 	if len(seal.Ends) == 0 {
 		w.stats["sealed unheard of"]++
 	}

@@ -28,7 +28,7 @@ func (s *Snapshot) slicedRows(g *StageView, span job.Span, each func(*job.Row) e
 	defer func() { s.memory.Give(taken) }()
 	fits := func(bytes int) bool {
 		for int64(bytes) > taken+sliceStep {
-			if taken >= s.memory.Most()/int64(s.cfg.Shards) || s.memory.Take(sliceStep) != nil {
+			if taken >= s.memory.Most()/int64(g.Shards.Count) || s.memory.Take(sliceStep) != nil {
 				return false
 			}
 			taken += sliceStep

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -127,14 +128,16 @@ func (s *Split) Slot(c keyspace.Copy, slot crdt.Slot) (part int, ok bool, err er
 	if isSweep(stage, slot) {
 		return keyspace.AllParts, true, nil
 	}
-	part, err = s.partOfKey(stage.Keys().ShardKey(key))
+	key = stage.Keys().ShardKey(key)
+	part, err = s.part(g.Shards.Split(s.parts).Of(key), key)
 	return part, true, err
 }
 
 // Small implements keyspace.Divider. It fails at a kind of value that it has no rule for.
 func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) error {
+	parts := s.parts
 	all := func(value func(part int) []byte) error {
-		for part := range s.parts {
+		for part := range parts {
 			put(part, key, value(part))
 		}
 		return nil
@@ -147,6 +150,9 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 	if !ok || len(rest) == 0 {
 		return fmt.Errorf("%w: the metadata key %.60q is malformed. The backup can't be restored with more shards; report this as a bug", registry.ErrState, key)
 	}
+	if s.ofKeyless(rest) {
+		parts = 1
+	}
 	switch kind := rest[0]; {
 	case kind == nameIdentity:
 		return all(s.identity)
@@ -158,6 +164,13 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 		return all(func(part int) []byte { return splitDropped(value, part) })
 	case slices.Contains(sameInAllParts, kind) || isTell(key):
 		return all(same)
+	case kind == nameEntry:
+		e, err := registry.DecodeEntry(value)
+		if err != nil {
+			return fmt.Errorf("%w: catalog entry %x: %w", registry.ErrState, rest[1:], err)
+		}
+		e.Pinned = s.pins(e.Pinned)
+		put(0, key, e.AppendTo(nil))
 	case slices.Contains(ofTheRegistry, kind):
 		put(0, key, value)
 	case kind == namePart || outbox.IsDirtyRow(kind):
@@ -185,8 +198,23 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 // Kinds of small values that a split does not change. 'e' is of the package members, 's' and 'x' of seals.
 var (
 	sameInAllParts = []byte{nameNote, nameFormat, nameReach, nameAbsence, nameHidden, nameQueried, nameFile, nameOrigin, nameMark, nameEra, 'e', 's', 'x'}
-	ofTheRegistry  = []byte{nameEntry, nameDecided, nameStopped, nameWhole}
+	ofTheRegistry  = []byte{nameDecided, nameStopped, nameWhole}
 )
+
+// ofKeyless reports whether a name is that of a record of a Keyless generation, which only the new shard 0 keeps.
+func (s *Split) ofKeyless(name []byte) bool {
+	switch name[0] {
+	case nameGeneration, nameFile, nameAbsence, nameDropped, nameHidden, nameQueried, nameOrigin, nameSource, nameMark, nameEra:
+		g := s.st.generations[readerOf(name[1:]).Take16()]
+		return g != nil && g.Keyless
+	}
+	return false
+}
+
+// pins returns a generation's pins with the parts of its shards.
+func (s *Split) pins(pins []job.Pinned) []job.Pinned {
+	return job.WithShards(pins, job.PinnedShards(pins).Split(s.parts))
+}
 
 func isTell(key []byte) bool {
 	return slices.ContainsFunc(registry.Tells, func(k registry.TellKind) bool { return bytes.Equal(key, tellKey(k)) })
@@ -210,6 +238,7 @@ func (s *Split) head(id crdt.GenerationID, part int) []byte {
 	if part > 0 {
 		g.Expired = 0
 	}
+	g.Pinned = s.pins(g.Pinned)
 	return g.appendHead(nil)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -20,7 +21,7 @@ const fedOrigin crdt.RegionID = "_"
 type edge struct {
 	plan.Edge
 	link    link
-	parts   []part   // by feeding shard
+	parts   []part   // by the index of the feeding shard
 	sum     progress // the least of the parts
 	caveats Caveats  // of all parts
 	// stale says that the stage was fed before the region was restored. Only reads look at it, until a Rejoin drops the stage.
@@ -66,13 +67,15 @@ func (s *edge) addUp() {
 // setPlan gives a generation a plan. Later stages keep what they were fed.
 func (g *Generation) setPlan(j *plan.Plan, c *Config) {
 	g.Plan = j
+	g.Shards = job.ShardsOf(g.Pinned, c.Shards)
+	g.Keyless = !g.Shards.Has(c.Shard)
 	if g.Regional() {
 		g.self[0] = c.Self
 	}
 	g.edges = slices.Clone(g.edges)
 	for i, e := range j.AllEdges() {
 		if i == len(g.edges) {
-			g.edges = append(g.edges, edge{Edge: e, parts: slices.Repeat([]part{{progress: unfed, offered: crdt.MinTime}}, c.Shards), sum: unfed})
+			g.edges = append(g.edges, edge{Edge: e, parts: slices.Repeat([]part{{progress: unfed, offered: crdt.MinTime}}, g.Shards.Count), sum: unfed})
 		}
 		g.edges[i].link = linkOf(j, e)
 	}
@@ -145,10 +148,10 @@ func (g *StageView) SlowestFeeder() (from keyspace.ShardID, fed bool) {
 	for _, e := range g.edgesInto(g.Number()) {
 		for i, p := range e.parts {
 			if !p.fed {
-				return keyspace.ShardID(i), false
+				return g.Shards.At(keyspace.ShardID(i)), false
 			}
 			if p.watermark < least {
-				from = keyspace.ShardID(i)
+				from = g.Shards.At(keyspace.ShardID(i))
 				least = p.watermark
 			}
 		}
@@ -211,6 +214,9 @@ func (g *StageView) readers() iter.Seq2[*edge, *outbox.State] {
 
 // outlets returns the names of the sinks' outlets, and then those of the feeders.
 func (g *Generation) outlets() []string {
+	if g.Keyless {
+		return nil
+	}
 	names := g.Plan.Emit.Outlets()
 	if g.Plan.Last().Computed != nil {
 		return names
@@ -307,7 +313,7 @@ func (p *part) append(b []byte, j *plan.Plan) []byte {
 
 func (l *loader) part(name, value *registry.Reader) {
 	g, number, from := l.of(name), int(name.Byte()), name.Uvarint()
-	if number < 1 || number > len(g.edges) || from >= uint64(l.cfg.Shards) {
+	if number < 1 || number > len(g.edges) || from >= uint64(g.Shards.Count) {
 		name.Fail("of no stage or shard")
 		return
 	}

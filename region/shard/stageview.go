@@ -36,6 +36,9 @@ func (g *Generation) Stage(number int) *StageView {
 		return nil
 	}
 	spec, sum := g.Plan.StageAt(number), g.fedTo(number)
+	if g.Keyless {
+		sum = g.impliedProgress(number)
+	}
 	if spec.ReadsTopics() {
 		sum = sum.least(progress{watermark: g.Watermark, partial: g.Partial, horizon: g.horizonOf(spec)})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/members"
@@ -20,6 +21,7 @@ import (
 // State is what a shard holds beside its slots. A published State never changes: applying a command makes the next one,
 // which shares the unchanged parts.
 type State struct {
+	Shard       keyspace.ShardID
 	Index       uint64          // of the last command applied
 	Chain       crdt.Hash       // over all commands applied, their result codes and logical writes
 	Format      uint32          // in force, at least 1: commands above it are refused, see Raise
@@ -46,6 +48,10 @@ type Generation struct {
 	Meaning [32]byte
 	Pinned  []job.Pinned
 	Plan    *plan.Plan
+	Shards  keyspace.ShardRange // that hold its keys
+	// Keyless says that this is shard 0, and not one of those. It has the generation's points and the times that follow from them, but no
+	// slots and no outlets, and its later stages are never fed.
+	Keyless bool
 
 	// Horizon is the window end at and below which the shard holds nothing; crdt.MinTime at first.
 	Horizon int64

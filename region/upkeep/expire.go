@@ -44,12 +44,12 @@ type expiryWalk struct {
 }
 
 // beginIfDue begins a walk if none is under way, and one may find something.
-func (w *expiryWalk) beginIfDue(g *shard.Generation, shards int) {
+func (w *expiryWalk) beginIfDue(g *shard.Generation) {
 	var versions uint64
 	for _, origin := range g.Origins() {
 		versions += countedVersions(g, origin)
 	}
-	versions /= uint64(shards)
+	versions /= uint64(g.Shards.Count)
 	w.credit = min(w.credit+readsPerVersion*int64(versions-min(w.paid, versions)), maxCredit)
 	w.paid = versions
 
@@ -77,7 +77,7 @@ func (e *expirer) round(ctx context.Context) (err error) {
 			continue
 		}
 		w := last[g.ID]
-		w.beginIfDue(g, e.replica.Config().Shards)
+		w.beginIfDue(g)
 		err = errors.Join(err, e.advance(ctx, g.ID, &w))
 		e.walks[g.ID] = w
 	}

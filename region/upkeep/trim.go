@@ -34,6 +34,7 @@ type walk struct {
 type extent struct {
 	horizon  int64
 	versions uint64 // that the origin's sources have counted, for all shards
+	shards   int    // of the generation
 }
 
 // round goes on with each walk: one step, and more where many versions have come.
@@ -45,7 +46,7 @@ func (t *trimmer) round(ctx context.Context) (err error) {
 			continue
 		}
 		for _, origin := range g.Origins() {
-			of, now := originOf{g.ID, origin}, extent{g.Horizon, countedVersions(g, origin)}
+			of, now := originOf{g.ID, origin}, extent{g.Horizon, countedVersions(g, origin), g.Shards.Count}
 			w, known := last[of]
 			if !known {
 				w.paid = now.versions
@@ -67,7 +68,7 @@ func countedVersions(g *shard.Generation, origin crdt.RegionID) (n uint64) {
 }
 
 func (t *trimmer) advance(ctx context.Context, of originOf, w *walk, now extent) error {
-	came := (now.versions - min(w.paid, now.versions)) / uint64(t.replica.Config().Shards)
+	came := (now.versions - min(w.paid, now.versions)) / uint64(now.shards)
 	w.paid = now.versions
 	for range 1 + came*readsPerVersion/shard.TrimSlots {
 		if w.next == nil && w.began == now {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -42,7 +43,8 @@ func (w *Runner) ApplyBatch(ctx context.Context, batch *registry.JobBatch) (shar
 }
 
 func applying(j *plan.Plan) registry.JobApply {
-	return registry.JobApply{Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
+	pins := job.WithShards(job.BuiltinsOf(j), keyspace.ShardRange{Count: j.Parallelism})
+	return registry.JobApply{Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: pins}
 }
 
 // beginning returns the command that enters a new job with a rate.

@@ -47,7 +47,8 @@ func (w *Runner) ForecastSwitch(ctx context.Context, l registry.Lineage, j *plan
 	}
 	caughtUp := extents[l.Serving().ID]
 	caughtUp.WholeFrom, caughtUp.Horizon, caughtUp.Lacks = wholeFrom, j.From(to.Start).Last().FirstHorizon(), nil
-	v.Lineage, v.Generations = l, append(v.Generations, switching.Generation{Generation: *to, Extent: caughtUp, Job: j})
+	shards := w.registry().ShardsOf(l.Serving().ID, w.Shards)
+	v.Lineage, v.Generations = l, append(v.Generations, switching.Generation{Generation: *to, Extent: caughtUp, Job: j, Shards: shards})
 	d, err := v.Decide(h, time.Now().UnixMilli())
 	if err != nil {
 		return refuse("%v", err)

@@ -138,6 +138,9 @@ func (w *Runner) stopShards(ctx context.Context, from *uint32, stop shard.Comman
 // positionsIn returns where a shard stands in a log, in every generation that reads it.
 func (w *Runner) positionsIn(ctx context.Context, id keyspace.ShardID, log crdt.Source) (stands []registry.ShardPoint, err error) {
 	for _, g := range w.Router.State(0).Generations() {
+		if !g.Shards.Tracks(id) {
+			continue
+		}
 		at, err := w.Router.Points(ctx, id, g.ID)
 		if err != nil {
 			return nil, err

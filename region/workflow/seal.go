@@ -311,7 +311,7 @@ func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log c
 		return nil, err
 	}
 	slices.Sort(seal.Silent)
-	seal.Ends, seal.Whole = ballot.Ends(w.Shards)
+	seal.Ends, seal.Whole = ballot.Ends(func(id crdt.GenerationID) keyspace.ShardRange { return w.registry().ShardsOf(id, w.Shards) })
 	return seal, nil
 }
 

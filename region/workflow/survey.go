@@ -104,7 +104,7 @@ func (w *Runner) survey(ctx context.Context, l registry.Lineage, without []crdt.
 
 // emptyView returns the View to which no region has added yet.
 func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
-	v, reg := switching.View{Lineage: l, Shards: w.Shards}, w.registry()
+	v, reg := switching.View{Lineage: l}, w.registry()
 	for _, g := range l.Generations {
 		e, _ := reg.Job(g.Name)
 		if e.Generation != g.ID {
@@ -114,7 +114,7 @@ func (w *Runner) emptyView(l registry.Lineage) (switching.View, error) {
 		if err != nil {
 			return v, err
 		}
-		v.Generations = append(v.Generations, switching.Generation{Generation: g, Extent: switching.Nowhere(), Job: j})
+		v.Generations = append(v.Generations, switching.Generation{Generation: g, Extent: switching.Nowhere(), Job: j, Shards: job.ShardsOf(e.Pinned, w.Shards)})
 	}
 	return v, nil
 }

@@ -37,5 +37,5 @@ func NeedsLog(st *shard.State) bool { return slices.ContainsFunc(st.Generations(
 // ownerWritesToLog reports whether a generation's rows go to the cluster of the region that owns the shard.
 func ownerWritesToLog(g *shard.Generation) bool {
 	withoutTarget := func(sink job.Sink) bool { return len(sinks.Named(sink.Kind()).Settings) == 0 }
-	return g.OwnerWrites(g.Plan.Emit.TopicOutlet()) && g.Plan.Needs().Shards && slices.ContainsFunc(g.Plan.Emit.Sinks, withoutTarget)
+	return !g.Keyless && g.OwnerWrites(g.Plan.Emit.TopicOutlet()) && g.Plan.Needs().Shards && slices.ContainsFunc(g.Plan.Emit.Sinks, withoutTarget)
 }

@@ -54,6 +54,7 @@ func New(o Options, region *workflow.Runner, r *router.Router, registerer promet
 type subject struct {
 	id      crdt.GenerationID
 	name    string
+	shards  keyspace.ShardRange
 	spec    *plan.Stage
 	edge    int // whose slots it has; 0 for those that topics give, to any stage
 	cells   plan.Cells
@@ -71,7 +72,7 @@ func (a *Auditor) subjectOf(l registry.Lineage, of registry.Generation) (*subjec
 	if g == nil || !g.Plan.Needs().Shards {
 		return nil, false
 	}
-	s := &subject{id: g.ID, name: of.Name, spec: g.Plan.First(), cells: g.Plan.First().Cells(), origins: g.Origins(), asked: digest.Everything()}
+	s := &subject{id: g.ID, name: of.Name, shards: g.Shards, spec: g.Plan.First(), cells: g.Plan.First().Cells(), origins: g.Origins(), asked: digest.Everything()}
 	if len(l.Generations) > 1 {
 		s.name = of.Label()
 	}

@@ -94,7 +94,7 @@ func (a *Auditor) Compare(ctx context.Context, in *watershedv1.AuditRequest, sen
 					out.gap(&watershedv1.AuditGap{Generation: s.name, Against: string(region), Reason: "the region can't be reached"})
 					continue
 				}
-				for _, id := range keyspace.Shards(a.router.Shards()) {
+				for _, id := range s.shards.IDs() {
 					for _, origin := range s.origins {
 						pairs = append(pairs, func() { a.compareWith(ctx, part{s, id, origin}, region, out) })
 					}

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -106,7 +105,7 @@ func (a *Auditor) recountHere(ctx context.Context, subjects []*subject, out *rep
 		return ctx.Err()
 	}
 	for _, s := range subjects {
-		for shards := range slices.Chunk(keyspace.Shards(a.router.Shards()), shardsAtOnce) {
+		for shards := range slices.Chunk(s.shards.IDs(), shardsAtOnce) {
 			c := &recount{Auditor: a, subject: s, out: out, above: crdt.MinTime}
 			if err := errors.Join(c.run(ctx, shards), a.Clean()); err != nil {
 				out.gap(c.gap(reason(err)))

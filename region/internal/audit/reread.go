@@ -237,7 +237,7 @@ func (c *recount) keep(source crdt.Source, at crdt.Point, deltas []crdt.Delta) e
 	}
 	for _, d := range deltas {
 		if d.Slot.Time != rows.SweepsTime {
-			give(keyspace.ShardOf(keys.ShardKey(d.Slot.Key[len(stage.Prefix):]), c.router.Shards()), d)
+			give(c.shards.Of(keys.ShardKey(d.Slot.Key[len(stage.Prefix):])), d)
 			continue
 		}
 		for id := range c.copies {

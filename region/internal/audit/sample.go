@@ -99,7 +99,7 @@ func (a *Auditor) passes(known map[passKey]*pass) map[passKey]*pass {
 			if !ok || s.regional() {
 				continue
 			}
-			for _, id := range held {
+			for _, id := range lists.Filter(held, s.shards.Has) {
 				for _, origin := range s.origins {
 					key := passKey{s.id, id, origin}
 					now[key] = cmp.Or(known[key], &pass{})

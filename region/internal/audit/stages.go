@@ -17,7 +17,7 @@ import (
 func (s *subject) comparableStages(in *watershedv1.AuditRequest, out *report) (list []*subject) {
 	for _, e := range s.spec.Plan.Edges() {
 		stage := s.spec.Plan.Stages[e.To]
-		later := &subject{id: s.id, name: s.name + ", stage " + stage.Label(), spec: stage, edge: e.Number,
+		later := &subject{id: s.id, name: s.name + ", stage " + stage.Label(), shards: s.shards, spec: stage, edge: e.Number,
 			cells: stage.Cells(), asked: digest.Everything()}
 		if len(stage.Inputs) > 1 {
 			later.name += fmt.Sprintf(", source %d", e.Input+1)

@@ -16,17 +16,24 @@ import (
 // perBareFeed is how long a Courier gathers, for each pair of shards. That is a fraction of the time between two rounds.
 const perBareFeed = perCommand / 6
 
+// maxLinger bounds that time. Only the feeders of one node add to a parcel, and they don't get more with the number of nodes.
+const maxLinger = 50 * time.Millisecond
+
+func lingerFor(shards int) time.Duration {
+	return min(time.Duration(shards*shards)*perBareFeed, maxLinger)
+}
+
 // Courier is the Shards of all of a node's feeders. Every shard tells every other of its progress, mostly at the same moment. The
 // Courier puts such bare Feeds into one command for each edge and shard, and sends these commands together.
 type Courier struct {
 	shards  Shards
-	count   int // of shards
+	count   func(crdt.GenerationID) int
 	allowed func(keyspace.ShardID) bool
-	linger  time.Duration
+	linger  func(shards int) time.Duration
 
 	mu   sync.Mutex
 	open map[address]*parcel
-	next departure
+	next map[time.Duration]departure // by how long they gather, so that a narrow job does not wait for a wide one
 }
 
 // departure is when the open parcels leave.
@@ -51,9 +58,9 @@ type parcel struct {
 	err  error
 }
 
-// NewCourier returns the Courier to that many shards. allowed reports whether a shard's format has shard.Feeds.
-func NewCourier(shards Shards, count int, allowed func(keyspace.ShardID) bool) *Courier {
-	return &Courier{shards: shards, count: count, allowed: allowed, linger: time.Duration(count*count) * perBareFeed, open: map[address]*parcel{}}
+// NewCourier returns a Courier. count returns the number of a generation's shards, and allowed reports whether a shard's format has shard.Feeds.
+func NewCourier(shards Shards, count func(crdt.GenerationID) int, allowed func(keyspace.ShardID) bool) *Courier {
+	return &Courier{shards: shards, count: count, allowed: allowed, linger: lingerFor, open: map[address]*parcel{}, next: map[time.Duration]departure{}}
 }
 
 // Propose implements Shards.
@@ -87,19 +94,21 @@ func (c *Courier) Propose(ctx context.Context, to keyspace.ShardID, command shar
 
 // put adds a Feed to the open parcel, or begins one that calls full once every shard has added to it.
 func (c *Courier) put(at address, f *shard.Feed, full context.CancelFunc) (p *parcel, place int) {
+	count := c.count(at.generation)
+	linger := c.linger(count)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p = c.open[at]
 	if p == nil {
-		if now := time.Now(); !now.Before(c.next.at) {
-			c.next = departure{now.Add(c.linger), &clock.Burst{Urgent: true}}
+		if now := time.Now(); !now.Before(c.next[linger].at) {
+			c.next[linger] = departure{now.Add(linger), &clock.Burst{Urgent: true}}
 		}
-		c.next.burst.Expect()
-		p = &parcel{departure: c.next, full: full, sent: make(chan struct{})}
+		c.next[linger].burst.Expect()
+		p = &parcel{departure: c.next[linger], full: full, sent: make(chan struct{})}
 		c.open[at] = p
 	}
 	p.List = append(p.List, new(*f)) // its feeder may give up, and use it again
-	if len(p.List) == min(c.count, shard.MaxFeeds) {
+	if len(p.List) == min(count, shard.MaxFeeds) {
 		delete(c.open, at)
 		p.full()
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
@@ -36,8 +37,8 @@ func TestAWindowWithoutRowsCostsEachShardOneCommand(t *testing.T) {
 		courier := NewCourier(shardsFunc(func(ctx context.Context, to keyspace.ShardID, c shard.Command) (shard.Result, error) {
 			commands.Add(1)
 			return r.machines[to].Propose(ctx, c)
-		}), shards, func(keyspace.ShardID) bool { return allowed })
-		courier.linger = time.Hour // a full parcel does not wait
+		}), width(shards), func(keyspace.ShardID) bool { return allowed })
+		courier.linger = func(int) time.Duration { return time.Hour } // a full parcel does not wait
 		var rounds sync.WaitGroup
 		for _, feeders := range r.feeders {
 			feeders[0].c.Shards = courier
@@ -67,7 +68,7 @@ func TestEachFeederGetsItsOwnAnswerOrTheParcelsFailure(t *testing.T) {
 					t.Errorf("a parcel has %d Feeds", len(res.Each))
 				}
 				return res, failure
-			}), 64, always)
+			}), width(64), always)
 			var feeders sync.WaitGroup
 			for _, from := range keyspace.Shards(6) {
 				feeders.Go(func() {
@@ -92,7 +93,7 @@ func TestTheParcelsOfAllEdgesAndShardsLeaveAsOneBurst(t *testing.T) {
 			bursts[to] = clock.BurstOf(ctx)
 			bursts[to].Arrive(func() { left[to] = time.Since(start) })
 			return shard.Result{Each: make([]shard.Result, 1)}, nil
-		}), 64, always)
+		}), width(64), always)
 		var feeders sync.WaitGroup
 		for _, to := range keyspace.Shards(parcels) {
 			feeders.Go(func() {
@@ -103,8 +104,8 @@ func TestTheParcelsOfAllEdgesAndShardsLeaveAsOneBurst(t *testing.T) {
 		}
 		feeders.Wait()
 		for to, burst := range bursts {
-			if burst == nil || burst != bursts[0] || left[to] != courier.linger {
-				t.Errorf("parcel %d leaves after %v in burst %p, want %v and %p", to, left[to], burst, courier.linger, bursts[0])
+			if burst == nil || burst != bursts[0] || left[to] != maxLinger {
+				t.Errorf("parcel %d leaves after %v in burst %p, want %v and %p", to, left[to], burst, maxLinger, bursts[0])
 			}
 		}
 	})
@@ -115,7 +116,7 @@ func TestAShardThatIsNotRaisedYetGetsItsFeedsOneByOne(t *testing.T) {
 	r.apply(0, &shard.Raise{Format: format.Feeds})
 	courier := NewCourier(shardsFunc(func(ctx context.Context, to keyspace.ShardID, c shard.Command) (shard.Result, error) {
 		return r.machines[to].Propose(ctx, c)
-	}), 2, always)
+	}), width(2), always)
 	for _, feeders := range r.feeders {
 		feeders[0].c.Shards = courier
 	}
@@ -124,4 +125,8 @@ func TestAShardThatIsNotRaisedYetGetsItsFeedsOneByOne(t *testing.T) {
 	if r.check() == 0 {
 		t.Error("nothing is fed")
 	}
+}
+
+func width(shards int) func(crdt.GenerationID) int {
+	return func(crdt.GenerationID) int { return shards }
 }

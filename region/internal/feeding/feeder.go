@@ -40,11 +40,12 @@ const (
 	maxIdle = 5 * time.Minute
 )
 
-// feeder feeds along one edge from this shard.
+// feeder feeds along one edge from this shard. It knows shards by their indexes in the generation's range, as Feeds and slots do.
 type feeder struct {
 	*Feeding
 	feederID
 	edge   int // its number
+	shards keyspace.ShardRange
 	logger hclog.Logger
 	series series
 	work   *meter.Task // charged to the stage whose rows it makes
@@ -73,9 +74,9 @@ type target struct {
 }
 
 func (e *Feeding) newFeeder(id feederID, g *shard.OutletView) *feeder {
-	shards, edge := e.c.Replica.Config().Shards, g.Outbox.Feeds
+	shards, edge := g.Shards.Count, g.Outbox.Feeds
 	name := stageName(g.Stage(g.Edge(edge).To))
-	return &feeder{Feeding: e, feederID: id, edge: edge, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
+	return &feeder{Feeding: e, feederID: id, edge: edge, shards: g.Shards, logger: e.c.Logger.With("job", g.Plan.Name, "stage", name),
 		series: e.c.Metrics.begin(g.Plan.Name, name), schedule: newSchedule(shards, beat.Pace{Budget: e.c.Budget, Job: income.Job(id.generation)}),
 		targets: make([]target, shards), turn: turn{of: e.c.Memory, job: id.generation}, parts: newPartCache(e.c.Cache),
 		work: e.c.Meter.Task(meter.Key{Generation: g.ID, Stage: g.Spec.Original().Number})}
@@ -198,13 +199,14 @@ func (f *feeder) takeTurn(ctx context.Context) error {
 // poll asks every shard for its cursor and its floor.
 func (f *feeder) poll(ctx context.Context, g *shard.OutletView, now func() time.Time) error {
 	var asks sync.WaitGroup
+	from := f.shards.Index(f.c.Replica.Config().Shard)
 	errs, lost := make([]error, len(f.targets)), make([]bool, len(f.targets))
 	for i := range f.targets {
 		asks.Go(func() {
 			stack.Grow()
 			t := &f.targets[i]
 			before := t.at
-			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Edge: f.edge, From: f.c.Replica.Config().Shard, Queried: g.Queried()})
+			errs[i] = f.send(ctx, keyspace.ShardID(i), &shard.Feed{Generation: f.generation, Edge: f.edge, From: from, Queried: g.Queried()})
 			lost[i] = t.at != before
 		})
 	}
@@ -352,7 +354,7 @@ func (*tooWide) Error() string { return "the Feed replaces too much" }
 // send proposes a Feed to a shard, and notes its answer.
 func (f *feeder) send(ctx context.Context, to keyspace.ShardID, c *shard.Feed) error {
 	f.sent.Add(1)
-	res, err := f.c.Shards.Propose(ctx, to, c)
+	res, err := f.c.Shards.Propose(ctx, f.shards.At(to), c)
 	if err == nil && res.CutAt != nil {
 		return &tooWide{*res.CutAt}
 	}
@@ -360,7 +362,7 @@ func (f *feeder) send(ctx context.Context, to keyspace.ShardID, c *shard.Feed) e
 		err = refusal(res)
 	}
 	if err != nil {
-		return fmt.Errorf("shard %d did not accept a batch for the downstream stage: %w", to, err)
+		return fmt.Errorf("shard %d did not accept a batch for the downstream stage: %w", f.shards.At(to), err)
 	}
 	f.targets[to].at, f.targets[to].floor = res.Cursor, res.Floor
 	f.targets[to].told = f.targets[to].told.With(c.Caveats)

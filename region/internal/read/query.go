@@ -44,7 +44,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 		if err != nil {
 			return err
 		}
-		q, err := newQuery(v, scan, s.o.Router.Shards())
+		q, err := newQuery(v, scan)
 		if err == nil {
 			err = read(q)
 		}
@@ -65,7 +65,7 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 // errBeginAgain ends a read that can't go on with another timeline. Clients retry after its code.
 var errBeginAgain = status.Error(codes.Unavailable, "the job switched to another generation (version of the job) during the read: try again")
 
-func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error) {
+func newQuery(v view, scan *watershedv1.ScanRequest) (*query, error) {
 	if want := scan.GetSelection().GetTimeline(); want != nil && !bytes.Equal(want, v.id()) {
 		return nil, errOtherTimeline
 	}
@@ -77,12 +77,12 @@ func newQuery(v view, scan *watershedv1.ScanRequest, shards int) (*query, error)
 	if err != nil {
 		return nil, err
 	}
-	q := &query{view: v, scan: scan, sel: sel, segments: segmentsOf(v, sel), shards: sel.shards(shards)}
+	q := &query{view: v, scan: scan, sel: sel, segments: segmentsOf(v, sel), shards: sel.shards(g.Shards)}
 	if err := q.checkStages(); err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(q.segments, func(x *segment) bool { return x.keys == nil }) {
-		q.shards = keyspace.Shards(shards)
+		q.shards = g.Shards.IDs()
 	}
 	if scan.GetTop() == 0 {
 		return q, nil

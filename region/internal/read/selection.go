@@ -138,11 +138,11 @@ func (s *selection) enumerate() [][]byte {
 }
 
 // shards lists the shards that may have matching rows.
-func (s *selection) shards(of int) []keyspace.ShardID {
+func (s *selection) shards(of keyspace.ShardRange) []keyspace.ShardID {
 	if s.keys == nil {
-		return keyspace.Shards(of)
+		return of.IDs()
 	}
-	out := lists.Map(s.keys, func(k []byte) keyspace.ShardID { return keyspace.ShardOf(s.homeOf(k), of) })
+	out := lists.Map(s.keys, func(k []byte) keyspace.ShardID { return of.Of(s.homeOf(k)) })
 	slices.Sort(out)
 	return slices.Compact(out)
 }

@@ -98,11 +98,11 @@ func TestADecimalSelectsItsKeyByAllDigits(t *testing.T) {
 func TestOnlyAWholeKeySparesShards(t *testing.T) {
 	const shards = 64
 	city, zone := keyPart("city", crdt.Text("Basel")), keyPart("zone", crdt.Int(7))
-	if got := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{city}}).shards(shards); len(got) != shards {
+	if got := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{city}}).shards(keyspace.AllShards(shards)); len(got) != shards {
 		t.Errorf("half a key is looked for in %d shards of %d", len(got), shards)
 	}
 	want := []keyspace.ShardID{keyspace.ShardOf(crdt.Int(7).AppendKey(crdt.Text("Basel").AppendKey(nil)), shards)}
-	if got := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{zone, city}}).shards(shards); !slices.Equal(got, want) {
+	if got := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{zone, city}}).shards(keyspace.AllShards(shards)); !slices.Equal(got, want) {
 		t.Errorf("a whole key is looked for in shards %v, want %v", got, want)
 	}
 }

@@ -68,7 +68,7 @@ func (v View) Recover(id crdt.GenerationID, origin crdt.RegionID) registry.Copie
 	inherited := slices.ContainsFunc(v.Generations, func(next Generation) bool { return next.CopyOf == id && next.ConversionOf(origin).Continued })
 	switch left := g.ConversionOf(origin); {
 	case !c.Done && !c.Lost:
-	case len(left.Shards) == v.Shards:
+	case len(left.Shards) == len(g.Shards.Trackers()):
 		c.Done, c.Lost = true, false
 	case left.Continued || inherited || !hasOriginal:
 		c.Done, c.Lost = true, true

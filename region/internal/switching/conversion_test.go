@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -37,7 +38,7 @@ func TestLostStateIsConvertedAgainOnlyIfTheCutoverMayMove(t *testing.T) {
 		if !c.deleted {
 			l.Generations = []registry.Generation{old, changed}
 		}
-		got := View{Lineage: l, Shards: 2, Generations: []Generation{{Generation: changed, Extent: c.left}}}.Recover(changed.ID, "b")
+		got := View{Lineage: l, Generations: []Generation{{Generation: changed, Extent: c.left, Shards: keyspace.AllShards(2)}}}.Recover(changed.ID, "b")
 		l.SetCopier(changed.ID, got)
 		if said := LostState(l, changed.ID); got != c.want || !strings.Contains(said, c.remedy) || (said == "") != (c.remedy == "") {
 			t.Errorf("%s: got %+v and %q; want %+v and %q", name, got, said, c.want, c.remedy)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -46,7 +47,8 @@ func replayed(t *testing.T, old, next string, at int64) View {
 	l := registry.PlainLineage("j", v1)
 	l.Generations = append(l.Generations, registry.Generation{ID: v2, Number: 2, Name: "j-v2", Rate: 50, Start: crdt.MinTime})
 	l.Sinks = []registry.Sink{{Outlet: "kafka", Began: v1, Writers: []uint32{1, 2}}}
-	v := View{Shards: 2, Generations: []Generation{{Job: parse(t, "k", old)}, {Job: parse(t, "k", next)}}}
+	shards := keyspace.AllShards(2)
+	v := View{Generations: []Generation{{Job: parse(t, "k", old), Shards: shards}, {Job: parse(t, "k", next), Shards: shards}}}
 	return v.under(l).at(at)
 }
 

@@ -76,7 +76,7 @@ func (v View) sent(g *Generation, upTo int64) bool {
 	if g.global() { // its cursor is no time: it is at the end, or just below while rows are dirty
 		upTo = min(upTo, crdt.MaxTime-2)
 	}
-	return upTo == crdt.MinTime || len(g.Senders) == v.Shards && g.Sent >= upTo
+	return upTo == crdt.MinTime || len(g.Senders) == g.Shards.Count && g.Sent >= upTo
 }
 
 // served is sent for a replaced generation's last window. If it sends ahead, its cursors pass windows whose records it has yet to read.

@@ -17,7 +17,6 @@ import (
 type View struct {
 	Lineage     registry.Lineage
 	Generations []Generation // those of the Lineage
-	Shards      int
 	// Standing are the regions that are left out, and whose logs the new generation does not follow. Under load no two generations are
 	// at the same offsets, so that takes two Views to tell. Only the forecast has them.
 	Standing []crdt.RegionID
@@ -27,7 +26,8 @@ type View struct {
 type Generation struct {
 	registry.Generation
 	Extent
-	Job *plan.Plan
+	Job    *plan.Plan
+	Shards keyspace.ShardRange
 }
 
 // generation returns nil for one that was deleted.

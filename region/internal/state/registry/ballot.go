@@ -46,8 +46,8 @@ func higher(p, than crdt.Point) bool {
 func (b *Ballot) HasMajority(regions int) bool { return 2*b.answers > regions }
 
 // Ends returns the greatest points that were told, in order of generation, then source. whole is the offset below which nothing is
-// lost: some region holds everything that was read, for each of the shards.
-func (b *Ballot) Ends(shards int) (ends []SealedAt, whole int64) {
+// lost: some region holds everything that was read, for each of a generation's shards.
+func (b *Ballot) Ends(shardsOf func(crdt.GenerationID) keyspace.ShardRange) (ends []SealedAt, whole int64) {
 	type read struct {
 		generation crdt.GenerationID
 		source     crdt.Source
@@ -58,6 +58,9 @@ func (b *Ballot) Ends(shards int) (ends []SealedAt, whole int64) {
 		if known, ok := greatest[of]; !ok || higher(p, known) {
 			greatest[of] = p
 		}
+		if !shardsOf(s.Generation).Has(s.Shard) {
+			continue
+		}
 		if known, ok := least[of]; !ok || p.Offset < known {
 			least[of] = p.Offset
 		}
@@ -65,7 +68,7 @@ func (b *Ballot) Ends(shards int) (ends []SealedAt, whole int64) {
 	}
 	for of, p := range greatest {
 		ends = append(ends, SealedAt{of.generation, crdt.SourcePoint{Source: of.source, Point: p}})
-		if told[of] < shards {
+		if told[of] < shardsOf(of.generation).Count {
 			least[of] = 0 // one has yet to hear of the source
 		}
 		if len(ends) == 1 || least[of] < whole {

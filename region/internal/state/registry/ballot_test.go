@@ -31,7 +31,7 @@ func TestASealEndsAtTheFurthestPointThatRegionsReport(t *testing.T) {
 			for _, a := range c.answers {
 				b.Add(a)
 			}
-			ends, whole := b.Ends(2)
+			ends, whole := b.Ends(func(crdt.GenerationID) keyspace.ShardRange { return keyspace.AllShards(2) })
 			seal := Seal{Log: s, Ends: ends}
 			if b.HasMajority(c.regions) != c.carries || seal.Top() != c.end || whole != c.whole {
 				t.Errorf("carries: %v, ends %v, whole to %d", b.HasMajority(c.regions), ends, whole)

@@ -44,6 +44,7 @@ type Owner struct {
 type Deployment struct {
 	Self     crdt.RegionID
 	Founders []crdt.RegionID
+	Shards   int
 }
 
 // NoChange is the error of a command whose effect the registry has already. Its proposer counts that as success.

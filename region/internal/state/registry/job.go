@@ -123,9 +123,9 @@ func (c *JobApply) Prepare(o Owner) (Command, error) {
 func (c *JobApply) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 
 // Entry adds the job, or gives it another file of the same meaning.
-func (c *JobApply) Entry(r *Registry, _ Deployment) (Entry, error) { return c.entry(r, Tag{}) }
+func (c *JobApply) Entry(r *Registry, d Deployment) (Entry, error) { return c.entry(r, d, Tag{}) }
 
-func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
+func (c *JobApply) entry(r *Registry, d Deployment, tag Tag) (Entry, error) {
 	e := r.Next(c.Epoch, JobAdded)
 	e.Name, e.File, e.Meaning, e.Pinned, e.Tag = c.Name, bytes.Clone(c.File), c.Meaning, c.Pinned, tag
 	live, ok := r.Serving(c.Name)
@@ -135,6 +135,7 @@ func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
 	case !ok && c.HasStart():
 		return Entry{}, ErrNeedsStart
 	case !ok:
+		e.Pinned = r.place(c.Name, c.Pinned, d.Shards)
 		return e, nil
 	case live.Meaning != c.Meaning:
 		return live, errors.New("a job with this name is already running with different settings that affect its results: change it with watershed job replay, or use another name")
@@ -171,7 +172,7 @@ func (c *JobApplyTagged) Prepare(Owner) (Command, error) {
 }
 
 // Entry is that of JobApply, with the tag.
-func (c *JobApplyTagged) Entry(r *Registry, _ Deployment) (Entry, error) { return c.entry(r, c.Tag) }
+func (c *JobApplyTagged) Entry(r *Registry, d Deployment) (Entry, error) { return c.entry(r, d, c.Tag) }
 
 // JobDelete removes a job from the registry.
 type JobDelete struct {

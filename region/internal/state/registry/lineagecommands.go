@@ -96,7 +96,7 @@ func (c *JobBegin) Prepare(o Owner) (Command, error) {
 }
 
 // Entry implements Command.
-func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
+func (c *JobBegin) Entry(r *Registry, d Deployment) (Entry, error) {
 	e, next := r.Next(c.Epoch, JobAdded), c.Lineage.Clone()
 	before, runs := r.Lineage(next.Job)
 	kept := len(next.Generations) - 1
@@ -122,7 +122,8 @@ func (c *JobBegin) Entry(r *Registry, _ Deployment) (Entry, error) {
 	if !runs {
 		next.Timeline = Timeline{{crdt.MinTime, e.Generation}}
 	}
-	e.Name, e.File, e.Meaning, e.Pinned, e.Tag, e.Lineage = c.Name, bytes.Clone(c.File), c.Meaning, c.Pinned, c.Tag, &next
+	e.Name, e.File, e.Meaning, e.Tag, e.Lineage = c.Name, bytes.Clone(c.File), c.Meaning, c.Tag, &next
+	e.Pinned = r.place(next.Job, c.Pinned, d.Shards)
 	return e, errors.Join(next.check(), keptFrom(before, next.Generations[:kept]))
 }
 

@@ -1,0 +1,24 @@
+package service
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// checkParallelism compares what a file asks for with the shards that its job gets, in a deployment with that many.
+func checkParallelism(r *registry.Registry, j *plan.Plan, shards int) (warnings []string, err error) {
+	live, runs := r.Serving(j.Name)
+	has := job.ShardsOf(live.Pinned, shards)
+	switch why := j.NeedsAllShards(); {
+	case has.Narrow() && why != "":
+		return nil, fmt.Errorf("job %s runs on %d of the %d shards, and this file needs all of them, since %s: apply it under another name", j.Name, has.Count, shards, why)
+	case runs && j.Parallelism > 0 && min(j.Parallelism, shards) != has.Count:
+		return []string{fmt.Sprintf("parallelism is %d, but the job keeps its parallelism of %d: a change of its file moves no state to other shards", j.Parallelism, has.Count)}, nil
+	case j.Parallelism > shards:
+		return []string{fmt.Sprintf("parallelism is %d, but the deployment's number of shards is %d: the job runs on all of them", j.Parallelism, shards)}, nil
+	}
+	return nil, nil
+}
