@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -58,7 +59,8 @@ type Options struct {
 
 // Carrier carries out placement plans. It is safe for concurrent use.
 type Carrier struct {
-	o Options
+	o           Options
+	interleaved atomic.Uint64 // the last revision that Interleave could not improve
 
 	mu struct {
 		sync.Mutex
@@ -164,7 +166,7 @@ func (c *Carrier) Run(ctx context.Context) {
 	}
 }
 
-// awaitTable waits for a new table, but no longer than calm.
+// awaitTable waits for a new table or a reason to change it, but no longer than calm.
 func (c *Carrier) awaitTable(ctx context.Context, changed <-chan struct{}, revision uint64) {
 	enough := time.NewTimer(calm)
 	defer enough.Stop()
@@ -177,7 +179,7 @@ func (c *Carrier) awaitTable(ctx context.Context, changed <-chan struct{}, revis
 		case <-changed:
 		}
 		changed = c.o.Router.Replica(0).Reconfigured()
-		if c.o.Router.State(0).Note(Note).Revision != revision {
+		if c.o.Router.State(0).Note(Note).Revision != revision || c.mustInterleave(revision) {
 			return
 		}
 	}
@@ -212,6 +214,13 @@ func (c *Carrier) reconcile(ctx context.Context) (time.Duration, error) {
 		_, err := c.write(ctx, next, revision)
 		return busy, err
 	}
+	if table.Done == table.Plan && c.mustInterleave(revision) {
+		if next := table.Interleave(); next != nil {
+			_, err := c.write(ctx, next, revision)
+			return busy, err
+		}
+		c.interleaved.Store(revision)
+	}
 	for _, s := range table.Next(now, atOnce) {
 		if err := c.step(ctx, table, now, s); err != nil {
 			return pause, fmt.Errorf("%v: %w", s, err)
@@ -219,6 +228,11 @@ func (c *Carrier) reconcile(ctx context.Context) (time.Duration, error) {
 		pause = busy
 	}
 	return pause, nil
+}
+
+// mustInterleave reports whether a job runs on a range of the shards, and a revision of the table has yet to be checked for that.
+func (c *Carrier) mustInterleave(revision uint64) bool {
+	return c.interleaved.Load() != revision && slices.ContainsFunc(c.o.Router.State(0).Generations(), func(g *shard.Generation) bool { return g.Shards.Narrow() })
 }
 
 // step asks a group's leader to make a change.
