@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -61,6 +62,8 @@ type engine interface {
 type watershedEngine struct {
 	binary, broker string
 	nodes, shards  int      // 0 for the default of each job
+	parallelism    int      // of each job; 0 for the default
+	edition        string   // "" for none
 	flags          []string // more for `watershed dev`
 
 	deployment *deployment
@@ -77,6 +80,9 @@ func (w *watershedEngine) begin(ctx context.Context, replicated bool) (err error
 		nodeCount, shards = nodes, usualShards
 	}
 	more := append([]string{"--kafka", region + "=" + w.broker}, w.flags...)
+	if w.edition != "" {
+		more = append(more, "--edition", w.edition)
+	}
 	w.deployment, err = deployOn(ctx, w.binary, cmp.Or(w.nodes, nodeCount), cmp.Or(w.shards, shards), more...)
 	if err != nil {
 		return err
@@ -89,6 +95,15 @@ func (w *watershedEngine) begin(ctx context.Context, replicated bool) (err error
 }
 
 func (w *watershedEngine) submit(ctx context.Context, file string) error {
+	if w.parallelism > 0 {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(file, fmt.Appendf(nil, "SET 'watershed.parallelism' = '%d';\n%s", w.parallelism, text), 0o644); err != nil {
+			return err
+		}
+	}
 	_, err := measure(ctx, true, w.binary, "job", "apply", file, "--endpoint", strings.Join(w.deployment.grpc, ","))
 	return err
 }

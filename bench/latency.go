@@ -31,6 +31,8 @@ type latencyRun struct {
 	flinkOptions  []string
 	embedded      bool
 	nodes, shards int    // of Watershed; 0 for the default of each job
+	parallelism   int    // of the jobs in this build; 0 for its default
+	edition       string // of this build's deployment, or ""
 	copies        int    // of each job
 	profiles      string // a folder, or ""
 	warmUp        time.Duration
@@ -60,8 +62,12 @@ func measureLatency(ctx context.Context, args []string) error {
 	r.broker = address
 
 	var engines []engine
-	for _, binary := range r.binaries {
-		engines = append(engines, &watershedEngine{binary: binary, broker: r.broker, nodes: r.nodes, shards: r.shards})
+	for i, binary := range r.binaries {
+		e := &watershedEngine{binary: binary, broker: r.broker, nodes: r.nodes, shards: r.shards}
+		if i == 0 { // a baseline may know neither
+			e.parallelism, e.edition = r.parallelism, r.edition
+		}
+		engines = append(engines, e)
 	}
 	for _, guarantee := range r.guarantees {
 		options := append([]string{"execution.checkpointing.interval=1s"}, r.flinkOptions...)
@@ -92,6 +98,8 @@ func parseLatencyFlags(args []string) (r *latencyRun, err error) {
 	f.BoolVar(&r.embedded, "embedded", false, "use an embedded broker and leave Flink out, which needs no Java")
 	f.IntVar(&r.nodes, "nodes", 0, "Watershed's nodes (default 1; 3 for the star join)")
 	f.IntVar(&r.shards, "shards", 0, "Watershed's shards (default 2; 8 for the star join)")
+	f.IntVar(&r.parallelism, "parallelism", 0, "the parallelism of each job, except in the baselines (default: the deployment's)")
+	f.StringVar(&r.edition, "edition", "", "the deployment's edition, such as 2027, except in the baselines")
 	f.IntVar(&r.copies, "copies", 1, "how many copies of each job run side by side, each at the full rate on topics of its own")
 	f.StringVar(&r.profiles, "profiles", "", "a folder for CPU profiles of the nodes")
 	f.DurationVar(&r.duration, "duration", 0, "for how long events are timed (default 5s; 15s up to 100 events a second, and for quiet topics)")
@@ -108,8 +116,8 @@ func parseLatencyFlags(args []string) (r *latencyRun, err error) {
 		return nil, errors.New("--watershed is needed")
 	case r.duration < 0 || r.warmUp < 0 || r.report.Bound <= 0:
 		return nil, errors.New("--within must be positive, and --duration and --warm-up must not be negative")
-	case r.nodes < 0 || r.shards < 0 || r.copies < 1:
-		return nil, errors.New("--nodes, --shards and --copies must be positive")
+	case r.nodes < 0 || r.shards < 0 || r.parallelism < 0 || r.copies < 1:
+		return nil, errors.New("--nodes, --shards, --parallelism and --copies must be positive")
 	case r.embedded && *flinks != "" && *flinks != "none":
 		return nil, errors.New("--flink needs a real broker: leave out --embedded")
 	}
