@@ -258,6 +258,7 @@ type feed struct {
 	c      *cluster
 	job    *plan.Plan
 	id     crdt.GenerationID
+	shards keyspace.ShardRange
 	source crdt.Source
 	at     map[keyspace.ShardID]crdt.Point
 	next   crdt.Point
@@ -272,8 +273,15 @@ func (c *cluster) feed(id []byte, partition int32) *feed {
 	f := &feed{t: c.t, c: c, job: j, id: crdt.GenerationID(id), at: map[keyspace.ShardID]crdt.Point{}}
 	f.source = crdt.Source{Region: c.config.RegionID(), Topic: "events", Partition: partition}
 	f.next = crdt.FirstPoint(f.source, 5)
-	for i := range c.config.Shards {
-		f.at[keyspace.ShardID(i)] = f.next
+	return f.on(keyspace.AllShards(c.config.Shards))
+}
+
+// on makes a new feed that of a job with a range.
+func (f *feed) on(shards keyspace.ShardRange) *feed {
+	f.shards = shards
+	clear(f.at)
+	for _, id := range shards.Trackers() {
+		f.at[id] = f.next
 	}
 	return f
 }
@@ -314,7 +322,7 @@ func (f *feed) flush(time int64, keys ...string) map[keyspace.ShardID][]byte {
 		}
 		key := crdt.Text(k).AppendKey(nil)
 		end, _, _ := f.job.Last().Window.Place(time, crdt.MinTime, 0)
-		id := keyspace.ShardOf(key, f.c.config.Shards)
+		id := f.shards.Of(key)
 		cells[id] = append(cells[id], crdt.Delta{Slot: crdt.Slot{Time: end, Key: key}, Cell: cell.AppendTo(nil)})
 	}
 	advances := map[keyspace.ShardID][]byte{}

@@ -162,6 +162,9 @@ func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states 
 	if j.Edition != "" {
 		p.Text("edition " + output.Printable(j.Edition))
 	}
+	if placement := j.Placement(); placement != "" {
+		p.Text(placement)
+	}
 	p.Text(jobview.StallLines(j.Stalls)...)
 	p.Text(jobview.RepairLines(j.Repairs)...)
 	p.Text(lists.Map(j.Additions, jobview.Addition.Line)...)

@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 const openTickets = `CREATE TABLE tickets (id BIGINT PRIMARY KEY, state TEXT) WITH (format = 'json', envelope = 'debezium');
@@ -25,11 +28,11 @@ type ticketDesk struct {
 	open    map[string]bool
 }
 
-func newTicketDesk(t *testing.T, flags ...string) *ticketDesk {
+func newTicketDesk(t *testing.T, sql, shards string, flags ...string) *ticketDesk {
 	binary(t)
 	file := filepath.Join(t.TempDir(), "tickets.sql")
-	noError(t, os.WriteFile(file, []byte(openTickets), 0o600))
-	d := startDev(t, t.TempDir(), append(flags, "--nodes", "1", "--shards", "2", "--partitions", "1", "--witness", "witness", "--job", file)...)
+	noError(t, os.WriteFile(file, []byte(sql), 0o600))
+	d := startDev(t, t.TempDir(), append(flags, "--nodes", "1", "--shards", shards, "--partitions", "1", "--witness", "witness", "--job", file)...)
 	return &ticketDesk{dev: d, t: t, clients: newTraffic(t, d.deployment, nil).clients, open: map[string]bool{}}
 }
 
@@ -77,7 +80,7 @@ func (d *ticketDesk) readUntil(c *kgo.Client, want int) (restated int) {
 // The survivor hears that the tickets are closed before it hears that they were opened, so it never has their rows.
 func TestAConsumerThatFailsOverKeepsNoDeletedRowOnceItsRegionReturns(t *testing.T) {
 	t.Parallel()
-	d := newTicketDesk(t)
+	d := newTicketDesk(t, openTickets, "2")
 	before, after := d.consumer(east), d.consumer(west)
 	d.set(east, 0, 0, "open")
 	d.readUntil(after, 1)
@@ -105,7 +108,29 @@ func TestAConsumerThatFailsOverKeepsNoDeletedRowOnceItsRegionReturns(t *testing.
 // A ticket is closed in one region and reopened in the other, whose topic therefore never changes.
 func TestAMovedGroupGetsBackARowThatOnlyItsOldRegionDeleted(t *testing.T) {
 	t.Parallel()
-	d := newTicketDesk(t, "--mirror", "--edition", "2027")
+	newTicketDesk(t, openTickets, "2", "--mirror", "--edition", "2027").moveGroup()
+}
+
+func TestANarrowJobWritesFromItsOwnShardsAndItsGroupMoves(t *testing.T) {
+	t.Parallel()
+	d := newTicketDesk(t, strings.Replace(openTickets, " AS ", " WITH (parallelism = 2) AS ", 1), "5", "--mirror", "--edition", "2027")
+	d.moveGroup()
+	shown := string(must(t, append([]string{"job", "show", "waiting", "--output", "table"}, d.endpoint(west)...)...))
+	if !strings.Contains(shown, "parallelism 2, on shards 1 to 2") || metric(t, d.Regions[west].HTTP[0], `watershed_job_parallelism{job_name="waiting"}`) != 2 {
+		t.Errorf("the metric or job show lacks the parallelism:\n%s", shown)
+	}
+	producers, err := kadm.NewClient(d.clients[west]).ListTransactions(t.Context(), nil, nil)
+	noError(t, err)
+	ofJobs := lists.Filter(producers.TransactionalIDs(), regexp.MustCompile(`-[0-9a-f]{32}-[0-9a-f]{16}-\d+$`).MatchString)
+	if len(ofJobs) != 2 {
+		t.Errorf("the producers are %q, want two of the job", producers.TransactionalIDs())
+	}
+	must(t, append([]string{"job", "repair", "waiting", "--dry-run"}, d.endpoint(west)...)...)
+}
+
+// moveGroup moves a consumer group while the regions are cut off from each other.
+func (d *ticketDesk) moveGroup() {
+	t := d.t
 	before := d.consumer(east, kgo.ConsumerGroup("desk"))
 	d.set(east, 0, 0, "open")
 	d.readUntil(before, 1)

@@ -19,13 +19,15 @@ import (
 
 const numbersSource = `topic: numbers, format: json, time: {field: ts, unit: ms}, out_of_orderness: 100ms, idle_after: 1h, where: "n > 0"`
 
-// splitJobs keep cells, records, a later stage and a graph.
+// splitJobs keep cells, records, a later stage and a graph. One runs on a single shard.
 var splitJobs = map[string]string{
 	"sums": `{name: sums, sources: [{` + numbersSource + `, key: [k], aggregates: {total: sum(n)}}], window: {tumbling: 5s}, retention: 24h,
   emit: {sinks: [{kafka: {topic: rows}}]}}`,
 	"large": `{name: large, sources: [{` + strings.Replace(numbersSource, "n > 0", "n > 980", 1) + `}], select: {k: int(k), n: int(n)}, retention: 24h}`,
 	"most": `{name: most, stages: {totals: {sources: [{` + numbersSource + `, key: [k], aggregates: {total: sum(int(n))}}], window: {tumbling: 5s}}},
   sources: [{stage: totals, key: [], aggregates: {most: max(total), keys: count()}}], retention: 24h}`,
+	"narrow": `{name: narrow, stages: {totals: {sources: [{` + numbersSource + `, key: [k], aggregates: {total: sum(int(n))}}], window: {tumbling: 5s}}},
+  sources: [{stage: totals, key: {odd: total % 2}, aggregates: {most: max(total), keys: count()}}], retention: 24h, parallelism: 1}`,
 	"above": `{name: above, stages: {means: {sources: [{` + numbersSource + `, key: [k], aggregates: {mean: avg(n)}}], window: {tumbling: 5s}},
     pairs: {sources: [{as: r, ` + numbersSource + `, key: [k]}, {as: m, stage: means, key: [k]}], join: {on: r.n > m.mean}, window: {tumbling: 5s}, select: {}}},
   sources: [{stage: pairs, aggregates: {above: count()}}, {stage: means, aggregates: {keys: count()}}], retention: 24h}`,
@@ -191,6 +193,7 @@ func TestASplitDeploymentHasTheSameRowsAndTablesAndGoesOn(t *testing.T) {
 	m.folded(east, 2*(mixRounds*mixRound-1))
 	m.until(east, "audit", "sums", "--recount")
 	m.until(east, "audit", "above", "--recount")
+	m.until(east, "audit", "narrow", "--recount")
 	m.until(east, "checkpoint", "now")
 
 	// A later restore with the split's settings would bring back the old state.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -20,6 +21,8 @@ type Job struct {
 	State       string    `json:"state"`
 	Edition     string    `json:"edition,omitempty"`
 	Translation string    `json:"translation,omitempty"`
+	Parallelism uint32    `json:"parallelism,omitempty"`
+	FirstShard  uint32    `json:"first_shard,omitempty"` // 0 if the job runs on all shards
 	Sources     []Source  `json:"sources"`
 	Warnings    []string  `json:"warnings"`
 	LeftOut     []LeftOut `json:"left_out,omitempty"`
@@ -52,6 +55,7 @@ func NewJob(j *watershedv1.Job) Job {
 		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOut), Stalls: NewStalls(j),
 		Repairs: NewRepairs(j.GetRepairs()), Regional: newRegional(j.GetRegional()),
 		Edition: j.GetEdition(), Translation: j.GetTranslation(),
+		Parallelism: j.GetShards().GetCount(), FirstShard: j.GetShards().GetFirst(),
 		Lineage: newLineage(j.GetLineage()), Additions: lists.Map(j.GetAdditions(), newAddition),
 	}
 	for _, s := range j.GetSources() {
@@ -71,6 +75,15 @@ func NewShown(answer *watershedv1.ShowJobResponse) Shown {
 		j.Expired += s.GetExpired()
 	}
 	return j
+}
+
+// Placement says which shards the job runs on, or returns "" if that is all of them.
+func (j Job) Placement() string {
+	r := keyspace.ShardRange{First: keyspace.ShardID(j.FirstShard), Count: int(j.Parallelism)}
+	if !r.Narrow() {
+		return ""
+	}
+	return fmt.Sprintf("parallelism %d, on %v", r.Count, r)
 }
 
 // AllWarnings returns the node's warnings, and those that the sources give reason for.

@@ -53,6 +53,9 @@ func (p *Plan) describe() description {
 		} else {
 			d.inPlace("max_session", "%d", p.MaxSession)
 		}
+		if p.Parallelism > 0 {
+			d.inPlace("parallelism", "%d", p.Parallelism)
+		}
 		d.inPlace("emit.from", "%t", p.Emit.EveryRegion)
 		d.inPlace("emit.unreachable", "%t %d", p.Emit.Partial, p.Emit.PartialAfter)
 		if p.Emit.MaxLag > 0 {

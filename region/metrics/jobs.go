@@ -33,6 +33,7 @@ var (
 		"Sources of a region that partial windows leave out: they could not be read, and have not caught up since.", "job_name", "origin")
 	jobDisk    = gauge("watershed_job_disk_bytes", "About what the job's state takes on disk, in the shards that this node leads.", "job_name")
 	jobLimit   = gauge("watershed_job_rate_limit", "Records a second that the job or pipe may read in each region; nothing without a limit.", "job_name")
+	jobShards  = gauge("watershed_job_parallelism", "Shards that hold the job's keys.", "job_name")
 	jobPaused  = gauge("watershed_job_paused", "1 while the job or pipe is paused, else 0.", "job_name")
 	jobSlowest = gauge("watershed_job_slowest_source_timestamp_seconds",
 		"Watermark of the source that the job's windows wait for, 0 before it has one; nothing while no source has anything to wait for, or the job is paused.",
@@ -92,6 +93,7 @@ func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 				slowest(out, here.Config(), st)
 				verdicts(out, st)
 				paused(out, st)
+				parallelism(out, st)
 				absent(out, here.Config(), st)
 			}
 		}
@@ -172,6 +174,19 @@ func paused(out chan<- prometheus.Metric, st *shard.State) {
 		if limits[name] > 0 {
 			jobLimit.tell(out, float64(limits[name]), name)
 		}
+	}
+}
+
+// parallelism exports how many shards each job has.
+func parallelism(out chan<- prometheus.Metric, st *shard.State) {
+	byName := map[string]int{}
+	for _, g := range st.Generations() {
+		if g.Plan.Needs().Shards {
+			byName[st.NameOf(g)] = g.Shards.Count
+		}
+	}
+	for name, count := range byName {
+		jobShards.tell(out, float64(count), name)
 	}
 }
 

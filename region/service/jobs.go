@@ -460,6 +460,7 @@ func (s *Server) describe(ref jobRef, states []*shard.State, stands map[keyspace
 		Columns: answer.ColumnsOf(states[0].Generation(e.Generation)),
 		Lineage: toLineage(ref.lineage), FromSql: sourcemap.Has(e.File), Sources: s.sourcesOf(e, states, stands), Regional: regionalOf(states[0], e),
 	}
+	out.Shards = shardRangeOf(e, len(states))
 	if own := job.EditionOf(e.Pinned); own != edition.None {
 		out.Edition = string(own)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
@@ -21,4 +22,13 @@ func checkParallelism(r *registry.Registry, j *plan.Plan, shards int) (warnings 
 		return []string{fmt.Sprintf("parallelism is %d, but the deployment's number of shards is %d: the job runs on all of them", j.Parallelism, shards)}, nil
 	}
 	return nil, nil
+}
+
+// shardRangeOf returns a generation's range as the API has it.
+func shardRangeOf(e registry.Entry, shards int) *watershedv1.ShardRange {
+	if job.PinsAPipe(e.Pinned) {
+		return nil
+	}
+	r := job.ShardsOf(e.Pinned, shards)
+	return &watershedv1.ShardRange{First: uint32(r.First), Count: uint32(r.Count)}
 }

@@ -73,6 +73,7 @@ type query struct {
 	columns []column
 	regroup bool // a further stage takes the maximum of each column by the last key
 	sink    int  // numbers the topic of the sink; 0 for none
+	narrow  bool // the job runs on two shards
 }
 
 func (q query) clone() query {
@@ -126,7 +127,11 @@ func (q query) sql(job string) string {
 	if q.sink > 0 && q.from == accounts && !q.grouped { // an upsert sink does not take its key from the table
 		view += " (PRIMARY KEY (account))"
 	}
-	statements = append(statements, fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (retention = 'forever') AS %s", view, result))
+	options := "retention = 'forever'"
+	if q.narrow {
+		options += ", parallelism = 2"
+	}
+	statements = append(statements, fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (%s) AS %s", view, options, result))
 	if q.sink > 0 {
 		statements = append(statements, fmt.Sprintf("CREATE SINK FROM %s WITH (kafka.topic = '%s', kafka.form = 'upsert')", job, q.sinkTopic(job)))
 	}

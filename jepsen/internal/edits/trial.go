@@ -52,6 +52,7 @@ func (d *Deployment) Play(ctx context.Context, seed int) (Outcome, error) {
 		history: history{dice: random, ends: map[partition]int64{}, now: epoch, duplicates: kind.shape.unique},
 		serving: random.query(kind.shape), state: state{}, starts: map[partition]int64{}, inexact: map[input]bool{},
 	}
+	t.serving.narrow = seed/len(kinds)%2 == 1 // every other job of each kind
 	t.note("%s:\n%s", kind.name, t.serving.sql(t.job))
 	err := t.play(ctx)
 	if err != nil {

@@ -493,6 +493,7 @@ type Job struct {
 	Regional      *Regional              `protobuf:"bytes,70,opt,name=regional,proto3" json:"regional,omitempty"`                             // unset for a global job
 	Teams         []string               `protobuf:"bytes,47,rep,name=teams,proto3" json:"teams,omitempty"`                                   // that may edit it by a grant in the answering node's file; only List fills it
 	WarningParts  []*WarningParts        `protobuf:"bytes,48,rep,name=warning_parts,json=warningParts,proto3" json:"warning_parts,omitempty"` // of warnings; one without parts counts as a quote of records
+	Shards        *ShardRange            `protobuf:"bytes,82,opt,name=shards,proto3" json:"shards,omitempty"`                                 // that hold its keys; unset for a pipe, with files_only, and from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -695,6 +696,66 @@ func (x *Job) GetWarningParts() []*WarningParts {
 	return nil
 }
 
+func (x *Job) GetShards() *ShardRange {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+// ShardRange is consecutive shards. One that begins with shard 0 has all of the deployment's.
+type ShardRange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	First         uint32                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
+	Count         uint32                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"` // the job's parallelism
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShardRange) Reset() {
+	*x = ShardRange{}
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShardRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShardRange) ProtoMessage() {}
+
+func (x *ShardRange) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShardRange.ProtoReflect.Descriptor instead.
+func (*ShardRange) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ShardRange) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ShardRange) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // WarningParts divides a warning by the grants that its parts need. Joined in this order, they are the warning.
 type WarningParts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -707,7 +768,7 @@ type WarningParts struct {
 
 func (x *WarningParts) Reset() {
 	*x = WarningParts{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -719,7 +780,7 @@ func (x *WarningParts) String() string {
 func (*WarningParts) ProtoMessage() {}
 
 func (x *WarningParts) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -732,7 +793,7 @@ func (x *WarningParts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WarningParts.ProtoReflect.Descriptor instead.
 func (*WarningParts) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WarningParts) GetStatus() string {
@@ -767,7 +828,7 @@ type Regional struct {
 
 func (x *Regional) Reset() {
 	*x = Regional{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +840,7 @@ func (x *Regional) String() string {
 func (*Regional) ProtoMessage() {}
 
 func (x *Regional) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +853,7 @@ func (x *Regional) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Regional.ProtoReflect.Descriptor instead.
 func (*Regional) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Regional) GetRegions() []string {
@@ -822,7 +883,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -834,7 +895,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -847,7 +908,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Outage) GetRegions() []string {
@@ -895,7 +956,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -907,7 +968,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -920,7 +981,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Progress) GetRecordsLeft() int64 {
@@ -983,7 +1044,7 @@ type CopyProgress struct {
 
 func (x *CopyProgress) Reset() {
 	*x = CopyProgress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -995,7 +1056,7 @@ func (x *CopyProgress) String() string {
 func (*CopyProgress) ProtoMessage() {}
 
 func (x *CopyProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1008,7 +1069,7 @@ func (x *CopyProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyProgress.ProtoReflect.Descriptor instead.
 func (*CopyProgress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CopyProgress) GetShards() uint32 {
@@ -1046,7 +1107,7 @@ type Addition struct {
 
 func (x *Addition) Reset() {
 	*x = Addition{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1058,7 +1119,7 @@ func (x *Addition) String() string {
 func (*Addition) ProtoMessage() {}
 
 func (x *Addition) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1071,7 +1132,7 @@ func (x *Addition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Addition.ProtoReflect.Descriptor instead.
 func (*Addition) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Addition) GetTopic() string {
@@ -1126,7 +1187,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1199,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1212,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Lineage) GetJob() string {
@@ -1214,7 +1275,7 @@ type Cutover struct {
 
 func (x *Cutover) Reset() {
 	*x = Cutover{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1287,7 @@ func (x *Cutover) String() string {
 func (*Cutover) ProtoMessage() {}
 
 func (x *Cutover) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1300,7 @@ func (x *Cutover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cutover.ProtoReflect.Descriptor instead.
 func (*Cutover) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Cutover) GetGeneration() string {
@@ -1267,7 +1328,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1340,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1353,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -1325,7 +1386,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1337,7 +1398,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1350,7 +1411,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Generation) GetName() string {
@@ -1405,7 +1466,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1478,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1491,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -1461,7 +1522,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1473,7 +1534,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1486,7 +1547,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -1549,7 +1610,7 @@ type SinkRepair struct {
 
 func (x *SinkRepair) Reset() {
 	*x = SinkRepair{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1561,7 +1622,7 @@ func (x *SinkRepair) String() string {
 func (*SinkRepair) ProtoMessage() {}
 
 func (x *SinkRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1574,7 +1635,7 @@ func (x *SinkRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
 func (*SinkRepair) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SinkRepair) GetSink() string {
@@ -1699,7 +1760,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1711,7 +1772,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1724,7 +1785,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Stall) GetKind() string {
@@ -1805,7 +1866,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1817,7 +1878,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1830,7 +1891,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -1932,7 +1993,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1944,7 +2005,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1957,7 +2018,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -2012,7 +2073,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2085,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2098,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -2068,7 +2129,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2080,7 +2141,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2093,7 +2154,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -2135,7 +2196,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2208,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2221,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -2194,7 +2255,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[26]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2267,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[26]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2219,7 +2280,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -2246,7 +2307,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[27]
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2319,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[27]
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2332,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -2330,7 +2391,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x128\n" +
-	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xf5\x06\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.watershed.v1.ApplyJobResponseR\aresults\"\xa7\a\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -2358,7 +2419,12 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05dates\x18. \x03(\tR\x05dates\x122\n" +
 	"\bregional\x18F \x01(\v2\x16.watershed.v1.RegionalR\bregional\x12\x14\n" +
 	"\x05teams\x18/ \x03(\tR\x05teams\x12?\n" +
-	"\rwarning_parts\x180 \x03(\v2\x1a.watershed.v1.WarningPartsR\fwarningParts\"T\n" +
+	"\rwarning_parts\x180 \x03(\v2\x1a.watershed.v1.WarningPartsR\fwarningParts\x120\n" +
+	"\x06shards\x18R \x01(\v2\x18.watershed.v1.ShardRangeR\x06shards\"8\n" +
+	"\n" +
+	"ShardRange\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\rR\x05first\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"T\n" +
 	"\fWarningParts\x12\x16\n" +
 	"\x06status\x18\x01 \x01(\tR\x06status\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12\x18\n" +
@@ -2534,7 +2600,7 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
@@ -2543,30 +2609,31 @@ var file_watershed_v1_job_proto_goTypes = []any{
 	(*ApplyJobRequest)(nil),     // 4: watershed.v1.ApplyJobRequest
 	(*ApplyJobResponse)(nil),    // 5: watershed.v1.ApplyJobResponse
 	(*Job)(nil),                 // 6: watershed.v1.Job
-	(*WarningParts)(nil),        // 7: watershed.v1.WarningParts
-	(*Regional)(nil),            // 8: watershed.v1.Regional
-	(*Outage)(nil),              // 9: watershed.v1.Outage
-	(*Progress)(nil),            // 10: watershed.v1.Progress
-	(*CopyProgress)(nil),        // 11: watershed.v1.CopyProgress
-	(*Addition)(nil),            // 12: watershed.v1.Addition
-	(*Lineage)(nil),             // 13: watershed.v1.Lineage
-	(*Cutover)(nil),             // 14: watershed.v1.Cutover
-	(*DroppedHistory)(nil),      // 15: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 16: watershed.v1.Generation
-	(*Segment)(nil),             // 17: watershed.v1.Segment
-	(*LeftOut)(nil),             // 18: watershed.v1.LeftOut
-	(*SinkRepair)(nil),          // 19: watershed.v1.SinkRepair
-	(*Stall)(nil),               // 20: watershed.v1.Stall
-	(*JobSource)(nil),           // 21: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 22: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 23: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 24: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 25: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 26: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 27: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 28: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 29: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 30: watershed.v1.ShardState
+	(*ShardRange)(nil),          // 7: watershed.v1.ShardRange
+	(*WarningParts)(nil),        // 8: watershed.v1.WarningParts
+	(*Regional)(nil),            // 9: watershed.v1.Regional
+	(*Outage)(nil),              // 10: watershed.v1.Outage
+	(*Progress)(nil),            // 11: watershed.v1.Progress
+	(*CopyProgress)(nil),        // 12: watershed.v1.CopyProgress
+	(*Addition)(nil),            // 13: watershed.v1.Addition
+	(*Lineage)(nil),             // 14: watershed.v1.Lineage
+	(*Cutover)(nil),             // 15: watershed.v1.Cutover
+	(*DroppedHistory)(nil),      // 16: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 17: watershed.v1.Generation
+	(*Segment)(nil),             // 18: watershed.v1.Segment
+	(*LeftOut)(nil),             // 19: watershed.v1.LeftOut
+	(*SinkRepair)(nil),          // 20: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 21: watershed.v1.Stall
+	(*JobSource)(nil),           // 22: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 23: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 24: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 25: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 26: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 27: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 28: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 29: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 30: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 31: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.ValidateJobRequest.together:type_name -> watershed.v1.JobFile
@@ -2575,53 +2642,54 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 3: watershed.v1.ApplyJobRequest.together:type_name -> watershed.v1.JobFile
 	6,  // 4: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
 	5,  // 5: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
-	21, // 6: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	18, // 7: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	20, // 8: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	28, // 9: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	13, // 10: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	10, // 11: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	19, // 12: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
-	9,  // 13: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	12, // 14: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
-	8,  // 15: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
-	7,  // 16: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
-	11, // 17: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
-	29, // 18: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
-	16, // 19: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	17, // 20: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	15, // 21: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	14, // 22: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
-	29, // 23: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
-	29, // 24: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	6,  // 25: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	6,  // 26: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	30, // 27: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 28: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 29: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	22, // 30: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	24, // 31: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	26, // 32: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 33: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 34: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	22, // 35: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	24, // 36: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	26, // 37: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 38: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 39: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	23, // 40: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	25, // 41: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	27, // 42: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 43: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 44: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	23, // 45: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	25, // 46: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	27, // 47: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	38, // [38:48] is the sub-list for method output_type
-	28, // [28:38] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	22, // 6: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	19, // 7: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	21, // 8: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	29, // 9: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	14, // 10: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	11, // 11: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	20, // 12: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	10, // 13: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	13, // 14: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
+	9,  // 15: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
+	8,  // 16: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
+	7,  // 17: watershed.v1.Job.shards:type_name -> watershed.v1.ShardRange
+	12, // 18: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
+	30, // 19: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
+	17, // 20: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	18, // 21: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	16, // 22: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	15, // 23: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
+	30, // 24: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
+	30, // 25: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	6,  // 26: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	6,  // 27: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	31, // 28: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 29: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 30: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	23, // 31: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	25, // 32: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	27, // 33: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 34: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 35: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	23, // 36: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	25, // 37: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	27, // 38: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 39: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	5,  // 40: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	24, // 41: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	26, // 42: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	28, // 43: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 44: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	5,  // 45: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	24, // 46: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	26, // 47: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	28, // 48: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	39, // [39:49] is the sub-list for method output_type
+	29, // [29:39] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -2631,18 +2699,18 @@ func file_watershed_v1_job_proto_init() {
 	}
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_job_proto_msgTypes[2].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[12].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[22].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[24].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[11].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[13].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[17].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[23].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

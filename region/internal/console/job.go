@@ -118,6 +118,9 @@ func (p *jobPage) lead(region string) string {
 	} else if p.Of != p.Name {
 		kind = "A generation of the job " + p.Of
 	}
+	if placement := p.Placement(); placement != "" {
+		kind += " with " + placement
+	}
 	return kind + ", as " + region + " sees it."
 }
 

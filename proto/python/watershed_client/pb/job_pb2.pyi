@@ -283,6 +283,7 @@ class Job(_message.Message):
     REGIONAL_FIELD_NUMBER: _builtins.int
     TEAMS_FIELD_NUMBER: _builtins.int
     WARNING_PARTS_FIELD_NUMBER: _builtins.int
+    SHARDS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     generation: _builtins.bytes
     """(epoch, position), 16 bytes"""
@@ -356,6 +357,10 @@ class Job(_message.Message):
     def warning_parts(self) -> _containers.RepeatedCompositeFieldContainer[Global___WarningParts]:
         """of warnings; one without parts counts as a quote of records"""
 
+    @_builtins.property
+    def shards(self) -> Global___ShardRange:
+        """that hold its keys; unset for a pipe, with files_only, and from older builds"""
+
     def __init__(
         self,
         *,
@@ -383,14 +388,40 @@ class Job(_message.Message):
         regional: Global___Regional | None = ...,
         teams: _abc.Iterable[_builtins.str] | None = ...,
         warning_parts: _abc.Iterable[Global___WarningParts] | None = ...,
+        shards: Global___ShardRange | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "lineage", b"lineage", "outage", b"outage", "progress", b"progress", "regional", b"regional", "shards", b"shards"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "columns", b"columns", "dates", b"dates", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["additions", b"additions", "columns", b"columns", "dates", b"dates", "doubts", b"doubts", "edition", b"edition", "file", b"file", "from_sql", b"from_sql", "generation", b"generation", "left_out", b"left_out", "lineage", b"lineage", "name", b"name", "outage", b"outage", "pipe", b"pipe", "progress", b"progress", "regional", b"regional", "repairs", b"repairs", "shards", b"shards", "sources", b"sources", "sql", b"sql", "stalls", b"stalls", "state", b"state", "teams", b"teams", "translation", b"translation", "warning_parts", b"warning_parts", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___Job: _TypeAlias = Job  # noqa: Y015
+
+@_typing.final
+class ShardRange(_message.Message):
+    """ShardRange is consecutive shards. One that begins with shard 0 has all of the deployment's."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    FIRST_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    first: _builtins.int
+    count: _builtins.int
+    """the job's parallelism"""
+    def __init__(
+        self,
+        *,
+        first: _builtins.int = ...,
+        count: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "first", b"first"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShardRange: _TypeAlias = ShardRange  # noqa: Y015
 
 @_typing.final
 class WarningParts(_message.Message):
