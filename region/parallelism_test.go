@@ -49,7 +49,7 @@ func TestANarrowJobIsServedByEveryNodeAndUnknownToOtherShards(t *testing.T) {
 
 func TestANarrowJobsShardsGetDifferentLeaders(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, 7)
+	c := newCluster(t, 3, 6)
 	c.apply(0, toyJob+"\nparallelism: 3")
 	until(t, "each node to lead one of the job's shards", func(context.Context) error {
 		for i, n := range c.nodes {

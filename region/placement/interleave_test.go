@@ -17,7 +17,7 @@ func TestAnyFourConsecutiveShardsGetAtLeastThreeLeaders(t *testing.T) {
 		var nodes []Node
 		for i := range size {
 			id := fmt.Sprint("n", i)
-			nodes = append(nodes, Node{ID: id, Raft: id + ":1", GRPC: id + ":2", Weight: 1})
+			nodes = append(nodes, Node{ID: id, Raft: id + ":1", GRPC: id + ":2", HTTP: id + ":3", Weight: 1})
 		}
 		before, err := Found(nodes, 32, 3)
 		if err != nil {

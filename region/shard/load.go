@@ -20,7 +20,7 @@ import (
 // load reads the state that a store holds.
 func load(cfg *Config, v *keyspace.View) (*State, error) {
 	st := newState()
-	st.Index, st.Chain = v.Index(), v.Chain()
+	st.Shard, st.Index, st.Chain = cfg.Shard, v.Index(), v.Chain()
 	format, known, err := v.Get(formatKey())
 	if err != nil {
 		return nil, err
@@ -48,7 +48,6 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	st.Shard = cfg.Shard
 	st.restored = st.own.Incarnation != cfg.founding().Incarnation
 	reach, known, err := v.Get(reachKey())
 	if err != nil {
