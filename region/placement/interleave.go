@@ -52,7 +52,7 @@ func (t *Table) crowding(shard, reach int) (sum int) {
 	for distance := 1; distance < reach; distance++ {
 		for _, other := range [...]int{shard - distance, shard + distance} {
 			if other > 0 && other < len(t.Shards) && t.Shards[other][0] == t.Shards[shard][0] {
-				sum += reach - distance
+				sum += (reach - distance) * (reach - distance)
 			}
 		}
 	}
