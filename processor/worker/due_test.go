@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
@@ -22,6 +23,7 @@ func stillTaskOf(t *testing.T, shards int) (k *task, take func(source int, ts in
 	b, f := newBench(t, shards), bareFeeder(t)
 	f.origin, f.w.region, f.w.config.Shards = "here", b.region, shards
 	f.w.config.Region.ID = "here"
+	f.shards = keyspace.AllShards(shards)
 	k = newTask(f, -1)
 	k.side.start(f)
 	if err := k.begin(t.Context(), b.sources); err != nil {
