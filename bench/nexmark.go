@@ -82,7 +82,7 @@ func (r *rideEvents) Markers() []nexmark.Event {
 
 // nextRound returns so many records, and then the markers for every partition.
 func nextRound(from events, count int) []kgo.Record {
-	var records []kgo.Record
+	records := make([]kgo.Record, 0, count+partitions*len(nexmark.Topics))
 	add := func(e nexmark.Event, partition uint64) {
 		records = append(records, kgo.Record{Topic: e.Topic, Partition: int32(partition), Value: e.Value, Timestamp: time.UnixMilli(e.Time)})
 	}

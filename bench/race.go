@@ -28,6 +28,8 @@ const (
 	// come within 4 s of its end.
 	restFor   = 4 * time.Second
 	restCores = 0.4
+	// restSamples are taken in each restFor, so that a rest is noticed soon after it is complete.
+	restSamples = 16
 	// regionMiB is the memory of all nodes together: about what a Flink's JVM has.
 	regionMiB = 4608
 )
@@ -288,16 +290,16 @@ func (s *system) look() (peers.Digest, error) {
 func (r *race) awaitRest(ctx context.Context, s *system, old peers.Digest) error {
 	ctx, cancel := context.WithTimeout(ctx, r.within)
 	defer cancel()
-	var last sample
-	for range clock.Rounds(ctx, restFor) {
+	var samples []sample
+	for range clock.Rounds(ctx, restFor/restSamples) {
 		now, err := s.sample()
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
-		if now.digest != old && now.restsSince(last) {
+		if n := len(samples); n >= restSamples && now.digest != old && now.restsSince(samples[n-restSamples]) {
 			return nil
 		}
-		last = now
+		samples = append(samples, now)
 	}
 	return fmt.Errorf("%s has not come to rest with new rows within %s", s.name, r.within)
 }
