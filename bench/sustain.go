@@ -88,7 +88,7 @@ func parseSustainFlags(args []string) (*sustainRun, error) {
 	names := f.String("jobs", "", "some of "+strings.Join(lists.Map(sustain.Jobs, name), ", ")+", with commas; all that suit the mode by default")
 	f.Float64Var(&r.scale, "scale", 1, "a factor for the number of keys, and so for the size of the state")
 	f.DurationVar(&r.step, "step", 3*time.Second, "for how long the events of each rate are timed")
-	f.DurationVar(&r.search, "search", 0, "after how long a search begins no further step (default 5 times --step)")
+	f.DurationVar(&r.search, "search", 0, "after how long a search stops narrowing its result (default 5 times --step)")
 	f.DurationVar(&r.warmUp, "warm-up", 4*time.Second, "for how long a job gets bursts before its search; five times that with a new JVM")
 	f.DurationVar(&r.overload, "overload", 0, "after each search, give Watershed twice its sustained rate for so long")
 	f.DurationVar(&r.within, "within", 2*time.Minute, "how long a job may take in an engine, beyond its search and overload")

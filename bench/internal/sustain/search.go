@@ -16,6 +16,10 @@ const (
 	mostGrowth = 200 * time.Millisecond
 	// precision is the ratio between a failed and a sustained rate at which a search ends.
 	precision = 1.12
+	// stride is the least ratio between a rate that is guessed and those that bracket it.
+	stride = 1.1
+	// A bracket whose ratio is above wide gets narrowingSteps, even if the budget is spent.
+	wide, narrowingSteps = 1.2, 2
 	// leastRate is the lowest that is tried, in events a second.
 	leastRate = 250
 )
@@ -65,7 +69,17 @@ func (s Step) guess() float64 {
 	if s.Sustained() {
 		return s.Rate * clamp(math.Sqrt(bound.Seconds()/s.P99.Seconds()), 1.25, 2)
 	}
-	return max(leastRate, clamp(0.85*s.Throughput, 0.4*s.Rate, 0.75*s.Rate))
+	return max(leastRate, clamp(0.85*s.Throughput, 0.2*s.Rate, 0.75*s.Rate))
+}
+
+// within returns the rate to try between a sustained and a failed step. What an overloaded engine has answered is near its capacity,
+// unless it has sustained clearly more.
+func within(best, failed Step) float64 {
+	least, most := best.Rate*stride, failed.Rate/stride
+	if least < most && failed.Throughput < most && failed.Throughput > best.Rate/stride {
+		return max(least, failed.Throughput)
+	}
+	return math.Sqrt(best.Rate * failed.Rate)
 }
 
 func clamp(x, least, most float64) float64 { return min(max(x, least), most) }
@@ -90,7 +104,7 @@ func (s Search) Bracket() (best, failed Step) {
 }
 
 // Next returns the rate of the next step, or false if the search is over. It needs one step at least.
-// A search may take twice its budget to find both a sustained and a failed rate.
+// A search descends until a rate is sustained, whatever its budget. It may take twice the budget to find one that fails.
 func (s Search) Next(budget time.Duration) (rate float64, more bool) {
 	var spent time.Duration
 	for _, step := range s {
@@ -100,17 +114,22 @@ func (s Search) Next(budget time.Duration) (rate float64, more bool) {
 	switch {
 	case failed.Rate == 0:
 		return best.guess(), spent < 2*budget
-	case best.Rate == 0 && len(s) > 1:
+	case best.Rate == 0 && len(s) > 2:
 		// The latency is the limit, so the throughput says little.
-		return max(leastRate, failed.Rate/2), spent < 2*budget && failed.Rate > leastRate
+		return clamp(failed.Rate/2, leastRate, failed.guess()), failed.Rate > leastRate
 	case best.Rate == 0:
-		return failed.guess(), spent < 2*budget && failed.Rate > leastRate
+		return failed.guess(), failed.Rate > leastRate
 	case failed.Rate > precision*best.Rate:
-		return math.Sqrt(best.Rate * failed.Rate), spent < budget
+		return within(best, failed), spent < budget || (failed.Rate > wide*best.Rate && s.narrowed() < narrowingSteps)
 	default:
 		// A single stall can fail a step, so the time that is left goes to a second attempt.
 		return failed.Rate, spent < budget && s.attempts(failed.Rate) == 1
 	}
+}
+
+// narrowed returns how many steps have followed the first bracket. There must be one.
+func (s Search) narrowed() int {
+	return len(s) - 1 - slices.IndexFunc(s, func(step Step) bool { return step.Sustained() != s[0].Sustained() })
 }
 
 func (s Search) attempts(rate float64) int {

@@ -61,6 +61,16 @@ func TestASearchFindsTheCapacityFromAPoorStart(t *testing.T) {
 	}
 }
 
+func TestASearchWithoutBudgetDescendsToANarrowBracket(t *testing.T) {
+	const capacity = 5000
+	for _, first := range []float64{6000, 10_000, 30_000, 100_000} {
+		s := search(first, 0, queue(capacity, 200*ms))
+		if best, failed := s.Bracket(); best.Rate < capacity/precision || failed.Rate > wide*best.Rate || len(s) > 5 {
+			t.Errorf("from %.0f: %v", first, s)
+		}
+	}
+}
+
 func TestASearchRecoversFromOneStall(t *testing.T) {
 	stalls := true
 	s := search(10_000, time.Hour, func(rate float64) Step {
@@ -81,9 +91,10 @@ func TestASearchEnds(t *testing.T) {
 		steps  int
 		cells  string
 	}{
-		{"at its budget", queue(1500, 200*ms), 2 * stepTime, 2, "1000 2000"},
+		{"at its budget", queue(1700, 200*ms), 3 * stepTime, 3, "1700 2000"},
+		{"two steps later with a wide bracket", queue(1600, 200*ms), 2 * stepTime, 4, "1600 1760"},
 		{"at twice its budget without a failure", queue(1e9, 200*ms), 2 * stepTime, 4, "8000 not reached"},
-		{"at the least rate", queue(1e9, bound), time.Hour, 4, "none 250"},
+		{"at the least rate", queue(1e9, bound), stepTime, 5, "none 250"},
 	} {
 		s := search(1000, c.budget, c.try)
 		if len(s) != c.steps || strings.Join(s.Cells()[:2], " ") != c.cells {
