@@ -64,6 +64,20 @@ func (b *Bundle) Reset(name, members []byte) {
 	b.left = b.set.Size()
 }
 
+// Earliest returns a time that no record of an encoded cell is before, given the time in its slot's name. It ends the current walk.
+func (b *Bundle) Earliest(named int64, cell []byte) int64 {
+	var c Cell
+	if c.Read(cell) != nil || c.Members == nil {
+		return named
+	}
+	*b = Bundle{start: named, set: wire.Reader{B: c.Members}, member: b.member[:0]}
+	b.left = b.set.Size()
+	if !b.Next() {
+		return named
+	}
+	return b.Time
+}
+
 // Next moves to the next record, and reports whether there is one.
 func (b *Bundle) Next() bool {
 	if b.left == 0 {

@@ -62,6 +62,8 @@ type page struct {
 	final   []byte // else the name of its last slot,
 	until   int64  // before whose time no later page has a record
 	grown   bool   // by a probe, so only each of its steps is in order
+	trimmed bool   // it lacks those records of its bundles
+	since   int64  // that are before this time
 	records []kept
 	values  []crdt.Value
 	bytes   []byte
@@ -174,11 +176,11 @@ func (s *scan) load(p *page) []kept {
 	switch {
 	case s.more:
 		if p.full() {
-			p.begin(r.visit, p.until+grain)
+			s.begin(p, p.until+grain)
 		}
 		return s.resume(p)
-	case p.visit != r.visit || from < p.from || !p.last && from > p.until:
-		p.begin(r.visit, from)
+	case p.visit != r.visit || from < p.from || p.omits(s.from) || !p.last && from > p.until:
+		s.begin(p, from)
 		r.sought = record.AppendSeek(append(r.sought[:0], r.key...), s.input, from)
 		return s.fill(p)
 	case !s.probes && !p.last && !p.full():
@@ -267,10 +269,14 @@ func (p *page) reset() {
 	*p = page{final: p.final, records: p.records[:0], values: p.values[:0], bytes: borrowed.Release(p.bytes)}
 }
 
-func (p *page) begin(visit uint64, from int64) {
+// begin empties a page for the scan. OVER seldom goes back, so it does not decode the earlier records that a join's next scan may want.
+func (s *scan) begin(p *page, from int64) {
 	p.reset()
-	p.visit, p.from = visit, from
+	p.visit, p.from = s.r.visit, from
+	p.trimmed, p.since = s.r.over != nil, s.from
 }
+
+func (p *page) omits(time int64) bool { return p.trimmed && time < p.since }
 
 func (p *page) full() bool { return len(p.records) >= pageRecords || len(p.bytes) >= pageBytes }
 
@@ -304,6 +310,9 @@ func (r *JoinReader) take(p *page, values int) error {
 		return err
 	}
 	for b.Reset(name, cell.Members); b.Next(); {
+		if p.omits(b.Time) {
+			continue
+		}
 		start, named := len(p.bytes), b.AppendName(p.bytes)
 		p.bytes = b.AppendValues(named)
 		if err := p.add(b.Time, stamp{b.Time, b.Offset}, start, len(named), values); err != nil {

@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -19,7 +20,8 @@ const maxFrameChanges, frameChangeBytes = 1 << 18, 32
 // All entries hold for one view. Commands note the keys and times that they change. When the reader moves to a later view, each of
 // these keys is to be rewound to its earliest change.
 type FrameCache struct {
-	keys plan.Keys
+	keys    plan.Keys
+	bundles bool
 
 	mu      sync.Mutex
 	entries *cache.Table[uint64, cachedFrames] // by the hash of the key
@@ -43,7 +45,10 @@ type frameChange struct {
 // NewFrameCache returns an empty cache for a stage. Note must get all that changes after an applied index. The memory may be nil.
 // The cache must be closed.
 func NewFrameCache(s *plan.Stage, index uint64, memory budget.Memory) *FrameCache {
-	return &FrameCache{keys: s.Keys(), entries: cache.NewTable[uint64, cachedFrames](memory), since: index, memory: budget.In(memory)}
+	return &FrameCache{
+		keys: s.Keys(), bundles: s.Bundles(0),
+		entries: cache.NewTable[uint64, cachedFrames](memory), since: index, memory: budget.In(memory),
+	}
 }
 
 // Close gives all memory back. Readers then find no frames.
@@ -61,10 +66,14 @@ func (c *FrameCache) Close() {
 func (c *FrameCache) Note(index uint64, deltas []crdt.Delta) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	var bundle record.Bundle
 	for i := range deltas {
 		key, name := record.Cut(c.keys.WithoutPart(deltas[i].Slot.Key))
 		change := frameChange{index: index, hash: hashOfKey(key)}
 		_, change.time = record.Head(name)
+		if c.bundles {
+			change.time = bundle.Earliest(change.time, deltas[i].Cell)
+		}
 		if n := len(c.changes) - 1; n >= 0 && c.changes[n].index == index && c.changes[n].hash == change.hash {
 			c.changes[n].time = min(c.changes[n].time, change.time)
 		} else {
@@ -93,6 +102,18 @@ func (c *FrameCache) moveTo(view uint64) bool {
 	c.changes = append([]frameChange(nil), c.changes...) // frees those that are done
 	c.memory.Resize(frameChangeBytes * int64(len(c.changes)))
 	return true
+}
+
+// passedSince returns about how many records from a time on a key's frames have. It may be wrong, and serves only to estimate costs.
+func (c *FrameCache) passedSince(key []byte, time int64) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.entries.Peek(hashOfKey(key))
+	if e == nil || e.frames == nil {
+		return 0
+	}
+	earlier, _ := slices.BinarySearch(e.frames.times, time)
+	return len(e.frames.times) - earlier
 }
 
 // take hands a key's frames over to a reader of a view. It returns nil if there are none.

@@ -65,9 +65,9 @@ func (c *overChanges) compare(m *ChangeMark) {
 		_, time := headOf(slot)
 		return record.BundleTime(time)
 	})
-	first := c.changed[0]
-	if c.compareRecent(first) {
-		from = first
+	first := c.firstChange(m.Slots)
+	if w.Ahead == 0 || c.compareRecent(first) {
+		from = max(from, first)
 	}
 	for len(c.changed) > 0 && from < far {
 		from = max(from, w.stepBack(from, c.changed[0], w.Ahead))
