@@ -5,6 +5,7 @@ import (
 	"cmp"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 )
 
 // Cursor is a Stream that can jump. keyspace.Iter is one.
@@ -31,8 +32,9 @@ type seeker struct {
 
 type origin struct {
 	Cursor
-	live bool
-	at   crdt.Slot
+	live   bool
+	at     crdt.Slot
+	stride keyspace.Stride
 }
 
 func newSeeker(store Store) (*seeker, error) {
@@ -50,15 +52,27 @@ func (s *seeker) seek(time int64, key []byte) bool {
 	back := compareSlots(to, s.low) < 0
 	for i := range s.origins {
 		o := &s.origins[i]
-		for steps := 0; !back && steps < maxSteps && o.before(to); steps++ {
-			s.note(o, o.Next())
-		}
-		if back || o.before(to) {
+		if back {
 			s.note(o, o.SeekGE(to))
+		} else if o.before(to) {
+			s.forward(o, to)
 		}
 	}
 	s.low.Time, s.low.Key = time, append(s.low.Key[:0], key...)
 	return s.settle()
+}
+
+// forward moves an origin to its first slot at or after a later one.
+func (s *seeker) forward(o *origin, to crdt.Slot) {
+	for steps := 0; steps < maxSteps && o.stride.Steps(); steps++ {
+		s.note(o, o.Next())
+		if !o.before(to) {
+			o.stride.Reached()
+			return
+		}
+	}
+	o.stride.Sought()
+	s.note(o, o.SeekGE(to))
 }
 
 func (o *origin) before(slot crdt.Slot) bool { return o.live && compareSlots(o.at, slot) < 0 }

@@ -17,6 +17,7 @@ type keyStream struct {
 	several  bool     // a key may have several slots of one time
 	from, to int64    // the times that are left
 	near     bool     // the iterator's next slot may be wanted, and a step costs less than a seek
+	stride   keyspace.Stride
 }
 
 func (g *StageView) keyStream(it *keyspace.Iter, keys [][]byte, from, to int64) *keyStream {
@@ -54,7 +55,11 @@ func (k *keyStream) Next() bool {
 		if found && !k.several {
 			k.left = k.left[1:]
 		}
-		k.near = found && len(k.left) > 0
+		if found && k.near {
+			k.stride.Reached()
+		}
+		// A seek for a key that is not above this slot would find the slot again.
+		k.near = found && len(k.left) > 0 && (k.stride.Steps() || bytes.Compare(k.left[0], at.Key) <= 0)
 		if len(k.left) == 0 && k.window.NextSlot(at.Time) != at.Time {
 			k.from, k.left = k.window.NextSlot(at.Time), k.keys
 		}
@@ -70,5 +75,6 @@ func (k *keyStream) step() bool {
 	if k.near {
 		return k.Iter.Next()
 	}
+	k.stride.Sought()
 	return len(k.left) > 0 && k.from <= k.to && k.SeekGE(crdt.Slot{Time: k.from, Key: k.left[0]})
 }
