@@ -24,9 +24,12 @@ const formatVersion = 1
 // pebbleFormat is the database's own format version. Raise it only deliberately: older binaries can't read a newer one.
 const pebbleFormat = pebble.FormatValueSeparation
 
-// A seek reads one block of each file, so blocks are small. But writing one wakes another goroutine. So the ingested files of windows,
-// which are mostly read in order, have larger ones. So do indexes, which then seldom need a second level.
-const blockBytes, windowBlockBytes, indexBlockBytes = 4 << 10, 16 << 10, 16 << 10
+// A seek reads one block of each file, so blocks are small. But writing one wakes another goroutine. So ingested files have larger ones,
+// unless seeks are likely to miss the cache in them. So do indexes, which then seldom need a second level.
+const blockBytes, largeBlockBytes, indexBlockBytes = 4 << 10, 16 << 10, 16 << 10
+
+// smallCacheBytes is the size below which a cache is expected to miss the files of level 0.
+const smallCacheBytes = compactSublevels * baseFileBytes
 
 // A compaction of level 0 begins when compactSublevels of its files overlap, or when it has compactFiles. It rewrites what they overlap in
 // the level below, so twice as many files halve that work. A seek pays for it: it looks into each file.
@@ -58,6 +61,7 @@ type engine struct {
 	horizons    horizons
 	seeks       seekSampler
 	waste       waste // only the merger uses it
+	smallCache  bool
 	large       *largeSlots
 	ingestBytes int64
 	fileOptions any           // the sstable.WriterOptions of files that are ingested
@@ -76,7 +80,7 @@ type engineOptions struct {
 	logger         hclog.Logger
 	fatal          func(error)
 	filed          chan struct{} // is woken when a flush or an ingestion has added files; may be nil
-	missed         chan struct{} // see seekSampler.enough
+	sought         chan struct{} // see seekSampler.enough
 	create         bool
 	readOnly       bool
 }
@@ -120,7 +124,8 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
 	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
-	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes, seeks: seekSampler{enough: o.missed}}
+	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes, seeks: seekSampler{enough: o.sought}}
+	e.smallCache = opts.Cache == nil || opts.Cache.MaxSize() < smallCacheBytes
 	opts.EventListener.FlushEnd = func(pebble.FlushInfo) {
 		e.unflushed.reset()
 		clock.Wake(o.filed)

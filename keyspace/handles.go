@@ -47,10 +47,10 @@ func newIterator(s snapshot, lower, upper []byte) (iterator, error) {
 	return it, nil
 }
 
-// bytesMissedBy returns the size of the blocks that an iterator has read from files, and not from the cache.
-func bytesMissedBy(it iterator) int64 {
+// bytesReadBy returns the size of the blocks that an iterator has read from files, and of those from the cache.
+func bytesReadBy(it iterator) (missed, cached int64) {
 	stats := it.(*pebble.Iterator).Stats().InternalStats
-	return int64(stats.BlockBytes - stats.BlockBytesInCache)
+	return int64(stats.BlockBytes - stats.BlockBytesInCache), int64(stats.BlockBytesInCache)
 }
 
 // Cache keeps the blocks that the stores of a process have read.

@@ -67,7 +67,7 @@ func (t *memtable) mergesTo(size int64) (bool, error) {
 // A whole file has one sequence number, and a range deletion hides only lower ones. So, as in a memtable, deletions do not
 // touch what is added.
 func (e *engine) ingest(t *memtable) error {
-	f := &sstableWriter{engine: e}
+	f := &sstableWriter{engine: e, misses: e.smallCache || e.seeks.missMoreThan(t.bytes)}
 	err := f.addSlots(t)
 	if err == nil {
 		err = f.addMeta(t)
@@ -88,6 +88,7 @@ type sstableWriter struct {
 	writer  *sstable.Writer // nil between two files
 	bound   []byte          // the current file ends before this key, if it is not nil
 	windows bool            // the current copy has no slot of a table or a global window
+	misses  bool            // seeks are likely to miss the cache
 }
 
 // moveTo ends the current file if a split lies between it and a key.
@@ -113,8 +114,8 @@ func (f *sstableWriter) open() (*sstable.Writer, error) {
 	}
 	f.paths = append(f.paths, path)
 	options := fileOptionsOf(e)
-	if f.windows {
-		options.BlockSize = windowBlockBytes
+	if f.windows || !f.misses {
+		options.BlockSize = largeBlockBytes
 	}
 	f.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(buffered(file)), options)
 	return f.writer, nil

@@ -32,7 +32,7 @@ func (s *Store) runMerger(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.missed:
+		case <-s.sought:
 			if err := s.mergeSought(ctx); err != nil && ctx.Err() == nil {
 				s.opts.Logger.Warn("overlapping files can't be merged yet", "error", err)
 			}

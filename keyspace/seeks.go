@@ -13,8 +13,10 @@ import (
 const (
 	// One seek in sampleSeeks is measured. It is a prime, since readers repeat short patterns of seeks.
 	sampleSeeks = 31
-	// The merger is woken for enoughMisses. While it is busy, no more than maxMisses wait for it.
-	enoughMisses, maxMisses = 32, 256
+	// The merger is woken for maxSamples, or once enoughMisses of them have missed the cache. While it is busy, further ones are dropped.
+	enoughMisses, maxSamples = 32, 256
+	// A block from the cache counts as a cachedShare-th of its size: it is not read, but it is searched, and its operand is merged.
+	cachedShare = 16
 	// Overlapping files are merged once seeks have wasted seekPrice times the bytes that the merge rewrites. In a backlog new files
 	// soon lie over the result, so the price is higher.
 	seekPrice, backlogSeekPrice = 2, 16
@@ -22,19 +24,21 @@ const (
 	maxSeekMergeBytes = 4 * maxMergeBytes
 )
 
-// miss stands for seeks near a key that have read blocks from files, because the cache did not have them.
-type miss struct {
+// seekSample stands for seeks near a key, and the blocks that they have read.
+type seekSample struct {
 	key   []byte
 	bytes int64
 }
 
-// seekSampler gathers the misses of a database. It is safe for concurrent use.
+// seekSampler gathers the samples of a database. It is safe for concurrent use.
 type seekSampler struct {
 	enough chan struct{} // wakes the merger; may be nil
 	seeks  atomic.Uint64
 
-	mu     sync.Mutex
-	misses []miss
+	mu      sync.Mutex
+	samples []seekSample
+	misses  int   // how many of them have missed the cache
+	missed  int64 // bytes that seeks have lately read from files; each ingestion halves it
 }
 
 // due counts a seek, and reports whether it is to be measured.
@@ -66,38 +70,52 @@ func (s *seekSampler) get(snap snapshot, key []byte) ([]byte, error) {
 }
 
 func (s *seekSampler) measure(it iterator, key []byte) bool {
-	before := bytesMissedBy(it)
+	missedBefore, cachedBefore := bytesReadBy(it)
 	found := it.SeekGE(key)
-	missed := bytesMissedBy(it) - before
-	if missed == 0 {
+	missed, cached := bytesReadBy(it)
+	missed, cached = (missed-missedBefore)*sampleSeeks, (cached-cachedBefore)*sampleSeeks
+	if missed+cached == 0 {
 		return found
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.misses) < maxMisses {
-		s.misses = append(s.misses, miss{bytes.Clone(key), missed * sampleSeeks})
+	if len(s.samples) < maxSamples {
+		s.samples = append(s.samples, seekSample{bytes.Clone(key), missed + cached/cachedShare})
 	}
-	if len(s.misses) >= enoughMisses {
+	if missed > 0 {
+		s.misses++
+		s.missed += missed
+	}
+	if s.misses >= enoughMisses || len(s.samples) == maxSamples {
 		clock.Wake(s.enough)
 	}
 	return found
 }
 
-// take returns the misses since the last call.
-func (s *seekSampler) take() []miss {
+// missMoreThan reports whether seeks read more from files than ingestions of a size write, and so read blocks repeatedly.
+// Each ingestion calls it once.
+func (s *seekSampler) missMoreThan(written int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	misses := s.misses
-	s.misses = nil
-	return misses
+	s.missed /= 2
+	return s.missed > written
+}
+
+// take returns the samples since the last call.
+func (s *seekSampler) take() []seekSample {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	samples := s.samples
+	s.samples, s.misses = nil, 0
+	return samples
 }
 
 // waste has, by file number, the bytes that seeks would not have read if a file had been merged into those below it.
 type waste map[uint64]int64
 
-// charged returns the waste of the present files after some more misses. It also returns the key among those whose files have wasted most
+// charged returns the waste of the present files after some more samples. It also returns the key among those whose files have wasted most
 // for their size, or nil if no files overlap at any.
-func (w waste) charged(levels [][]tableFile, misses []miss) (next waste, worst []byte) {
+func (w waste) charged(levels [][]tableFile, samples []seekSample) (next waste, worst []byte) {
 	files := slices.Concat(levels...)
 	next = waste{}
 	for _, f := range files {
@@ -106,7 +124,7 @@ func (w waste) charged(levels [][]tableFile, misses []miss) (next waste, worst [
 		}
 	}
 	most := 0.0
-	for _, m := range misses {
+	for _, m := range samples {
 		sought := overlapping(files, keyRange{m.key, m.key})
 		if len(sought) < 2 {
 			continue

@@ -18,7 +18,7 @@ import (
 
 const scatteredFiles, scatteredKeys = 8, 16_000
 
-// scattered is a store without a cache, each of whose files has keys from all over one table.
+// scattered is a store, each of whose files has keys from all over one table.
 type scattered struct {
 	*Store
 	blocks atomic.Int64 // read from files
@@ -28,8 +28,13 @@ func scatteredSlot(key int) crdt.Slot {
 	return crdt.Slot{Time: crdt.MaxTime, Key: fmt.Appendf(nil, "%06d-%x", key, uint64(key)*0x9e3779b97f4a7c15)}
 }
 
-// newScattered returns such a store. Without merges it has no merger.
+// newScattered returns such a store without a cache. Without merges it has no merger.
 func newScattered(t *testing.T, merges *MergeBudget) *scattered {
+	t.Helper()
+	return newCachedScattered(t, merges, 1)
+}
+
+func newCachedScattered(t *testing.T, merges *MergeBudget, cache int64) *scattered {
 	t.Helper()
 	s := new(scattered)
 	o := ingesting(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -38,21 +43,27 @@ func newScattered(t *testing.T, merges *MergeBudget) *scattered {
 		}
 		return nil
 	})))
-	o.Cache, o.Merges = NewCache(1), merges
+	o.Cache, o.Merges = NewCache(cache), merges
 	defer o.Cache.Release()
 	s.Store = must[*Store](t)(Open(o))
 	t.Cleanup(func() { check(t, s.Close()) })
 	for file := range scatteredFiles {
-		var deltas []crdt.Delta
-		for key := file; key < scatteredKeys; key += scatteredFiles {
-			deltas = append(deltas, crdt.Delta{Slot: scatteredSlot(key), Cell: cellOf(int64(key))})
-		}
-		w := &Writes{Index: uint64(file + 1)}
-		w.Add(testCopies[0], deltas)
-		check(t, s.Apply(w))
-		must[uint64](t)(s.awaitWritten())
+		s.write(t, file)
 	}
 	return s
+}
+
+// write adds a file.
+func (s *scattered) write(t *testing.T, file int) {
+	t.Helper()
+	var deltas []crdt.Delta
+	for key := file; key < scatteredKeys; key += scatteredFiles {
+		deltas = append(deltas, crdt.Delta{Slot: scatteredSlot(key), Cell: cellOf(int64(key))})
+	}
+	w := &Writes{Index: uint64(file + 1)}
+	w.Add(testCopies[0], deltas)
+	check(t, s.Apply(w))
+	must[uint64](t)(s.awaitWritten())
 }
 
 // seek looks for keys with one iterator, and returns the blocks and bytes that it has read for each.
@@ -68,7 +79,8 @@ func (s *scattered) seek(t *testing.T, keys []int) (blocks, bytes float64) {
 			t.Fatalf("key %d has the cell %x", key, it.Cell())
 		}
 	}
-	return float64(s.blocks.Load()-before) / float64(len(keys)), float64(bytesMissedBy(it.db.iter)) / float64(len(keys))
+	missed, _ := bytesReadBy(it.db.iter)
+	return float64(s.blocks.Load()-before) / float64(len(keys)), float64(missed) / float64(len(keys))
 }
 
 func randomKeys(n int) []int { return rand.New(rand.NewPCG(1, 2)).Perm(scatteredKeys)[:n] }
@@ -104,6 +116,47 @@ func TestReadsOfSingleSlotsWakeTheMerger(t *testing.T) {
 		if _, found, err := v.Slot(testCopies[0], scatteredSlot(-1)); found || err != nil {
 			t.Fatalf("a slot that was never written: %v, %v", found, err)
 		}
+	}
+}
+
+func TestSeeksInCachedFilesPayForAMergeToo(t *testing.T) {
+	merges := NewMergeBudget(math.Inf(1), plenty)
+	s := newCachedScattered(t, merges, smallCacheBytes)
+	v := must[*View](t)(s.View())
+	must[uint64](t)(records(v, testCopies[0])) // fills the cache
+	check(t, v.Close())
+	s.seek(t, randomKeys(scatteredKeys))
+	await(t, func() bool { return merges.Merges() > 0 })
+}
+
+func TestIngestedBlocksAreSmallOnlyWhileSeeksMissALargeCache(t *testing.T) {
+	s := newCachedScattered(t, nil, smallCacheBytes)
+	e, file := s.mu.engine, scatteredFiles
+	nextIsSmall := func() bool {
+		s.write(t, file)
+		file++
+		var newest pebble.SSTableInfo
+		for _, f := range must[[][]pebble.SSTableInfo](t)(dbOf(e).SSTables(pebble.WithProperties()))[0] {
+			if f.Smallest.UserKey[0] == rowData && f.FileNum > newest.FileNum {
+				newest = f
+			}
+		}
+		return newest.Properties.DataSize/newest.Properties.NumDataBlocks < 2*blockBytes
+	}
+	if nextIsSmall() {
+		t.Error("blocks are small before any seek")
+	}
+	uncached := newScattered(t, nil)
+	uncached.seek(t, randomKeys(300))
+	e.seeks.missed = uncached.mu.engine.seeks.missed
+	if !nextIsSmall() {
+		t.Error("blocks are large although seeks miss the cache")
+	}
+	for range 20 {
+		e.seeks.missMoreThan(0)
+	}
+	if nextIsSmall() {
+		t.Error("blocks are small long after the last miss")
 	}
 }
 
@@ -168,7 +221,7 @@ func TestTheCostOfAMergeForSeeksIncludesAllThatLevelZeroDrawsIn(t *testing.T) {
 	w := waste{99: 1 << 30} // of a file that is gone
 	for _, want := range []int{0, 5} {
 		var key []byte
-		w, key = w.charged(levels, []miss{{[]byte("b"), 750}})
+		w, key = w.charged(levels, []seekSample{{[]byte("b"), 750}})
 		if files := w.paidFor(levels, key, 2); len(files) != want || len(w) != 2 {
 			t.Errorf("%v pays for %d files, want %d", w, len(files), want)
 		}

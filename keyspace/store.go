@@ -86,7 +86,7 @@ type Store struct {
 	wake   chan struct{} // to the writer; holds one
 	purges chan struct{} // wakes reclaim
 	filed  chan struct{} // wakes the merger when the database has gained files
-	missed chan struct{} // wakes the merger when seeks have missed the cache
+	sought chan struct{} // wakes the merger when enough seeks are sampled
 	aged   *time.Timer   // wakes the writer; see ageLocked
 	turn   time.Time     // see firstTurn
 	broken chan struct{} // closed by fail
@@ -125,7 +125,7 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opts: o, wake: make(chan struct{}, 1), filed: make(chan struct{}, 1), broken: make(chan struct{}), quit: make(chan struct{})}
-	s.missed = make(chan struct{}, 1)
+	s.sought = make(chan struct{}, 1)
 	s.mu.changed = sync.NewCond(&s.mu.Mutex)
 	s.lock, err = lockDir(o.FS, o.Dir)
 	if err != nil {
@@ -165,7 +165,7 @@ const minPebbleMemtable = 64 << 10
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
 		fs: s.opts.FS, cache: s.opts.Cache, pebbleMemtable: uint64(max(s.opts.TableBytes, minPebbleMemtable)), logger: s.opts.Logger, fatal: s.fail,
-		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed, missed: s.missed,
+		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes), largeBytes: s.opts.largeBytes, filed: s.filed, sought: s.sought,
 	}
 }
 
