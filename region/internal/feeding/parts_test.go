@@ -78,6 +78,11 @@ func TestWindowsOfWindowsAreCachedByKey(t *testing.T) {
 	}
 }
 
+func TestSlicesOfACumulativeWindowStayApart(t *testing.T) {
+	rest := `sources: [{stage: in, key: [k], aggregates: {v: max(v), n: count()}}], window: {cumulative: 8s, every: 2s}`
+	playAtRandom(newRegion(t, 2, fileOf("{"+summed+"{tumbling: 1s}}", rest), usualLimits), 0)
+}
+
 func TestAPartWithoutRoomIsLoadedEverMoreSeldom(t *testing.T) {
 	r, pool := openWindow(t, top, 1000)
 	churn(r, 0, func(int) {})

@@ -15,7 +15,7 @@ import (
 
 // mirror lets the cached parts follow the relay from a cursor, if the fed stage has a use for them and the relay sees the rows of all shards.
 func (r *round) mirror(held shard.FeedCursor) {
-	if r.relay.Subtracts() || r.link.records || r.link.to.Kind == keyspace.Global {
+	if r.relay.Subtracts() || r.link.records || r.link.to.Kind == keyspace.Global || r.link.feedsClasses() {
 		return
 	}
 	if len(r.group) < len(r.targets) {
