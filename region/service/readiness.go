@@ -111,11 +111,21 @@ func (s *Server) sinkChecks(ref jobRef, g *shard.Generation) []standby.Check {
 	return lists.Map(g.Plan.Emit.Sinks, func(sink job.Sink) standby.Check {
 		name := sink.Kind() + ":" + sink.Target()
 		spec := s.trialSpec(ref, g.Plan, sink)
+		outlet := job.OutletOf(sink)
+		// Only an outbox records that a shared target is left to the owner, and a Keyless generation has none.
+		ofOwner := g.OwnerWrites(outlet) || (g.Keyless && ownerWritesInAny(s.states(), g.ID, outlet))
 		return standby.Check{
-			Kind: standby.Sink, Job: ref.name(), Subject: name, OfOwner: g.OwnerWrites(job.OutletOf(sink)),
+			Kind: standby.Sink, Job: ref.name(), Subject: name, OfOwner: ofOwner,
 			Action: fmt.Sprintf("write the rows of %s to %s", ref.name(), name),
 			Try:    func(ctx context.Context) error { return s.o.TrySink(ctx, spec) },
 		}
+	})
+}
+
+// ownerWritesInAny reports whether only the owner writes an outlet in any of a node's replicas.
+func ownerWritesInAny(states []*shard.State, id crdt.GenerationID, outlet string) bool {
+	return slices.ContainsFunc(states, func(st *shard.State) bool {
+		return st != nil && st.Generation(id) != nil && st.Generation(id).OwnerWrites(outlet)
 	})
 }
 
@@ -214,10 +224,7 @@ func (s *Server) tryCheckpoints(ctx context.Context) error {
 // sharedTargetWarnings names the sinks that some shard has left to the owner, since the regions may share their target by mistake.
 func sharedTargetWarnings(g *shard.Generation, states []*shard.State) (warnings []string) {
 	for _, outlet := range lists.Filter(g.Plan.Emit.Outlets(), g.Plan.FallsBackToOwner) {
-		hasLeft := func(st *shard.State) bool {
-			return st != nil && st.Generation(g.ID) != nil && st.Generation(g.ID).OwnerWrites(outlet)
-		}
-		if slices.ContainsFunc(states, hasLeft) {
+		if ownerWritesInAny(states, g.ID, outlet) {
 			warnings = append(warnings, fmt.Sprintf("regions share the target of the sink %s, so only the owner writes it. If that is meant, set the sink's `from` to owner. "+
 				"Otherwise correct the nodes' `targets`, replay the job, and switch to the replay", outlet))
 		}
