@@ -94,9 +94,12 @@ func (s *Summary) obstacles(r *region) (list []*watershedv1.Obstacle) {
 			if merged[key] == nil {
 				o := proto.CloneOf(told)
 				o.Text = sentence("Region %s %s", r.name, told.GetText())
-				o.BlocksFlip = told.GetBlocksFlip() && failing[key] < owners
+				o.BlocksFlip = false
 				merged[key] = o
 				list = append(list, o)
+			}
+			if told.GetBlocksFlip() && failing[key] < owners { // only the nodes with a job's shards may know
+				merged[key].BlocksFlip = true
 			}
 			merged[key].Nodes = append(merged[key].Nodes, n.GetNode().GetId())
 		}
