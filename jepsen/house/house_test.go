@@ -199,7 +199,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
 	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor", "processor/decode", "processor/job", "processor/sql"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
-	"processor/sqljob":                {"internal/sinks", "processor/sql/translation", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
+	"processor/sqljob":                {"internal/sinks", "processor/expr", "processor/sql/translation", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
 	"processor/sql/dialect":           {"processor/sql/translation", "processor/sql/bind", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/meaning", "processor/sql/scalar"},
 	"cmd/watershed/internal/sqlshell": {"crdt", "processor/sql", "processor/sql/query", "processor/sql/scalar", "internal/strict", "processor/output"},
 	"processor/output":                {"crdt", "proto", "processor/apivalue"},

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/translation"
@@ -122,6 +123,9 @@ func ignoresOrder(a plan.Aggregate) bool {
 	case crdt.OpRecords, crdt.OpCount, crdt.OpSum, crdt.OpMin, crdt.OpMax, crdt.OpAvg, crdt.OpStddev,
 		crdt.OpDistinct, crdt.OpApproxDistinct, crdt.OpQuantile, crdt.OpTopK:
 		return true
+	case crdt.OpArgMin, crdt.OpArgMax: // min and max of times with microseconds, whose ties are equal values
+		by, x := expr.Tree(a.By), expr.Tree(a.Arg)
+		return by.Op == expr.Call && by.Name == "micros" && by.Args[0].Canon() == x.Canon()
 	}
 	return false
 }
