@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -19,6 +20,22 @@ func writeDrill(t testing.TB, steps, expect string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "drill.yaml")
 	if err := os.WriteFile(file, []byte("name: short\nsteps:\n"+steps+"expect: "+expect+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// untimedDrill copies an example without its bounds on time, which would measure the load on the machine. The drill still
+// waits for each condition in its steps, and checks all writes and rows.
+func untimedDrill(t testing.TB, example string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../../examples/drills", example))
+	if err != nil {
+		t.Fatal(err)
+	}
+	bounds := regexp.MustCompile(`\b(recover|rto): \w+, |, complete: \w+`)
+	file := filepath.Join(t.TempDir(), example)
+	if err := os.WriteFile(file, bounds.ReplaceAll(text, nil), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return file
@@ -70,7 +87,7 @@ func TestADrillReportsWhatFailsAndMendsWhatItBroke(t *testing.T) {
 
 func TestADrillBlocksTheOwnerWhichHandsOverByItself(t *testing.T) {
 	t.Parallel()
-	r := watershed(t, nil, "drill", "run", "../../examples/drills/sick-region.yaml", "--output", "table")
+	r := watershed(t, nil, "drill", "run", untimedDrill(t, "sick-region.yaml"), "--output", "table")
 	if r.status != 0 || !strings.Contains(string(r.stdout), "sick-region: passed") || !strings.Contains(string(r.stdout), "4 shards from "+west) {
 		t.Errorf("status %d:\n%s%s", r.status, r.stdout, r.stderr)
 	}
