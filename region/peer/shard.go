@@ -26,6 +26,7 @@ type Shard struct {
 	uploads    sync.Map // of *upload, by the name of the receiving region
 	vouched    vouched
 	proofs     proofs
+	unadmitted clock.LogLimiter // by region
 	leadership atomic.Pointer[leadership]
 	stirred    struct { // see Calm
 		sync.Mutex
@@ -145,6 +146,14 @@ func (s *Shard) Waiting() (most int64) {
 // isMember reports whether the shard was told that a region is a member.
 func (s *Shard) isMember(region crdt.RegionID) bool {
 	return slices.Contains(s.o.Replica.State().Members(s.o.Replica.Config()), region)
+}
+
+// warnIfNotAdmitted logs, on shard 0, that a region pulls from this one while nothing is pulled from it.
+func (s *Shard) warnIfNotAdmitted(region crdt.RegionID) {
+	if s.o.Replica.Config().Shard == 0 && !s.isMember(region) && s.unadmitted.Due(string(region)) {
+		s.logger.Warn("a region is running but not admitted, so its records and writes are not counted here",
+			"peer", region, "remedy", "watershed region add "+string(region)+" --wait")
+	}
 }
 
 // Peers returns what is known of every other region that counts, in order of region.

@@ -68,3 +68,20 @@ func TestTheOverviewTellsOfMissingBackupsAndOfGenerationsThatDoNotServe(t *testi
 		t.Error(o)
 	}
 }
+
+func TestARegionThatTheOthersDoNotCountIsNeitherFineNorReady(t *testing.T) {
+	w := newWorld(6)
+	w.region("b").Region.Stage = "added"
+	if got := w.overview().Answers[0]; got.Level != fine {
+		t.Errorf("with a rebuilt founder: %v", got)
+	}
+
+	w.add("c", 3, "a", "b").Region.Stage = "added"
+	const want = "Region c is running but not admitted, so its records and writes are not counted in a and b."
+	if got := w.overview().Answers[0]; got.Level != critical || got.Text != want {
+		t.Errorf("with a region that was not admitted: %v", got)
+	}
+	if c := New(w.Input).Readiness().Regions[2]; c.State != "unready" || c.Obstacles[0].Text != want {
+		t.Errorf("its readiness: %v", c)
+	}
+}

@@ -91,6 +91,13 @@ func (r *region) add(index int32, n *reportv1.NodeReport) {
 
 func (r *region) silent() bool { return r.view.GetNote() != "" }
 
+// replicatesFrom reports whether any leader of the region has a link to a peer, up or down.
+func (r *region) replicatesFrom(peer string) bool {
+	return slices.ContainsFunc(r.nodes, func(n *reportv1.NodeReport) bool {
+		return slices.ContainsFunc(n.GetStatus().GetLinks(), func(l *watershedv1.RegionLink) bool { return l.GetPeer() == peer })
+	})
+}
+
 // coordinatorFirst lists the full reports. The first is from the leader of shard 0, which knows most about sources, if that has answered.
 func (r *region) coordinatorFirst() (list []*reportv1.NodeReport) {
 	for i, n := range r.nodes {

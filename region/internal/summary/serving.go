@@ -20,6 +20,7 @@ func (s *Summary) judgeServing() {
 			s.judgeSilence(r)
 			continue
 		}
+		s.judgeAdmission(r)
 		s.judgeLeaders(r)
 		s.judgeOwner(int32(i), r)
 		for _, n := range r.nodes {
@@ -41,6 +42,24 @@ func (s *Summary) judgeSilence(r *region) {
 		owns = ", which owns " + count(r.view.GetOwned(), "shard") + ","
 	}
 	s.find(serving, "region", level, r.about(nil), "Region %s%s %s", r.name, owns, r.view.GetNote()).Command = "watershed topology"
+}
+
+// judgeAdmission finds a running region that the others don't replicate from. Its stage alone does not prove that: a founder
+// that was rebuilt without a checkpoint is "added" in its own files.
+func (s *Summary) judgeAdmission(r *region) {
+	if r.view.GetStage() != "added" {
+		return
+	}
+	var ignoring []string
+	for _, other := range s.holders() {
+		if other != r && other.view.GetLed() > 0 && !other.replicatesFrom(r.name) {
+			ignoring = append(ignoring, other.name)
+		}
+	}
+	if len(ignoring) > 0 {
+		s.find(serving, "admission", critical, r.about(nil), "Region %s is running but not admitted, so its records and writes are not counted in %s",
+			r.name, and(ignoring)).Command = "watershed region add " + r.name + " --wait"
+	}
 }
 
 func (s *Summary) judgeLeaders(r *region) {
