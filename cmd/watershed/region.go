@@ -59,24 +59,6 @@ func printRegions(w io.Writer, f output.Format, list []membershipJSON) error {
 	})
 }
 
-func newRegionAdd() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "add REGION", Short: "Add a region that is already in the nodes' configuration files",
-		Long: "Add a region to the deployment. It must be in the configuration files of all nodes first, with `added: true`\n" +
-			"(docs/operations/regions.md). From then on windows wait for it, so start its nodes immediately. Adding a region that\n" +
-			"is leaving cancels its removal.",
-		Example: "  watershed region add ap-south --endpoint 127.0.0.1:7401",
-		Args:    exactArgs(1),
-	}
-	return calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
-		missing, err := c.AddRegion(ctx, args[0])
-		if err != nil {
-			return fmt.Errorf("region add: %w", err)
-		}
-		return printMissing(cmd.ErrOrStderr(), missing)
-	})
-}
-
 // printMissing lists regions that have not heard of a change yet.
 func printMissing(w io.Writer, missing []string) error {
 	if len(missing) == 0 {
