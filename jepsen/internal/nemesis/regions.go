@@ -155,18 +155,36 @@ func (a *act) addRegion() error {
 	}
 	added.Member = a.unusedMember()
 	added.SetStanding(cluster.Present)
+	var missing []string
 	enter := func() error {
-		return a.command(added.Name+" is to be added", first, func(ctx context.Context, c *client.Client) error {
-			_, err := c.AddRegion(ctx, added.Name)
+		return a.command(added.Name+" is to be added", first, func(ctx context.Context, c *client.Client) (err error) {
+			missing, err = c.AddRegion(ctx, added.Name)
 			return err
 		})
 	}
-	if err := inOrder(func() error { return a.rollBeside(added) }, enter, start, a.settle); err != nil {
+	heedWarning := func() error {
+		if len(missing) == 0 {
+			return nil
+		}
+		return a.confirmAddition(added, first)
+	}
+	if err := inOrder(func() error { return a.rollBeside(added) }, enter, start, heedWarning, a.settle); err != nil {
 		return err
 	}
 	a.stage.Divert(added.Name, false)
 	a.saw(a.kind.Name == addRegion, "%s has joined as member %d", added.Name, added.Member)
 	return nil
+}
+
+// confirmAddition does what `region add --wait` does.
+func (a *act) confirmAddition(added, in *cluster.Region) error {
+	return a.command("the addition of "+added.Name+" is to be durable", in, func(ctx context.Context, c *client.Client) error {
+		missing, err := c.AddRegion(ctx, added.Name)
+		if len(missing) > 0 {
+			return fmt.Errorf("it is not confirmed by %v", missing)
+		}
+		return err
+	})
 }
 
 // removal returns a fault that follows docs/operations/regions.md, "Remove a region for good". The region's broker stays, since the
