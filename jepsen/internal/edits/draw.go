@@ -40,6 +40,7 @@ var kinds = []struct {
 	{"totals of recent events", query{from: events, recent: true, grouped: true}},
 	{"totals with times of day", query{from: events, grouped: true, daytime: true, unique: true}},
 	{"windows of a join with a TTL", query{from: events, joinTTL: 15, grouped: true, window: 20}},
+	{"join with a TTL and a primary key", query{from: events, joinTTL: frozenTTL, freezes: true, keys: []string{"id", partner}, sink: 1}},
 }
 
 // firstKinds is how many kinds the first two rounds of seeds take, so that a new kind does not change their jobs.
@@ -130,7 +131,8 @@ func (d dice) edited(old query) (q query, names []string) {
 		if text := changed.sql(""); text == q.sql("") || text == old.sql("") {
 			continue
 		}
-		if e.newSink && q.sink > 0 {
+		needsDeletes := q.freezes && !maps.Equal(changed.above, q.above) // which its sink does not get
+		if (e.newSink || needsDeletes) && q.sink > 0 {
 			changed.sink++
 		}
 		q, names = changed, append(names, e.name)

@@ -103,6 +103,9 @@ func (s state) joined(q query, records []*record) (rows []row) {
 		if size := time.Duration(q.window) * time.Second; size > 0 {
 			items = items.with(row{windowEnd: event.time.Truncate(size).Add(size)})
 		}
+		if q.freezes {
+			items = items.with(row{partner: q.lastPartner(event, records)})
+		}
 		for range q.matches(event, records) {
 			rows = append(rows, items)
 		}
@@ -112,12 +115,14 @@ func (s state) joined(q query, records []*record) (rows []row) {
 
 // matches returns how many rows an event gives. No edit changes the side of its partners, so that has the whole history.
 func (q query) matches(event *record, records []*record) int {
-	if q.joinTTL == 0 {
+	if q.joinTTL == 0 || q.freezes {
 		return 1
 	}
-	return lists.Count(records, func(r *record) bool {
-		return r.input == events && r.fields["k"] == event.fields["k"] && r.time.Sub(event.time).Abs() <= time.Duration(q.joinTTL)*time.Second
-	})
+	return lists.Count(records, func(r *record) bool { return q.isMatch(event, r) })
+}
+
+func (q query) isMatch(event, r *record) bool {
+	return r.input == events && r.fields["k"] == event.fields["k"] && r.time.Sub(event.time).Abs() <= time.Duration(q.joinTTL)*time.Second
 }
 
 // project returns a row for each key. Without aggregates, each key has one row already.

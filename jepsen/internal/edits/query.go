@@ -78,6 +78,7 @@ type query struct {
 	ranged  bool // it has a range instead
 	swapped bool // accounts are the join's left side
 	joinTTL int  // if not 0, each event is joined with all events of its k that are at most so many seconds away
+	freezes bool // a primary key keeps the last earlier one of those, and rows expire; see freeze.go
 	window  int  // the seconds of a tumbling window, or 0
 	grouped bool
 	daytime bool     // the field note is declared as a TIME
@@ -153,17 +154,20 @@ func (q query) sql(job string) string {
 	} else if q.sink > 0 && (q.bounded || q.running) {
 		view += " (PRIMARY KEY (" + strings.Join(q.resultKeys(), ", ") + "))"
 	}
-	options := "retention = 'forever'"
+	options := []string{"retention = 'forever'"}
+	if q.freezes {
+		view, options = job+" (PRIMARY KEY (id))", nil
+	}
 	if q.bounded {
-		options += ", join.sorted = true"
+		options = append(options, "join.sorted = true")
 	}
 	if q.joinTTL > 0 {
-		options += fmt.Sprintf(", join.ttl = '%ds'", q.joinTTL)
+		options = append(options, fmt.Sprintf("join.ttl = '%ds'", q.joinTTL))
 	}
 	if q.narrow {
-		options += ", parallelism = 2"
+		options = append(options, "parallelism = 2")
 	}
-	statements = append(statements, fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (%s) AS %s", view, options, result))
+	statements = append(statements, fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (%s) AS %s", view, strings.Join(options, ", "), result))
 	if q.sink > 0 {
 		statements = append(statements, fmt.Sprintf("CREATE SINK FROM %s WITH (kafka.topic = '%s', kafka.form = 'upsert')", job, q.sinkTopic(job)))
 	}
@@ -207,6 +211,9 @@ func (q query) chosen() string {
 	from += q.filter(q.from, " WHERE ")
 	if q.top > 0 {
 		from = fmt.Sprintf("(SELECT *, ROW_NUMBER() OVER (PARTITION BY k ORDER BY %s) AS place FROM %s) WHERE place <= %d", q.order, from, q.top)
+	}
+	if q.freezes {
+		return "SELECT e.*, p.id AS partner FROM (SELECT * FROM " + from + ") e LEFT JOIN events p ON e.k = p.k AND p.id < e.id"
 	}
 	if q.joinTTL > 0 {
 		return "SELECT e.* FROM (SELECT * FROM " + from + ") e JOIN events partner ON e.k = partner.k"

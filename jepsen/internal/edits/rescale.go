@@ -10,7 +10,8 @@ import (
 // Then it widens twice, and is edited in between.
 func (d *Deployment) PlayRescales(ctx context.Context, seed int) (Outcome, error) {
 	return d.playWith(ctx, seed, func(t *trial, ctx context.Context) error {
-		return inOrder(ctx, t.begin, t.rescaleTo(1), t.awaitRead, t.trim, t.rescaleTo(2), t.awaitRead, t.editGlobal, t.rescaleTo(4), t.checkSinks)
+		return inOrder(ctx, t.begin, t.endFirstPeriod, t.rescaleTo(1), t.awaitRead, t.trim,
+			t.rescaleTo(2), t.awaitRead, t.editGlobal, t.rescaleTo(4), t.checkSinks)
 	})
 }
 

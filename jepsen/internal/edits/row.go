@@ -61,11 +61,16 @@ type expectation struct {
 	query        query
 	rows         []row
 	after, until time.Time
+	frozen       frozenRows // they have the columns of their own query
 }
 
 func (e expectation) texts(rows []row) (texts []string) {
-	names := slices.Concat(e.query.resultKeys(), lists.Map(e.query.columns, func(c column) string { return c.name }))
 	for _, r := range rows {
+		q := e.query
+		if e.frozen.covers(r) {
+			q = e.frozen.query
+		}
+		names := slices.Concat(q.resultKeys(), lists.Map(q.columns, func(c column) string { return c.name }))
 		if end, ok := r[windowEnd].(time.Time); !ok || e.query.window == 0 || (end.After(e.after) && !end.After(e.until)) {
 			texts = append(texts, r.text(names))
 		}

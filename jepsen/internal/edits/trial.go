@@ -42,6 +42,9 @@ type trial struct {
 	state    state
 	inexact  map[input]bool // its state is not that of the whole history
 	boundary time.Time      // the serving query has the windows that end later
+
+	frozen      frozenRows
+	firstStored int // the events with lower ids have expired
 }
 
 // Play starts a seed's job, changes it, checks it and deletes it.
@@ -69,7 +72,7 @@ func (d *Deployment) playWith(ctx context.Context, seed int, play func(*trial, c
 }
 
 func (t *trial) play(ctx context.Context) error {
-	steps := []func(context.Context) error{t.begin, t.awaitRead, t.trim, t.rewriteAccounts, t.edit}
+	steps := []func(context.Context) error{t.begin, t.endFirstPeriod, t.awaitRead, t.trim, t.rewriteAccounts, t.edit}
 	if t.oneIn(3) {
 		steps = append(steps, t.awaitRead, t.rewriteAccounts, t.edit)
 	}
@@ -210,7 +213,7 @@ func (t *trial) checkQueries(ctx context.Context) error {
 	if err := t.write(ctx, len(t.records)); err != nil {
 		return err
 	}
-	want := t.expected()
+	want := t.expectedInQueries()
 	for name, r := range t.regions {
 		err := await(ctx, func() error {
 			lines, err := r.query(ctx, t.job)
@@ -257,11 +260,16 @@ func (t *trial) checkRun(ctx context.Context, file string) error {
 
 // checkSinks closes the windows, and waits for their rows in each region's topic.
 func (t *trial) checkSinks(ctx context.Context) error {
+	if t.serving.freezes {
+		if err := t.nextPeriod(ctx); err != nil {
+			return err
+		}
+	}
 	closed := t.closeWindows()
 	if err := t.checkQueries(ctx); err != nil {
 		return err
 	}
-	want := t.expected()
+	want := t.expectedInSink()
 	want.until = closed
 	t.Rows = len(want.texts(want.rows))
 	if t.serving.sink == 0 {
