@@ -105,6 +105,13 @@ func (r randomizer) expiringJoin(name string) *randomJob {
 		key = "(PRIMARY KEY (k)) "
 		query = "SELECT «¦DISTINCT ON (a.k) »" + columns + "{LEFT|}" + others + "b.id = a.id + {1|a.k}" + near + " WHERE a.k >= 0«¦ ORDER BY a.k, a.ts DESC»"
 	}
+	if key != "" && r.IntN(3) == 0 { // of two events that are too far apart, the later one stays
+		const id = "coalesce(a.id, b.id)"
+		key = "(PRIMARY KEY (id)) "
+		query = "SELECT «¦DISTINCT ON (" + id + ") »" + id + " AS id, a.k, b.n, b.big, a.d, b.s, a.due, b.id AS x FROM " + events + " a " +
+			"FULL JOIN (SELECT id + {1|9|30} AS id, n, big, s, ts FROM events WHERE id >= 0) b ON a.id = b.id" + near +
+			"«¦ ORDER BY " + id + ", coalesce(a.ts, b.ts) DESC»"
+	}
 	ttl := r.fill("{9|30|90}")
 	return &randomJob{name: name, query: strings.ReplaceAll(r.fill(query), "$ttl", ttl), declared: key + "WITH (join.ttl = '" + ttl + "s')"}
 }

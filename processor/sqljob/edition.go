@@ -32,10 +32,14 @@ func (r result) open(v version) (*File, error) {
 	}
 	for _, r.defaults = range s.defaultsIn(r.editionOf(s)) {
 		if f, tried, err := r.openWithDefaults(v); err == nil && tried.suits(r.defaults, f) {
-			return f, nil
+			return r.withKeptJoins(f, tried), nil
 		}
 	}
-	return plain, err
+	if err != nil {
+		return nil, err
+	}
+	r.defaults = editionDefaults{}
+	return r.withKeptJoins(plain, s), nil
 }
 
 // editionOf returns the edition that a script's view names, or else the result's.

@@ -78,6 +78,9 @@ func (s *script) checkFreezing(set *sql.Literal) error {
 		if j == nil || !j.mayFreeze() || in.before.windows != nil || in.before.exploded {
 			return cannotFreeze(in.before)
 		}
+		if j.typ == "full" {
+			return checkFullJoin(in.before, last, deciding)
+		}
 		if e, ok := lists.Find(deciding, in.mayChange); ok {
 			return sql.Errorf(e, sql.Unsupported, "a key and conditions of the preserved side"+orTTL,
 				"%s is not supported here: a match in the LEFT JOIN could delete a row, and sinks get no deletes", joinTTLOption)
@@ -90,6 +93,50 @@ func (s *script) checkFreezing(set *sql.Literal) error {
 	return nil
 }
 
+// checkFullJoin is checkFreezing for a FULL JOIN. It must be the only join, since its rows lack a side by whose time another could go.
+func checkFullJoin(s, last *stage, deciding []sql.Expr) error {
+	if s != last.in.before || s.join.fed() {
+		return cannotFreeze(s)
+	}
+	if e, ok := lists.Find(deciding, s.join.readsOneSide); ok {
+		return sql.Errorf(e, sql.Unsupported, "a key and conditions of the columns in USING, or of COALESCE of both sides' join keys"+orTTL,
+			"%s is not supported here: a match in the FULL JOIN could delete a row, and sinks get no deletes", joinTTLOption)
+	}
+	return nil
+}
+
+// readsOneSide reports whether an expression over a full join's rows reads more than the join's key, which alone stays as it is in a match.
+func (j *join) readsOneSide(e sql.Expr) bool {
+	ofSides := sql.Rewrite(e, func(e sql.Expr) sql.Expr {
+		if c := columnOf(e); c != nil {
+			return c.original().of
+		}
+		return nil
+	})
+	rest := sql.Rewrite(ofSides, func(e sql.Expr) sql.Expr {
+		if j.isSharedKey(e) {
+			return truthAt(e)
+		}
+		return nil
+	})
+	return first(rest, func(e sql.Expr) bool { return columnOf(e) != nil }) != nil
+}
+
+// isSharedKey reports whether an expression takes a column of the join's key from whichever side a row has.
+func (j *join) isSharedKey(e sql.Expr) bool {
+	call, ok := e.(*sql.Call)
+	if !ok || call.Name != "coalesce" || len(call.Args) != 2 {
+		return false
+	}
+	has := func(s *side, i int) bool { return indexOf(call.Args, s.orNull(s.key[i], call.Pos, false)) >= 0 }
+	for i := range j.sides[0].key {
+		if has(j.sides[0], i) && has(j.sides[1], i) {
+			return true
+		}
+	}
+	return false
+}
+
 // cannotFreeze rejects a stage, and names the nearest form that works.
 func cannotFreeze(s *stage) error {
 	what, nearest := "these rows", "a source of events, followed by JOIN or LEFT JOIN with others"
@@ -98,14 +145,14 @@ func cannotFreeze(s *stage) error {
 	case j.sides[0].in.table || j.sides[1].in.table:
 		what, nearest = "a join with a table", "FOR SYSTEM_TIME AS OF in a view without a primary key"
 	case j.typ == "full":
-		what, nearest = "FULL JOIN", "LEFT JOIN; or a view without a primary key"
+		what, nearest = "this FULL JOIN", "one FULL JOIN of two sources; or LEFT JOIN; or a view without a primary key"
 	}
 	return sql.Errorf(s, sql.Unsupported, nearest+orTTL, "%s is not supported for %s in a view with a primary key", joinTTLOption, what)
 }
 
 // mayFreeze is false of a table, whose changes would reach a row in one region just before it is frozen, and in another just after.
 func (j *join) mayFreeze() bool {
-	return j.expires && j.sides[1].readsTopic() && (j.typ == "inner" || j.typ == "left")
+	return j.expires && j.sides[1].readsTopic() && (j.typ == "inner" || j.typ == "left" || j.typ == "full")
 }
 
 // freeze gives the view the options of the job file.

@@ -1,11 +1,13 @@
 package sqljob
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/translation"
@@ -136,4 +138,36 @@ func (s *script) stateTTLNote() dialect.Note {
 	set := optionAt(s.view.Options, stateTTLOption)
 	return dialect.Note{Pos: set.Pos, Text: fmt.Sprintf("replaced: the state TTL in %s by %s. Records match if their times are at most %s apart, and expired rows stay in sinks",
 		s.result, joinTTLOption, set.Text)}
+}
+
+// withKeptJoins adds a line to a file's report for each join that ignores the state TTL, in an edition that lets others follow it.
+func (r result) withKeptJoins(f *File, s *script) *File {
+	kept := lists.Filter(s.stages, func(s *stage) bool { return s.join != nil && s.join.global() && s.windows == nil })
+	if len(kept) == 0 || !r.editionOf(s).ExpiresJoins() || !s.mayTakeStateTTL() {
+		return f
+	}
+	if p, err := f.Plan(); err != nil || p.TTL > 0 || p.ExpiresByClock() {
+		return f
+	}
+	text := fmt.Sprintf("ignored: the state TTL in this join, so %s keeps its state forever. %s", s.result, r.whyKept(f.version))
+	for _, own := range kept {
+		f.report = append(f.report, dialect.Note{Pos: own.join.Pos, Text: text})
+	}
+	return f
+}
+
+// whyKept says why the edition has not set joinTTLOption, and names the nearest form that works.
+func (r result) whyKept(v version) string {
+	r.defaults.joinTTL = true
+	f, _, err := r.openWithDefaults(v)
+	if err == nil {
+		_, err = f.Plan()
+	}
+	if err == nil {
+		return "SET 'watershed.join.ttl' frees it, but rows without a partner, windows and OVER may then wait until the TTL has passed"
+	}
+	if mistakes, _ := errors.AsType[job.ErrorList](err); len(mistakes) > 0 && mistakes[0].Expected != "" {
+		return fmt.Sprintf("In line %d, %s; use %s", mistakes[0].Line, mistakes[0].What, mistakes[0].Expected)
+	}
+	return "SET 'watershed.ttl' frees it, but also deletes expired rows from sinks"
 }

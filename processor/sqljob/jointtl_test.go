@@ -1,43 +1,47 @@
 package sqljob
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/internal/edition"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
-func TestAnEditionTakesTheStateTTLForTheJoinsThatItSuits(t *testing.T) {
-	const (
-		tables = `SET 'table.exec.state.ttl' = '24 h';
+const (
+	ttlTables = `SET 'table.exec.state.ttl' = '24 h';
 			CREATE TABLE a (k INT, x INT) WITH ('connector' = 'kafka', 'topic' = 'a', 'format' = 'json');
 			CREATE TABLE b (k INT, x INT) WITH ('connector' = 'kafka', 'topic' = 'b', 'format' = 'json');`
-		appends = "CREATE TABLE o (k INT, x INT) WITH ('connector' = 'kafka', 'topic' = 'o', 'format' = 'json'); INSERT INTO o "
-		upserts = `CREATE TABLE o (k INT, x INT, PRIMARY KEY (k) NOT ENFORCED)
+	intoAppends = "CREATE TABLE o (k INT, x INT) WITH ('connector' = 'kafka', 'topic' = 'o', 'format' = 'json'); INSERT INTO o "
+	intoUpserts = `CREATE TABLE o (k INT, x INT, PRIMARY KEY (k) NOT ENFORCED)
 			WITH ('connector' = 'upsert-kafka', 'topic' = 'o', 'key.format' = 'json', 'value.format' = 'json'); INSERT INTO o `
-		inner = "a.k, b.x FROM a JOIN b ON a.k = b.k"
-	)
+	innerPairs = "a.k, b.x FROM a JOIN b ON a.k = b.k"
+)
+
+func TestAnEditionTakesTheStateTTLForTheJoinsThatItSuits(t *testing.T) {
 	for _, c := range []struct {
 		edition edition.Edition
 		script  string
 		expires bool
 	}{
-		{edition.Of2027, appends + "SELECT " + inner, true},
-		{edition.Of2027, "SELECT " + inner, true},
-		{edition.None, "SET 'watershed.edition' = '2027';" + appends + "SELECT " + inner, true},
-		{edition.Of2027, upserts + "SELECT " + inner, true},
-		{edition.Of2027, upserts + "SELECT a.k, b.x FROM a LEFT JOIN b ON a.k = b.k", true},
-		{edition.Of2027, upserts + "SELECT a.k, b.x FROM a FULL JOIN b ON a.k = b.k", false},
-		{edition.None, appends + "SELECT " + inner, false},
-		{edition.Of2027, "SET 'watershed.join.ttl' = 'forever';" + appends + "SELECT " + inner, false},
-		{edition.Of2027, appends + "SELECT /*+ STATE_TTL('a' = '9d') */ " + inner, false},
+		{edition.Of2027, intoAppends + "SELECT " + innerPairs, true},
+		{edition.Of2027, "SELECT " + innerPairs, true},
+		{edition.None, "SET 'watershed.edition' = '2027';" + intoAppends + "SELECT " + innerPairs, true},
+		{edition.Of2027, intoUpserts + "SELECT " + innerPairs, true},
+		{edition.Of2027, intoUpserts + "SELECT a.k, b.x FROM a LEFT JOIN b ON a.k = b.k", true},
+		{edition.Of2027, intoUpserts + "SELECT a.k, b.x FROM a FULL JOIN b ON a.k = b.k", false},
+		{edition.Of2027, intoUpserts + "SELECT COALESCE(b.k, a.k), b.x FROM a FULL JOIN b ON a.k = b.k", true},
+		{edition.None, intoAppends + "SELECT " + innerPairs, false},
+		{edition.Of2027, "SET 'watershed.join.ttl' = 'forever';" + intoAppends + "SELECT " + innerPairs, false},
+		{edition.Of2027, intoAppends + "SELECT /*+ STATE_TTL('a' = '9d') */ " + innerPairs, false},
 		{edition.Of2027, "SELECT a.k, b.x FROM a LEFT JOIN b ON a.k = b.k", false},
-		{edition.Of2027, "SELECT " + inner + " GROUP BY a.k, b.x", false},
+		{edition.Of2027, "SELECT " + innerPairs + " GROUP BY a.k, b.x", false},
 	} {
-		f, err := only(OpenAllIn(c.edition, "x.sql", []byte(tables+c.script), nil))
+		f, err := only(OpenAllIn(c.edition, "x.sql", []byte(ttlTables+c.script), nil))
 		if err != nil {
 			t.Fatal(c.script, err)
 		}
@@ -55,6 +59,37 @@ func TestAnEditionTakesTheStateTTLForTheJoinsThatItSuits(t *testing.T) {
 	}
 }
 
+func TestAJoinThatIgnoresTheStateTTLIsReportedAtItsLine(t *testing.T) {
+	const (
+		table  = "CREATE TABLE c (k INT, x INT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'kafka', 'topic' = 'c', 'format' = 'debezium-json');"
+		joined = " FROM a\nJOIN b ON a.k = b.k"
+		totals = "SELECT a.k, sum(b.x)" + joined + " GROUP BY a.k"
+		ranked = "SELECT a.k, b.x, ROW_NUMBER() OVER (PARTITION BY a.k ORDER BY b.x) AS n" + joined
+	)
+	for _, c := range []struct{ script, remedy string }{
+		{table + "SELECT a.k, c.x FROM a\nJOIN c ON a.x = c.k", "use FOR SYSTEM_TIME AS OF"},
+		{table + intoUpserts + "SELECT a.k, c.x FROM a\nJOIN c ON a.x = c.k", "use FOR SYSTEM_TIME AS OF"},
+		{intoUpserts + totals, "a second job"},
+		{"SELECT * FROM (" + ranked + ") WHERE n <= 3", "a second job"},
+		{intoUpserts + "SELECT a.k, b.x FROM a\nFULL JOIN b ON a.k = b.k", "COALESCE"},
+		{"SELECT a.k, b.x FROM a\nLEFT JOIN b ON a.k = b.k", "SET 'watershed.join.ttl' frees it"},
+		{intoUpserts + "SELECT " + innerPairs, ""},
+		{"SET 'watershed.ttl' = '1d';" + totals, ""},
+		{"SET 'watershed.join.ttl' = 'forever';" + totals, ""},
+	} {
+		text := ttlTables + c.script
+		f, err := only(OpenAllIn(edition.Of2027, "x.sql", []byte(text), nil))
+		if err != nil {
+			t.Fatal(c.script, err)
+		}
+		warning, warns := lists.Find(f.Warnings, func(w string) bool { return strings.Contains(w, "keeps its state forever") })
+		inLastLine := strings.HasPrefix(warning, fmt.Sprintf("x.sql:%d:", 1+strings.Count(text, "\n")))
+		if warns != (c.remedy != "") || warns != inLastLine || !strings.Contains(warning, c.remedy) {
+			t.Errorf("%s gives %q, want %q at its join", c.script, f.Warnings, c.remedy)
+		}
+	}
+}
+
 func TestAJoinTTLThatWouldFreeNothingIsRejected(t *testing.T) {
 	const day, joined = "WITH (join.ttl = '1d') AS SELECT ", " FROM a JOIN b USING (k)"
 	for view, want := range map[string]string{
@@ -63,12 +98,16 @@ func TestAJoinTTLThatWouldFreeNothingIsRejected(t *testing.T) {
 		"(PRIMARY KEY (k)) " + day + "a.k FROM a LEFT JOIN b USING (k) JOIN a AS d ON d.x = coalesce(b.x, 0)": "could delete a row",
 		day + "k FROM a":          "no regular join",
 		day + "count(*)" + joined: "records of all time",
-		day + "k FROM a JOIN (SELECT k FROM b GROUP BY k) n USING (k)": "records of all time",
-		day + "k FROM a JOIN c USING (k)":                              "current rows of a table",
-		"(PRIMARY KEY (k)) " + day + "k FROM a JOIN c USING (k)":       "AS OF in a view without a primary key",
-		"(PRIMARY KEY (k)) " + day + "k FROM a FULL JOIN b USING (k)":  "expected LEFT JOIN; or a view without a primary key",
-		"WITH (join.ttl = 'soon') AS SELECT k" + joined:                "a duration",
-		"WITH (join.ttl = '1d', ttl = '1d') AS SELECT k" + joined:      "both ttl and join.ttl",
+		day + "k FROM a JOIN (SELECT k FROM b GROUP BY k) n USING (k)":                           "records of all time",
+		day + "k FROM a JOIN c USING (k)":                                                        "current rows of a table",
+		"(PRIMARY KEY (k)) " + day + "k FROM a JOIN c USING (k)":                                 "AS OF in a view without a primary key",
+		"(PRIMARY KEY (k)) " + day + "a.k FROM a FULL JOIN b USING (k)":                          "COALESCE of both sides",
+		"(PRIMARY KEY (k)) " + day + "k FROM a FULL JOIN b USING (k) WHERE b.x IS NULL":          "could delete a row",
+		"(PRIMARY KEY (x)) " + day + "coalesce(a.x, b.x) AS x FROM a FULL JOIN b USING (k)":      "could delete a row",
+		"(PRIMARY KEY (k)) " + day + "k FROM a JOIN b USING (k) FULL JOIN a AS d USING (k)":      "one FULL JOIN of two sources",
+		"(PRIMARY KEY (k)) " + day + "k FROM a FULL JOIN b USING (k) LEFT JOIN a AS d USING (k)": "not supported",
+		"WITH (join.ttl = 'soon') AS SELECT k" + joined:                                          "a duration",
+		"WITH (join.ttl = '1d', ttl = '1d') AS SELECT k" + joined:                                "both ttl and join.ttl",
 	} {
 		if _, _, err := parse("x.sql", fileOf("CREATE MATERIALIZED VIEW v "+view)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s gives %v, want %q", view, err, want)

@@ -96,7 +96,7 @@ func (r *result) setStateTTL(v *sql.CreateView) {
 // offerStateTTL leaves it to the job's edition whether joins expire. A hint may give a side a longer TTL, so with one they don't.
 func (r *result) offerStateTTL(v *sql.CreateView) {
 	ttl := r.setting(stateTTL)
-	if r.Version.Has(translation.JoinTTL) && r.relates && !r.groups && !r.batch && !r.hintsTTL && millisOf(ttl) > 0 {
+	if r.Version.Has(translation.JoinTTL) && r.relates && !r.batch && !r.hintsTTL && millisOf(ttl) > 0 {
 		v.Options = override(v.Options, option(ttl, "state_ttl", strict.FormatDuration(max(millisOf(ttl), minTTL))))
 	}
 }

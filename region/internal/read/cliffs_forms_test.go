@@ -100,6 +100,8 @@ var forms = []form{
 
 	{name: "join by id", query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b USING (id)"},
 	{name: "join with join.ttl", query: "SELECT a.v AS x, b.v FROM clicks a JOIN visits b USING (id)", options: "WITH (join.ttl = '$ns')", rejects: "later stage"},
+	{name: "full join with join.ttl", query: "SELECT id AS x, a.v + b.v AS v FROM clicks a FULL JOIN visits b USING (id)",
+		options: "WITH (join.ttl = '$ns')", rejects: "later stage"},
 	{name: "join with ttl", query: "SELECT a.v + b.v AS x FROM clicks a JOIN users b USING (k)", options: ttl},
 	{name: "left join", query: "SELECT a.v + b.v AS x FROM signups a LEFT JOIN clicks b USING (k)"},
 	{name: "left join on a condition", query: "SELECT a.v + b.v AS x FROM signups a LEFT JOIN clicks b ON a.k = b.k AND a.v <> b.v"},
