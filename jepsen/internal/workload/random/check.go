@@ -24,9 +24,13 @@ func (j *job) check(ctx context.Context) (right bool) {
 
 // checkIn judges some regions, whose rows come from the logs of some origins.
 func (j *job) checkIn(ctx context.Context, regions []*cluster.Region, origins []string) (right bool) {
-	var want []row
+	var want, queried []row
 	if !j.stage.Eventually(ctx, verdict.Switches, "the expected rows of "+j.name, func(ctx context.Context) (err error) {
-		want, err = j.expected(ctx, origins)
+		want, err = j.expected(ctx, j.spec, origins)
+		queried = want
+		if err == nil && j.freeze > 0 {
+			queried, err = j.expected(ctx, j.asStored(), origins)
+		}
 		return err
 	}) {
 		return false
@@ -38,7 +42,7 @@ func (j *job) checkIn(ctx context.Context, regions []*cluster.Region, origins []
 	}
 	for _, r := range regions {
 		if !outlet.SettleJob(ctx, j.stage, verdict.Answers, j.name, fmt.Sprintf("the rows of %s in %s", j.name, r.Name), func(ctx context.Context) (int, error) {
-			return len(want), j.compareQuery(ctx, r, want)
+			return len(queried), j.compareQuery(ctx, r, queried)
 		}) {
 			return false
 		}

@@ -45,7 +45,9 @@ type spec struct {
 	partial   bool // the file says so
 	ttl       bool
 	joinTTL   bool
-	shared    bool // it also writes to a folder that all regions share
+	freeze    time.Duration // the join.ttl of a view with a primary key, or 0
+	stored    time.Duration // the ttl that stands for it in the oracle of queries
+	shared    bool          // it also writes to a folder that all regions share
 
 	// writer is the job whose topic this one reads, and read says that there is such a reader.
 	writer *spec
@@ -58,7 +60,8 @@ type defaults struct {
 	ofInit           bool // it has the timeouts of `watershed init`
 	partialByDefault bool // jobs that make no choice go on without a lost region
 	sharedTarget     bool
-	parallelism      int // that their files name, or 0
+	parallelism      int           // that their files name, or 0
+	growsFor         time.Duration // how long regions may be added
 }
 
 type column struct{ name, kind string }
@@ -251,7 +254,7 @@ func (d drawer) chain(writer *spec) {
 
 func (d drawer) chooseSink() {
 	switch {
-	case !d.script && !d.edition && d.oneIn(3):
+	case !d.script && !d.edition && d.freeze == 0 && d.oneIn(3):
 		d.form, d.fromOwner = versioned, d.oneIn(2)
 	case d.updating, d.windowed && d.oneIn(2):
 		d.form = upserts

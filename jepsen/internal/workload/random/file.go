@@ -18,6 +18,10 @@ const (
 
 	idleUnits = 5
 	ttlUnits  = 12
+	// beyondValues raises a version above the values of all events, so that it leaves none out.
+	beyondValues = 1000
+	// freezeUnits exceeds the disorder of the inputs. A job stores its records storedTTLs times as long.
+	freezeUnits, storedTTLs = 6, 3
 	// versionMark begins the comment by which a running job's file tells its version.
 	versionMark = "-- version "
 )
@@ -31,13 +35,13 @@ func (s *spec) idleAfter() time.Duration {
 	return idleUnits * s.unit
 }
 
-// changesRows reports whether the job's versions have different rows. Appends can't be taken back, so they must not.
-func (s *spec) changesRows() bool { return s.form != appends }
+// changesRows reports whether the job's versions have different rows. Appends and frozen rows can't be taken back, so they must not.
+func (s *spec) changesRows() bool { return s.form != appends && s.freeze == 0 }
 
 // excludedBy returns the value that a version leaves out.
 func (s *spec) excludedBy(version int) string {
 	if !s.changesRows() {
-		version += 1000
+		version += beyondValues
 	}
 	return strconv.Itoa(version)
 }
@@ -55,6 +59,9 @@ func (s *spec) file(version int) string {
 func (s *spec) oracleFile(version, writersVersion int) string {
 	w, whole := s.writer, *s
 	whole.edition, whole.shared = false, false
+	if s.freeze > 0 {
+		whole.freeze, version = 0, version+beyondValues
+	}
 	if w == nil {
 		return whole.file(version)
 	}
@@ -65,6 +72,13 @@ func (s *spec) oracleFile(version, writersVersion int) string {
 		statements[i] = strings.ReplaceAll(statements[i], excluded, w.excludedBy(writersVersion))
 	}
 	return whole.finish(statements, version)
+}
+
+// asStored returns the job whose oracle has the rows that queries show of one that freezes.
+func (s *spec) asStored() *spec {
+	stored := *s
+	stored.stored = storedTTLs * s.freeze
+	return &stored
 }
 
 func (s *spec) finish(declarations []string, version int) string {
@@ -108,7 +122,11 @@ func (s *spec) declareInput(input string) string {
 		return fmt.Sprintf("CREATE TABLE %s (%s) WITH (%s, 'format' = '%s'%s)", input, columns, scriptOptions("kafka", s.topic(input)), format, fromEarliest)
 	}
 	columns := "id BIGINT, k TEXT, v BIGINT, ts TIMESTAMP" + watermark
-	options := fmt.Sprintf("topic = '%s', format = 'json', time.unit = 'ms', idle_after = '%s'", s.topic(input), s.idleAfter())
+	idleAfter := s.idleAfter()
+	if s.freeze > 0 { // the records of a partition that was left out could be too late for sinks
+		idleAfter = time.Hour
+	}
+	options := fmt.Sprintf("topic = '%s', format = 'json', time.unit = 'ms', idle_after = '%s'", s.topic(input), idleAfter)
 	if input == prices {
 		columns, options = columns+", PRIMARY KEY (k)", options+", envelope = 'debezium'"
 	}
@@ -154,6 +172,12 @@ func (s *spec) nativeResult() []string {
 	}
 	if s.joinTTL { // queries are compared with all rows
 		options = []string{fmt.Sprintf("join.ttl = '%s'", s.unit), "retention = '1d'"}
+	}
+	if s.freeze > 0 {
+		options = []string{fmt.Sprintf("join.ttl = '%.0fs'", s.freeze.Seconds())}
+	}
+	if s.stored > 0 {
+		options = []string{fmt.Sprintf("ttl = '%.0fs'", s.stored.Seconds())}
 	}
 	if s.parallelism > 0 {
 		options = append(options, fmt.Sprint("parallelism = ", s.parallelism))

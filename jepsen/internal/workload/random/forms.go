@@ -23,6 +23,7 @@ var furtherForms = []func(drawer){
 	drawer.typedTotals,
 	drawer.expiringJoin,
 	drawer.recentTotals,
+	drawer.frozenJoin,
 }
 
 // byKey ends a query that has one updating row for each key.
@@ -79,6 +80,16 @@ func (d drawer) typedTotals() {
 func (d drawer) expiringJoin() {
 	d.script, d.joinTTL, d.fanOut = false, true, 1
 	d.rows(d.view("SELECT l.id * 1000000 + r.id AS id, l.k, l.v + r.v AS v FROM %s l JOIN %s r ON l.k = r.k", d.scan(events), d.scan(others)))
+}
+
+// frozenJoin has join.ttl and a primary key. Records with consecutive ids are always within the TTL, so its sinks must end with the rows
+// of a join that has none, and its queries with those of a plain ttl.
+func (d drawer) frozenJoin() {
+	d.script, d.updating, d.fanOut = false, true, 1
+	d.freeze = freezeUnits*d.unit + d.growsFor // a new region's topic gets no row that is frozen already
+	partners := d.view("SELECT id - 1 AS id, k, v FROM %s", d.scan(others))
+	d.rows(d.view("SELECT id, COALESCE(l.k, r.k) AS k, COALESCE(l.v, 0) + 100 * COALESCE(r.v, 0) AS v FROM %s l %s JOIN %s r USING (id)",
+		d.scan(events), pick(d.random, "INNER", "LEFT", "FULL"), partners))
 }
 
 // recentTotals has events that enter late, and small ones that leave again. Beats do neither. Flink's now() would retract nothing.

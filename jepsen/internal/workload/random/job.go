@@ -172,10 +172,10 @@ func (j *job) unchangedUntil() time.Duration {
 	return until
 }
 
-// applyNewest gives all windows to the newest version, unless all versions have the same rows. It does not wait for a region that is down.
+// applyNewest gives all windows to the newest version, unless the job appends. It does not wait for a region that is down.
 func (j *job) applyNewest(ctx context.Context, endpoints []string) error {
 	at := "earliest"
-	if !j.changesRows() && (j.stage.Schedule.Seed+uint64(j.newest))%2 == 0 {
+	if j.form == appends && (j.stage.Schedule.Seed+uint64(j.newest))%2 == 0 {
 		at = "next"
 	}
 	args := []string{"job", "apply", j.path(j.newest), "--replace", "--abandon", "--from", "earliest", "--at", at, "--keep", "1s"}
@@ -228,6 +228,9 @@ func (j *job) RecreateTopic(ctx context.Context, in *cluster.Region) error {
 	if j.read {
 		return fmt.Errorf("another job reads the topic of %s: %w", j.name, errors.ErrUnsupported)
 	}
+	if j.freeze > 0 {
+		return fmt.Errorf("no repair writes the frozen rows of %s: %w", j.name, errors.ErrUnsupported)
+	}
 	j.recreating.Lock()
 	defer j.recreating.Unlock()
 	j.recreated.Store(true)
@@ -237,8 +240,8 @@ func (j *job) RecreateTopic(ctx context.Context, in *cluster.Region) error {
 	return j.createTopic(ctx, in)
 }
 
-// expected returns the rows that `watershed run` computes from the logs of some regions.
-func (j *job) expected(ctx context.Context, regions []string) ([]row, error) {
+// expected returns the rows that `watershed run` computes for a spec of the job from the logs of some regions.
+func (j *job) expected(ctx context.Context, of *spec, regions []string) ([]row, error) {
 	version, err := j.servingVersion(ctx)
 	if err != nil {
 		return nil, err
@@ -268,7 +271,7 @@ func (j *job) expected(ctx context.Context, regions []string) ([]row, error) {
 		}
 		args = append(args, files...)
 	}
-	if err := os.WriteFile(file, []byte(j.oracleFile(version, writersVersion)), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(of.oracleFile(version, writersVersion)), 0o644); err != nil {
 		return nil, err
 	}
 	printed, err := j.workload.command(ctx, nil, args...)

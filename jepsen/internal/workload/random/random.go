@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/schedule"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
@@ -54,6 +55,9 @@ func paced(prefix string, unit time.Duration) func(*stage.Stage) (stage.Workload
 		w := &workload{stage: s, pace: pace{prefix, unit}}
 		w.defaults = defaults{edition: s.Schedule.Edition != "", ofInit: s.Schedule.Timeouts == schedule.InitTimeouts, sharedTarget: s.Schedule.Size.Sinks > 1}
 		w.parallelism = s.Schedule.Size.Parallelism
+		if len(s.Cluster.With(cluster.Spare)) > 0 {
+			w.growsFor = s.Schedule.Length.Round(time.Second)
+		}
 		w.partialByDefault = len(s.Schedule.Workloads) == 1 && (w.edition || s.Random(prefix+" defaults").IntN(2) == 0)
 		for _, drawn := range drawJobs(s.Random(prefix+" jobs"), w.pace, w.defaults, s.Schedule.Size.Jobs) {
 			j, err := w.newJob(drawn)

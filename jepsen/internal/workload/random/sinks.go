@@ -127,6 +127,9 @@ func (s sinks) judgeStream(topic []record) error {
 		if s.windowed && s.waits && !r.version.Retracted && !r.version.Rank.Complete && !r.isGlobal() {
 			return stream.Violates(verdict.Output, "a row is not complete, though the job waits for all regions", r.String())
 		}
+		if s.freeze > 0 && r.version.Retracted {
+			return stream.Violates(verdict.Output, "a row is deleted, though the job's sinks keep their rows", r.String())
+		}
 		if !repeated || r.version.Sweep {
 			continue
 		}
