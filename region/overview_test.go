@@ -140,7 +140,7 @@ func TestCallersLearnWhoTheyAreAndEventsNameThem(t *testing.T) {
 	reader, editor := s.token("ben", secure.Reader), s.token("ana", secure.Editor)
 	regions := newClustersWith(t, 1, 1, s.adjust, "a", "b")
 	ben, ana := s.dial(reader, regions[0].config.Nodes[0].GRPC), s.dial(editor, regions[1].config.Nodes[0].GRPC)
-	out := awaitOverview(t, ben, "serving warning: Node n0 has a certificate that ends in.*apart fine", answersOf)
+	out := awaitOverview(t, ben, "serving warning: Node n0 has a certificate that expires in.*apart fine", answersOf)
 	if n := out.Regions[1].Nodes[0]; n.TlsMode != "require" || n.CertificateEndsMs <= out.TimeMs {
 		t.Errorf("%v", n)
 	}
@@ -217,7 +217,7 @@ func TestTheOverviewFollowsTheNumberOfConflicts(t *testing.T) {
 
 	service := watershedv1.NewClusterServiceClient(a.conn(0))
 	for _, count := range []string{"2 lost writes", "1 lost write"} {
-		awaitOverview(t, a.conn(0), "The ledger of a holds "+count+",", findingsOf)
+		awaitOverview(t, a.conn(0), "The conflict ledger of a holds "+count+",", findingsOf)
 		until(t, "a conflict is discarded", func(ctx context.Context) error {
 			list, err := service.Conflicts(ctx, &watershedv1.ConflictsRequest{})
 			if len(list.GetConflicts()) == 0 {
@@ -228,7 +228,7 @@ func TestTheOverviewFollowsTheNumberOfConflicts(t *testing.T) {
 		})
 	}
 	awaitOverview(t, a.conn(0), "^false$", func(out *watershedv1.OverviewResponse) any {
-		return strings.Contains(fmt.Sprint(findingsOf(out)), "The ledger")
+		return strings.Contains(fmt.Sprint(findingsOf(out)), "The conflict ledger")
 	})
 }
 

@@ -53,7 +53,7 @@ func TestTheAPITakesSQLAndTheNamesOfViews(t *testing.T) {
 		t.Fatal(err)
 	}
 	changed := views(sum, sum+", max(n) AS most")
-	refused(changed, codes.FailedPrecondition, "nothing was applied: job view-2 runs with another meaning: ", 1)
+	refused(changed, codes.FailedPrecondition, "nothing was applied: job view-2 is already running, and this change affects its results: ", 1)
 	found, err := jobs.Validate(t.Context(), &watershedv1.ValidateJobRequest{File: changed})
 	if len(found.GetResults()) != 2 || found.GetProblems() != nil || !strings.Contains(found.GetFindings().GetRefusal(), "column most (job.sql:3:54)") {
 		t.Errorf("%v, %v", found, err)

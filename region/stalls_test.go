@@ -54,7 +54,7 @@ func awaitStalls(t *testing.T, regions []*cluster, want ...string) {
 					got = append(got, fmt.Sprintf("%s %s %s %v %d: %s: %s", s.Region, s.Kind, s.Subject, s.Shards, s.Sources, s.Due, s.Cause))
 				}
 				matches := func(got, want string) bool { return regexp.MustCompile("^" + want + "$").MatchString(got) }
-				if err != nil || !slices.EqualFunc(got, want, matches) || strings.Contains(fmt.Sprint(out.GetJob().GetWarnings()), "unseen") {
+				if err != nil || !slices.EqualFunc(got, want, matches) || strings.Contains(fmt.Sprint(out.GetJob().GetWarnings()), "can't be detected") {
 					return fmt.Errorf("it shows %q, %q, %w", got, out.GetJob().GetWarnings(), err)
 				}
 				return nil

@@ -144,7 +144,7 @@ func TestAFileWhoseThirdResultIsRefusedLeavesNothing(t *testing.T) {
 		f.takeThird()
 		f.must(nil, f.are("1 running, 2 running, 3 running, 4 paused, 5 paused"))
 	})
-	if !strings.HasPrefix(status.Convert(err).Message(), "nothing was applied: view-3: job view-3 runs with another meaning") {
+	if !strings.HasPrefix(status.Convert(err).Message(), "nothing was applied: view-3: job view-3 is already running, and this change affects its results") {
 		t.Error(err)
 	}
 	f.must(nil, f.are("1 running, 2 running, 3 running"))

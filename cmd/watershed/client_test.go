@@ -210,8 +210,8 @@ func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 	})
 	t.Chdir(dir)
 	out, stderr, code := watershed(t, "job", "validate", "ok.yaml")
-	if want := `{"file":"ok.yaml","job":"edits","valid":true,"problems":[],"warnings":[],"crossing":["from edits these cross regions: ` +
-		`user.name in keys; added in totals; counts and event times","any field may cross in a message about its record, or through a mirror"]}` + "\n"; code != 0 || string(out) != want || stderr != "" {
+	if want := `{"file":"ok.yaml","job":"edits","valid":true,"problems":[],"warnings":[],"crossing":["replicated to other regions from topic edits: ` +
+		`user.name in keys; added in totals; counts and event times","any field may also reach other regions in an error message about its record, or through a topic mirror"]}` + "\n"; code != 0 || string(out) != want || stderr != "" {
 		t.Errorf("status %d, %s%s", code, out, stderr)
 	}
 	out, stderr, code = watershed(t, "job", "validate", "global.yaml", "--output", "table")

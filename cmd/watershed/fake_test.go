@@ -192,7 +192,7 @@ func (n *fakeNode) Validate(_ context.Context, in *watershedv1.ValidateJobReques
 func (n *fakeNode) Apply(_ context.Context, in *watershedv1.ApplyJobRequest) (*watershedv1.ApplyJobResponse, error) {
 	switch string(in.GetFile()) {
 	case "other\n":
-		return nil, status.Error(codes.FailedPrecondition, "job surge runs with another meaning: window changed")
+		return nil, status.Error(codes.FailedPrecondition, "job surge is already running, and this change affects its results: window changed")
 	case "same\n":
 		return &watershedv1.ApplyJobResponse{Job: surgeJob, Regions: []string{"us-east", "eu-west"}}, nil
 	}

@@ -202,7 +202,7 @@ func (x change) lines() []string {
 	case "apply":
 		return []string{fmt.Sprintf("%s: pipe %s would be applied", x.File, x.Job)}
 	case "none":
-		return []string{head + "would run on as it is"}
+		return []string{head + "would be unchanged"}
 	case "update":
 		return []string{head + "would change in place: " + strings.Join(x.Updates, ", ")}
 	}
@@ -212,7 +212,7 @@ func (x change) lines() []string {
 	} else if x.Records != nil {
 		takes += fmt.Sprintf(": about %d records in this region", *x.Records)
 	}
-	lines := []string{head + "would get another meaning, which needs --replace", "  changes: " + listed(slices.Concat(x.Changes, x.Updates)), "  takes:   " + takes}
+	lines := []string{head + "needs --replace, because the change affects its results", "  changes: " + listed(slices.Concat(x.Changes, x.Updates)), "  takes:   " + takes}
 	return append(lines, lists.Map(x.Inputs, inputWay.line)...)
 }
 

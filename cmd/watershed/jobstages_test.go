@@ -31,9 +31,9 @@ retention: 1d
 		`and a row for each key that a table has ever had, with its versions within the retention
   stage (last): aggregates the stage before in tumbling windows; keeps at most a cell for each key, window or slice, and feeding shard
   edge from priced to (last): append-only, with event time
-  from orders these cross regions: customer in keys; counts and event times
-  from customers these cross regions: id in keys; country as single values; counts and event times
-  any field may cross in a message about its record, or through a mirror
+  replicated to other regions from topic orders: customer in keys; counts and event times
+  replicated to other regions from topic customers: id in keys; country as single values; counts and event times
+  any field may also reach other regions in an error message about its record, or through a topic mirror
 `
 	if status != 0 || string(out) != want {
 		t.Errorf("status %d: %s%s", status, out, stderr)

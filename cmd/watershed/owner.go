@@ -220,7 +220,7 @@ func newStateJSON(s *watershedv1.HeldState) *stateJSON {
 func (c certificateJSON) text() string {
 	switch {
 	case c.Equal:
-		return fmt.Sprintf("both held the same %d rows there (%s)", c.Given.Rows, c.Given.Digest)
+		return fmt.Sprintf("key-value tables match (%d rows, digest %s)", c.Given.Rows, c.Given.Digest)
 	case c.Given != nil && c.Taken != nil:
 		return fmt.Sprintf("NOT THE SAME THERE: %d rows (%s) and %d rows (%s)", c.Given.Rows, c.Given.Digest, c.Taken.Rows, c.Taken.Digest)
 	}

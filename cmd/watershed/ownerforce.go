@@ -115,13 +115,13 @@ func (x *forceRun) printShardCost(ctx context.Context, shard uint32) (needed boo
 	if err != nil {
 		return false, err
 	}
-	fmt.Fprintf(x.w, "shard %d: %s goes on without %s. It holds the log to %d, confirmed to %d. Writes of `region` durability that "+
-		"they acknowledged behind %d are lost here, and listed when they come back.", shard, output.Printable(x.to),
-		output.Printable(strings.Join(cost.GetWithout(), ", ")), cost.GetLast(), cost.GetConfirmed(), cost.GetLast())
+	fmt.Fprintf(x.w, "shard %d: %s continues without %s. It has the shard's log up to position %d, confirmed up to %d. "+
+		"Any table writes with `region` durability after position %[4]d are missing, and `watershed conflicts list` shows them once the regions reconnect.",
+		shard, output.Printable(x.to), output.Printable(strings.Join(cost.GetWithout(), ", ")), cost.GetLast(), cost.GetConfirmed())
 	if cost.GetUnknown() {
-		fmt.Fprint(x.w, " Writes of `quorum` durability may be lacking, too: they were enough to confirm some among themselves.")
+		fmt.Fprint(x.w, " Writes with `quorum` durability may be missing too, since the excluded regions could form a quorum.")
 	} else {
-		fmt.Fprint(x.w, " No confirmed write is lacking.")
+		fmt.Fprint(x.w, " No confirmed write is missing.")
 	}
 	if wait := cost.GetWaitMs(); wait > 0 {
 		fmt.Fprintf(x.w, " A lease may be in force for %s.", time.Duration(wait)*time.Millisecond)

@@ -87,7 +87,7 @@ func footer(stderr io.Writer, printed rowquery.Printed) {
 		return
 	}
 	r := output.NewReflects(printed.Shards)
-	watermark := "no watermark yet: `watershed explain` says what time waits for"
+	watermark := "no watermark yet: `watershed explain` shows why"
 	if r.Watermark != nil {
 		watermark = "watermark " + *r.Watermark
 	}

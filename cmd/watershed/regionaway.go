@@ -55,7 +55,7 @@ func newRegionAway() *cobra.Command {
 func (a awayJSON) lines() []string {
 	lines := slices.Concat(
 		[]string{a.Region + " is away until its sources have caught up or are idle"},
-		lineOfNames("jobs that now go on without it", a.Jobs),
+		lineOfNames("jobs that now continue without it", a.Jobs),
 		lineOfNames("folds that keep waiting", a.Folds),
 	)
 	if n := len(a.Shards); n > 0 {

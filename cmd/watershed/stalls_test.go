@@ -16,8 +16,8 @@ func TestAStallSaysWhereWhatAndWhy(t *testing.T) {
 	const want = `stalled for 30s in a, shards 0 1 2 3 4 5 6 7 and 2 more: rows are not sent to sink kafka
   due: a batch
   cause: no error is known
-stalled for 1m30s in b: records are not taken from topic rides
-  due: b/rides/0; 3 sources stand still
+stalled for 1m30s in b: records are not consumed from topic rides
+  due: b/rides/0; 3 sources are stalled
   cause: no worker reads it`
 	for name, stalls := range map[string][]jobview.Stall{"job show": jobview.NewJob(j).Stalls, "pipe show": newPipeJSON(j).Stalls,
 		"explain": jobview.NewOpenWindows(&watershedv1.ShowJobResponse{Job: j}).Stalls} {

@@ -36,7 +36,7 @@ func TestAVisitorCutsHealsAndFlipsTheDemoFromItsPage(t *testing.T) {
 
 	const prices = `[...document.querySelectorAll("#panel dd")].map((price) => price.textContent)`
 	p.Click("#panel button", "Cut the link")
-	p.Await("#apart.critical", "us-east has not heard eu-west")
+	p.Await("#apart.critical", "us-east has not heard from eu-west")
 	p.Await("#panel button", "Heal the link")
 	p.Until(`((both) => both.every((price) => price.includes("rides")) && both[0] !== both[1])(` + prices + `)`)
 	p.Click("#panel button", "Heal the link")

@@ -16,7 +16,7 @@ func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 	force := func() result {
 		return watershed(t, nil, append([]string{"owner", "force", "--to", west, "--all", "--yes"}, d.endpoint(west)...)...)
 	}
-	if r := force(); r.status == 0 || strings.Contains(string(r.stderr), "goes on without") {
+	if r := force(); r.status == 0 || strings.Contains(string(r.stderr), "continues without") {
 		t.Errorf("a force beside a healthy owner: %d %s", r.status, r.stderr)
 	}
 	d.killAll(west)
@@ -33,7 +33,7 @@ func TestForcingALaggingRegionPutsTheLostWritesInTheLedger(t *testing.T) {
 	d.killAll(east)
 	await(t, settleWithin, west+" to be the owner by force", func() (bool, string) {
 		r := force()
-		if r.status == 0 && !strings.Contains(string(r.stderr), "Writes of `quorum` durability may be lacking") {
+		if r.status == 0 && !strings.Contains(string(r.stderr), "Writes with `quorum` durability may be missing") {
 			t.Errorf("what it costs: %s", r.stderr)
 		}
 		return r.status == 0, string(r.stderr)

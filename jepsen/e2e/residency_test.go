@@ -29,7 +29,7 @@ func TestTheResidencyGuideRunsAsPrinted(t *testing.T) {
 			t.Errorf("the page does not print %s: %v", name, err)
 		}
 	}
-	wants := []string{"from sales these cross regions: product, revenue as single values", `"revenue":10,`, `"revenue":5,`, `"revenue":15`}
+	wants := []string{"replicated to other regions from topic sales: product, revenue as single values", `"revenue":10,`, `"revenue":5,`, `"revenue":15`}
 	page.run(func(line string) bool {
 		switch words := strings.Fields(strings.ReplaceAll(line, "examples/", "../../examples/")); words[1] {
 		case "dev":

@@ -87,11 +87,11 @@ func TestAJobSaysWhichFieldsCross(t *testing.T) {
 	const join = "name: j\nwindow: {tumbling: 1m}\njoin: {type: inner}\nselect: {who: o.customer, paid: p.amount}\nsources:\n" +
 		"- {" + ordersSource + ", as: o, key: [id]}\n- {topic: payments, format: json, time: {field: ts, unit: ms}, as: p, key: {id: order}}\n"
 	for file, want := range map[string]string{
-		ordersJob: "from orders these cross regions: country in keys; customer as single values; price in totals; counts",
+		ordersJob: "replicated to other regions from topic orders: country in keys; customer as single values; price in totals; counts",
 		strings.Replace(ordersJob, "key:", "unique: id, key:", 1):                                                                         "country in keys; customer, id, price as single values; counts",
 		strings.Replace(ordersJob, "key: [country]", "columns: {tags: {array: text}}, explode: {of: tags}, key: {tag: string($item)}", 1): "tags in keys",
 		ordersFold:                  "card in keys; price as single values",
-		join:                        "from payments these cross regions: order in keys; amount as single values",
+		join:                        "replicated to other regions from topic payments: order in keys; amount as single values",
 		ordersJob + "scope: region": "no field crosses regions",
 	} {
 		if got := scopedPlan(t, file).Crossing(); !slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, want) }) {

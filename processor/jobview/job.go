@@ -141,7 +141,7 @@ func (j Job) in1970() (warnings []string) {
 	}
 	for _, input := range lists.SortedKeys(latest) {
 		if at := latest[input]; at > "1970-01-08" && at < "1970-02-18" {
-			warnings = append(warnings, fmt.Sprintf("the latest event of topic %s is at %s: is time.unit in the job file too fine for its timestamps?",
+			warnings = append(warnings, fmt.Sprintf("the latest event of topic %s is at %s: is the source's time.unit too fine for its timestamps?",
 				topics[input], at))
 		}
 	}

@@ -52,17 +52,17 @@ func TestSourcesThatHoldWindowsOpenAreListedWithTheirReason(t *testing.T) {
 		"one is behind": {[]*watershedv1.JobSource{source("us", 0, 90_000, 4), source("eu", 0, 9_000, 4),
 			with(source("us", 1, 30_000, 16), func(s *watershedv1.JobSource) { s.Waits = "its log has more" }), with(source("us", 2, 5_000, 4), idle),
 			with(source("eu", 0, 1_000, -1), func(s *watershedv1.JobSource) { s.Sealed = true })}, nil,
-			[]string{"open, as time waits for:\n  eu/rides/0: `watershed explain` in eu says why; it is 1m21s behind us/rides/0\nIdle sources are not waited for: 1"}},
+			[]string{"open; the watermark waits for:\n  eu/rides/0: `watershed explain` in eu says why; it is 1m21s behind us/rides/0\nIdle sources are not waited for: 1"}},
 		"two stand there": {[]*watershedv1.JobSource{with(source("us", 0, 9_000, 16), func(s *watershedv1.JobSource) { s.Waits = "its log has more" }),
 			with(source("us", 1, 9_000, -1), func(s *watershedv1.JobSource) { s.Stopped = "it was cut" })}, nil,
 			[]string{"us/rides/0: its log has more; unread records: 12\n", "us/rides/1: it is stopped: it was cut"}},
 		"nothing came": {[]*watershedv1.JobSource{with(source("us", 0, math.MinInt64, 0), func(s *watershedv1.JobSource) { s.Waits = "it is read to its end" }),
-			source("us", 1, 9_000, 4)}, nil, []string{"us/rides/0: it is read to its end; it has brought no event yet"}},
+			source("us", 1, 9_000, 4)}, nil, []string{"us/rides/0: it is read to its end; it has had no event yet"}},
 		"idle soon": {[]*watershedv1.JobSource{with(source("us", 0, 9_000, 4), func(s *watershedv1.JobSource) { s.Worker = "us-1" })}, nil,
 			[]string{"us/rides/0: it is read to its end, and counts as idle soon"}},
 		"a worker that begins": {[]*watershedv1.JobSource{with(source("us", 0, 9_000, -1), func(s *watershedv1.JobSource) { s.Worker = "us-1" }),
 			with(source("us", 1, 9_000, 16), func(s *watershedv1.JobSource) { s.Worker = "us-1" })}, nil,
-			[]string{"us/rides/0: its worker has not said yet what it waits for\n", "us/rides/1: its worker has not said yet what it waits for; unread records: 12"}},
+			[]string{"us/rides/0: its worker has not reported its state yet\n", "us/rides/1: its worker has not reported its state yet; unread records: 12"}},
 		"idle, nobody knows": {[]*watershedv1.JobSource{with(source("eu", 0, 9_000, 4), idle), source("us", 0, 10_000, 4)}, []string{"eu"},
 			[]string{"eu/rides/0: its region can't be reached"}},
 		"all are idle": {[]*watershedv1.JobSource{with(source("eu", 0, 9_000, 4), idle)}, nil, []string{"all sources are idle"}},
@@ -88,7 +88,7 @@ func TestExplainNamesTheShardThatAStageWaitsFor(t *testing.T) {
 		shard(&watershedv1.StageState{WatermarkMs: 2000, Fed: true, WaitsFor: 5}, &watershedv1.StageState{WatermarkMs: math.MinInt64, WaitsFor: 3}),
 	})}.Lines()
 	const want = `the stage counts reads the topics
-windows that end after 1970-01-01T00:00:09Z are open: all sources are idle, and time goes on with the next event
+windows that end after 1970-01-01T00:00:09Z are open: all sources are idle, and the watermark advances with the next event
 the stage totals is complete up to 1970-01-01T00:00:02Z, as far as the rows of counts have come from shard 5
 the stage (last) can't be read, since shard 3 has not fed it yet`
 	if strings.Join(got, "\n") != want {

@@ -112,7 +112,7 @@ func NewBlockingSource(s *watershedv1.JobSource, away bool) BlockingSource {
 	case src.Behind != nil && *src.Behind == 0: // its worker found it idle, but not every shard has heard
 		h.Why = "it is read to its end, and counts as idle soon"
 	default:
-		h.Why = "its worker has not said yet what it waits for"
+		h.Why = "its worker has not reported its state yet"
 	}
 	return h
 }
@@ -134,7 +134,7 @@ func (o OpenWindows) Lines() (out []string) {
 	switch {
 	case o.Rate == nil:
 	case *o.Rate == 0:
-		return append(out, "it is paused, and its time stands still until it is resumed")
+		return append(out, "it is paused, and its watermark does not advance until it is resumed")
 	case *o.Rate == 1:
 		out = append(out, "it reads at most 1 record a second in each region")
 	default:
@@ -164,11 +164,11 @@ func (o OpenWindows) waits() []string {
 	}
 	switch {
 	case len(o.WaitsFor) == 0 && o.Idle > 0:
-		return append([]string{first + ": all sources are idle, and time goes on with the next event"}, quietStages(o.Stages)...)
+		return append([]string{first + ": all sources are idle, and the watermark advances with the next event"}, quietStages(o.Stages)...)
 	case len(o.WaitsFor) == 0:
 		return []string{first + ": there is no source to read yet"}
 	}
-	out := []string{first + ", as time waits for:"}
+	out := []string{first + "; the watermark waits for:"}
 	for i, h := range o.WaitsFor {
 		if i == maxHeld {
 			out = append(out, fmt.Sprintf("  and %d other sources at the same time", len(o.WaitsFor)-i))
@@ -188,7 +188,7 @@ func (h BlockingSource) line() string {
 		said[0] = "`watershed explain` in " + h.Region + " says why"
 	}
 	if h.Watermark == nil {
-		said = append(said, "it has brought no event yet")
+		said = append(said, "it has had no event yet")
 	} else if h.Furthest != "" {
 		said = append(said, fmt.Sprintf("it is %v behind %s", time.Duration(h.BehindMS)*time.Millisecond, h.Furthest))
 	}

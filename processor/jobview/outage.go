@@ -19,6 +19,8 @@ type Outage struct {
 	windowed bool // the job's rows are aggregates of windows
 }
 
+const partialByDefault = "watershed job defaults --unreachable partial=400ms"
+
 // newOutage returns nil if all sources count.
 func newOutage(j *watershedv1.Job) *Outage {
 	m := j.GetOutage()
@@ -35,7 +37,7 @@ func newOutage(j *watershedv1.Job) *Outage {
 			o.Commands = append(o.Commands, "watershed region away "+region)
 		}
 	}
-	o.Commands = append(o.Commands, "watershed job defaults --unreachable partial=400ms")
+	o.Commands = append(o.Commands, partialByDefault)
 	return o
 }
 
@@ -43,7 +45,7 @@ func (o *Outage) lines() []string {
 	if o == nil {
 		return nil
 	}
-	out := []string{"sources of " + strings.Join(o.Regions, ", ") + " could not be read in time, and are left out until they have caught up or are idle"}
+	out := []string{"sources of " + strings.Join(o.Regions, ", ") + " are unreachable or lagging, and are left out until they have caught up or are idle"}
 	if len(o.Away) > 0 {
 		out = append(out, "declared away: "+strings.Join(o.Away, ", "))
 	}
@@ -51,11 +53,15 @@ func (o *Outage) lines() []string {
 		return append(out, "the rows lack their records until then; any other sources are still read")
 	}
 	if !o.Waits {
-		return append(out, "windows go on with complete: false")
+		return append(out, "windows are emitted as partial rows, with complete: false")
 	}
-	out = append(out, "queries go on, and sinks wait. They get partial windows in this outage, or in all if the file has no emit.unreachable, after:")
+	out = append(out, "queries still work, but sinks get no new windows")
 	for _, command := range o.Commands {
-		out = append(out, "  "+command)
+		purpose := "to emit partial rows in this outage:"
+		if command == partialByDefault {
+			purpose = "to emit partial rows in every outage, for jobs that don't set emit.unreachable:"
+		}
+		out = append(out, purpose, "  "+command)
 	}
 	return out
 }

@@ -26,3 +26,13 @@ func TestAProjectionHasAWatermarkAndNoWindows(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutageSaysWhatEachCommandIsFor(t *testing.T) {
+	o := newOutage(&watershedv1.Job{Outage: &watershedv1.Outage{Regions: []string{"a"}, Waits: true}})
+	text := strings.Join(o.lines(), "\n")
+	for _, want := range []string{"in this outage:\n  watershed region away a\n", "don't set emit.unreachable:\n  watershed job defaults "} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in\n%s", want, text)
+		}
+	}
+}

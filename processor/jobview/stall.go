@@ -33,8 +33,8 @@ func NewStalls(j *watershedv1.Job) []Stall {
 // stallTitles say what does not happen, by kind.
 var stallTitles = map[string]string{
 	"rows":   "rows are not sent to sink",
-	"fold":   "no step is made of the fold",
-	"source": "records are not taken from topic",
+	"fold":   "there is no progress in the fold",
+	"source": "records are not consumed from topic",
 	"peer":   "it does not catch up with region",
 	"stage":  "rows are not fed to stage",
 	"hold":   "it is held for a switch to",
@@ -49,7 +49,7 @@ func StallLines(list []Stall) (lines []string) {
 		}
 		due := s.Due
 		if s.Sources > 1 {
-			due += fmt.Sprintf("; %d sources stand still", s.Sources)
+			due += fmt.Sprintf("; %d sources are stalled", s.Sources)
 		}
 		lines = append(lines, fmt.Sprintf("stalled for %v in %s: %s %s", (time.Duration(s.ForMS)*time.Millisecond).Round(time.Second), where,
 			cmp.Or(stallTitles[s.Kind], s.Kind), s.Subject),

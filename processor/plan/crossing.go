@@ -30,7 +30,7 @@ func (p *Plan) Crossing() []string {
 			}
 		}
 	}
-	return append(lines, "any field may cross in a message about its record, or through a mirror")
+	return append(lines, "any field may also reach other regions in an error message about its record, or through a topic mirror")
 }
 
 // RegionalCrossing is Crossing for a regional job. targets are those of its own that may be outside a region which runs it.
@@ -76,7 +76,7 @@ func (s *Stage) crossing(input int) string {
 	if patching != nil && patching.KeepsFiltered {
 		parts = append(parts, "all that also of the rows that are filtered out")
 	}
-	return "from " + cmp.Or(in.CopyOf, in.Topic) + " these cross regions: " + strings.Join(parts, "; ")
+	return "replicated to other regions from topic " + cmp.Or(in.CopyOf, in.Topic) + ": " + strings.Join(parts, "; ")
 }
 
 // keptOf returns the expressions of an input whose single values, or their hashes, may be in a slot, and those that are only added up.

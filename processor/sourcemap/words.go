@@ -88,7 +88,7 @@ func options(path string, n *yaml.Node) (list []string) {
 			list = append(list, options(path, item)...)
 		}
 	case path == "out_of_orderness":
-		return []string{"a WATERMARK that stays behind by INTERVAL '" + n.Value + "'"}
+		return []string{"a WATERMARK delay of INTERVAL '" + n.Value + "'"}
 	case n.Tag == "!!int" || n.Tag == "!!bool":
 		return []string{path + " = " + n.Value}
 	default:

@@ -237,7 +237,7 @@ func TestAdviceIsGivenInSQL(t *testing.T) {
 		"time: {field: ts, unit: ms}":   "time.unit = 'ms'",
 		`csv: {nulls: ["NULL", "n/a"]}`: "csv.nulls = 'NULL', csv.nulls = 'n/a'",
 		"format: csv":                   "format = 'csv'",
-		"out_of_orderness: 5m":          "a WATERMARK that stays behind by INTERVAL '5m'",
+		"out_of_orderness: 5m":          "a WATERMARK delay of INTERVAL '5m'",
 		"time: {a: [}":                  "time: {a: [}",
 	} {
 		if got := sourcemap.Of(f.Text).Say(advice); got != want {

@@ -35,7 +35,7 @@ func (p *puller) due(list []stall.Observation, st *shard.State, now time.Time) [
 	for _, g := range st.Generations() {
 		work := stall.Work{Generation: g.ID, Kind: stall.Peer, Subject: region}
 		if silent && !g.Regional() {
-			list = append(list, stall.Observation{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it does not report what it holds", Cause: ended})
+			list = append(list, stall.Observation{Part: stall.Part{Work: work}, Due: stall.Endless, What: "waiting for the region to report its offsets", Cause: ended})
 		}
 		if told[g.ID] == nil {
 			continue

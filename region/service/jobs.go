@@ -297,11 +297,11 @@ func (s *Server) refused(j *plan.Plan, result shard.Result) error {
 	}
 	meaning, _ := old.Changes(j)
 	if j.Needs().Shards {
-		return router.WithReason(codes.FailedPrecondition, reasonOtherMeaning, "job %s runs with another meaning: %s changed; watershed job apply FILE --replace "+
+		return router.WithReason(codes.FailedPrecondition, reasonOtherMeaning, "job %s is already running, and this change affects its results: %s changed; watershed job apply FILE --replace "+
 			"copies or replays its state for the new file, and switches to it", j.Name, strings.Join(meaning, ", "))
 	}
 	return router.WithReason(codes.FailedPrecondition, reasonOtherMeaning,
-		"pipe %s runs with another meaning: %s changed; apply it under another name to run both", j.Name, strings.Join(meaning, ", "))
+		"pipe %s is already running, and this change affects its results: %s changed; apply it under another name to run both", j.Name, strings.Join(meaning, ", "))
 }
 
 // Delete implements the service.

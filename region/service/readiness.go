@@ -208,7 +208,7 @@ func (s *Server) mirrorChecks(origin crdt.RegionID, reading []*shard.Generation)
 		try := func(ctx context.Context) error {
 			found, err := s.o.Logs.TryCopy(ctx, origin, topic, partitions[topic])
 			if err == nil && !found {
-				return standby.Absent(fmt.Sprintf("has no mirror's copy of %s, so records that %s has yet to pass on would wait for its return", name, origin))
+				return standby.Absent(fmt.Sprintf("has no mirrored copy of %s, so records that %s has not yet replicated would wait for its return", name, origin))
 			}
 			return err
 		}
@@ -218,7 +218,7 @@ func (s *Server) mirrorChecks(origin crdt.RegionID, reading []*shard.Generation)
 
 func (s *Server) tryCheckpoints(ctx context.Context) error {
 	if s.o.Checkpoints == nil {
-		return standby.Absent("has no backup: its nodes' files lack checkpoints.url")
+		return standby.Absent("has no backup: checkpoints.url is not set in its nodes' configuration")
 	}
 	return s.o.Checkpoints.Keeper.Try(ctx)
 }

@@ -102,7 +102,7 @@ func (s *Server) addStalls(ctx context.Context, id crdt.GenerationID, j *watersh
 		leftOut = append(leftOut, answer.GetLeftOut()...)
 	}
 	if silent != nil {
-		warn(j, fmt.Sprintf("work may stall unseen in %s: no leader answers for shards %s", s.o.Region, strings.Join(silent, ", ")))
+		warn(j, fmt.Sprintf("stalls can't be detected in %s: no leader answers for shards %s", s.o.Region, strings.Join(silent, ", ")))
 	}
 	warn(j, caveatWarnings(slices.Collect(maps.Values(answers)))...)
 	if overflowed > 0 {
@@ -148,7 +148,7 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 	}) {
 		switch j := answer.Value.GetJob(); {
 		case answer.Err != nil:
-			warn(all, fmt.Sprintf("work may stall unseen in %s: %v", others[i].Name, answer.Err))
+			warn(all, fmt.Sprintf("stalls can't be detected in %s: %v", others[i].Name, answer.Err))
 		case j.GetGeneration() == nil: // else an older build has shown the whole job
 			addFindings(all, j)
 		}

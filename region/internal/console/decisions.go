@@ -21,10 +21,10 @@ const (
 // decisionKinds describes the kinds of findings that wait for a decision, in the order of the page.
 var decisionKinds = []decisionGroup{
 	{Kind: "outage", Title: "Outages", Means: "Regions or logs that are down"},
-	{Kind: "conflict", Title: "Lost writes", Means: "Writes that a new owner did not have"},
-	{Kind: "source", Title: "Stopped sources", Means: "Logs that are no longer the ones that were read"},
+	{Kind: "conflict", Title: "Lost writes", Means: "Writes that were lost in a failover"},
+	{Kind: "source", Title: "Stopped sources", Means: "Partitions that were truncated, recreated or changed after they were read"},
 	{Kind: "replica", Title: "Damaged replicas", Means: "Out of service until they are rebuilt"},
-	{Kind: "held", Title: "Held rows", Means: "Rows that are due, and that a sink does not get"},
+	{Kind: "held", Title: "Held rows", Means: "Rows that are ready, but not delivered to a sink"},
 	{Kind: "resync", Title: "Regions that stay behind", Means: "Nothing proves that they have read the same records"},
 }
 
@@ -68,7 +68,7 @@ func loadDecisions(v *visit) (view, error) {
 		}
 		p.Groups = append(p.Groups, g)
 	}
-	return view{Title: "Decisions", Lead: "What waits for a person, each with the command that settles it.", Data: p}, nil
+	return view{Title: "Decisions", Lead: "Problems that need an operator, each with the command that resolves it.", Data: p}, nil
 }
 
 // listWrites adds the entries of the ledgers. It returns a sentence for each part that is missing.
@@ -82,7 +82,7 @@ func (g *decisionGroup) listWrites(v *visit) []string {
 		g.Writes = append(g.Writes, lostWrite{c, keyText(c)})
 	}
 	return lists.Map(ledger.Missing, func(region string) string {
-		return "The ledger of " + region + " is not listed, since it has not answered."
+		return "The conflict ledger of " + region + " is not listed, since it has not answered."
 	})
 }
 
@@ -141,7 +141,7 @@ var discardWrite = action{watershedv1.ClusterService_DiscardConflict_FullMethodN
 	id, reason := v.FormValue("id"), v.FormValue("reason")
 	return proposal{
 		Title:   "Discard the lost write " + id,
-		Effect:  []string{"Gives the write up in every region whose ledger holds it. The table stays as it is, and the ledger keeps your reason."},
+		Effect:  []string{"Discards the write in every region whose ledger holds it. The table stays as it is, and the ledger keeps your reason."},
 		Fields:  []field{{Name: "reason", Label: "Reason", Value: reason, Required: true}},
 		Command: []string{"conflicts", "discard", id, "--reason", reason},
 		Button:  "Discard", Danger: true,

@@ -36,7 +36,7 @@ func healthy(shards int, regions ...string) *watershedv1.OverviewResponse {
 		o.Owners = append(o.Owners, int32(shard%len(regions)))
 		o.Regions[shard%len(regions)].Owned++
 	}
-	for _, a := range [][2]string{{"serving", "All regions serve, and each would bear the loss of a node."}, {"late", "No result is late."},
+	for _, a := range [][2]string{{"serving", "All regions serve, and each would survive the loss of a node."}, {"late", "No result is late."},
 		{"apart", "The regions are at most 175 ms apart."}, {"decisions", "Nothing waits for a decision."}, {"changes", "3 changes in the last hour, by ops."}} {
 		o.Answers = append(o.Answers, &watershedv1.Answer{Question: a[0], Level: fine, Text: a[1]})
 	}
@@ -92,7 +92,7 @@ func troubled(shards int) *watershedv1.OverviewResponse {
 	find(0, "region", critical, "ap-south does not answer.", "watershed owner force --to us-east --all", &watershedv1.Subject{Region: "ap-south"})
 	find(0, "node", warning, "us-east-2 is down.", "", &watershedv1.Subject{Region: "us-east", Node: "us-east-2"})
 	find(1, "watermark", warning, "surge is 2 min late, and waits for ap-south/rides/3.", "", &watershedv1.Subject{Job: "surge"})
-	find(2, "link", critical, "us-east has not heard ap-south for 48 s.", "", &watershedv1.Subject{Region: "us-east", Peer: "ap-south"})
+	find(2, "link", critical, "us-east has not heard from ap-south for 48 s.", "", &watershedv1.Subject{Region: "us-east", Peer: "ap-south"})
 	find(3, "conflict", warning, "1 lost write waits in the ledger of us-east.", "watershed conflicts list", nil)
 	find(3, "source", critical, "us-east/rides/3 has stopped: its log was replaced.", "watershed source seal us-east/rides/3", &watershedv1.Subject{Source: "us-east/rides/3"})
 	find(3, "replica", critical, "us-east-1 has a damaged replica of shard 0.", "watershed shard rebuild --node us-east-1", &watershedv1.Subject{Region: "us-east", Node: "us-east-1"})

@@ -231,7 +231,7 @@ func (v *visit) replayProgress(l jobview.Lineage, shown *watershedv1.Job) replay
 		defer cancel()
 		answer, err := v.showJob(ctx, g.Name)
 		if err != nil {
-			return replayProgress{Name: g.Name, Text: "It does not say how far it is: " + status.Convert(err).Message()}
+			return replayProgress{Name: g.Name, Text: "Its progress is unknown: " + status.Convert(err).Message()}
 		}
 		j = answer.GetJob()
 	}

@@ -46,7 +46,7 @@ func TestAJobsPageSaysWhatHoldsItAndWhatWasLeftOut(t *testing.T) {
 	a := newJobAPI(t)
 	a.job.Sources = []*watershedv1.JobSource{rideSource(0, 9000, 1200, 30, 0, 0, 4), rideSource(1, 2000)}
 	a.job.LeftOut = []*watershedv1.LeftOut{{Outcome: "invalid", Source: "east/rides/0", Offset: 7, Reason: "no field ts"}}
-	a.page(jobPath("fares")).says("as time waits for: east/rides/1", "Aggregates rides in tumbling windows", "kafka fares-out",
+	a.page(jobPath("fares")).says("the watermark waits for: east/rides/1", "Aggregates rides in tumbling windows", "kafka fares-out",
 		"east/rides/1 Running 1,234 2,000 – 1970-01-01T00:00:02Z holds windows open east-1", "Unread records 1,532",
 		"Counted 1,200 Filtered 30 Late 0 Implausible 0 Invalid 4 no field ts The latest: east/rides/0 at offset 7", "window: {tumbling: 1m}")
 

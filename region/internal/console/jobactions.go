@@ -73,7 +73,7 @@ var resumeJob = action{watershedv1.LifecycleService_SetRate_FullMethodName, func
 	limit := strings.TrimSpace(v.Form.Get("rate"))
 	p := proposal{
 		Title:   "Resume " + name,
-		Effect:  []string{"Continues to read where it stands, in every region. Without a rate it reads as fast as it can."},
+		Effect:  []string{"Resumes reading at its current offsets, in every region. Without a rate it reads as fast as it can."},
 		Fields:  []field{{Name: "rate", Label: "Records a second in each region, at most", Value: limit}},
 		Command: []string{v.jobKind(), "resume", name},
 		Button:  "Resume",
@@ -116,7 +116,7 @@ var switchJob = action{watershedv1.LifecycleService_Switch_FullMethodName, func(
 	case "next":
 	case "earliest":
 		in.AfterMs, p.Command = new(int64(math.MinInt64)), append(p.Command, "--at", at)
-		p.Effect[0] = "Gives " + to + " all windows that it has whole. Sinks get its rows for closed windows too, and retractions of those that it lacks."
+		p.Effect[0] = "Gives " + to + " all windows for which it has every record. Sinks get its rows for closed windows too, and retractions of those that it lacks."
 	default:
 		return p, status.Errorf(codes.InvalidArgument, "The parameter `at` has the invalid value %q. Use `next` or `earliest`.", at)
 	}

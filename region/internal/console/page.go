@@ -147,7 +147,7 @@ func problem(err error, r *http.Request) view {
 	case codes.NotFound:
 		v.Title, v.status = "Not found", http.StatusNotFound
 	case codes.PermissionDenied:
-		v.Title, v.status = "Not for your role", http.StatusForbidden
+		v.Title, v.status = "Permission denied", http.StatusForbidden
 	case codes.InvalidArgument, codes.OutOfRange:
 		v.Title, v.status = "The request is not valid", http.StatusBadRequest
 	case codes.FailedPrecondition, codes.AlreadyExists, codes.Aborted:

@@ -37,9 +37,9 @@ var shardStates = []shardState{
 	{'D', badge{critical, "Damaged"}, "A replica is out of service until it is rebuilt"},
 	{'?', badge{unknown, "Not known"}, "No node that holds them has answered"},
 	{noOwner, badge{warning, "No owner"}, "No region is known to send their rows"},
-	{'M', badge{warning, "At risk"}, "One more lost node would end their majority"},
+	{'M', badge{warning, "At risk"}, "They lose their quorum if one more node fails"},
 	{'S', badge{warning, "Stalled"}, "Some of their work stalls, or their rows are held"},
-	{'B', badge{warning, "Behind"}, "They lag behind another region, or don't hear it"},
+	{'B', badge{warning, "Behind"}, "They lag behind another region, or can't reach it"},
 	{'F', badge{busy, "Flipping"}, "They are changing their owner"},
 	{'.', badge{fine, "Fine"}, "They have a leader and an owner, and are caught up"},
 }

@@ -115,8 +115,8 @@ func TestACheckedJobIsAppliedAsTheCommandDoes(t *testing.T) {
 		if got := a.called(c.method)[0].(*watershedv1.ApplyJobRequest).GetFile(); string(got) != c.file {
 			t.Errorf("%s: the node gets\n%s", c.command, got)
 		}
-		a.fail(c.method, codes.FailedPrecondition, "it runs with another meaning")
-		a.page(sqlPath, "text", typed, "apply", a.sumOf(typed)).says("It runs with another meaning").lacks("is applied")
+		a.fail(c.method, codes.FailedPrecondition, "it is already running, and this change affects its results")
+		a.page(sqlPath, "text", typed, "apply", a.sumOf(typed)).says("It is already running, and this change affects its results").lacks("is applied")
 		a.answer("OverviewService/Caller", &watershedv1.CallerResponse{Role: "reader"})
 		a.page(sqlPath, "text", typed).says("Valid", "may not apply it").lacks("Apply ")
 	}
@@ -126,7 +126,7 @@ func TestTheJobsOfOneTextAreAppliedInOneCall(t *testing.T) {
 	a, text := newJobAPI(t), examples["sql"]+"CREATE MATERIALIZED VIEW all_orders AS SELECT count(*) FROM orders"
 	a.answer("JobService/Apply", &watershedv1.ApplyJobResponse{Results: []*watershedv1.ApplyJobResponse{{}, {Changed: true}}})
 	a.page(sqlPath, "text", text).says("The job takings", "The job all-orders", "Apply all 2")
-	a.page(sqlPath, "text", text, "apply", a.sumOf(text)).says("takings runs with this text already. The job all-orders is applied.", "Go to all-orders")
+	a.page(sqlPath, "text", text, "apply", a.sumOf(text)).says("takings is already running with this definition. The job all-orders is applied.", "Go to all-orders")
 }
 
 func TestATextThatWasEditedAfterItsCheckIsNotApplied(t *testing.T) {

@@ -125,7 +125,7 @@ func (p *sqlPage) applyJob(v *visit, service watershedv1.JobServiceClient, in *w
 	}
 	var said []string
 	for i, j := range c.Jobs {
-		result := map[bool]string{true: " is applied.", false: " runs with this text already."}[results[i].GetChanged()]
+		result := map[bool]string{true: " is applied.", false: " is already running with this definition."}[results[i].GetChanged()]
 		said = append(said, "The "+j.Kind+" "+j.Name+result)
 	}
 	c.Outcome, p.Checked = withRemarks(strings.Join(said, " "), answer), c

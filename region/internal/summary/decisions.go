@@ -75,7 +75,7 @@ func (s *Summary) judgeLedger(r *region) {
 	}
 	if lost > 0 {
 		shards := r.where(func(sh shardReport) bool { return sh.GetConflicts() > 0 })
-		s.find(decisions, "conflict", critical, r.about(shards), "The ledger of %s holds %s, to be replayed or discarded",
+		s.find(decisions, "conflict", critical, r.about(shards), "The conflict ledger of %s holds %s, to be replayed or discarded",
 			r.name, count(lost, "lost write")).Command = "watershed conflicts list"
 	}
 }

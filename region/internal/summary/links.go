@@ -92,7 +92,7 @@ func (s *Summary) judgeLinks() {
 		}
 		// Only leaders tell of links. A region that has told of none has its findings already.
 		if untold := r.where(func(sh shardReport) bool { return !sh.GetLeads() }); len(untold) > 0 && len(told) > 0 {
-			s.find(apart, "unknown", unknown, r.about(untold), "Region %s has not said how far it is behind in %s", r.name, Shards(untold))
+			s.find(apart, "unknown", unknown, r.about(untold), "Region %s has not reported how far it is behind in %s", r.name, Shards(untold))
 		}
 	}
 	s.calm[apart] = sentence("The regions are at most %s apart", span(farthest))
@@ -109,10 +109,10 @@ func (s *Summary) judgeLink(l *watershedv1.RegionLink) {
 	}
 	switch {
 	case l.GetState() == unknown:
-		s.find(apart, "unknown", unknown, about, "Region %s has not said how far it is behind %s", l.GetRegion(), l.GetPeer())
+		s.find(apart, "unknown", unknown, about, "Region %s has not reported how far it is behind %s", l.GetRegion(), l.GetPeer())
 	case l.GetState() == "down":
 		about.ShardCount = l.GetShardsDown()
-		f := s.find(apart, "link", critical, about, "Region %s has not heard %s for %s%s", l.GetRegion(), l.GetPeer(), span(l.GetSilentMs()), lacks)
+		f := s.find(apart, "link", critical, about, "Region %s has not heard from %s for %s%s", l.GetRegion(), l.GetPeer(), span(l.GetSilentMs()), lacks)
 		f.SinceMs = s.in.Now - l.GetSilentMs()
 	case l.GetBehindMs() < 0:
 		s.find(apart, "link", warning, about, "Region %s has yet to catch up with %s%s", l.GetRegion(), l.GetPeer(), lacks)

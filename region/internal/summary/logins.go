@@ -17,10 +17,10 @@ func (s *Summary) judgeLogins() {
 	l := s.in.Logins
 	for _, r := range s.regions {
 		if where := placeIn(r, l.Unconfirmed); where != "" {
-			s.find(serving, "revocation", warning, r.about(nil), "A revocation is not known to have reached %s: copy the file of tokens there", where)
+			s.find(serving, "revocation", warning, r.about(nil), "A revocation is not known to have reached %s: copy the token file there", where)
 		}
 		if where := placeIn(r, l.OtherFile); where != "" && !r.silent() {
-			s.find(serving, "tokens", warning, r.about(nil), "The file of tokens of node %s is not known to be in force at %s", s.in.Node, where)
+			s.find(serving, "tokens", warning, r.about(nil), "The token file of node %s is not known to be in force at %s", s.in.Node, where)
 		}
 	}
 	if l.Provider != nil {

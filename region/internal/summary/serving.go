@@ -129,12 +129,12 @@ func (s *Summary) judgeNode(r *region, report *reportv1.NodeReport) {
 	switch ends := n.GetCertificateEndsMs(); {
 	case ends == 0:
 	case ends <= s.in.Now:
-		find("certificate", critical, "has a certificate that ended at %s", instant(ends))
+		find("certificate", critical, "has a certificate that expired at %s", instant(ends))
 	case ends-s.in.Now < certificateNotice:
-		find("certificate", warning, "has a certificate that ends in %s", span(ends-s.in.Now))
+		find("certificate", warning, "has a certificate that expires in %s", span(ends-s.in.Now))
 	}
 	if refusing := report.GetStatus().GetRefusing(); len(refusing) > 0 {
-		find("limit", warning, "turns callers away, at its limit of %s", and(refusing))
+		find("limit", warning, "rejects requests, at its limit of %s", and(refusing))
 	}
 	if why := report.GetStatus().GetKafka(); len(why) > 0 {
 		find("kafka", critical, "can't use its Kafka: %s", strings.Join(why, "; "))
@@ -158,13 +158,13 @@ func (s *Summary) resilience() string {
 	switch {
 	case len(thin) > 0:
 		names = and(lists.Map(thin, func(r *region) string { return r.name }))
-		return sentence("%s. With fewer than 3 replicas of a shard, %s would not bear the loss of a node", serves, names)
+		return sentence("%s. With fewer than 3 replicas of a shard, %s would not survive the loss of a node", serves, names)
 	case len(holders) < 2:
-		return sentence("%s, and would bear the loss of a node", serves)
+		return sentence("%s, and would survive the loss of a node", serves)
 	case len(s.regions) < 3:
-		return sentence("%s, and would bear the loss of a node. Without a witness, the loss of a region needs an operator", serves)
+		return sentence("%s, and would survive the loss of a node. Without a witness, the loss of a region needs an operator", serves)
 	}
-	return sentence("%s, and would bear the loss of a node or of a region", serves)
+	return sentence("%s, and would survive the loss of a node or of a region", serves)
 }
 
 // holders lists the regions that hold data.

@@ -162,8 +162,8 @@ func (s *Summary) judgeGaps() {
 		if r.silent() {
 			of = "region " + r.name
 		}
-		s.find(late, "unknown", unknown, r.about(untold), "Results may be late unseen: nothing is known of %s", of)
-		s.find(decisions, "unknown", unknown, r.about(untold), "Something may wait unseen: nothing is known of %s", of)
+		s.find(late, "unknown", unknown, r.about(untold), "Results may be delayed: no status is available for %s", of)
+		s.find(decisions, "unknown", unknown, r.about(untold), "A decision may be needed: no status is available for %s", of)
 	}
 }
 

@@ -92,7 +92,7 @@ func TestADeploymentWithoutAFaultGetsFiveCalmSentences(t *testing.T) {
 	out := newWorld(6).overview()
 	got := lists.Map(out.Answers, func(a *watershedv1.Answer) string { return a.Question + " " + a.Level + " " + a.Text })
 	want := []string{
-		"serving fine Regions a and b serve, and would bear the loss of a node or of a region.",
+		"serving fine Regions a and b serve, and would survive the loss of a node or of a region.",
 		"late fine No result is late.",
 		"apart fine The regions are at most 0.3 s apart.",
 		"decisions fine Nothing waits for a decision.",
@@ -108,11 +108,11 @@ func TestADeploymentWithoutAFaultGetsFiveCalmSentences(t *testing.T) {
 
 func TestTheFirstAnswerClaimsOnlyTheLossesThatADeploymentIsBuiltFor(t *testing.T) {
 	for want, change := range map[string]func(*world){
-		"Regions a and b serve, and would bear the loss of a node. Without a witness, the loss of a region needs an operator.": func(w *world) {
+		"Regions a and b serve, and would survive the loss of a node. Without a witness, the loss of a region needs an operator.": func(w *world) {
 			w.Regions = w.Regions[:2]
 		},
-		"Region a serves, and would bear the loss of a node.": func(w *world) { w.Regions = w.Regions[:1] },
-		"Region a serves. With fewer than 3 replicas of a shard, a would not bear the loss of a node.": func(w *world) {
+		"Region a serves, and would survive the loss of a node.": func(w *world) { w.Regions = w.Regions[:1] },
+		"Region a serves. With fewer than 3 replicas of a shard, a would not survive the loss of a node.": func(w *world) {
 			w.Regions = nil
 			w.add("a", 1)
 		},
@@ -142,23 +142,23 @@ var faults = []struct {
 		w.node("a0").Status.Shards, w.node("a0").Status.Links = nil, nil
 	}, "LLLLLL", []string{
 		"serving critical Region a has no leader for 6 shards, with 1 of 3 nodes up. See 2 other findings.",
-		"late unknown Results may be late unseen: nothing is known of 6 shards in a.",
-		"apart unknown Region a has not said how far it is behind b.",
-		"decisions unknown Something may wait unseen: nothing is known of 6 shards in a.",
+		"late unknown Results may be delayed: no status is available for 6 shards in a.",
+		"apart unknown Region a has not reported how far it is behind b.",
+		"decisions unknown A decision may be needed: no status is available for 6 shards in a.",
 		"changes unknown No node has seen a change in the last hour. The events of node a1 are missing.",
 	}},
 	{"some shards have no leader", func(w *world) { w.lose("a2", "") }, "MMLMML", []string{
 		"serving critical Region a has no leader for shards 2 and 5, with 2 of 3 nodes up. See 2 other findings.",
-		"late unknown Results may be late unseen: nothing is known of shards 2 and 5 in a.",
-		"apart unknown Region a has not said how far it is behind in shards 2 and 5.",
-		"decisions unknown Something may wait unseen: nothing is known of shards 2 and 5 in a.",
+		"late unknown Results may be delayed: no status is available for shards 2 and 5 in a.",
+		"apart unknown Region a has not reported how far it is behind in shards 2 and 5.",
+		"decisions unknown A decision may be needed: no status is available for shards 2 and 5 in a.",
 		"changes unknown No node has seen a change in the last hour. The events of node a2 are missing.",
 	}},
 	{"the owner is silent", func(w *world) { w.silence("a") }, "", []string{
 		"serving critical Region a, which owns 6 shards, can't be reached.",
-		"late unknown Results may be late unseen: nothing is known of region a.",
-		"apart unknown Region a has not said how far it is behind b.",
-		"decisions unknown Something may wait unseen: nothing is known of region a.",
+		"late unknown Results may be delayed: no status is available for region a.",
+		"apart unknown Region a has not reported how far it is behind b.",
+		"decisions unknown A decision may be needed: no status is available for region a.",
 		"changes unknown No node has seen a change in the last hour. The events of region a are missing.",
 	}},
 	{"the witness is silent", func(w *world) { w.silence("w") }, "......", []string{
@@ -179,9 +179,9 @@ var faults = []struct {
 	}, "......", []string{"serving critical Node b1 takes no new writes: its disk has 5 MiB free, and needs 1024 MiB. See 1 other finding."}},
 	{"a certificate ends soon", func(w *world) {
 		w.node("a0").Node.CertificateEndsMs, w.node("a1").Node.CertificateEndsMs = now+72*hour, now+certificateNotice
-	}, "......", []string{"serving warning Node a0 has a certificate that ends in 3 days."}},
+	}, "......", []string{"serving warning Node a0 has a certificate that expires in 3 days."}},
 	{"a limit refuses", func(w *world) { w.node("a0").Status.Refusing = []string{"calls", "scans"} }, "......", []string{
-		"serving warning Node a0 turns callers away, at its limit of calls and scans.",
+		"serving warning Node a0 rejects requests, at its limit of calls and scans.",
 	}},
 	{"Kafka is gone", func(w *world) { w.node("a0").Status.Kafka = []string{"connection refused"} }, "......", []string{
 		"serving critical Node a0 can't use its Kafka: connection refused.",
@@ -191,8 +191,8 @@ var faults = []struct {
 		w.region("a").Nodes[2] = OfTopology("a2", view, "is old")
 	}, "......", []string{
 		"serving unknown Node a2 is old.",
-		"late unknown Results may be late unseen: nothing is known of shards 2 and 5 in a.",
-		"decisions unknown Something may wait unseen: nothing is known of shards 2 and 5 in a.",
+		"late unknown Results may be delayed: no status is available for shards 2 and 5 in a.",
+		"decisions unknown A decision may be needed: no status is available for shards 2 and 5 in a.",
 		"changes unknown No node has seen a change in the last hour. The events of node a2 are missing.",
 	}},
 
@@ -230,13 +230,13 @@ var faults = []struct {
 		w.job("a0").Job.Holder = &watershedv1.WatermarkHolder{Region: "a", Source: "b/rides/0", WatermarkMs: new(int64(now - 41_000)), SinceMs: now - 40_000}
 	}, "......", []string{
 		"late warning Windows of surge have waited 40 s in a for source b/rides/0.",
-		"apart critical Region a has not heard b for 40 s.",
+		"apart critical Region a has not heard from b for 40 s.",
 	}},
 
 	{"writes are lost", func(w *world) {
 		w.node("b0").Status.Shards[0].Conflicts, w.node("b1").Status.Shards[0].Conflicts = 2, 1
 	}, "......", []string{
-		"decisions critical The ledger of b holds 3 lost writes, to be replayed or discarded.",
+		"decisions critical The conflict ledger of b holds 3 lost writes, to be replayed or discarded.",
 	}},
 	{"a source is stopped, which both regions know", func(w *world) {
 		w.job("a0").Stopped = []*reportv1.StoppedSource{{Source: "a/rides/1", Reason: "its log was truncated"}}
@@ -285,7 +285,7 @@ func TestTheFiveQuestionsAreJudged(t *testing.T) {
 func TestAJobIsNotCalledFineWhileSomeShardsHaveNotReported(t *testing.T) {
 	w := newWorld(6)
 	w.lose("a2", "")
-	if j := w.overview().Jobs[0]; j.Level != unknown || j.Text != "Results may be late unseen: nothing is known of shards 2 and 5 in a." {
+	if j := w.overview().Jobs[0]; j.Level != unknown || j.Text != "Results may be delayed: no status is available for shards 2 and 5 in a." {
 		t.Errorf("%s: %s", j.Level, j.Text)
 	}
 }
@@ -308,7 +308,7 @@ func TestARegionBearsNoLossBeforeItsReplicasAreCopied(t *testing.T) {
 	w := newWorld(6)
 	status := w.node("a0").Status
 	status.Moving, status.Shards[0].Voters = 1, []string{"a0"}
-	if text := w.overview().Answers[0].Text; !strings.Contains(text, "a would not bear the loss of a node") {
+	if text := w.overview().Answers[0].Text; !strings.Contains(text, "a would not survive the loss of a node") {
 		t.Error(text)
 	}
 }

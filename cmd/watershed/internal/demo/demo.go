@@ -64,7 +64,7 @@ var introduction = []string{
 	"Two regions count the rides of one city, each from its own Kafka.",
 	"A node is killed, the regions are cut apart, a whole region is lost.",
 	"A consumer group moves from the lost region to the other one.",
-	"In the end all must hold the very rows that follow from what was sent.",
+	"In the end, both must have exactly the rows expected from the input.",
 }
 
 // run is a running demo.
@@ -262,11 +262,7 @@ func (r *run) flow(ctx context.Context, flows time.Duration, logger hclog.Logger
 // play runs the drill.
 func (r *run) play(ctx context.Context, flows time.Duration) {
 	say := func(format string, args ...any) {
-		text := fmt.Sprintf(format, args...)
-		if what := r.faults.meaning(text); what != "" {
-			text += ": " + what
-		}
-		r.screen.event(text)
+		r.screen.event(r.faults.explain(fmt.Sprintf(format, args...)))
 	}
 	d := plan(r.regions[0], r.regions[1], flows)
 	r.planned = len(d.Steps)

@@ -96,23 +96,38 @@ func newDrill(steps []drill.Played, planned int) (d Drill, failed []string) {
 	return d, failed
 }
 
+// title names a step. It spells out the conditions that a drill's file has as one word.
+func title(s drill.Step) string {
+	switch s.Until {
+	case drill.Led:
+		return "wait until every shard has a leader again"
+	case drill.Agreed:
+		return "wait until the regions have caught up with each other"
+	case drill.Translated:
+		return "wait until the group's offsets are mirrored to the other region"
+	case drill.Joined:
+		return "wait until either region could take over"
+	case drill.Owned:
+		return "wait until " + s.By + " has taken over all shards"
+	}
+	return s.String()
+}
+
 // meaning explains a step to someone who sees it for the first time.
 func meaning(s drill.Step) string {
 	switch {
 	case s.Verb == drill.Flip:
 		return "it becomes the owner of all shards, as before maintenance"
 	case s.Verb == drill.Kill && s.Leader:
-		return "other nodes of the region go on with its shards"
+		return "other nodes of the region take over its shards"
 	case s.Verb == drill.Kill:
-		return "all nodes of the region that owns the shards; the other one sends on, and takes over"
+		return "all nodes of the region that owns the shards; the other one keeps emitting rows, and takes over"
 	case s.Verb == drill.Cut:
 		return "neither reaches the other, and both go on counting"
 	case s.Verb == drill.Heal:
 		return "each gets what the other has counted meanwhile"
 	case s.Verb == drill.Consume:
 		return "an ordinary consumer group reads the results from this region's Kafka"
-	case s.Until == drill.Translated:
-		return "a mirror keeps the group's offsets current in the other region"
 	}
 	return ""
 }
@@ -145,14 +160,17 @@ func (w *faultState) healthy() bool {
 	return !w.rough && time.Since(w.mended) > settle
 }
 
-// meaning explains the current step if text only names it.
-func (w *faultState) meaning(text string) string {
+// explain returns a line of the drill's progress, with an explanation if it only names the current step.
+func (w *faultState) explain(text string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if text != w.doing.String() {
-		return ""
+		return text
 	}
-	return meaning(w.doing)
+	if what := meaning(w.doing); what != "" {
+		return text + ": " + what
+	}
+	return title(w.doing)
 }
 
 func (w *faultState) status() string {
@@ -161,5 +179,5 @@ func (w *faultState) status() string {
 	if w.doing.Verb == "" {
 		return ""
 	}
-	return w.doing.String()
+	return title(w.doing)
 }

@@ -46,3 +46,14 @@ func TestWrappedTextIsIndentedAndFitsEightyColumns(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryConditionOfThePlanIsSpelledOut(t *testing.T) {
+	steps, _ := playPlan(-1)
+	var faults faultState
+	for _, s := range steps {
+		faults.step(s, false)
+		if short := s.Step.String(); s.Until != "" && (faults.explain(short) == short || faults.status() == short) {
+			t.Errorf("%q is not explained", short)
+		}
+	}
+}

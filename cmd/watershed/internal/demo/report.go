@@ -290,7 +290,7 @@ func (v *Report) Table() string {
 			r.Equal, v.Rows, r.Missing, r.Extra)))
 	}
 	line("regions alike", word(v.Alike, "byte for byte"))
-	line("Kafka sink", word(v.Sink.Equal, fmt.Sprintf("%d rows stand in each region, of %d records in all", v.Sink.Rows, v.Sink.Records)))
+	line("Kafka sink", word(v.Sink.Equal, fmt.Sprintf("%d current rows in each region, from %d records in all", v.Sink.Rows, v.Sink.Records)))
 	if g := v.Group; g != nil {
 		line("consumer group moved", word(v.groupIsRight(), fmt.Sprintf("%s: %d rows lost, %d repeated", strings.Join(g.Regions, " to "), g.Lost, g.Repeated)))
 	}

@@ -104,7 +104,7 @@ func (b *builder) advise() {
 	for _, r := range b.withData() {
 		c := r.config()
 		if founders := r.entry.Pods + lists.Count(r.entry.Nodes, func(n *nodeEntry) bool { return n.Founder }); founders < 3 {
-			b.note("%s is founded by fewer than three nodes, so it has one replica of each shard, and does not bear the loss of a node: "+
+			b.note("%s is founded by fewer than three nodes, so it has one replica of each shard, and does not survive the loss of a node: "+
 				"give it three nodes and replication: 3, as in docs/operations/grow.md", r.Name)
 		}
 		if chosen := c.EditionChoice().Value(); chosen == "" {
