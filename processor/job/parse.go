@@ -286,14 +286,15 @@ func (p *parser) emit(n *yaml.Node) {
 	e := &p.job.Emit
 	e.EveryRegion = p.everyRegion(m["from"])
 	if u := m["unreachable"]; u.Given() {
+		expected := p.sourceMap.Either("wait, or {partial: 5s}", "emit.unreachable = 'wait', or emit.unreachable.partial = '5s'")
 		if u.Value.Kind == yaml.MappingNode {
 			um := p.Fields(u.Value, "emit.unreachable", "partial", "max_lag")
-			if after, ok := p.Need(u.Value, um, "emit.unreachable", "partial", "wait, or {partial: 5s}"); ok {
+			if after, ok := p.Need(u.Value, um, "emit.unreachable", "partial", expected); ok {
 				e.PartialAfter, e.Partial = p.Duration(after, "emit.unreachable.partial", 0)
 			}
 			p.duration(&e.MaxLag, um["max_lag"], "emit.unreachable.max_lag", 1000)
-		} else if s, ok := p.Text(u.Value, "emit.unreachable", "wait, or {partial: 5s}"); ok && s != "wait" {
-			p.Fail(u.Value, "wait, or {partial: 5s}", "emit.unreachable is %q", strict.Shorten(s))
+		} else if s, ok := p.Text(u.Value, "emit.unreachable", expected); ok && s != "wait" {
+			p.Fail(u.Value, expected, "emit.unreachable is %q", strict.Shorten(s))
 		}
 		e.Waits = !e.Partial
 	}

@@ -38,8 +38,10 @@ func (j *Job) triggerWarnings() []string {
 	case j.Window.Kind != keyspace.Global || sinks == j.Trigger.Set() || j.prompted:
 		return nil
 	case sinks:
-		return []string{"emit.sinks get no rows of a global window, which has no end that could pass: say when to send them, " +
-			"such as {global: true, every: change}, {global: true, every: 10s} or {global: true, count: 100}"}
+		either := j.sourceMap().Either
+		return []string{either("emit.sinks", "the sinks") + " get no rows of a global window, which has no end that could pass: say when to send them, such as " +
+			either("{global: true, every: change}, {global: true, every: 10s} or {global: true, count: 100}",
+				"window.every = 'change', window.every = '10s' or window.count = 100")}
 	}
 	return []string{"the window's every or count says when rows are sent, and the job has no " + j.sourceMap().Name("emit.sinks")}
 }

@@ -32,6 +32,10 @@ func (m *Map) translate(e *strict.Error) {
 	default:
 		e.What = at.shorten(e.What)
 	}
+	option := m.split(e.Path).field
+	if fields, ok := strings.CutPrefix(e.Expected, "a mapping with "); ok && option != "" {
+		e.Expected = "one of its fields: " + option + "." + strings.ReplaceAll(fields, ", ", ", "+option+".")
+	}
 }
 
 // shorten takes the statement's path out of a message about one of its parts. A message has its path before any text of the user's.

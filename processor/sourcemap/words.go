@@ -75,6 +75,11 @@ func (m *Map) Say(s strict.Setting) string {
 	return strings.Join(options("", &document), ", ")
 }
 
+// ByShard returns the option that gives each shard its own partition of a Kafka sink.
+func (m *Map) ByShard() string {
+	return m.Either("partition_by: shard", "kafka.partition_by = 'shard'")
+}
+
 // options returns a value at a path as options of SQL.
 func options(path string, n *yaml.Node) (list []string) {
 	switch {

@@ -29,8 +29,12 @@ func outputsOf(j *plan.Plan) (list []output) {
 		if o.Content == plan.DeadLetters {
 			waits[o.Content] = "rows that the " + o.Sink.Kind() + " does not take wait"
 		}
+		what := o.Name()
+		if o.Content == plan.Rows || o.Content == plan.Records {
+			what = j.SourceMap().Either(what, "the sink")
+		}
 		if o.Topic != "" {
-			list = append(list, output{o.Topic, o.Name(), waits[o.Content], o.Content == plan.Rows})
+			list = append(list, output{o.Topic, what, waits[o.Content], o.Content == plan.Rows})
 		}
 	}
 	return list
@@ -56,7 +60,7 @@ func tooFewPartitions(j *plan.Plan, known map[string]log.Topic, shards int, regi
 		if n := int(known[topic].Partitions); n > 0 && n < shards {
 			out = append(out, fmt.Sprintf("topic %s of %s has too few partitions in %s: %d, and %s needs %d, one for each shard: "+
 				"the rows of the other shards wait until it has them",
-				topic, j.SourceMap().Name("emit.sinks"), region, n, j.SourceMap().Say("partition_by: shard"), shards))
+				topic, j.SourceMap().Name("emit.sinks"), region, n, j.SourceMap().ByShard(), shards))
 		}
 	}
 	return out

@@ -78,17 +78,24 @@ func (s *Server) waitingSinks(j *plan.Plan) (names, advice string) {
 	if choice.Partial || j.SaysUnreachable() || len(s.Workflows.Holders()) < 2 || j.Scope.Regional {
 		return "", ""
 	}
-	switch names = absence.Names(absence.Stoppable(j)); {
-	case absence.Folds(j):
-		return names, "set emit.unreachable to wait, or to {partial: 30s} if the fold may get that region's events late"
-	case j.Emit.Waits: // the deployment's default does not hold for appended rows
-		return names, "set emit.unreachable to wait, or to {partial: 400ms} if appended rows may lack that region's events; " + awayAdvice
-	}
-	return names, "set emit.unreachable to {partial: 400ms} or to wait, or choose for all jobs with " +
-		"`watershed job defaults --unreachable " + absence.Advised + "`; " + awayAdvice
+	return absence.Names(absence.Stoppable(j)), outageAdvice(j)
 }
 
-const awayAdvice = "during an outage, `watershed region away REGION` lets them go on"
+// outageAdvice says how a job chooses between partial rows and waiting, in the language that it is written in.
+func outageAdvice(j *plan.Plan) string {
+	const away = "; during an outage, `watershed region away REGION` unblocks the sinks"
+	either := j.SourceMap().Either
+	partial := either("emit.unreachable to {partial: 400ms}", "emit.unreachable.partial = '400ms' on the view")
+	wait := either("to `wait`", "emit.unreachable = 'wait'") + " to keep waiting"
+	switch {
+	case absence.Folds(j): // SQL has no folds
+		return "set emit.unreachable to wait, or to {partial: 30s} if the fold may get that region's events late"
+	case j.Emit.Waits: // the deployment's default does not hold for appended rows
+		return "set " + partial + " if appended rows may lack that region's events, or " + wait + away
+	}
+	return "set " + partial + " to emit partial rows, or " + wait +
+		"; `watershed job defaults --unreachable " + absence.Advised + "` sets the default for all jobs" + away
+}
 
 // waitWarnings says what it means that a job waits for all regions, unless somebody has chosen that.
 func (s *Server) waitWarnings(j *plan.Plan) []string {

@@ -108,11 +108,11 @@ func checkEnvelope(reader, writer *plan.Plan) error {
 			continue
 		}
 		if in.RegionalRows {
-			return fmt.Errorf("job %s would count the rows of the global job %s more than once, since several regions can emit the same row. In the file of job %[1]s, set `envelope: rows` on the source for topic %[3]s",
-				reader.Name, writer.Name, in.Topic)
+			return fmt.Errorf("job %s would count the rows of the global job %s more than once, since several regions can emit the same row. In the file of job %[1]s, set `%[3]s` on the source for topic %[4]s",
+				reader.Name, writer.Name, in.SourceMap.Say("envelope: rows"), in.Topic)
 		}
-		return fmt.Errorf("job %s reads the rows of job %s, which computes separate rows in each region. To keep one region's rows from overwriting another's, set `envelope: regional-rows` on the source for topic %s",
-			reader.Name, writer.Name, in.Topic)
+		return fmt.Errorf("job %s reads the rows of job %s, which computes separate rows in each region. To keep one region's rows from overwriting another's, set `%s` on the source for topic %s",
+			reader.Name, writer.Name, in.SourceMap.Say("envelope: regional-rows"), in.Topic)
 	}
 	return nil
 }

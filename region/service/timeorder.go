@@ -73,7 +73,7 @@ func orderWarning(topic string, way []*plan.Plan) string {
 		}
 		for _, to := range w.Emit.Topics() {
 			if slices.Contains(topics, to) && !slices.Contains(w.Emit.TopicsByShard(), to) {
-				return fmt.Sprintf("the shards of job %s write to all partitions of %s, each at its own pace; give that sink partition_by: shard", w.Name, to)
+				return fmt.Sprintf("the shards of job %s write to all partitions of %s, each at its own pace; give that sink %s", w.Name, to, w.SourceMap().ByShard())
 			}
 		}
 		if first != nil {
