@@ -207,6 +207,18 @@ func addSources(p *output.Page, sources []jobview.Source) {
 			s.Implausible, s.Invalid, s.Events, s.Expired, s.Worker, state})
 	}
 	p.Table([]string{"SOURCE", "OFFSET", "BEHIND", "WATERMARK", "COUNTED", "FILTERED", "LATE", "IMPLAUSIBLE", "INVALID",
-		"EVENTS", "EXPIRED", "WORKER", "STATE"}, rows)
+		"EVENTS", "EXPIRED", "WORKER", "STATE"}, rows, skippedColumns(sources)...)
 	p.Text(reasons...)
+}
+
+// skippedColumns names the columns in which some source counts skipped records. They explain missing rows, so a narrow page keeps them.
+func skippedColumns(sources []jobview.Source) (names []string) {
+	for _, s := range sources {
+		for name, count := range map[string]uint64{"LATE": s.Late, "IMPLAUSIBLE": s.Implausible, "INVALID": s.Invalid, "EXPIRED": s.Expired} {
+			if count > 0 && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
