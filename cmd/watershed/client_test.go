@@ -283,7 +283,7 @@ func TestAMissingJobFileIsNamedInTheError(t *testing.T) {
 	}
 }
 
-// Every command that is shown has help with an example.
+// Every command that is shown has help with an example, and with flags that fit its width.
 func TestEveryCommandHasHelp(t *testing.T) {
 	var check func(path ...string)
 	check = func(path ...string) {
@@ -294,6 +294,12 @@ func TestEveryCommandHasHelp(t *testing.T) {
 		out, stderr, code := watershed(t, append(path, "--help")...)
 		if code != 0 || stderr != "" || !bytes.Contains(out, []byte("Examples:")) {
 			t.Errorf("%q: status %d, %s%s", path, code, out, stderr)
+		}
+		_, flags, _ := strings.Cut(string(out), "\nFlags:\n")
+		for line := range strings.SplitSeq(flags, "\n") {
+			if len(line) > helpWidth {
+				t.Errorf("%q: not wrapped: %s", path, line)
+			}
 		}
 		for _, sub := range cmd.Commands() {
 			if !sub.Hidden {

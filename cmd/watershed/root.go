@@ -67,6 +67,7 @@ func newRoot() *cobra.Command {
 	root.AddCommand(newInit(), newNode(), newMirror(), newController(), newDev(), newDemo(), newProduce(), newConsume(), newEmbeddedKafka())
 	root.AddCommand(newCert(), newToken())
 	markDestroying(root)
+	wrapFlagHelp(root)
 	return arrange(root, rootSections)
 }
 

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -39,4 +41,12 @@ func arrange(parent *cobra.Command, sections []section) *cobra.Command {
 		}
 	}
 	return parent
+}
+
+// helpWidth is the width that the commands' descriptions are written for.
+const helpWidth = 120
+
+// wrapFlagHelp wraps the descriptions of flags, in the help of root and of all commands below it.
+func wrapFlagHelp(root *cobra.Command) {
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpWidth)))
 }
