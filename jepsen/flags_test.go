@@ -36,7 +36,7 @@ func TestAWrongCommandLineIsUndecidedAndSaysWhatToDo(t *testing.T) {
 }
 
 func TestTheManualNamesEveryFlagPromiseWorkloadAndFault(t *testing.T) {
-	text, err := os.ReadFile("../docs/reference/partition-tests.md")
+	text, err := os.ReadFile("../docs/operations/partition-tests.md")
 	if err != nil {
 		t.Fatal(err)
 	}

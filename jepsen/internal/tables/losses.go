@@ -27,7 +27,7 @@ func (l Losses) Forgotten(from, to time.Duration) bool {
 }
 
 // Forgot reports whether the region that acknowledged a write has forgotten it. If no other region had the write, it is gone
-// (docs/reference/checkpoints.md). That never holds for an answer to a try that began after the region went down.
+// (docs/operations/restore.md). That never holds for an answer to a try that began after the region went down.
 func (l Losses) Forgot(w Write) bool {
 	return slices.ContainsFunc(l.Amnesias(), func(a journal.Amnesia) bool {
 		return a.Region == w.Region && w.LastTry < a.To && a.From < w.End
@@ -43,7 +43,7 @@ func (l Losses) Forced(before time.Duration) bool {
 
 // Split reports whether, by a time, a shard may have had two histories that each confirm writes. One of them ends in the ledger.
 // A force may cause that if it says that confirmed writes may be lacking (docs/operations/ownership.md). So may old disks of a region
-// that a force had left alone (docs/reference/checkpoints.md). Clients can't see when the losing side has learnt of it.
+// that a force had left alone (docs/operations/restore.md). Clients can't see when the losing side has learnt of it.
 func (l Losses) Split(by time.Duration) bool {
 	return slices.ContainsFunc(l, func(f journal.Fault) bool {
 		a := f.Forgot

@@ -7,7 +7,7 @@ type Promise struct {
 	Says string `json:"says"`
 }
 
-// The promises. docs/reference/partition-tests.md says how each is checked.
+// The promises. jepsen/DESIGN.md says how each is checked.
 var (
 	Answers      = Promise{"answers", "an answer has exactly the records below the points that it carries"}
 	Complete     = Promise{"complete", "a row that is marked complete lacks no record that it must hold"}

@@ -58,7 +58,7 @@ func (o op) String() string {
 	return fmt.Sprintf("%s: %s %s with timestamp %d, %v", o.typ, verb, o.text, o.Stamp, o.Write)
 }
 
-// forget makes the outcome of writes unknown that their region has forgotten (docs/reference/checkpoints.md). In format 1 a region may
+// forget makes the outcome of writes unknown that their region has forgotten (docs/operations/restore.md). In format 1 a region may
 // also lose those that it takes after a start from old disks (docs/upgrade.md).
 func forget(ops []op, losses tables.Losses, format int) {
 	for i, o := range ops {

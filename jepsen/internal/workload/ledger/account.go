@@ -94,7 +94,7 @@ func (a account) count(w write, stands, listed bool) (c drill.Count) {
 }
 
 // mayVanish reports whether a write may be gone without a trace: its region has forgotten it, and no other region need have had it
-// (docs/reference/checkpoints.md). One region alone confirms a quorum write only if it is the only one, beside a witness, or after a force.
+// (docs/operations/restore.md). One region alone confirms a quorum write only if it is the only one, beside a witness, or after a force.
 func (a account) mayVanish(w write) bool {
 	alone := len(a.topology.Regions()) == 1 || len(a.topology.Regions()) == 2 && a.topology.HasWitness() || a.losses.Forced(w.End)
 	return a.losses.Forgot(w.Write) && (!a.quorum || alone || len(a.losses.Amnesias()) > 1)

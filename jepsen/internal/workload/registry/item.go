@@ -50,7 +50,7 @@ type past struct {
 }
 
 // lasts reports whether a change to an item must last. One that some region lacked is dropped if a later owner does not know it
-// (docs/operations/ownership.md). One that a region has forgotten may be lost with it (docs/reference/checkpoints.md).
+// (docs/operations/ownership.md). One that a region has forgotten may be lost with it (docs/operations/restore.md).
 func (p past) lasts(i *item, c change) bool {
 	switch {
 	case !c.acknowledged, p.losses.Forgotten(c.begin, c.end):

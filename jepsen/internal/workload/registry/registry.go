@@ -127,7 +127,7 @@ func (w *workload) Check(ctx context.Context) {
 	s := w.stage
 	oldDisks := slices.ContainsFunc(tables.Losses(s.Journal.Faults()).Amnesias(), func(a journal.Amnesia) bool { return !a.Restored })
 	if oldDisks && s.Formats[0] < provisionalFormat && len(s.Cluster.Regions) == 2 {
-		return // the regions may differ for good (docs/reference/checkpoints.md)
+		return // the regions may differ for good (docs/operations/restore.md)
 	}
 	listed, ok := tables.Agree(ctx, s, "the lists of jobs and tables", list)
 	if !ok {

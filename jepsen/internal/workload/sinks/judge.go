@@ -135,7 +135,7 @@ func (j judge) maySendAgain(first, again outlet.Version) bool {
 }
 
 // startsOver reports whether a region may send again in an epoch what it has forgotten: one with every-region that is restored
-// (docs/reference/delivery.md), or one from old disks that a force had left alone (docs/reference/checkpoints.md).
+// (docs/reference/delivery.md), or one from old disks that a force had left alone (docs/operations/restore.md).
 func (j judge) startsOver(first, next outlet.Version) bool {
 	return (j.everyRegion && j.costs.Restored || j.costs.OldDisks && j.costs.Forced) && j.costs.Forgotten(first, next)
 }
