@@ -56,7 +56,7 @@ func filesOutlet(kind, target string, in store, job Job, format Format) Outlet {
 		Reader: &files{store: in, job: job, dir: dir + "/", found: map[string]file{}, listedIn: map[string]string{}, manifests: map[string]bool{}}}
 }
 
-// files reads each file and each manifest once, and checks what docs/reference/files.md says of them.
+// files reads each file and each manifest once, and checks what docs/guides/files.md says of them.
 type files struct {
 	store store
 	job   Job
