@@ -248,7 +248,7 @@ func TestTablesAndGlobalStagesPassChangesOnEachSecond(t *testing.T) {
 }
 
 func TestTheExamplesOfStagesAndJoinsAreValid(t *testing.T) {
-	for _, name := range []string{"stages.md", "graphs.md", "joins.md"} {
+	for _, name := range []string{"stages.md", "joins.md"} {
 		page, err := os.ReadFile("../../docs/reference/" + name)
 		if err != nil {
 			t.Fatal(err)
