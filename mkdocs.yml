@@ -43,6 +43,7 @@ markdown_extensions:
 not_in_nav: |
   *.md
   !/docs/**/*.md
+  /docs/reference/ownership.md
   /docs/reference/pulsar.md
 
 nav:
@@ -70,8 +71,8 @@ nav:
       - docs/guides/billing.md
   - Jobs in SQL:
       - docs/reference/sql.md
-      - docs/reference/sql-sources.md
-      - docs/reference/sql-joins.md
+      - docs/reference/fields.md
+      - docs/reference/joins.md
       - docs/reference/aggregates.md
       - docs/reference/over.md
       - docs/guides/ttl.md
@@ -97,7 +98,6 @@ nav:
       - docs/reference/flat.md
       - docs/reference/chains.md
       - docs/reference/sinks.md
-      - docs/reference/files.md
   - Queries:
       - docs/guides/sql-clients.md
       - docs/reference/sql-reads.md
@@ -111,10 +111,8 @@ nav:
       - docs/guides/pipes.md
   - Changing a job:
       - docs/guides/change-a-job.md
-      - docs/operations/rescaling.md
       - docs/reference/lifecycle.md
       - docs/reference/changes.md
-      - docs/reference/switches.md
       - docs/reference/parallelism.md
   - Deploying:
       - docs/operations/production.md
@@ -153,14 +151,8 @@ nav:
       - docs/reference/commands.md
       - docs/reference/expressions.md
       - docs/reference/jobs.md
-      - docs/reference/fields.md
       - docs/reference/stages.md
-      - docs/reference/joins.md
-      - docs/reference/graphs.md
       - docs/reference/tables.md
-      - docs/reference/ownership.md
-      - docs/reference/checkpoints.md
-      - docs/reference/partition-tests.md
       - docs/reference/metrics.md
       - docs/reference/limits.md
   - Project:
