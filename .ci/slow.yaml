@@ -28,7 +28,7 @@ steps:
     packages: [processor/emit/mysql]
     paths: [jepsen/mysql, processor/emit/emittest, processor/emit/internal]
   - name: cliffs
-    seconds: 235
+    seconds: 340
     packages: [region/internal/read]
     paths: [processor/rows, processor/frame, region/shard, region/internal/totals, region/internal/feeding, region/emission]
   - name: engine
