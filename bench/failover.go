@@ -30,6 +30,7 @@ type failover struct {
 	deaths   int
 	from     []string
 	rest     time.Duration
+	partial  time.Duration
 }
 
 // measureFailover measures how long sinks get no new row when the owner's region dies, and how soon a query shows an event.
@@ -41,6 +42,8 @@ func measureFailover(ctx context.Context, args []string) error {
 	from := f.String("from", "every-region,owner", "emit.from of the jobs, which run side by side")
 	queries := f.Duration("queries", 20*time.Second, "for how long the time from an event to a query is measured; 0 for not at all")
 	f.DurationVar(&x.rest, "rest", 0, "a further pause between a region's return and the next death")
+	f.DurationVar(&x.partial, "partial", failoverWindow, "after how long the jobs go on without a region; watershed init sets 3s")
+	f.StringVar(&x.edition, "edition", "", "the deployment's edition, such as 2027")
 	f.DurationVar(&x.delay, "delay", 80*time.Millisecond, "the round trip between the regions")
 	f.IntVar(&x.nodes, "nodes", nodes, "nodes of each region")
 	f.IntVar(&x.shards, "shards", 2, "how many shards there are")
@@ -94,7 +97,8 @@ func (x *failover) apply(ctx context.Context, name, topics, from string, window,
 	if err := x.makeTopics(ctx, name); err != nil {
 		return err
 	}
-	values := map[string]string{"name": name, "topics": topics, "from": from, "window": window.String(), "retention": retention.String()}
+	values := map[string]string{"name": name, "topics": topics, "from": from, "partial": x.partial.String(),
+		"window": window.String(), "retention": retention.String()}
 	_, err := x.sides[0].client.ApplyJob(ctx, name+".yaml", []byte(os.Expand(x.template, func(v string) string { return values[v] })))
 	return err
 }

@@ -26,6 +26,7 @@ type twoRegions struct {
 	nodes, shards        int
 	delay                time.Duration
 	embedded, killsKafka bool
+	edition              string // "" for none
 
 	dev     *deployment
 	brokers []*kafka.Broker
@@ -44,6 +45,9 @@ type side struct {
 func (t *twoRegions) start(ctx context.Context, watershed string) (err error) {
 	names := []string{region, far}
 	more := []string{"--regions", far, "--witness", "witness", "--delay", t.delay.String()}
+	if t.edition != "" {
+		more = append(more, "--edition", t.edition)
+	}
 	t.folder, err = os.MkdirTemp("", "bench-kafka")
 	if err != nil {
 		return err

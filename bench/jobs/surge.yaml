@@ -20,7 +20,8 @@ retention: ${retention}
 derive: {surge: "requests / max(drivers, 1)"}
 emit:
   from: ${from}
-  unreachable: {partial: 400ms}
+  unreachable:
+    partial: ${partial}
   sinks:
     - kafka:
         topic: ${name}
