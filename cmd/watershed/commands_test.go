@@ -38,7 +38,7 @@ func TestTheCommandsPageMatchesTheHelp(t *testing.T) {
 	}
 }
 
-// commandsReference returns an index of the commands, and a section for each.
+// commandsReference returns an index of the top-level commands, and a section for each command.
 func commandsReference(root *cobra.Command) string {
 	var index, sections strings.Builder
 	index.WriteString("\n## All commands\n\n| command | what it does |\n|---|---|\n")
@@ -49,7 +49,9 @@ func commandsReference(root *cobra.Command) string {
 				continue
 			}
 			name := strings.TrimPrefix(cmd.CommandPath(), "watershed ")
-			fmt.Fprintf(&index, "| [`%s`](#%s) | %s |\n", name, strings.ReplaceAll(name, " ", "-"), inCell(cmd.Short))
+			if parent == root {
+				fmt.Fprintf(&index, "| [`%s`](#%s) | %s |\n", name, name, inCell(cmd.Short))
+			}
 			fmt.Fprintf(&sections, "\n%s %s\n%s", strings.Repeat("#", 1+len(strings.Fields(name))), name, commandSection(cmd))
 			walk(cmd)
 		}
@@ -63,37 +65,37 @@ func commandSection(cmd *cobra.Command) string {
 	if text == "" {
 		text = cmd.Short + "."
 	}
-	flags := flagRows(cmd)
-	if cmd.HasSubCommands() && len(flags) == 0 { // only a group: its commands have the examples
+	flags, common := flagsOf(cmd)
+	if cmd.HasSubCommands() && len(flags)+len(common) == 0 { // only a group: its commands have the examples
 		return "\n" + text + "\n"
 	}
 	section := fmt.Sprintf("\n`%s`\n\n%s\n", strings.TrimSuffix(cmd.UseLine(), " [flags]"), text)
 	if len(flags) > 0 {
 		section += "\n| flag | meaning |\n|---|---|\n" + strings.Join(flags, "")
 	}
+	if len(common) > 0 {
+		section += "\n[Common flags](#common-flags): " + strings.Join(common, ", ") + ".\n"
+	}
 	return section + "\n```sh" + strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n") + "\n```\n"
 }
 
-// flagRows returns a table row for each flag. The flags that the top of the page explains share one.
-func flagRows(cmd *cobra.Command) (rows []string) {
-	common := new(cobra.Command)
-	new(connection).flags(common, 0, "")
-	var shared []string
+// flagsOf returns a table row for each flag of a command, but only the names of those that the top of the page explains.
+func flagsOf(cmd *cobra.Command) (rows, common []string) {
+	model, _, _ := cmd.Root().Find([]string{"job", "validate"}) // it has all common flags, and no other
 	add := func(f *pflag.Flag) {
-		switch same := common.Flags().Lookup(f.Name); {
+		switch same := model.Flags().Lookup(f.Name); {
 		case f.Hidden:
-		case same != nil && same.Usage == f.Usage:
-			shared = append(shared, "`--"+f.Name+"`")
-		default:
+		case same == nil || same.Usage != f.Usage:
 			rows = append(rows, flagRow(f))
+		case f.Name == "timeout":
+			common = append(common, "`--timeout` (default "+f.DefValue+")")
+		default:
+			common = append(common, "`--"+f.Name+"`")
 		}
 	}
 	cmd.LocalFlags().VisitAll(add)
 	cmd.InheritedFlags().VisitAll(add)
-	if len(shared) > 0 {
-		rows = append(rows, fmt.Sprintf("| %s | [as for all commands](#common-flags) |\n", strings.Join(shared, ", ")))
-	}
-	return rows
+	return rows, common
 }
 
 // valueNames replaces the names of Go's types.
