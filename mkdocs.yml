@@ -39,10 +39,25 @@ markdown_extensions:
           class: mermaid
           format: !!python/name:pymdownx.superfences.fence_code_format
 
-# Every other page of docs/ must be in the navigation.
+# Every page of docs/ must be in the navigation, except these, which only point to pages that have moved.
 not_in_nav: |
   *.md
   !/docs/**/*.md
+  /docs/files.md
+  /docs/formats.md
+  /docs/install.md
+  /docs/jobs.md
+  /docs/kubernetes.md
+  /docs/ownership.md
+  /docs/postgres.md
+  /docs/regions.md
+  /docs/restore.md
+  /docs/security.md
+  /docs/sinks.md
+  /docs/traces.md
+  /docs/webhook.md
+  /docs/operations/helm.md
+  /docs/operations/kubernetes-changes.md
   /docs/reference/ownership.md
   /docs/reference/pulsar.md
 
