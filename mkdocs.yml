@@ -23,7 +23,8 @@ validation:
 theme:
   name: material
   font: false
-  features: [content.code.copy, navigation.footer, search.highlight]
+  features: [content.code.copy, navigation.footer, search.highlight, toc.integrate] # one sidebar leaves room for SQL and tables
+extra_css: [docs/site.css]
 
 plugins: [search, same-dir]
 
@@ -112,7 +113,7 @@ nav:
       - docs/reference/timing.md
       - docs/reference/flat.md
       - docs/reference/chains.md
-      - docs/reference/sinks.md
+      - Sink reference: docs/reference/sinks.md
   - Queries:
       - docs/guides/sql-clients.md
       - docs/reference/sql-reads.md
