@@ -191,7 +191,8 @@ func addShown(p *output.Page, j jobview.Shown, open jobview.OpenWindows, states 
 	}))
 }
 
-// addSources adds the table of sources. On a narrow page, the reasons why some are stopped follow it.
+// addSources adds the table of sources. On a narrow page, it is followed by the reasons why some are stopped, and by the
+// counts of skipped records, whose columns may not fit.
 func addSources(p *output.Page, sources []jobview.Source) {
 	var rows [][]any
 	var reasons []string
@@ -203,22 +204,27 @@ func addSources(p *output.Page, sources []jobview.Source) {
 			reasons = append(reasons, s.Name()+" is "+state)
 			state = "waiting"
 		}
+		if skipped := skippedCounts(s); len(skipped) > 0 && p.Width > 0 {
+			reasons = append(reasons, "skipped in "+s.Name()+": "+strings.Join(skipped, ", "))
+		}
 		rows = append(rows, []any{s.Name(), s.Offset, s.Behind, s.Watermark, s.Counted, s.Filtered, s.Late,
 			s.Implausible, s.Invalid, s.Events, s.Expired, s.Worker, state})
 	}
 	p.Table([]string{"SOURCE", "OFFSET", "BEHIND", "WATERMARK", "COUNTED", "FILTERED", "LATE", "IMPLAUSIBLE", "INVALID",
-		"EVENTS", "EXPIRED", "WORKER", "STATE"}, rows, skippedColumns(sources)...)
+		"EVENTS", "EXPIRED", "WORKER", "STATE"}, rows)
 	p.Text(reasons...)
 }
 
-// skippedColumns names the columns in which some source counts skipped records. They explain missing rows, so a narrow page keeps them.
-func skippedColumns(sources []jobview.Source) (names []string) {
-	for _, s := range sources {
-		for name, count := range map[string]uint64{"LATE": s.Late, "IMPLAUSIBLE": s.Implausible, "INVALID": s.Invalid, "EXPIRED": s.Expired} {
-			if count > 0 && !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+// skippedCounts describes the nonzero counts of a source that explain missing rows, such as "3 invalid".
+func skippedCounts(s jobview.Source) (counts []string) {
+	add := func(count uint64, kind string) {
+		if count > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", count, kind))
 		}
 	}
-	return names
+	add(s.Late, "late")
+	add(s.Implausible, "implausible")
+	add(s.Invalid, "invalid")
+	add(s.Expired, "expired")
+	return counts
 }

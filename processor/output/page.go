@@ -25,25 +25,23 @@ func (p *Page) Text(lines ...string) {
 // Gap adds an empty line.
 func (p *Page) Gap() { p.add("") }
 
-// Table adds a table, whose cells are as for TableWriter.Add. While it is too wide, columns are left out from the right, except for
-// the first, the last, and those that keep names. A line below names those that are missing.
-func (p *Page) Table(header []string, rows [][]any, keep ...string) {
+// Table adds a table, whose cells are as for TableWriter.Add. While it is too wide, the last column but one is left out. So the
+// first and the last column always stay, and the others keep their places. A line below names those that are missing.
+func (p *Page) Table(header []string, rows [][]any) {
 	t := NewTable(nil, header...)
 	for _, cells := range rows {
 		t.hold(textsOf(cells))
 	}
-	var hidden []string
-	for i := len(header) - 2; i > 0 && p.Width > 0 && t.width() > p.Width; i-- {
-		if !slices.Contains(keep, header[i]) {
-			t.remove(i)
-			hidden = slices.Insert(hidden, 0, header[i])
-		}
+	last := len(header) - 1
+	kept := last
+	for ; p.Width > 0 && t.width() > p.Width && kept > 1; kept-- {
+		t.remove(kept - 1)
 	}
 	for _, row := range t.pending {
 		p.add(t.line(row))
 	}
-	if len(hidden) > 0 {
-		p.Text("(--wide adds " + strings.Join(hidden, ", ") + ")")
+	if kept < last {
+		p.Text("(--wide adds " + strings.Join(header[kept:last], ", ") + ")")
 	}
 }
 

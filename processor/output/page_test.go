@@ -29,14 +29,6 @@ func TestATableLosesColumnsFromTheRightUntilItFits(t *testing.T) {
 	}
 }
 
-func TestATableKeepsTheNamedColumns(t *testing.T) {
-	p := &Page{Width: 43}
-	p.Table([]string{"SOURCE", "OFFSET", "LATE", "INVALID", "STATE"}, [][]any{{"us-east/cabs/0", 12, 0, 3, "idle"}}, "INVALID")
-	if want := "SOURCE          OFFSET  INVALID  STATE\nus-east/cabs/0  12      3        idle\n(--wide adds LATE)\n"; textOf(p) != want {
-		t.Errorf("got\n%swant\n%s", textOf(p), want)
-	}
-}
-
 func TestALongLineBreaksAfterAClause(t *testing.T) {
 	p := &Page{Width: 30}
 	p.Text("22 events = 10 counted; 0 of the counted have expired")
