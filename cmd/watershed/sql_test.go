@@ -22,6 +22,8 @@ func TestCommandsTakeAJobInSQL(t *testing.T) {
 	broken := file("broken.sql", source+"CREATE VIEW")
 	script := file("script.sql", "CREATE TABLE orders (price DOUBLE) WITH ('topic' = 'orders', 'format' = 'json');\n"+
 		"CREATE TABLE total (n BIGINT); INSERT INTO total SELECT COUNT(*) FROM orders")
+	jdbc := file("jdbc.sql", "CREATE TABLE users (id BIGINT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'jdbc');\n"+
+		"CREATE TABLE total (n BIGINT); INSERT INTO total SELECT COUNT(*) FROM users")
 	node := "--endpoint=" + new(fakeNode).serve(t)
 	for _, c := range []struct {
 		args   []string
@@ -39,6 +41,8 @@ func TestCommandsTakeAJobInSQL(t *testing.T) {
 		{[]string{"job", "import", script, "--dialect=spark"}, statusUsage, "want one of flink"},
 		{[]string{"job", "import", script, "--dialect=flink"}, statusFailure, "written nowhere"},
 		{[]string{"job", "import", script, "--dialect=flink", "--redirect-sinks=out."}, statusOK, "CREATE MATERIALIZED VIEW total"},
+		{[]string{"job", "import", jdbc, "--dialect=flink", "--redirect-sinks=out."}, statusFailure, "--redirect-sources"},
+		{[]string{"job", "import", jdbc, "--dialect=flink", "--redirect-sinks=out.", "--redirect-sources=shop."}, statusOK, "'shop.users'"},
 		{[]string{"job", "apply", node, script, "--dialect=flink", "--redirect-sinks=out."}, statusOK, "script.sql:1:14: replaced: "},
 		{[]string{"run", "--job", script, "--dialect=flink", "--redirect-sinks=out.", "--input", orders}, statusOK, "{\"n\":60}\nwatershed: warning: "},
 		{[]string{"sql", "--explain", script, "--dialect=flink", "--redirect-sinks=out."}, statusOK, "name: total\n"},
