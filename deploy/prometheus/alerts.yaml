@@ -71,7 +71,7 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.region }} has not heard {{ $labels.peer }} for {{ $value | humanizeDuration }}."
+          summary: "{{ $labels.region }} has not heard from {{ $labels.peer }} for {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#regions-dont-hear-each-other
 
       - alert: WatershedReplicationFallsBehind
@@ -105,7 +105,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} lost writes wait in the ledger of {{ $labels.region }}."
+          summary: "{{ $value }} lost writes are unresolved in the ledger of {{ $labels.region }}."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#writes-were-lost
 
       - alert: WatershedJobCannotWiden

@@ -106,7 +106,7 @@ tests:
               summary: The copy of shard 0 on a-1 is damaged and out.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-replica-is-damaged
 
-  - name: regions are apart when one node has not heard the other for long
+  - name: regions are apart when one node has not heard from the other for long
     interval: 15s
     input_series:
       - {series: 'watershed_peer_heard_timestamp_seconds{job="w", region="a", instance="a-1", peer="b"}', values: "0+15x20"}
@@ -119,7 +119,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: w, region: a, peer: b}
             exp_annotations:
-              summary: a has not heard b for 2m 0s.
+              summary: a has not heard from b for 2m 0s.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#regions-dont-hear-each-other
 
   - name: a region that lacks another for its takeover waits ten minutes
@@ -450,7 +450,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: w, region: a}
             exp_annotations:
-              summary: "32 lost writes wait in the ledger of a."
+              summary: "32 lost writes are unresolved in the ledger of a."
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#writes-were-lost
 
   - name: stopped sources are told of, also when they move to another node
