@@ -87,6 +87,9 @@ window: {tumbling: 1s}
 emit: {sinks: [{kafka: {topic: rows}}]}
 `
 
+const watchedClock = `CREATE SOURCE events (who TEXT, ts TIMESTAMPTZ, WATERMARK FOR ts AS ts) WITH (format = 'json', time.unit = 'ms');
+CREATE MATERIALIZED VIEW recent AS SELECT count(*) AS n FROM events WHERE ts > now() - INTERVAL '1 hour';`
+
 // This test has every expression of the alerts and of the dashboard find series in what a deployment shows.
 func TestEveryAlertAndDashboardQueryFindsSeries(t *testing.T) {
 	program := prometheusProgram(t, "prometheus")
@@ -114,6 +117,10 @@ func TestEveryAlertAndDashboardQueryFindsSeries(t *testing.T) {
 		must(t, "produce", region+"/events", events, "--data", d.dir)
 	}
 	w.records(100)
+	// Only a job that calls now() has the metric of clocks.
+	recent := filepath.Join(dir, "recent.sql")
+	noError(t, os.WriteFile(recent, []byte(watchedClock), 0o600))
+	runClient(t, []string{"WATERSHED_ACCESS=" + filepath.Join(d.dir, "access")}, binary(t), append([]string{"job", "apply", recent}, d.endpoint(east)...)...)
 	w.alerts()
 	w.dashboard()
 }
@@ -230,7 +237,7 @@ var (
 	comparison = regexp.MustCompile(` (?:==|<|>|and) `)
 	usedLabel  = regexp.MustCompile(`\$labels\.(\w+)`)
 	// absent matches the metrics that have no series while all is well, and those of programs that don't run here.
-	absent = regexp.MustCompile(`watershed_(audit_differing|job_rejected_rows_total|pipe_rejected_rows_total|schema_changes|sink_repairs_owed|mirror_|iceberg_)`)
+	absent = regexp.MustCompile(`watershed_(audit_differing|job_autoscale_state|job_rejected_rows_total|pipe_rejected_rows_total|schema_changes|sink_repairs_owed|mirror_|iceberg_)`)
 )
 
 // alerts looks at both sides of each comparison, as most alerts find nothing where all is well.
