@@ -95,7 +95,7 @@ func TestADrillBlocksTheOwnerWhichHandsOverByItself(t *testing.T) {
 
 func TestADrillMovesAConsumerGroupAndCountsItsRows(t *testing.T) {
 	t.Parallel()
-	r := watershed(t, nil, "drill", "run", "../../examples/drills/consumer-failover.yaml", "--output", "json")
+	r := watershed(t, nil, "drill", "run", untimedDrill(t, "consumer-failover.yaml"), "--output", "json")
 	var report struct {
 		Group struct {
 			Regions    []string
