@@ -3,6 +3,7 @@
 #
 #   jepsen/simulations.sh seeds [FIRST [COUNT]]   seeds 1001 to 1500 if none are named
 #   jepsen/simulations.sh rescales [FIRST [COUNT]]   seeds 2001 to 2500, whose jobs are rescaled during the faults
+#   jepsen/simulations.sh forms [FIRST [COUNT]]   seeds 3001 to 3100, with range joins, now(), percentiles and expiring joins
 #   jepsen/simulations.sh found [FILE...]         the schedules in jepsen/found, each of which has shown a defect
 #   jepsen/simulations.sh twice [FIRST [COUNT]]   plays 100 seeds twice, and lists those whose histories differ; a few still do
 #   jepsen/simulations.sh long                    26 hours
@@ -23,6 +24,8 @@ play() {
 series_seeds() { play --seed "${1:-1001}" --schedules "${2:-500}" --keep-going; }
 
 series_rescales() { play --rescale --seed "${1:-2001}" --schedules "${2:-500}" --keep-going; }
+
+series_forms() { play --workload forms --seed "${1:-3001}" --schedules "${2:-100}" --keep-going; }
 
 series_found() {
   [ $# -gt 0 ] || set -- jepsen/found/*.yaml
