@@ -22,12 +22,13 @@ CREATE MATERIALIZED VIEW by_total (PRIMARY KEY (n)) AS SELECT * FROM team_totals
 CREATE MATERIALIZED VIEW teams AS SELECT DISTINCT team FROM goals;
 CREATE SINK FROM team_totals WITH (kafka.topic = 'totals', kafka.form = 'upsert');
 CREATE SINK FROM by_total WITH (kafka.topic = 'by-total', kafka.form = 'upsert');
-CREATE SINK FROM teams WITH (kafka.topic = 'teams', kafka.form = 'append');`
+CREATE SINK FROM teams WITH (kafka.topic = 'teams', kafka.form = 'append'%s);`
 
-// flatFile writes flatViews for the goals below a number.
-func flatFile(t *testing.T, below int) string {
+// flatFile writes flatViews for the goals below a number, with further options for the sink of teams.
+func flatFile(t *testing.T, below int, options ...string) string {
+	more := strings.Join(append([]string{""}, options...), ", ")
 	name := filepath.Join(t.TempDir(), "goals.sql")
-	if err := os.WriteFile(name, fmt.Appendf(nil, flatViews, below), 0o600); err != nil {
+	if err := os.WriteFile(name, fmt.Appendf(nil, flatViews, below, more), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return name
@@ -133,7 +134,8 @@ func TestFlatTopicsAreRightAfterARestore(t *testing.T) {
 	place := fmt.Sprintf("url: %q, interval: 1h", proxy.Place("flat"))
 	first := incarnation(t, kafka.ListenAddrs(), 1, 2, place, "a1")
 	first.start()
-	first.apply(east, flatFile(t, 100))
+	// Without this option, c is appended again if the restored region is slow to recompute it.
+	first.apply(east, flatFile(t, 100, "kafka.corrections = 'reject'"))
 	score("a", 1)
 	score("b", 2)
 	have("a=1 b=2", "a b")
