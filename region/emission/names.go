@@ -17,6 +17,9 @@ import (
 // maxNames bounds a nameSet. A name that finds no room costs a repeated row, or another read of a topic.
 const maxNames = 1 << 19
 
+// maxLaterNames is the size up to which a sink diff's set takes rows of later windows. Few of those matter, so they leave room for others.
+const maxLaterNames = maxNames / 4
+
 // nameSet holds hashes of rows, such as those that batches have sent since a sink diff began. It is safe for concurrent use.
 type nameSet struct {
 	partial int64 // the cursor at that time
@@ -36,10 +39,12 @@ func (s *nameSet) hash(n *repair.Name) uint64 {
 	return maphash.Comparable(namesSeed, [3]uint64{uint64(n.Start), uint64(min(n.End, outbox.GlobalEnd)), maphash.Bytes(namesSeed, n.Key)})
 }
 
-func (s *nameSet) add(n repair.Name) {
+func (s *nameSet) add(n repair.Name) { s.addWithin(n, maxNames) }
+
+func (s *nameSet) addWithin(n repair.Name, limit int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.hashes) < maxNames {
+	if len(s.hashes) < limit {
 		s.hashes[s.hash(&n)] = struct{}{}
 	}
 }
@@ -110,14 +115,19 @@ func (w *watchers) remove(s *nameSet) {
 	w.sets = slices.DeleteFunc(w.sets, func(other *nameSet) bool { return other == s })
 }
 
-// note takes rows that a batch sends. Those of new windows need no room, since a sink diff leaves them to the batches anyway.
+// note takes rows that a batch sends. A sink diff leaves the windows that close after its start to the batches, except for rows that
+// it finds hidden or gone. Such a row can return before its page, so changes in those windows are noted too.
 func (w *watchers) note(g *shard.OutletView, rows []job.Row) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, s := range w.sets {
 		for i := range rows {
-			if (rows[i].Hidden || min(rows[i].End, outbox.GlobalEnd) <= s.partial) && reachesAll(g, &rows[i]) {
-				s.add(nameOf(&rows[i]))
+			switch row, end := &rows[i], min(rows[i].End, outbox.GlobalEnd); {
+			case !reachesAll(g, row):
+			case row.Hidden || end <= s.partial:
+				s.add(nameOf(row))
+			case end <= g.Outbox.Partial:
+				s.addWithin(nameOf(row), maxLaterNames)
 			}
 		}
 	}

@@ -237,6 +237,41 @@ func TestARepairLeavesOutWhatABatchHasSentSinceItsRead(t *testing.T) {
 	}
 }
 
+func TestARepairDoesNotRepeatARowOfANewWindowThatWasHiddenWhenItCompared(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, "having", topics)
+	for s.b.take(s.v1, s.b) {
+	}
+	s.level(s.a, s.v1)
+	from := source(s.a.name)
+	at := crdt.FirstPoint(from, 0)
+	count := func(time, now int64) {
+		to := at.After(at.Offset, crdt.Hash{}, now, crdt.Counted)
+		s.a.must(&shard.Advance{Advance: crdt.Advance{Generation: s.v1.id, Origin: s.a.name,
+			Ranges: []crdt.Range{{Source: from, From: at.Mark(), To: to}},
+			Deltas: []crdt.Delta{(&machine{j: s.v1.job.First()}).delta(s.a.name, "late", time)}}})
+		at = to
+	}
+	count(10, 500)
+	s.drain(s.a, nil)
+	s.a.request(s.v1)
+	s.work(s.a)
+
+	before := len(s.sent())
+	count(510, 540) // its window closes after the pass has begun
+	s.work(s.a)
+	count(510, 540) // hides the row
+	if !s.a.sinkDiff() {
+		t.Fatal("no pass has begun")
+	}
+	count(510, 540) // shows it again, before a batch has retracted it
+	s.drain(s.a, nil)
+	revisions := lists.Map(s.sent()[before:], func(x simSent) uint64 { return x.rank.revision })
+	if !slices.Equal(revisions, []uint64{1, 3}) || s.outbox(s.a).PendingRepair.Owed() {
+		t.Errorf("the sink gets %v, want revisions 1 and 3 and the end of the repair", s.sent()[before:])
+	}
+}
+
 func TestARowThatATopicHasDroppedIsStillRetractedByACorrection(t *testing.T) {
 	t.Parallel()
 	s := newScript(t, "tumbling", topics)
