@@ -24,6 +24,21 @@ func rescaleTo(t *testing.T, endpoint []string, job string, shards int, flags ..
 	must(t, slices.Concat([]string{"job", "rescale", job, "--parallelism", fmt.Sprint(shards), "--timeout", "3m"}, endpoint, flags)...)
 }
 
+// lacksCursor reports whether a sink gets its last batch again after a flip, and all rows after a takeover.
+func lacksCursor(sink string) bool { return sink == "webhook" || sink == "pulsar" }
+
+// flipsAroundRescales returns checkedSink.flipped for a shard that has some flips before its job's rescales, and one after them.
+func flipsAroundRescales(s *checkedSink, before int) func(from, to uint64) bool {
+	counter := func(epoch uint64) int { return int(epoch >> 16) } // from 1; the rest names the owner
+	return func(from, to uint64) bool {
+		if counter(to) <= 1+before {
+			return from < to
+		}
+		last := !slices.ContainsFunc(s.read(), func(v sinkRow) bool { return v.Epoch > to })
+		return last && counter(to) == counter(from)+1
+	}
+}
+
 func TestEveryKindOfSinkGetsEachVersionOnceThroughRescalesAndATakeover(t *testing.T) {
 	t.Parallel()
 	binary(t)
@@ -39,7 +54,8 @@ func TestEveryKindOfSinkGetsEachVersionOnceThroughRescalesAndATakeover(t *testin
 	createTopic(t, idle, "rows", 1)
 	file := strings.NewReplacer("SINKS", items, "max_future:", "idle_after: 1s\n    max_future:").Replace(killsJob)
 	d.apply(east, writeJob(t, strings.Replace(file, "emit:", "parallelism: 1\nemit:", 1)))
-	for _, to := range []string{west, east, west} { // the old shard has another owner than the new ones, and a higher epoch
+	flips := []string{west, east, west} // the old shard has another owner than the new ones, and a higher epoch
+	for _, to := range flips {
 		d.until(east, "owner", "flip", "--to", to, "--shard", "1")
 	}
 	for _, shards := range []int{2, 4, 2} {
@@ -50,6 +66,9 @@ func TestEveryKindOfSinkGetsEachVersionOnceThroughRescalesAndATakeover(t *testin
 	flow.goesOn()
 	want := flow.end(file)
 	for name, s := range sinks {
+		if lacksCursor(name) {
+			s.flipped = flipsAroundRescales(s, len(flips))
+		}
 		s.check(t, name, want)
 	}
 
@@ -63,7 +82,7 @@ func TestEveryKindOfSinkGetsEachVersionOnceThroughRescalesAndATakeover(t *testin
 		return slices.ContainsFunc(strings.Split(log, "\n"), repaired), log
 	})
 	for name, s := range sinks {
-		s.takenOver = name == "webhook" || name == "pulsar"
+		s.takenOver = lacksCursor(name)
 		s.check(t, name, want)
 	}
 }

@@ -30,6 +30,8 @@ type checkedSink struct {
 	takenOver        bool                          // a version may come again under another epoch
 	format           int                           // the first that has the sink, if that is after 5
 	more             func(want map[string]sinkRow) // further checks; nil for none
+	// flipped, if set, reports whether only flips lie between two epochs. The later one may then repeat a version of the earlier one.
+	flipped func(from, to uint64) bool
 }
 
 // sinkRow is a version of a row of killsJob. A retraction has no N and Total.
@@ -119,20 +121,21 @@ func (s *checkedSink) check(t *testing.T, name string, want map[string]sinkRow) 
 		}
 		return true, ""
 	})
-	seen := map[string][]int64{}
+	seen, epochs := map[string][]int64{}, map[string]uint64{}
 	for _, v := range all {
 		id := v.identity()
 		if s.takenOver {
 			id += fmt.Sprint(" under epoch ", v.Epoch)
 		}
-		before := seen[id]
+		before, version := seen[id], fmt.Sprint(id, " ", v.Revision)
 		switch again := slices.Contains(before, v.Revision); {
+		case again && s.flipped != nil && s.flipped(epochs[version], v.Epoch):
 		case again && !s.repeats:
-			t.Errorf("%s has revision %d of %s twice", name, v.Revision, id)
+			t.Errorf("%s has revision %d of %s twice, under epochs %d and %d", name, v.Revision, id, epochs[version], v.Epoch)
 		case !again && s.ordered && len(before) > 0 && slices.Max(before) > v.Revision:
 			t.Errorf("%s has revision %d of %s after %v", name, v.Revision, id, before)
 		}
-		seen[id] = append(before, v.Revision)
+		seen[id], epochs[version] = append(before, v.Revision), v.Epoch
 	}
 	t.Logf("%s: %d versions of %d rows", name, len(all), len(want))
 	if s.more != nil {
