@@ -2,9 +2,9 @@ package processor
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"net"
 	"os"
@@ -84,7 +84,8 @@ func endWithInput() {
 	os.Exit(0)
 }
 
-// build identifies the code: a hash of the program.
+// build identifies the code: a checksum of the program. Calls wait for it after every crash, and the process runs at a low
+// priority, so it must be cheap: a cryptographic hash can cost ten times as much as the rest of the start.
 func build() string {
 	path, err := os.Executable()
 	if err != nil {
@@ -95,11 +96,11 @@ func build() string {
 		return ""
 	}
 	defer file.Close()
-	hash := sha256.New()
+	hash := crc32.NewIEEE()
 	if _, err := io.Copy(hash, file); err != nil {
 		return ""
 	}
-	return fmt.Sprintf("%x", hash.Sum(nil)[:6])
+	return fmt.Sprintf("%x", hash.Sum(nil))
 }
 
 type server struct {
