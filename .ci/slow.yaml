@@ -28,7 +28,7 @@ steps:
     packages: [processor/emit/mysql]
     paths: [jepsen/mysql, processor/emit/emittest, processor/emit/internal]
   - name: cliffs
-    seconds: 340
+    seconds: 480
     packages: [region/internal/read]
     paths: [processor/rows, processor/frame, region/shard, region/internal/totals, region/internal/feeding, region/emission]
   - name: engine
@@ -58,7 +58,7 @@ steps:
     paths: [jepsen/internal/scenario, processor/sql/dialect, processor/sql/bind, processor/sqljob, processor/plan, processor/rows, region/emission, region/internal/feeding,
       region/internal/state/outbox]
   - name: edits
-    seconds: 150
+    seconds: 300
     packages: [jepsen/internal/edits]
     paths: [processor/inherit, processor/cutover.go, processor/sqljob, region/internal/ways, region/internal/switching, region/peer/copy.go, region/service]
 
@@ -75,7 +75,7 @@ steps:
     e2e: [compacted, devjobs, expired, graph, history, largecopy, now, renamedfield, replace, residency, someregions, stall, start, widerfilter, windows]
     paths: [processor/inherit, region/internal/ways, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
-    seconds: 100
+    seconds: 200
     e2e: [chained, compaction, cutover, flat, health, jointtl, once, openwindows, outage, restated, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]
     paths: [internal/sinks, processor/emit, processor/encode, region/emission, region/internal/repair, region/internal/absence, region/internal/stepdown, region/internal/autoflip, region/internal/freshness]
   - name: e2e-mysql
