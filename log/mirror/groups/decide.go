@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -86,7 +87,11 @@ type trail struct {
 	// Exact says that no later checkpoint can improve their translation.
 	Exact bool `json:"exact,omitempty"`
 	// Void is the digest of commits from before the origin's topic lost records. They point at other rows now.
-	Void uint64 `json:"void,omitempty"`
+	// Truncated says that the topic kept its ID through that loss.
+	Void      uint64 `json:"void,omitempty"`
+	Truncated bool   `json:"truncated,omitempty"`
+	// Into is the local topic in which the mirror has last set all the group's offsets, unless that was truncated since.
+	Into log.TopicID `json:"into,omitzero"`
 }
 
 // after returns the trail after a look at the commits here, and then at the origin's. Those are nil if they are unknown.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -41,6 +42,9 @@ type group struct {
 // sync brings a group's offsets here up to date. origin is nil if the commits there are unknown.
 func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now time.Time) error {
 	g.note(local, origin, now)
+	if origin.own() && origin.digest() == g.Void && t.followsRecreation(ctx, g) {
+		g.Void = 0
+	}
 	t.recoverCrossing(g, local, origin)
 	t.warn("the keys that a group may have missed can't be restated yet", t.restate(ctx, g, local, now))
 	g.Lag = local.position(t.local).until(t.local.end)
@@ -73,10 +77,15 @@ func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now t
 		if t.Upsert && g.To == nil && g.originMoved.Equal(now) {
 			g.From = origin.position(t.origin)
 		}
-		if left, err := t.hasLeft(ctx, g, local, now); !left || origin.digest() == g.Void {
+		if left, err := t.hasLeft(ctx, g, local, now); !left {
 			t.forget(g)
 			g.State = Conflict
 			return cmp.Or(err, errConflict)
+		}
+		if origin.digest() == g.Void {
+			t.forget(g)
+			g.State = Stale
+			return errVoid
 		}
 	}
 	return t.translate(ctx, g, local, origin, now)
@@ -85,9 +94,10 @@ func (t *topic) sync(ctx context.Context, g *group, local, origin commits, now t
 func (g *group) note(local, origin commits, now time.Time) {
 	g.trail = g.after(local, origin)
 	if origin != nil {
-		if g.suspect && (g.origin == 0 || g.origin == origin.digest()) {
+		if g.suspect { // even commits that have changed since the last look may be older than the loss
 			g.Void = origin.digest()
 		}
+		g.Truncated = g.Truncated && g.Void == origin.digest()
 		if g.origin != 0 && g.origin != origin.digest() {
 			g.originLeads, g.originMoved = true, now
 		}
@@ -98,6 +108,16 @@ func (g *group) note(local, origin commits, now time.Time) {
 	}
 	g.originLeads = g.originLeads && g.local == local.digest()
 	g.local = local.digest()
+}
+
+// followsRecreation reports whether a group's commits in the origin are known to be newer than its recreated topic. A mirror that
+// notices the new topic late can't tell by itself, but the origin's mirror knows if it has set the group's offsets in that topic.
+func (t *topic) followsRecreation(ctx context.Context, g *group) bool {
+	if g.Truncated || t.Origin.ID == (log.TopicID{}) {
+		return false
+	}
+	theirs, err := t.theirTrail(ctx, t.Topic, g.Group)
+	return err == nil && theirs.Into == t.Origin.ID
 }
 
 // hasLeft reports whether a group with its own commits here has moved to the origin. The origin's mirror must have seen it continue
@@ -211,6 +231,7 @@ func (t *topic) commit(ctx context.Context, g *group, local commits, to offsets,
 		t.c.Logger.Info("translating a group's offsets", "group", g.Group, "topic", t.Topic)
 	}
 	g.Translated, g.Arrived, g.Left = true, false, 0
+	g.Into = t.Local.ID
 	g.Lag = to.until(t.local.end)
 	return nil
 }

@@ -232,6 +232,56 @@ func TestCommitsThatOutliveTheirTopicDoNotCountWhenTheGroupMovesBack(t *testing.
 	})
 }
 
+// moveToRecreatedTopic moves a consumer to eu, whose topic is recreated first. The mirror in us sees neither.
+func moveToRecreatedTopic(w *world, c *consumer) {
+	w.eu.recreate()
+	w.flow(0)
+	w.eu.passAlone(5)
+	w.flow(50)
+	c.finish(w.eu, 0)
+	w.eu.passAlone(2)
+}
+
+func TestAGroupMovesBackFromATopicWhoseRecreationIsNoticedLate(t *testing.T) {
+	eachForm(t, func(w *world, c *consumer) {
+		moveToRecreatedTopic(w, c)
+		w.us.mirror = w.us.term.open(w.us.mirror.Sink) // a restart, with all of its state stored
+		w.pass(10)
+		w.us.wantState(Current)
+		c.finish(w.us, 0)
+	})
+}
+
+func TestAMovedGroupsCommitsFromBeforeALossAreStale(t *testing.T) {
+	for name, lose := range map[string]func(*world){
+		"recreated again": func(w *world) {
+			old := w.eu.commits
+			w.eu.recreate()
+			w.eu.commits = old
+		},
+		"only eu sees the truncation": func(w *world) {
+			w.eu.truncate()
+			w.eu.passAlone(1)
+		},
+		"only us sees the truncation": func(w *world) {
+			w.us.passAlone(1)
+			w.eu.truncate()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachForm(t, func(w *world, c *consumer) {
+				moveToRecreatedTopic(w, c)
+				lose(w)
+				w.flow(1000)
+				w.us.passAlone(10)
+				c.checkSkipped(w.us)
+				w.us.wantState(Stale)
+				c.finish(w.us, 50)
+			})
+		})
+	}
+}
+
 func TestAStoppedGroupStaysCurrentWithoutBeingMatchedAgain(t *testing.T) {
 	w := newWorld(t, 1, 0)
 	w.flow(100)

@@ -3,6 +3,7 @@ package groups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -143,14 +144,22 @@ func (t *topic) checkpoint(ctx context.Context, now time.Time) error {
 }
 
 func (t *topic) observeLocal(ctx context.Context) (err error) {
-	t.local, err = t.observe(ctx, t.c.Local, &t.Local, func() { t.Losses++ })
+	t.local, err = t.observe(ctx, t.c.Local, &t.Local, func(truncated bool) {
+		t.Losses++
+		if truncated {
+			for _, g := range t.groups {
+				g.Into = log.TopicID{}
+			}
+		}
+	})
 	return err
 }
 
 func (t *topic) observeOrigin(ctx context.Context) (err error) {
-	t.origin, err = t.observe(ctx, t.c.Remote, &t.Origin, func() {
+	t.origin, err = t.observe(ctx, t.c.Remote, &t.Origin, func(truncated bool) {
 		for _, g := range t.groups {
 			g.suspect = true
+			g.Truncated = g.Truncated || truncated
 			if g.From != nil {
 				g.From = offsets{0}
 			}
@@ -164,7 +173,7 @@ func (t *topic) observeOrigin(ctx context.Context) (err error) {
 }
 
 // observe returns a topic's bounds, and updates its extent. If the topic has lost records, it forgets all that rests on offsets.
-func (t *topic) observe(ctx context.Context, in Connection, known *log.Extent, lost func()) (bounds, error) {
+func (t *topic) observe(ctx context.Context, in Connection, known *log.Extent, lost func(truncated bool)) (bounds, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	b, err := boundsIn(ctx, in, t.Topic)
@@ -181,7 +190,7 @@ func (t *topic) observe(ctx context.Context, in Connection, known *log.Extent, l
 		for _, g := range t.groups {
 			t.forget(g)
 		}
-		lost()
+		lost(errors.Is(now.Loss, log.ErrTruncated))
 		return bounds{}, now.Loss
 	}
 	for p, mark := range known.Marks {

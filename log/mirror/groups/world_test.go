@@ -23,7 +23,8 @@ const sinkTopic = "rows"
 type broker struct {
 	mu      sync.Mutex
 	topics  map[string][][]log.Record
-	id      byte // of the sink's topic
+	id      byte  // of the sink's topic
+	cuts    int32 // how often it was truncated
 	start   int64
 	commits map[string]map[log.Partition]kafka.Commit
 	members map[string]bool
@@ -72,9 +73,11 @@ func (b *broker) Fetch(_ context.Context, p log.Partition, offset int64, _ int32
 }
 
 func (b *broker) Inspect(_ context.Context, earlier map[string]log.Extent) (map[string]log.Inspection, error) {
-	now := log.Inspection{Extent: log.Extent{ID: log.TopicID{1, b.id}}}
+	now := log.Inspection{Extent: log.Extent{ID: log.TopicID{1, b.id}, Marks: []log.Mark{{Epoch: b.cuts}}}}
 	if earlier[sinkTopic].ID.Contradicts(now.ID) {
 		now.Loss = log.ErrTopicReplaced
+	} else if marks := earlier[sinkTopic].Marks; marks != nil && marks[0].Epoch != b.cuts {
+		now.Loss = log.ErrTruncated
 	}
 	return map[string]log.Inspection{sinkTopic: now}, nil
 }
@@ -176,6 +179,13 @@ func (s *site) recreate() {
 	s.topics[sinkTopic] = make([][]log.Record, 1+s.w.random.IntN(4))
 }
 
+// truncate loses all records of the sink's topic, but neither its ID nor the commits.
+func (s *site) truncate() {
+	s.cuts++
+	s.written = 0
+	clear(s.topics[sinkTopic])
+}
+
 func (s *site) translator() *Translator {
 	return New(Config{Deployment: "d", Region: s.name, Origin: s.other.name, Local: s.connect, Remote: s.other.connect, Nodes: s, Interval: time.Second})
 }
@@ -264,6 +274,14 @@ func (w *world) pass(seconds int) {
 		w.now = w.now.Add(time.Second)
 		w.us.round()
 		w.eu.round()
+	}
+}
+
+// passAlone is pass while the other region's mirror is down.
+func (s *site) passAlone(seconds int) {
+	for range seconds {
+		s.w.now = s.w.now.Add(time.Second)
+		s.round()
 	}
 }
 
