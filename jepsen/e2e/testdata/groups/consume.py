@@ -4,7 +4,8 @@ import sys
 from confluent_kafka import Consumer
 
 brokers, group, reset, number, *topics = sys.argv[1:]
-consumer = Consumer({"bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": reset})
+# With automatic storing, close() may commit a prefetched transaction marker, and so skip the unread records before it.
+consumer = Consumer({"bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": reset, "enable.auto.offset.store": False})
 consumer.subscribe(topics)
 for _ in range(int(number)):
     record = consumer.poll(20)
@@ -13,4 +14,5 @@ for _ in range(int(number)):
     if record.error():
         sys.exit(str(record.error()))
     print((record.key() or b"null").decode(), (record.value() or b"null").decode(), sep="\t")
+    consumer.store_offsets(record)
 consumer.close()
