@@ -72,6 +72,26 @@ func TestACopyHasAsMuchRoomAsTheClusterAllows(t *testing.T) {
 	check(t, "write", c.transactor(t, "copy").Produce(t.Context(), messages("copy", noise(3<<20))))
 }
 
+func TestAGroupsCommitsAreFoundAlthoughTopicIDsCannotBeResolved(t *testing.T) {
+	fake := fakeCluster(t)
+	c := newCluster(t, fake.ListenAddrs())
+	topic := c.topic(t, 1)
+	check(t, "commit", c.client.CommitFor(t.Context(), "app", topic, []int64{7}, ""))
+	fake.ControlKey(int16(kmsg.Metadata), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		for i := range r.(*kmsg.MetadataRequest).Topics {
+			if asked := &r.(*kmsg.MetadataRequest).Topics[i]; asked.Topic == nil {
+				asked.TopicID = [16]byte{1}
+			}
+		}
+		return nil, nil, false
+	})
+	got := newCluster(t, fake.ListenAddrs()).client.Commits(t.Context(), "app")["app"]
+	if got.Err != nil || got.Commits[log.Partition{Topic: topic}].Offset != 7 {
+		t.Errorf("the commits are %+v, want offset 7", got)
+	}
+}
+
 func TestABrokerMayLackTopicIDsAndSessions(t *testing.T) {
 	offered := kversion.Stable()
 	offered.SetMaxKeyVersion(int16(kmsg.Metadata), 9) // the last one without ids

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
@@ -60,7 +62,11 @@ func Dial(ctx context.Context, settings Config, logger hclog.Logger) (*Client, e
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
 	}
 	library := newClientLogger(logger)
-	opts = append(opts, kgo.WithLogger(library), kgo.RetryTimeout(10*time.Second))
+	// Later versions name topics by ID. The library looks those up in a cache that concurrent requests prune, and a miss looks like a
+	// deleted topic, so a group would seem to have no commits there.
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9)
+	opts = append(opts, kgo.WithLogger(library), kgo.MaxVersions(versions), kgo.RetryTimeout(10*time.Second))
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
