@@ -80,7 +80,7 @@ func (o *owners) Shard(id keyspace.ShardID) *owner.Shard { return o.shards[id].L
 const ownedSessions = 2 * time.Hour
 
 // attach makes a replica, while it leads, act for its region in the shard's ownership. The owner sends rows.
-func (o *owners) attach(r *replica.Replica, rows owner.Rows, founds bool) *owner.Shard {
+func (o *owners) attach(r *replica.Replica, rows owner.Rows, checkSinks func(context.Context) error, founds bool) *owner.Shard {
 	c := o.config
 	self, _ := c.Member(c.Region)
 	var alone func(context.Context) error
@@ -90,7 +90,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows, founds bool) *owner
 	s := owner.New(owner.Options{
 		Replica: r, Incarnation: election.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,
 		Regions: o.exchange, Rows: rows, Alone: alone, Wall: o.wall, SessionLife: ownedSessions, Logger: o.logger,
-		Renewer: o.renewer, Founds: founds, Slack: o.slack,
+		Renewer: o.renewer, CheckSinks: checkSinks, Founds: founds, Slack: o.slack,
 	})
 	o.shards[r.Shard()].Store(s)
 	r.GuardRegistry(s)

@@ -76,7 +76,7 @@ func (n *Node) attach(r *replica.Replica) {
 	r.Lead(func(ctx context.Context) { upkeep.Run(ctx, n.upkeep(r, peers)) })
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
-	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.admission.Founds())
+	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.server.CheckSinkEpochs, n.admission.Founds())
 	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.env.Router, Courier: n.courier, Budget: &n.beats, Memory: n.feedMemory, Cache: n.caches,
 		Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })

@@ -1,11 +1,15 @@
 package e2e
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // A region is started from a copy of its disks that was made when it owned a table. Both regions read what was written
@@ -62,6 +66,56 @@ func TestARegionWhoseDisksAreOlderThanItsMembershipAsksForAForce(t *testing.T) {
 	d.until(west, force...)
 	d.until(west, "owner", "flip", "--to", east, "--all")
 	d.awaitValue(east, "drivers", "7", "busy")
+}
+
+const narrowCount = `CREATE SOURCE ticks (k BIGINT) WITH (format = 'json', idle_after = '1s');
+CREATE MATERIALIZED VIEW counts WITH (parallelism = 1, edition = '2027') AS SELECT k, count(*) AS n FROM ticks GROUP BY k;
+CREATE SINK FROM counts WITH (kafka.topic = 'counts');`
+
+// Without a witness, an owner may change the catalog during a cut. That must not take back a rescale that it has forgotten.
+func TestAnOwnerOnOldDisksDoesNotUndoARescale(t *testing.T) {
+	t.Parallel()
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 2, cuts: true})
+	brokers := map[string]*kgo.Client{}
+	for _, region := range []string{east, west} {
+		broker, err := kgo.NewClient(kgo.SeedBrokers(d.Regions[region].Kafka...), kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		noError(t, err)
+		t.Cleanup(broker.Close)
+		createTopic(t, broker, "ticks", 1)
+		createTopic(t, broker, "counts", 1)
+		brokers[region] = broker
+	}
+	file := filepath.Join(t.TempDir(), "counts.sql")
+	noError(t, os.WriteFile(file, []byte(narrowCount), 0o600))
+	d.until(east, "job", "apply", file)
+	goBack := d.copyDisks(east)
+	d.restartAll(east)
+	rescaleTo(t, d.endpoint(east), "counts", 2)
+	ctx, cancel := context.WithTimeout(t.Context(), settleWithin)
+	defer cancel()
+	noError(t, brokers[east].ProduceSync(ctx, &kgo.Record{Topic: "ticks", Value: []byte(`{"k":1}`)}).FirstErr())
+	noError(t, brokers[east].PollRecords(ctx, 1).Err()) // so a new writer has fenced the old one
+
+	d.cut(east, west)
+	goBack()
+	await(t, settleWithin, "the old writer to find the fence", func() (bool, string) {
+		shown := watershed(t, nil, append([]string{"job", "show", "counts"}, d.endpoint(east)...)...)
+		return strings.Contains(string(shown.stdout), "newer epoch"), string(shown.stdout) + string(shown.stderr)
+	})
+	await(t, settleWithin, "the reason for a refusal", func() (bool, string) {
+		r := watershed(t, nil, append([]string{"job", "pause", "counts"}, d.endpoint(east)...)...)
+		if r.status == 0 {
+			t.Fatal("the job was paused by an owner with an outdated catalog")
+		}
+		return strings.Contains(string(r.stderr), "its catalog may be outdated"), string(r.stderr)
+	})
+	d.heal(east, west)
+	d.until(east, "job", "pause", "counts")
+	shown := must(t, append([]string{"job", "show", "counts", "--output", "json"}, d.endpoint(east)...)...)
+	var job struct{ Parallelism int }
+	if err := json.Unmarshal(shown, &job); err != nil || job.Parallelism != 2 {
+		t.Errorf("the rescale is undone: %v, %s", err, shown)
+	}
 }
 
 // copyDisks kills a region of one node and copies its folder. goBack starts it again from that copy.

@@ -1,4 +1,4 @@
-# Writers on old disks took the fence of a forgotten rescale for that of the next one, which in turn waited for them.
+# An owner on old disks accepted changes while it was cut off. That took a finished rescale back, and with it the other region's state.
 seed: 2145
 topology: 2x1
 latency: 0s

@@ -17,6 +17,9 @@ import (
 // ErrResidency says that the rows must stay in the region, and that their target is elsewhere.
 var ErrResidency = errors.New("the data residency settings forbid writing the job's rows to a target outside the region, so the sink gets no rows until its target or the `residency` setting is changed")
 
+// ReasonNewerEpoch is the Reason of a Wait whose sink shows a failover or a rescale that the shard does not know of.
+const ReasonNewerEpoch = "newer_epoch"
+
 // Wait says why the rows of an outlet wait.
 type Wait struct {
 	Generation crdt.GenerationID
@@ -78,7 +81,7 @@ func reasonOf(err error) string {
 	case errors.Is(err, ErrForeignWriter):
 		return "stranger"
 	case errors.Is(err, ErrNewerEpoch), errors.Is(err, errSucceeded), errors.As(err, &newer):
-		return "newer_epoch"
+		return ReasonNewerEpoch
 	case errors.Is(err, ErrCursorLost), errors.Is(err, ErrStateLost):
 		return "cursor_lost"
 	case errors.Is(err, ErrCursorVersion):

@@ -86,6 +86,8 @@ type Options struct {
 	// Alone is set when the operator says that no other region is left. It fails if one answers anyway; otherwise a region
 	// that was restored owns the shard at once.
 	Alone func(ctx context.Context) error
+	// CheckSinks fails if a sink shows that the region's state is outdated. It is optional.
+	CheckSinks func(ctx context.Context) error
 	// Tail bounds the payload, in bytes, of the entries that are not confirmed: past it writes wait their turn. It bounds what a
 	// takeover may cost, and what rolling it back takes. Default: 64 MiB
 	Tail   uint64
@@ -132,7 +134,9 @@ type Shard struct {
 	enters atomic.Bool // see MayEnter
 	// provisional is the epoch of registry entries that this node has drawn when it went on unconfirmed, or 0.
 	provisional atomic.Uint64
-	refusals    int // of requests in a row to be taken in again; only Run uses it
+	// outdated is the last refusal of checkSinks. It tells the reason to callers whose deadline ends before the next check.
+	outdated atomic.Pointer[error]
+	refusals int // of requests in a row to be taken in again; only Run uses it
 
 	mu    sync.Mutex
 	now   *leading     // nil while this node does not lead

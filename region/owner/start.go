@@ -34,7 +34,13 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 			continue
 		}
 		if c := st.Ownership().Record.Config(); ctx.Err() != nil || overtaken || len(c.Members) > c.Majority() {
+			if err := s.outdated.Load(); err != nil {
+				return *err
+			}
 			return s.errUnconfirmed()
+		}
+		if err := s.checkSinks(ctx); err != nil {
+			return err
 		}
 		s.goOnUnconfirmed()
 		break
@@ -46,6 +52,20 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 	}
 	s.enters.Store(true)
 	return nil
+}
+
+// checkSinks keeps an owner from going on alone if it is known to be outdated. Its entries would displace those that it has forgotten,
+// and to take back a rescale deletes the job's state in the other region.
+func (s *Shard) checkSinks(ctx context.Context) error {
+	if s.o.CheckSinks == nil {
+		return nil
+	}
+	err := s.o.CheckSinks(ctx)
+	if err != nil {
+		err = fmt.Errorf("shard %d: %w: %w", s.id, group.ErrUnavailable, err)
+		s.outdated.Store(new(err))
+	}
+	return err
 }
 
 // goOnUnconfirmed draws a provisional epoch, once. It is random because an earlier start, now forgotten, may have drawn one too.

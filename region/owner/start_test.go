@@ -104,3 +104,21 @@ func TestAnUnconfirmedOwnerEntersUnderAProvisionalEpoch(t *testing.T) {
 		})
 	}
 }
+
+func TestAnUnconfirmedOwnerEntersNothingWhileASinkShowsThatItIsOutdated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startThree(t, election.Default(), time.Hour)
+		w.setCut("a", true)
+		s := restart(t, w, "a", "b")
+		synctest.Wait()
+		outdated := errors.New("a newer epoch")
+		s.o.CheckSinks = func(context.Context) error { return outdated }
+		if err := s.MayEnter(t.Context()); !errors.Is(err, outdated) || !errors.Is(err, group.ErrUnavailable) {
+			t.Errorf("with a newer epoch in a sink: %v", err)
+		}
+		outdated = nil
+		if err := s.MayEnter(t.Context()); err != nil {
+			t.Errorf("without one: %v", err)
+		}
+	})
+}
