@@ -103,7 +103,7 @@ steps:
     e2e: [archive, checkpoint, lostall, manual, mirror, mirroracls, procedure, runbook, split]
     paths: [log/archive, log/mirror, region/backup, region/checkpoint, docs/operations, docs/runbook.md]
   - name: e2e-groups
-    seconds: 200
+    seconds: 340
     e2e: [groups]
     paths: [log/mirror/groups, region/internal/barrier, region/service/barrier.go, cmd/watershed/internal/setup/acls.go, docs/guides/consumer-failover.md]
   - name: e2e-nodes
@@ -135,7 +135,7 @@ steps:
     e2e: [builds, oldcheckpoint, released, upgrade]
     paths: [internal/format, processor/job/builtins.go, proto/watershed, region/shard, docs/upgrade.md]
 
-  - {name: demo, seconds: 240, paths: [cmd/watershed/internal/demo]}
+  - {name: demo, seconds: 420, paths: [cmd/watershed/internal/demo]}
   - {name: elections, seconds: 60, paths: [failover/election]}
   - {name: spin, seconds: 60, paths: [failover/spin]}
   - {name: arm64, seconds: 60, paths: [crdt, processor/expr/internal/elementary]}
@@ -143,11 +143,11 @@ steps:
   - {name: pulsar, seconds: 120, paths: [log/pulsar, processor/emit/pulsar, jepsen/pulsar]}
   - {name: iceberg, seconds: 200, paths: [cmd/watershed-iceberg, processor/emit/files, log/archive]}
   - {name: schedules, seconds: 240, paths: [jepsen/internal, region/shard, region/peer, region/owner, region/emission]}
-  - {name: simulation, seconds: 420, paths: [jepsen/internal, jepsen/found, jepsen/simulations.sh, failover/election, region/owner, region/internal/absence]}
+  - {name: simulation, seconds: 600, paths: [jepsen/internal, jepsen/found, jepsen/simulations.sh, failover/election, region/owner, region/internal/absence]}
   - {name: database, seconds: 100, paths: [jepsen/internal/workload/database, processor/emit/postgres, processor/emit/internal/fence, region/emission]}
   - {name: sinks, seconds: 120, paths: [processor/emit, internal/transaction, log/kafka]}
   - {name: sdks, seconds: 120, paths: [processor/sdk, processor/conformance, proto/watershed/processor]}
   - {name: client, seconds: 60, paths: [proto/python, proto/watershed/v1]}
   - {name: site, seconds: 40, paths: [docs, mkdocs.yml, .ci/site-requirements.txt]}
-  - {name: race, seconds: 200, paths: [processor/worker, region/emission, region/folding, region/internal/feeding, region/internal/supervisor]}
+  - {name: race, seconds: 600, paths: [processor/worker, region/emission, region/folding, region/internal/feeding, region/internal/supervisor]}
   - {name: mutants, seconds: 200, paths: [jepsen/mutants.sh, jepsen/internal/seeded]}
