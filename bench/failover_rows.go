@@ -66,21 +66,21 @@ func (o *surgeOutput) follow(ctx context.Context, sides []*side) (stop func(), e
 		reading.Go(func() {
 			defer k.Close()
 			for ctx.Err() == nil {
-				k.PollFetches(ctx).EachRecord(func(r *kgo.Record) { o.take(i, string(r.Value), time.Now()) })
+				k.PollFetches(ctx).EachRecord(func(r *kgo.Record) { o.take(i, r, time.Now()) })
 			}
 		})
 	}
 	return stop, nil
 }
 
-// take counts a row. It only cuts the text: decoding it would take a core from the nodes.
-func (o *surgeOutput) take(side int, row string, now time.Time) {
-	_, rest, _ := strings.Cut(row, `"window_end":"`)
+// take counts a row, in the form rows or a flat one. It only cuts the text: decoding it would take a core from the nodes.
+func (o *surgeOutput) take(side int, r *kgo.Record, now time.Time) {
+	_, rest, _ := strings.Cut(string(r.Value), `"window_end":"`)
 	values, rank, _ := strings.Cut(rest, `"revision":`)
-	name, _, _ := strings.Cut(values, "}")
+	name, _, _ := strings.Cut(values, `"requests":`)
 	endText, key, _ := strings.Cut(name, `"`)
 	end, _ := time.Parse(time.RFC3339, endText) // without one it is no new row
-	complete := strings.Contains(rank, `"complete":true`)
+	complete := strings.Contains(rank, `"complete":true`) || slices.ContainsFunc(r.Headers, marksComplete)
 
 	type hashed struct {
 		consumer int
@@ -110,6 +110,11 @@ func (o *surgeOutput) take(side int, row string, now time.Time) {
 	if complete && end.After(o.upTo[consumer]) {
 		o.upTo[consumer] = end
 	}
+}
+
+// marksComplete reports whether a header says that a flat row is complete.
+func marksComplete(h kgo.RecordHeader) bool {
+	return h.Key == "complete" && string(h.Value) == "true"
 }
 
 // lag returns the age of the latest complete window that all consumers have.
