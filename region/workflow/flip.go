@@ -60,10 +60,35 @@ func (w *Runner) mayOwn(region string) error {
 }
 
 // Flip implements the service: on the leader of the region that owns the shard.
-func (w *Runner) Flip(ctx context.Context, in *watershedv1.FlipRequest) (out *watershedv1.FlipResponse, err error) {
+func (w *Runner) Flip(ctx context.Context, in *watershedv1.FlipRequest) (*watershedv1.FlipResponse, error) {
 	if err := w.mayOwn(in.GetTo()); err != nil {
 		return nil, err
 	}
+	out, err := w.flipAtOwner(ctx, in)
+	if router.Hops(ctx) > 0 || router.Detail(err).GetReason() != reasonOwner {
+		return out, err
+	}
+	// Callers take "already the owner" for success. But a region that has just started names the owner from before its absence,
+	// which may be itself, until it hears from the others.
+	if latest := w.latestOwner(ctx, in.GetShard()); latest != "" && latest != in.GetTo() {
+		return AtRegion(ctx, w, latest, in, watershedv1.ClusterServiceClient.Flip, w.flipAtOwner)
+	}
+	return nil, err
+}
+
+// latestOwner returns the owner of the latest epoch that any responding region knows, or "" if none names one.
+func (w *Runner) latestOwner(ctx context.Context, shard uint32) string {
+	var latest *watershedv1.ShardOwnership
+	for _, view := range w.views(ctx, &watershedv1.OwnershipRequest{Shard: shard}) {
+		if view.GetEpoch() > latest.GetEpoch() {
+			latest = view
+		}
+	}
+	return latest.GetOwner()
+}
+
+// flipAtOwner has the shard handed over by the region that this one takes for its owner.
+func (w *Runner) flipAtOwner(ctx context.Context, in *watershedv1.FlipRequest) (out *watershedv1.FlipResponse, err error) {
 	tried := false // and nobody reported its outcome
 	err = w.Calls.AtOwner(ctx, in.GetShard(), func(ctx context.Context, here Owner, there grpc.ClientConnInterface) error {
 		if here == nil {
@@ -172,6 +197,11 @@ func (w *Runner) Ownership(ctx context.Context, in *watershedv1.OwnershipRequest
 	if int(in.GetShard()) >= w.Shards {
 		return nil, status.Errorf(codes.InvalidArgument, "there is no shard %d: the deployment has %d, numbered from 0", in.GetShard(), w.Shards)
 	}
+	return &watershedv1.OwnershipResponse{Regions: w.views(ctx, in)}, nil
+}
+
+// views asks each region how it sees a shard.
+func (w *Runner) views(ctx context.Context, in *watershedv1.OwnershipRequest) []*watershedv1.ShardOwnership {
 	answers := Each(w.Present(), All, func(r config.Region) (*watershedv1.ShardOwnership, error) {
 		ctx, cancel := context.WithTimeout(ctx, viewWithin)
 		defer cancel()
@@ -181,7 +211,7 @@ func (w *Runner) Ownership(ctx context.Context, in *watershedv1.OwnershipRequest
 		}
 		return &watershedv1.ShardOwnership{Region: r.Name, Note: "cannot be reached: " + status.Convert(err).Message()}, nil
 	})
-	return &watershedv1.OwnershipResponse{Regions: values(answers)}, nil
+	return values(answers)
 }
 
 // ownView tells how this region's leader of a shard sees it.

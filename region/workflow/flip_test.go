@@ -11,10 +11,12 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/owner"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 // given is what region a ends with, and taken where region b begins.
@@ -100,9 +102,42 @@ func TestAFlipThatWasDoneBeforeIsDone(t *testing.T) {
 			err := tries[0]
 			tries = tries[1:]
 			return owner.Handover{}, err
-		}}
+		}, view: func() owner.View { return owner.View{Owner: "b", Epoch: taken.Epoch} }}
 		out, err := w.Flip(t.Context(), &watershedv1.FlipRequest{To: "b"})
 		if status.Code(err) != x.code || err == nil && out.GetCertificate().GetNote() != "what the first try came to is not known" {
+			t.Errorf("%s: %v, %v", name, out, err)
+		}
+	}
+}
+
+// Region a has just started, and has not heard that c took the shard over during its absence.
+func TestAFlipToAFormerOwnerReachesItsSuccessor(t *testing.T) {
+	for name, x := range map[string]struct {
+		former  crdt.RegionID
+		refusal error
+		epochAt election.Epoch // the epoch of c's view
+		from    string
+	}{
+		"a takes itself for the owner": {"a", election.ErrIsOwner, taken.Epoch, "c"},
+		"a takes b for the owner":      {"b", &owner.NotOwnerError{Owner: "b", Epoch: given.Epoch}, taken.Epoch, "c"},
+		"c is the one that is behind":  {"a", election.ErrIsOwner, given.Epoch - 1, ""},
+	} {
+		w := newWorld(t, "b", "c")
+		w.owner = &ownedLog{
+			flip: func() (owner.Handover, error) { return owner.Handover{}, x.refusal },
+			view: func() owner.View { return owner.View{Owner: x.former, Epoch: given.Epoch} },
+		}
+		w.play = func(region string, in proto.Message) (proto.Message, error) {
+			if region != "c" {
+				return nil, errSilent
+			}
+			if _, flips := in.(*watershedv1.FlipRequest); flips {
+				return &watershedv1.FlipResponse{From: region}, nil
+			}
+			return &watershedv1.OwnershipResponse{Regions: []*watershedv1.ShardOwnership{{Region: region, Owner: region, Epoch: uint64(x.epochAt)}}}, nil
+		}
+		out, err := w.Flip(t.Context(), &watershedv1.FlipRequest{To: string(x.former)})
+		if refused := router.Detail(err).GetReason() == reasonOwner; out.GetFrom() != x.from || refused != (x.from == "") {
 			t.Errorf("%s: %v, %v", name, out, err)
 		}
 	}
