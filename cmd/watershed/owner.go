@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -249,7 +250,7 @@ func newOwnerFlip() *cobra.Command {
 				return err
 			}
 		}
-		return flipAll(ctx, cmd.OutOrStdout(), c, f, shards, to, s.all)
+		return flipAll(ctx, cmd, c, f, shards, to, s.all)
 	})
 }
 
@@ -257,23 +258,47 @@ func newOwnerFlip() *cobra.Command {
 // an owner need not wait for each other.
 const flipsAtOnce = 4
 
-// flipAll hands shards over until one fails.
-func flipAll(ctx context.Context, w io.Writer, c *client.Client, f output.Format, shards []uint32, to string, lenient bool) error {
+// flipAll hands shards over until one fails. If lenient is true, it skips those that the region already owns.
+func flipAll(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, shards []uint32, to string, lenient bool) error {
 	flipping, until := errgroup.WithContext(ctx)
 	flipping.SetLimit(flipsAtOnce)
-	out := &syncWriter{w: w}
+	out := &syncWriter{w: cmd.OutOrStdout()}
+	var unconfirmed atomic.Int64
+	flip := func(shard uint32) error {
+		if !lenient {
+			return flipOne(ctx, out, c, f, shard, to)
+		}
+		views, err := c.Ownership(ctx, shard)
+		if err != nil {
+			return err
+		}
+		if !client.Owns(views, to) {
+			if err := flipOne(ctx, out, c, f, shard, to); !client.IsOwner(err) {
+				return err
+			}
+		}
+		if client.OwnerUnconfirmed(views) {
+			unconfirmed.Add(1)
+		}
+		return nil
+	}
 	for _, shard := range shards {
 		flipping.Go(func() error {
 			if until.Err() != nil { // another one has failed
 				return nil
 			}
-			if err := flipOne(ctx, out, c, f, shard, to, lenient); err != nil {
+			if err := flip(shard); err != nil {
 				return fmt.Errorf("owner flip: %w", ofShard(shard, err))
 			}
 			return nil
 		})
 	}
-	return flipping.Wait()
+	err := flipping.Wait()
+	if n := unconfirmed.Load(); n > 0 { // no error, because an isolated region may well be the owner
+		warn(cmd, to, []string{fmt.Sprintf("skipped %d of %d shards because this region is their last known owner, but it may be down or "+
+			"have been replaced: not all regions respond. Check `watershed owner show`, and repeat the flip when they do", n, len(shards))})
+	}
+	return err
 }
 
 // syncWriter serializes the writes of several goroutines.
@@ -288,21 +313,9 @@ func (w *syncWriter) Write(b []byte) (int, error) {
 	return w.w.Write(b)
 }
 
-// flipOne hands one shard over. If lenient is true, it skips a shard that the region already owns.
-func flipOne(ctx context.Context, w io.Writer, c *client.Client, f output.Format, shard uint32, to string, lenient bool) error {
-	if lenient {
-		view, err := c.Ownership(ctx, shard)
-		if err != nil {
-			return err
-		}
-		if client.Owns(view, to) {
-			return nil
-		}
-	}
+// flipOne hands one shard over.
+func flipOne(ctx context.Context, w io.Writer, c *client.Client, f output.Format, shard uint32, to string) error {
 	out, err := c.Flip(ctx, shard, to)
-	if lenient && client.IsOwner(err) { // somebody else was faster
-		return nil
-	}
 	if err != nil {
 		return err
 	}

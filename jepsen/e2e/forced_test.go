@@ -83,3 +83,25 @@ func TestForcingBothSidesLeavesOneOwnerAndALedger(t *testing.T) {
 		return strings.Contains(string(r.stdout), `"drivers"`), string(r.stdout) + string(r.stderr)
 	})
 }
+
+// A flip of all shards skips those of its target. It must say so if the target is down, or was deposed and has not heard of it.
+func TestAFlipWarnsOfAnOwnerThatItCannotConfirm(t *testing.T) {
+	t.Parallel()
+	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 2, cuts: true})
+	flip := func(at string, warns bool) {
+		t.Helper()
+		await(t, settleWithin, "a flip through "+at, func() (bool, string) {
+			r := watershed(t, nil, append([]string{"owner", "flip", "--to", east, "--all"}, d.endpoint(at)...)...)
+			return r.status == 0 && warns == strings.Contains(string(r.stderr), "skipped 2 of 2 shards"), string(r.stderr)
+		})
+	}
+	flip(west, false)
+	d.killAll(east)
+	flip(west, true)
+	d.until(west, "owner", "force", "--to", west, "--all", "--yes")
+	d.cut(east, west)
+	d.restartAll(east)
+	flip(east, true)
+	d.heal(east, west)
+	flip(east, false)
+}

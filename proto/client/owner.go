@@ -47,5 +47,18 @@ func Owns(views *watershedv1.OwnershipResponse, region string) bool {
 	return false
 }
 
+// OwnerUnconfirmed reports whether the owner that the views name may be down or deposed: no responding region holds the shard's
+// lease, and a silent one may know more.
+func OwnerUnconfirmed(views *watershedv1.OwnershipResponse) bool {
+	silent := false
+	for _, view := range views.GetRegions() {
+		if view.GetServes() {
+			return false
+		}
+		silent = silent || view.GetNote() != ""
+	}
+	return silent
+}
+
 // IsOwner reports whether a flip was refused since the region owns the shard already.
 func IsOwner(err error) bool { return Detail(err).GetReason() == "already the owner" }

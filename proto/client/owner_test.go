@@ -20,3 +20,23 @@ func TestADeposedOwnerDoesNotOwnAShard(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOwnerIsConfirmedByItsLeaseOrByAllRegions(t *testing.T) {
+	leased := &watershedv1.ShardOwnership{Owner: "a", Standing: "owning", Serves: true}
+	unleased := &watershedv1.ShardOwnership{Owner: "a", Standing: "owning"}
+	follower := &watershedv1.ShardOwnership{Owner: "a", Standing: "following"}
+	silent := &watershedv1.ShardOwnership{Note: "cannot be reached"}
+	for name, x := range map[string]struct {
+		views       []*watershedv1.ShardOwnership
+		unconfirmed bool
+	}{
+		"the owner has a lease": {[]*watershedv1.ShardOwnership{silent, leased, follower}, false},
+		"all regions respond":   {[]*watershedv1.ShardOwnership{unleased, follower}, false},
+		"the owner is cut off":  {[]*watershedv1.ShardOwnership{unleased, silent}, true},
+		"the owner is silent":   {[]*watershedv1.ShardOwnership{silent, follower}, true},
+	} {
+		if got := client.OwnerUnconfirmed(&watershedv1.OwnershipResponse{Regions: x.views}); got != x.unconfirmed {
+			t.Errorf("%s: unconfirmed is %t", name, got)
+		}
+	}
+}

@@ -102,6 +102,15 @@ func TestAFlipOfAllShardsSkipsThoseThatAreThereAndStopsAtAFailure(t *testing.T) 
 	}
 }
 
+func TestAFlipToAnIsolatedOwnerSaysThatItMayHaveBeenReplaced(t *testing.T) {
+	f := newFake(t)
+	f.show(healthy(2))
+	f.answer("ClusterService/Ownership", &watershedv1.OwnershipResponse{Regions: []*watershedv1.ShardOwnership{
+		{Region: "eu-west", Owner: "eu-west", Standing: "owning"}, {Region: "ap-south", Note: "cannot be reached"},
+	}})
+	f.post(actionPath("flip?to=eu-west"), nil).expect(t, http.StatusOK, "outcome", "Skipped 2 shards whose last known owner is eu-west")
+}
+
 func TestAFlipAfterWhichRowsWouldWaitIsRefused(t *testing.T) {
 	f := newFake(t)
 	f.answer("OverviewService/Readiness", &watershedv1.ReadinessResponse{Regions: []*watershedv1.RegionReadiness{

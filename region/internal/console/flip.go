@@ -57,10 +57,14 @@ var flip = action{watershedv1.ClusterService_Flip_FullMethodName, func(v *visit)
 			if err := v.checkReady(to); err != nil {
 				return "", err
 			}
-			flipped, err := v.flipAll(first, end, to)
+			flipped, unconfirmed, err := v.flipAll(first, end, to)
 			if err != nil {
 				s := status.Convert(err)
 				return "", status.Errorf(s.Code(), "Flipped %s, and then stopped. %s", plural(flipped, "shard"), s.Message())
+			}
+			if unconfirmed > 0 {
+				return fmt.Sprintf("Flipped %s. Skipped %s whose last known owner is %s, but that region may be down or have been replaced: "+
+					"not all regions respond. Repeat the flip when they do.", plural(flipped, "shard"), plural(unconfirmed, "shard"), to), nil
 			}
 			return fmt.Sprintf("%s owns %s now. Flipped %s.", to, what, plural(flipped, "shard")), nil
 		},
@@ -77,9 +81,10 @@ func (v *visit) checkReady(to string) error {
 	return err
 }
 
-// flipAll flips the shards from first up to end, until one fails. It returns how many have changed hands.
-func (v *visit) flipAll(first, end int, to string) (int64, error) {
-	var flipped atomic.Int64
+// flipAll flips the shards from first up to end, until one fails. It returns how many have changed hands, and how many it
+// skipped without a confirmation of their owner.
+func (v *visit) flipAll(first, end int, to string) (int64, int64, error) {
+	var flipped, unconfirmed atomic.Int64
 	flipping, until := errgroup.WithContext(v.ctx)
 	flipping.SetLimit(flipsAtOnce)
 	for shard := first; shard < end; shard++ {
@@ -87,22 +92,28 @@ func (v *visit) flipAll(first, end int, to string) (int64, error) {
 			if err := until.Err(); err != nil { // the first error is the one that counts
 				return status.FromContextError(err).Err()
 			}
-			moved, err := v.flipOne(uint32(shard), to)
+			// The overview may be a second old.
+			views, err := v.cluster().Ownership(v.ctx, &watershedv1.OwnershipRequest{Shard: uint32(shard)})
+			if err != nil {
+				return err
+			}
+			moved, err := v.flipOne(uint32(shard), to, views)
 			if moved {
 				flipped.Add(1)
+			} else if err == nil && client.OwnerUnconfirmed(views) {
+				unconfirmed.Add(1)
 			}
 			return err
 		})
 	}
 	err := flipping.Wait()
-	return flipped.Load(), err
+	return flipped.Load(), unconfirmed.Load(), err
 }
 
-// flipOne asks for the owner first: the overview may be a second old, and a needless flip would be an error in the audit log.
-func (v *visit) flipOne(shard uint32, to string) (moved bool, _ error) {
-	views, err := v.cluster().Ownership(v.ctx, &watershedv1.OwnershipRequest{Shard: shard})
-	if err != nil || client.Owns(views, to) {
-		return false, err
+// flipOne skips a shard that the region owns, since a needless flip would be an error in the audit log.
+func (v *visit) flipOne(shard uint32, to string, views *watershedv1.OwnershipResponse) (moved bool, _ error) {
+	if client.Owns(views, to) {
+		return false, nil
 	}
 	out, err := v.cluster().Flip(v.ctx, &watershedv1.FlipRequest{Shard: shard, To: to})
 	if client.IsOwner(err) { // somebody else was faster
