@@ -113,7 +113,8 @@ func TestARowThatTheBrokerRefusesFailsTheCommit(t *testing.T) {
 	namespace := b.Namespace(t)
 	b.Do(t, http.MethodPut, "persistent/"+namespace+"/rows", "")
 	var note strings.Builder
-	for n := uint64(1); note.Len() < 8<<20; n *= 6364136223846793005 { // compression gains nothing
+	// The message has the key twice, and must stay below maxUnconfirmed, or Write already waits for the broker.
+	for n := uint64(1); note.Len() < 6<<20; n *= 6364136223846793005 { // compression gains nothing
 		fmt.Fprintf(&note, "%x", n)
 	}
 	if err := sendKeyed(t, opener(t, sinks.Target{"url": secret(t, b.URL()+"/"+namespace)}), note.String(), ""); err == nil {
