@@ -86,11 +86,16 @@ func TestLargeSetsCountAlikeInParts(t *testing.T) {
 		s.visit("b", "small", 0, 10)
 		s.write()
 		s.visit("a", "large", 59_900, 60_200) // these stay in memory
-		all, parted := s.visitors()
-		one, _ := s.visitors(keyOf("large"))
-		if !slices.Equal(all, want) || !slices.Equal(one, want[:1]) || parted != c.parted {
-			t.Errorf("%+v: %q and %q, from %d slots with parts", c, all, one, parted)
+		check := func(how string) {
+			all, parted := s.visitors()
+			one, _ := s.visitors(keyOf("large"))
+			if !slices.Equal(all, want) || !slices.Equal(one, want[:1]) || parted != c.parted {
+				t.Errorf("%+v, %s: %q and %q, from %d slots with parts", c, how, all, one, parted)
+			}
 		}
+		check("with totals")
+		s.totals.Close() // as if memory had no room for them
+		check("without totals")
 	}
 }
 
