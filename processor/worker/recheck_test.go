@@ -72,8 +72,8 @@ func TestAStoppedSourceResumesWhenItsLogFitsTheFurthestShard(t *testing.T) {
 	})
 }
 
-// The log has to fit the least advanced shard too: otherwise its source would continue, and be stopped again at once.
-func TestASourceStaysStoppedUnlessItsLogFitsTheLastShardToo(t *testing.T) {
+// The log has to fit the least and the most advanced shard: otherwise its source would continue, and be stopped again at once.
+func TestASourceStaysStoppedUnlessItsLogFitsAllShards(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(10, event)
@@ -95,8 +95,16 @@ func TestASourceStaysStoppedUnlessItsLogFitsTheLastShardToo(t *testing.T) {
 	if err := f.fits(t.Context(), b.client, s); err != nil {
 		t.Errorf("it fits both shards: %v", err)
 	}
-	b.region.shards[1].points[s.ID] = s.First.After(2, crdt.Hash{1}, 5, crdt.Counted)
-	if err := f.fits(t.Context(), b.client, s); !errors.Is(err, log.ErrRewritten) {
-		t.Errorf("got %v, want %v", err, log.ErrRewritten)
+	fitting := b.region.shards[0].points[s.ID]
+	for name, points := range map[string][]crdt.Point{
+		"least": {fitting, s.First.After(2, crdt.Hash{1}, 5, crdt.Counted)},
+		"most":  {s.First, s.First.After(4, crdt.Hash{1}, 5, crdt.Counted)},
+	} {
+		for shard, point := range points {
+			b.region.shards[shard].points[s.ID] = point
+		}
+		if err := f.fits(t.Context(), b.client, s); !errors.Is(err, log.ErrRewritten) {
+			t.Errorf("the %s advanced shard has read another record: got %v, want %v", name, err, log.ErrRewritten)
+		}
 	}
 }
