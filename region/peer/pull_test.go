@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -104,10 +105,14 @@ func TestAnExpiryStaysInItsRegion(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j := begin(t, w)
 	a := peertest.Source("a", 0)
-	step := j.Step(a, "x", 0, 5, "k")
-	step.Expiry = &crdt.Expiry{Horizon: crdt.MinTime}
-	w.Region("a").Must(&shard.Raise{Format: format.Expiry}, step)
-	w.Region("b").AwaitOffset(j, a, 5)
+	w.Region("a").Must(&shard.Raise{Format: format.Expiry})
+	for i, key := range []string{"k", strings.Repeat("k", 500)} { // only the small command is packed, which encodes it anew
+		from := int64(5 * i)
+		step := j.Step(a, "x", from, from+5, key)
+		step.Expiry = &crdt.Expiry{Horizon: crdt.MinTime}
+		w.Region("a").Must(step)
+		w.Region("b").AwaitOffset(j, a, from+5)
+	}
 	if v := w.Region("b").Shard.Peers()[0]; v.Joined > 0 {
 		t.Error("region b took state where the log had all")
 	}
