@@ -316,6 +316,15 @@ func TestASwitchThatASuccessorNeverHeardOfIsUndone(t *testing.T) {
 	r.readBoth(500, 1500)
 	r.closed(r.a, "old")
 	r.closed(r.b, "old")
+	replay := r.feeds[1][1]
+	until(t, "region a to have all that b has replayed", func(context.Context) error { // or it refuses a switch without b
+		for id := range replay.at {
+			if w := r.a.nodes[0].node.env.Router.State(id).Generation(replay.id).Watermark; w < 1500 {
+				return fmt.Errorf("shard %d has the watermark %d", id, w)
+			}
+		}
+		return nil
+	})
 	before := r.lineage(r.b).At
 	r.b.stop(0)
 	out := r.must(r.a, &watershedv1.SwitchRequest{To: "toy-v2", Without: []string{"b"}})
