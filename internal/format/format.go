@@ -101,4 +101,5 @@ var Commits = map[int]string{
 	15: "fd332c9",
 	16: "84d6e0e",
 	17: "cb6af059",
+	18: "aa47196d",
 }
