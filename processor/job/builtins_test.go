@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -28,16 +29,29 @@ func TestReleasedFormatsKeepTheirVersions(t *testing.T) {
 		7: "connect/1 envelope/2 explode/2 fold/2 format.avro/2 format.protobuf/2 row_order/1 sink.kafka.partition_by/1 syntax.aliases/1 syntax.lists/1",
 	}
 	for format := uint32(1); int(format) < len(brought); format++ {
-		var got []string
-		for _, p := range BuiltinsAt(format) {
-			if p.Format() == format {
-				got = append(got, fmt.Sprintf("%s/%d", p.Name, p.Version))
-			}
-		}
-		if got := strings.Join(got, " "); got != brought[format] {
+		if got := broughtBy(format); got != brought[format] {
 			t.Errorf("format %d brings\n%s, want\n%s", format, got, brought[format])
 		}
 	}
+	checksums := map[uint32]uint32{
+		8: 0x78cefd8d, 9: 0xa501942e, 10: 0xf81df37f, 11: 0x00000000, 12: 0x004a463c, 13: 0xea076902,
+		14: 0x1ef46258, 15: 0x00000000, 16: 0xba033503, 17: 0x1ab21b20, 18: 0xde26adec,
+	}
+	for format, want := range checksums {
+		if got := crc32.ChecksumIEEE([]byte(broughtBy(format))); got != want {
+			t.Errorf("format %d has the checksum %#08x, want %#08x. It now brings\n%s", format, got, want, broughtBy(format))
+		}
+	}
+}
+
+func broughtBy(format uint32) string {
+	var versions []string
+	for _, p := range BuiltinsAt(format) {
+		if p.Format() == format {
+			versions = append(versions, fmt.Sprintf("%s/%d", p.Name, p.Version))
+		}
+	}
+	return strings.Join(versions, " ")
 }
 
 func TestEveryBuiltinHasARow(t *testing.T) {

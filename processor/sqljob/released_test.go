@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"hash/crc32"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
@@ -37,10 +39,14 @@ func sampleTexts(t *testing.T) (texts []string) {
 	return texts
 }
 
-// Each line of testdata/released has the checksum of a text, and those of its job files in each release. Newer texts are not in it.
+// Each line of testdata/released has the checksum of a text, and those of its job files in each release and edition. Newer texts are not in it.
 func TestReleasedVersionsKeepTheirBytes(t *testing.T) {
 	const name = "testdata/released"
 	frozen := read(t, name)
+	releases := []struct {
+		version translation.Version
+		edition edition.Edition
+	}{{translation.FourthRelease, ""}, {translation.FifthRelease, ""}, {translation.SixthRelease, ""}, {translation.SixthRelease, edition.Of2027}}
 	var lines []string
 	for _, text := range sampleTexts(t) {
 		line := fmt.Sprintf("%08x:", crc32.ChecksumIEEE([]byte(text)))
@@ -48,15 +54,22 @@ func TestReleasedVersionsKeepTheirBytes(t *testing.T) {
 		if !known && !*freeze {
 			continue
 		}
-		for i, v := range []translation.Version{translation.FourthRelease, translation.FifthRelease} {
-			files, err := openEach(t.Context(), "x.sql", []byte(text), beside, func(r result) (*File, error) { return r.open(version{Version: v}) })
+		for i, release := range releases {
+			v := version{Version: release.version}
+			if !slices.Contains(versionsOf(text), v) {
+				t.Fatalf("a running job of version %d is not recognized", v.Version)
+			}
+			files, err := openEach(t.Context(), "x.sql", []byte(text), beside, func(r result) (*File, error) {
+				r.edition = cmp.Or(r.edition, release.edition)
+				return r.open(v)
+			})
 			var all []byte
 			for _, f := range files {
 				all = append(all, f.Translation()...)
 			}
 			sum := fmt.Sprintf("%08x", crc32.ChecksumIEEE(all))
 			if !*freeze && sum != strings.Fields(rest)[i] {
-				t.Errorf("version %d has changed for\n%s\nIt now gives\n%s%v", v, text, all, err)
+				t.Errorf("%+v has changed for\n%s\nIt now gives\n%s%v", release, text, all, err)
 			}
 			line += " " + sum
 		}

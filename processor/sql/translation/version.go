@@ -1,7 +1,7 @@
 // Package translation numbers the versions in which SQL is translated into job files, and names what each one has added.
 //
 // A running job must apply again with a later build, so what a released version writes for a text never changes. A correction is a
-// Feature of the Newest version. The package is pure.
+// Feature of a version that no release has. The package is pure.
 package translation
 
 // Version is a version of the whole translation: of a dialect's statements, of expressions, and of the plan. Jobs record it.
@@ -12,7 +12,9 @@ const (
 	ThirdRelease  Version = 1 // it has no scripts of other engines
 	FourthRelease Version = 5
 	FifthRelease  Version = 6
-	Newest        Version = 7
+	SixthRelease  Version = 7
+
+	Newest = SixthRelease
 )
 
 // Feature is a rule of the translation. Its value is the first version that has it.
