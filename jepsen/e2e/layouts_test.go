@@ -16,9 +16,12 @@ import (
 
 var (
 	recordRelease = flag.String("layouts.record", "", "the release whose layouts to record, from the binary in "+binaryEnv)
+	recordEdition = flag.String("layouts.edition", "", "the edition in which to record them")
 
 	// layoutReleases are in order. Each has a recording in layoutData, and a directory with the job files that it is the first to run.
-	layoutReleases = []string{"8bd1cb2", "a4078d4", "139ff7e5", "23dfad1a", "cb6af059"}
+	layoutReleases = []string{"8bd1cb2", "a4078d4", "139ff7e5", "23dfad1a", "cb6af059", "aa47196d"}
+	// layoutEditions names the release that brought each edition. That and each later one also have a recording in the edition.
+	layoutEditions = map[string]string{"2027": "aa47196d"}
 )
 
 const layoutData = "testdata/layouts/"
@@ -31,21 +34,21 @@ func hasFeaturesOf(release, other string) bool {
 // A recording never changes to make this test pass: a different layout needs a new option. To record a new release, or a new job file with
 // each release that runs it:
 //
-//	WATERSHED_BINARY=/path/of/release go test ./jepsen/e2e -run TestOutputLayoutsMatchEachRelease -layouts.record COMMIT
+//	WATERSHED_BINARY=/path/of/release go test ./jepsen/e2e -run TestOutputLayoutsMatchEachRelease -layouts.record COMMIT [-layouts.edition YEAR]
 func TestOutputLayoutsMatchEachRelease(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	if *recordRelease != "" {
-		recordLayouts(t, *recordRelease)
+		recordLayouts(t, *recordRelease, *recordEdition)
 		return
 	}
-	compare := func(t *testing.T, releases []string, flags ...string) {
+	compare := func(t *testing.T, releases []string, edition string, flags ...string) {
 		t.Parallel()
 		newest := releases[len(releases)-1]
-		d := startLayoutDev(t, newest, flags...)
+		d := startLayoutDev(t, newest, append(flags, editionFlags(edition)...)...)
 		readers := d.applyCorpus(newest)
 		for _, release := range releases {
-			recorded := recordedLayouts(t, release)
+			recorded := recordedLayouts(t, recordingOf(release, edition))
 			if d.pulsar == nil {
 				maps.DeleteFunc(recorded, func(name, _ string) bool { return strings.HasSuffix(name, " in pulsar") })
 			}
@@ -56,9 +59,27 @@ func TestOutputLayoutsMatchEachRelease(t *testing.T) {
 		}
 	}
 	t.Run("default", func(t *testing.T) {
-		compare(t, lists.Filter(layoutReleases, func(release string) bool { return release != "139ff7e5" }))
+		compare(t, lists.Filter(layoutReleases, func(release string) bool { return release != "139ff7e5" }), "")
 	})
-	t.Run("139ff7e5", func(t *testing.T) { compare(t, layoutReleases[:3], "--compatibility", "139ff7e5") })
+	t.Run("139ff7e5", func(t *testing.T) { compare(t, layoutReleases[:3], "", "--compatibility", "139ff7e5") })
+	for edition, since := range layoutEditions {
+		t.Run(edition, func(t *testing.T) { compare(t, layoutReleases[slices.Index(layoutReleases, since):], edition) })
+	}
+}
+
+func editionFlags(edition string) []string {
+	if edition == "" {
+		return nil
+	}
+	return []string{"--edition", edition}
+}
+
+// recordingOf returns the file with a release's layouts in an edition, or without one.
+func recordingOf(release, edition string) string {
+	if edition == "" {
+		return layoutData + release + ".txt"
+	}
+	return layoutData + release + "-" + edition + ".txt"
 }
 
 // Each job has one sink, so only that sink's target can tell the layout.
@@ -139,21 +160,21 @@ func awaitLayouts(t *testing.T, release string, readers layoutReaders, want map[
 	})
 }
 
-func recordLayouts(t *testing.T, release string) {
+func recordLayouts(t *testing.T, release, edition string) {
 	if os.Getenv(binaryEnv) == "" || !slices.Contains(layoutReleases, release) {
 		t.Fatalf("want one of %v, with its binary in %s", layoutReleases, binaryEnv)
 	}
-	all := recordedLayouts(t, release) // those of Pulsar stay if there is no broker
-	maps.Copy(all, startLayoutDev(t, release).applyCorpus(release).settled(t))
+	all := recordedLayouts(t, recordingOf(release, edition)) // those of Pulsar stay if there is no broker
+	maps.Copy(all, startLayoutDev(t, release, editionFlags(edition)...).applyCorpus(release).settled(t))
 	var text []byte
 	for _, name := range lists.SortedKeys(all) {
 		text = fmt.Appendf(text, "%s\t%s\n", name, all[name])
 	}
-	noError(t, os.WriteFile(layoutData+release+".txt", text, 0o644))
+	noError(t, os.WriteFile(recordingOf(release, edition), text, 0o644))
 }
 
-func recordedLayouts(t *testing.T, release string) map[string]string {
-	text, err := os.ReadFile(layoutData + release + ".txt")
+func recordedLayouts(t *testing.T, recording string) map[string]string {
+	text, err := os.ReadFile(recording)
 	if *recordRelease == "" || !os.IsNotExist(err) {
 		noError(t, err)
 	}
@@ -183,6 +204,9 @@ func (d *layoutDev) applyCorpus(release string) layoutReaders {
 		sinks := d.sinks(release)
 		if hasFeaturesOf(since, "23dfad1a") {
 			sinks = append(sinks, d.flatSinks()...)
+		}
+		if hasFeaturesOf(since, "aa47196d") {
+			sinks = append(sinks, layoutSink{"flatfiles", "files", "target=lake path=JOB-flatfiles every=1s form=append", d.inParquet})
 		}
 		for _, e := range entries {
 			d.job("apply", d.prepare(e.Name(), layoutFile(d.t, since+"/"+e.Name()), readers, sinks...))
