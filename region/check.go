@@ -1,8 +1,11 @@
 package region
 
 import (
+	"context"
+
 	"google.golang.org/protobuf/proto"
 
+	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/datadir"
@@ -10,6 +13,14 @@ import (
 
 // TryData returns why a node would refuse its data folder. It changes nothing, and the node may be running.
 func TryData(c config.Config) error { return datadir.Try(c) }
+
+// check implements service.Options.Check.
+func (n *Node) check(ctx context.Context) *reportv1.Checks {
+	if n.o.Parts.Check == nil {
+		return nil
+	}
+	return n.o.Parts.Check(ctx, n.env)
+}
 
 // LastResidency returns the residency rules with which a node was last started, or nil if its data folder does not say.
 func LastResidency(c config.Config) *watershedv1.Region {

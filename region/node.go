@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -82,6 +83,8 @@ type Parts struct {
 	Folds Folds
 	// Held, if set, lists what the parts can't do although the node is ready, for people.
 	Held func() []string
+	// Check, if set, tries the services that the configuration in force names.
+	Check func(ctx context.Context, env *Env) *reportv1.Checks
 	// Run lists what runs for as long as the node does, such as its worker. An error, or a return before ctx ends, ends
 	// the node.
 	Run []func(ctx context.Context, env *Env) error
@@ -283,7 +286,7 @@ func (n *Node) wire() (err error) {
 	}
 	o.Layouts, _ = n.o.Parts.Sinks.(emit.Inspector)
 	o.Rules = n.rules
-	o.TrySink = n.o.Parts.trySink
+	o.TrySink, o.Check = n.o.Parts.trySink, n.check
 	o.Logs, _ = n.o.Parts.Logs.(standby.Logs)
 	o.Audit = audit.Options{Logs: n.o.Parts.Reread, Dir: filepath.Join(c.Data, datadir.RecountFolder), Room: n.disk.Room, Fatal: n.o.Fatal,
 		Every: n.o.AuditEvery}

@@ -39,7 +39,11 @@ func (s reportService) Node(ctx context.Context, in *reportv1.ReportRequest) (*r
 	if err := s.checkReportRequest(in); err != nil {
 		return nil, err
 	}
-	return s.Reporter.report(ctx, in)
+	out, err := s.Reporter.report(ctx, in)
+	if err == nil && in.GetChecks() && s.o.Check != nil {
+		out.Checks = s.o.Check(ctx)
+	}
+	return out, err
 }
 
 // Region implements the service.
@@ -48,6 +52,7 @@ func (s reportService) Region(ctx context.Context, in *reportv1.ReportRequest) (
 		return nil, err
 	}
 	in.Costs, in.Queries = nil, false // these stay in the region: a query may quote keys of a regional job
+	in.Checks = false
 	return s.collectOwnRegion(ctx, in), nil
 }
 

@@ -108,6 +108,8 @@ type Options struct {
 	// TrySink returns why this node could not write to a sink, as emit.Trier does. It may be nil, and so may Logs.
 	TrySink func(context.Context, emit.Spec) error
 	Logs    standby.Logs
+	// Check tries the services that the configuration in force names. It may be nil.
+	Check func(context.Context) *reportv1.Checks
 	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
 	Places    func(job.Sink) string
 	Carrier   *carrier.Carrier

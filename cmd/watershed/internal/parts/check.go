@@ -79,9 +79,7 @@ func CheckNode(ctx context.Context, c config.Config) []Outcome {
 			all.add("residency", func(ctx context.Context) error { return tryResidency(ctx, c, guard) })
 		}
 	}
-	if c.Access != nil && c.Access.OIDC != nil {
-		all.add("access.oidc", func(ctx context.Context) error { return access.TryProvider(ctx, c) })
-	}
+	all.addProvider(c)
 	if !c.Witness() {
 		n := New(c, nil, hclog.NewNullLogger())
 		defer n.Close()
@@ -101,8 +99,14 @@ func (cs *checks) addNodes(c config.Config, id *secure.Identity) {
 	}
 }
 
+func (cs *checks) addProvider(c config.Config) {
+	if c.Access != nil && c.Access.OIDC != nil {
+		cs.add("access.oidc", func(ctx context.Context) error { return access.TryProvider(ctx, c) })
+	}
+}
+
 func (cs *checks) addParts(n *Node) {
-	c := n.config
+	c := *n.inForce.Load()
 	cs.add(logName(c.Pulsar), func(ctx context.Context) error { return tryLogin(ctx, c.Kafka, c.Pulsar) })
 	for i, r := range c.SchemaRegistries {
 		cs.add(fmt.Sprintf("schema_registries[%d]", i), func(ctx context.Context) error { return tryRegistry(ctx, r) })
@@ -119,7 +123,7 @@ func (cs *checks) addParts(n *Node) {
 			cs.add("targets."+kind.Name+" "+t.Name, func(ctx context.Context) error { return opener.Ping(ctx, t.Name) })
 		}
 	}
-	for i, p := range n.processors.entries {
+	for i, p := range *n.processors.listed.Load() {
 		cs.add(fmt.Sprintf("processors[%d]", i), func(ctx context.Context) error {
 			_, err := p.Describe(ctx)
 			return err

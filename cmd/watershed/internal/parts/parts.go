@@ -60,12 +60,12 @@ func New(c config.Config, file *File, logger hclog.Logger) *Node {
 // Parts returns the parts in the form that a node needs. A witness region only follows its file.
 func (n *Node) Parts() region.Parts {
 	if n.config.Witness() {
-		return region.Parts{Run: []func(context.Context, *region.Env) error{n.followFile}}
+		return region.Parts{Run: []func(context.Context, *region.Env) error{n.followFile}, Check: n.check}
 	}
 	return region.Parts{
 		Logs: n.kafka, Ends: n.kafka, Prove: n.prove, Reread: rereader{n}, Functions: n.processors.Check, Folds: n.processors, Held: n.kafka.Held,
 		Run: []func(context.Context, *region.Env) error{n.work, n.watchKafka, n.keepCursorsApart, n.followFile}, Sinks: n.sinks,
-		InForce: n.inForce.Load,
+		InForce: n.inForce.Load, Check: n.check,
 	}
 }
 

@@ -25,7 +25,8 @@ import (
 // processors are the programs whose functions jobs may call. One goroutine calls list and prune.
 type processors struct {
 	remote.Roster
-	entries []*entry // as in the file
+	entries []*entry                   // as in the file
+	listed  atomic.Pointer[remote.Set] // their processors, for other goroutines
 	guard   *remote.MemoryGuard
 	logger  hclog.Logger
 	hourly  clock.LogLimiter
@@ -65,7 +66,9 @@ func (ps *processors) list(configs []config.Processor) {
 		before[i].number.Store(int64(number))
 		ps.entries, before = append(ps.entries, before[i]), slices.Delete(before, i, i+1)
 	}
-	ps.List(lists.Map(ps.entries, func(e *entry) *remote.Processor { return e.Processor }))
+	listed := remote.Set(lists.Map(ps.entries, func(e *entry) *remote.Processor { return e.Processor }))
+	ps.listed.Store(&listed)
+	ps.List(listed)
 }
 
 // start starts a program. It gets only PATH and pass_env from the node's environment: anything else would differ between nodes, and

@@ -34,6 +34,7 @@ type ReportRequest struct {
 	Costs         *v1.CostsRequest       `protobuf:"bytes,7,opt,name=costs,proto3" json:"costs,omitempty"`                                      // only within a region; histories end at figures_end_ms
 	Queries       bool                   `protobuf:"varint,8,opt,name=queries,proto3" json:"queries,omitempty"`                                 // only within a region
 	Load          bool                   `protobuf:"varint,9,opt,name=load,proto3" json:"load,omitempty"`
+	Checks        bool                   `protobuf:"varint,60,opt,name=checks,proto3" json:"checks,omitempty"`                                      // only from a single node; it may take as long as `node --check`
 	TokensDigest  *string                `protobuf:"bytes,50,opt,name=tokens_digest,json=tokensDigest,proto3,oneof" json:"tokens_digest,omitempty"` // asks for Tokens; it is that of the asking node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -132,6 +133,13 @@ func (x *ReportRequest) GetLoad() bool {
 	return false
 }
 
+func (x *ReportRequest) GetChecks() bool {
+	if x != nil {
+		return x.Checks
+	}
+	return false
+}
+
 func (x *ReportRequest) GetTokensDigest() string {
 	if x != nil && x.TokensDigest != nil {
 		return *x.TokensDigest
@@ -204,6 +212,7 @@ type NodeReport struct {
 	Queries       *v1.QueriesResponse    `protobuf:"bytes,9,opt,name=queries,proto3" json:"queries,omitempty"` // only queries; unset from older builds
 	Load          *Load                  `protobuf:"bytes,10,opt,name=load,proto3" json:"load,omitempty"`      // unset from older builds
 	Tokens        *Tokens                `protobuf:"bytes,50,opt,name=tokens,proto3" json:"tokens,omitempty"`  // unset from older builds
+	Checks        *Checks                `protobuf:"bytes,60,opt,name=checks,proto3" json:"checks,omitempty"`  // unset from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -315,6 +324,127 @@ func (x *NodeReport) GetTokens() *Tokens {
 	return nil
 }
 
+func (x *NodeReport) GetChecks() *Checks {
+	if x != nil {
+		return x.Checks
+	}
+	return nil
+}
+
+// Checks says how a running node fares with the services that its configuration in force names.
+type Checks struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Checks []*Check               `protobuf:"bytes,1,rep,name=checks,proto3" json:"checks,omitempty"`
+	// What the file WATERSHED_SECRETS_VERSION_FILE held during the checks. It names the version of the files with the node's secrets.
+	SecretsVersion string `protobuf:"bytes,2,opt,name=secrets_version,json=secretsVersion,proto3" json:"secrets_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Checks) Reset() {
+	*x = Checks{}
+	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Checks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Checks) ProtoMessage() {}
+
+func (x *Checks) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Checks.ProtoReflect.Descriptor instead.
+func (*Checks) Descriptor() ([]byte, []int) {
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Checks) GetChecks() []*Check {
+	if x != nil {
+		return x.Checks
+	}
+	return nil
+}
+
+func (x *Checks) GetSecretsVersion() string {
+	if x != nil {
+		return x.SecretsVersion
+	}
+	return ""
+}
+
+type Check struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	What          string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"`          // as `node --check` names it
+	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`        // empty if it has passed
+	Optional      bool                   `protobuf:"varint,3,opt,name=optional,proto3" json:"optional,omitempty"` // the configuration may be right although it fails, as with another region that does not run yet
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Check) Reset() {
+	*x = Check{}
+	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Check) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Check) ProtoMessage() {}
+
+func (x *Check) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Check.ProtoReflect.Descriptor instead.
+func (*Check) Descriptor() ([]byte, []int) {
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Check) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *Check) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *Check) GetOptional() bool {
+	if x != nil {
+		return x.Optional
+	}
+	return false
+}
+
 // Load is how busy a node has been over about the last minute.
 type Load struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -328,7 +458,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -340,7 +470,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[3]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -353,7 +483,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{3}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Load) GetCores() float64 {
@@ -400,7 +530,7 @@ type ShardLoad struct {
 
 func (x *ShardLoad) Reset() {
 	*x = ShardLoad{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -412,7 +542,7 @@ func (x *ShardLoad) String() string {
 func (*ShardLoad) ProtoMessage() {}
 
 func (x *ShardLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[4]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -425,7 +555,7 @@ func (x *ShardLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardLoad.ProtoReflect.Descriptor instead.
 func (*ShardLoad) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{4}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ShardLoad) GetGeneration() []byte {
@@ -490,7 +620,7 @@ type Tokens struct {
 
 func (x *Tokens) Reset() {
 	*x = Tokens{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -502,7 +632,7 @@ func (x *Tokens) String() string {
 func (*Tokens) ProtoMessage() {}
 
 func (x *Tokens) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[5]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -515,7 +645,7 @@ func (x *Tokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tokens.ProtoReflect.Descriptor instead.
 func (*Tokens) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{5}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Tokens) GetDigest() string {
@@ -564,7 +694,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +706,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[6]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +719,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{6}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Status) GetReplicas() []uint32 {
@@ -675,7 +805,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +817,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[7]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +830,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{7}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ShardStatus) GetShard() uint32 {
@@ -799,7 +929,7 @@ type JobStatus struct {
 
 func (x *JobStatus) Reset() {
 	*x = JobStatus{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +941,7 @@ func (x *JobStatus) String() string {
 func (*JobStatus) ProtoMessage() {}
 
 func (x *JobStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[8]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +954,7 @@ func (x *JobStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStatus.ProtoReflect.Descriptor instead.
 func (*JobStatus) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{8}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JobStatus) GetJob() *v1.JobOverview {
@@ -904,7 +1034,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[9]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -916,7 +1046,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[9]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -929,7 +1059,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{9}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Wait) GetShard() uint32 {
@@ -977,7 +1107,7 @@ type StoppedSource struct {
 
 func (x *StoppedSource) Reset() {
 	*x = StoppedSource{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[10]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -989,7 +1119,7 @@ func (x *StoppedSource) String() string {
 func (*StoppedSource) ProtoMessage() {}
 
 func (x *StoppedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[10]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1002,7 +1132,7 @@ func (x *StoppedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoppedSource.ProtoReflect.Descriptor instead.
 func (*StoppedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{10}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StoppedSource) GetSource() string {
@@ -1031,7 +1161,7 @@ type Trial struct {
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_watershed_report_v1_report_proto_msgTypes[11]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1173,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_report_v1_report_proto_msgTypes[11]
+	mi := &file_watershed_report_v1_report_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1186,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{11}
+	return file_watershed_report_v1_report_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Trial) GetObstacles() []*v1.Obstacle {
@@ -1077,7 +1207,7 @@ var File_watershed_report_v1_report_proto protoreflect.FileDescriptor
 
 const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\n" +
-	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\x97\x03\n" +
+	" watershed/report/v1/report.proto\x12\x13watershed.report.v1\x1a\x1awatershed/v1/cluster.proto\x1a\x16watershed/v1/job.proto\x1a\x1bwatershed/v1/overview.proto\"\xaf\x03\n" +
 	"\rReportRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -1090,12 +1220,13 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"freshTrial\x120\n" +
 	"\x05costs\x18\a \x01(\v2\x1a.watershed.v1.CostsRequestR\x05costs\x12\x18\n" +
 	"\aqueries\x18\b \x01(\bR\aqueries\x12\x12\n" +
-	"\x04load\x18\t \x01(\bR\x04load\x12(\n" +
+	"\x04load\x18\t \x01(\bR\x04load\x12\x16\n" +
+	"\x06checks\x18< \x01(\bR\x06checks\x12(\n" +
 	"\rtokens_digest\x182 \x01(\tH\x00R\ftokensDigest\x88\x01\x01B\x10\n" +
 	"\x0e_tokens_digest\"{\n" +
 	"\fRegionReport\x124\n" +
 	"\x06region\x18\x01 \x01(\v2\x1c.watershed.v1.RegionOverviewR\x06region\x125\n" +
-	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\xa3\x04\n" +
+	"\x05nodes\x18\x02 \x03(\v2\x1f.watershed.report.v1.NodeReportR\x05nodes\"\xd8\x04\n" +
 	"\n" +
 	"NodeReport\x12.\n" +
 	"\x04node\x18\x01 \x01(\v2\x1a.watershed.v1.NodeOverviewR\x04node\x123\n" +
@@ -1110,7 +1241,15 @@ const file_watershed_report_v1_report_proto_rawDesc = "" +
 	"\aqueries\x18\t \x01(\v2\x1d.watershed.v1.QueriesResponseR\aqueries\x12-\n" +
 	"\x04load\x18\n" +
 	" \x01(\v2\x19.watershed.report.v1.LoadR\x04load\x123\n" +
-	"\x06tokens\x182 \x01(\v2\x1b.watershed.report.v1.TokensR\x06tokens\"\x93\x01\n" +
+	"\x06tokens\x182 \x01(\v2\x1b.watershed.report.v1.TokensR\x06tokens\x123\n" +
+	"\x06checks\x18< \x01(\v2\x1b.watershed.report.v1.ChecksR\x06checks\"e\n" +
+	"\x06Checks\x122\n" +
+	"\x06checks\x18\x01 \x03(\v2\x1a.watershed.report.v1.CheckR\x06checks\x12'\n" +
+	"\x0fsecrets_version\x18\x02 \x01(\tR\x0esecretsVersion\"M\n" +
+	"\x05Check\x12\x12\n" +
+	"\x04what\x18\x01 \x01(\tR\x04what\x12\x14\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
+	"\boptional\x18\x03 \x01(\bR\boptional\"\x93\x01\n" +
 	"\x04Load\x12\x14\n" +
 	"\x05cores\x18\x01 \x01(\x01R\x05cores\x12\x1d\n" +
 	"\n" +
@@ -1204,76 +1343,80 @@ func file_watershed_report_v1_report_proto_rawDescGZIP() []byte {
 	return file_watershed_report_v1_report_proto_rawDescData
 }
 
-var file_watershed_report_v1_report_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_watershed_report_v1_report_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_watershed_report_v1_report_proto_goTypes = []any{
 	(*ReportRequest)(nil),      // 0: watershed.report.v1.ReportRequest
 	(*RegionReport)(nil),       // 1: watershed.report.v1.RegionReport
 	(*NodeReport)(nil),         // 2: watershed.report.v1.NodeReport
-	(*Load)(nil),               // 3: watershed.report.v1.Load
-	(*ShardLoad)(nil),          // 4: watershed.report.v1.ShardLoad
-	(*Tokens)(nil),             // 5: watershed.report.v1.Tokens
-	(*Status)(nil),             // 6: watershed.report.v1.Status
-	(*ShardStatus)(nil),        // 7: watershed.report.v1.ShardStatus
-	(*JobStatus)(nil),          // 8: watershed.report.v1.JobStatus
-	(*Wait)(nil),               // 9: watershed.report.v1.Wait
-	(*StoppedSource)(nil),      // 10: watershed.report.v1.StoppedSource
-	(*Trial)(nil),              // 11: watershed.report.v1.Trial
-	nil,                        // 12: watershed.report.v1.Tokens.SubjectsEntry
-	(*v1.EventsRequest)(nil),   // 13: watershed.v1.EventsRequest
-	(*v1.FiguresRequest)(nil),  // 14: watershed.v1.FiguresRequest
-	(*v1.CostsRequest)(nil),    // 15: watershed.v1.CostsRequest
-	(*v1.RegionOverview)(nil),  // 16: watershed.v1.RegionOverview
-	(*v1.NodeOverview)(nil),    // 17: watershed.v1.NodeOverview
-	(*v1.Event)(nil),           // 18: watershed.v1.Event
-	(*v1.Figure)(nil),          // 19: watershed.v1.Figure
-	(*v1.CostsResponse)(nil),   // 20: watershed.v1.CostsResponse
-	(*v1.QueriesResponse)(nil), // 21: watershed.v1.QueriesResponse
-	(*v1.RegionLink)(nil),      // 22: watershed.v1.RegionLink
-	(*v1.Damage)(nil),          // 23: watershed.v1.Damage
-	(*v1.TableOverview)(nil),   // 24: watershed.v1.TableOverview
-	(*v1.JobOverview)(nil),     // 25: watershed.v1.JobOverview
-	(*v1.Stall)(nil),           // 26: watershed.v1.Stall
-	(*v1.Obstacle)(nil),        // 27: watershed.v1.Obstacle
-	(*v1.ConsumerGroup)(nil),   // 28: watershed.v1.ConsumerGroup
+	(*Checks)(nil),             // 3: watershed.report.v1.Checks
+	(*Check)(nil),              // 4: watershed.report.v1.Check
+	(*Load)(nil),               // 5: watershed.report.v1.Load
+	(*ShardLoad)(nil),          // 6: watershed.report.v1.ShardLoad
+	(*Tokens)(nil),             // 7: watershed.report.v1.Tokens
+	(*Status)(nil),             // 8: watershed.report.v1.Status
+	(*ShardStatus)(nil),        // 9: watershed.report.v1.ShardStatus
+	(*JobStatus)(nil),          // 10: watershed.report.v1.JobStatus
+	(*Wait)(nil),               // 11: watershed.report.v1.Wait
+	(*StoppedSource)(nil),      // 12: watershed.report.v1.StoppedSource
+	(*Trial)(nil),              // 13: watershed.report.v1.Trial
+	nil,                        // 14: watershed.report.v1.Tokens.SubjectsEntry
+	(*v1.EventsRequest)(nil),   // 15: watershed.v1.EventsRequest
+	(*v1.FiguresRequest)(nil),  // 16: watershed.v1.FiguresRequest
+	(*v1.CostsRequest)(nil),    // 17: watershed.v1.CostsRequest
+	(*v1.RegionOverview)(nil),  // 18: watershed.v1.RegionOverview
+	(*v1.NodeOverview)(nil),    // 19: watershed.v1.NodeOverview
+	(*v1.Event)(nil),           // 20: watershed.v1.Event
+	(*v1.Figure)(nil),          // 21: watershed.v1.Figure
+	(*v1.CostsResponse)(nil),   // 22: watershed.v1.CostsResponse
+	(*v1.QueriesResponse)(nil), // 23: watershed.v1.QueriesResponse
+	(*v1.RegionLink)(nil),      // 24: watershed.v1.RegionLink
+	(*v1.Damage)(nil),          // 25: watershed.v1.Damage
+	(*v1.TableOverview)(nil),   // 26: watershed.v1.TableOverview
+	(*v1.JobOverview)(nil),     // 27: watershed.v1.JobOverview
+	(*v1.Stall)(nil),           // 28: watershed.v1.Stall
+	(*v1.Obstacle)(nil),        // 29: watershed.v1.Obstacle
+	(*v1.ConsumerGroup)(nil),   // 30: watershed.v1.ConsumerGroup
 }
 var file_watershed_report_v1_report_proto_depIdxs = []int32{
-	13, // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
-	14, // 1: watershed.report.v1.ReportRequest.figures:type_name -> watershed.v1.FiguresRequest
-	15, // 2: watershed.report.v1.ReportRequest.costs:type_name -> watershed.v1.CostsRequest
-	16, // 3: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
+	15, // 0: watershed.report.v1.ReportRequest.events:type_name -> watershed.v1.EventsRequest
+	16, // 1: watershed.report.v1.ReportRequest.figures:type_name -> watershed.v1.FiguresRequest
+	17, // 2: watershed.report.v1.ReportRequest.costs:type_name -> watershed.v1.CostsRequest
+	18, // 3: watershed.report.v1.RegionReport.region:type_name -> watershed.v1.RegionOverview
 	2,  // 4: watershed.report.v1.RegionReport.nodes:type_name -> watershed.report.v1.NodeReport
-	17, // 5: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
-	6,  // 6: watershed.report.v1.NodeReport.status:type_name -> watershed.report.v1.Status
-	18, // 7: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
-	18, // 8: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
-	19, // 9: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
-	11, // 10: watershed.report.v1.NodeReport.trial:type_name -> watershed.report.v1.Trial
-	20, // 11: watershed.report.v1.NodeReport.costs:type_name -> watershed.v1.CostsResponse
-	21, // 12: watershed.report.v1.NodeReport.queries:type_name -> watershed.v1.QueriesResponse
-	3,  // 13: watershed.report.v1.NodeReport.load:type_name -> watershed.report.v1.Load
-	5,  // 14: watershed.report.v1.NodeReport.tokens:type_name -> watershed.report.v1.Tokens
-	4,  // 15: watershed.report.v1.Load.shards:type_name -> watershed.report.v1.ShardLoad
-	12, // 16: watershed.report.v1.Tokens.subjects:type_name -> watershed.report.v1.Tokens.SubjectsEntry
-	7,  // 17: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
-	22, // 18: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
-	23, // 19: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
-	8,  // 20: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
-	24, // 21: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
-	25, // 22: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
-	26, // 23: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
-	9,  // 24: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
-	10, // 25: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
-	27, // 26: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
-	28, // 27: watershed.report.v1.Trial.groups:type_name -> watershed.v1.ConsumerGroup
-	0,  // 28: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
-	0,  // 29: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
-	2,  // 30: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
-	1,  // 31: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
-	30, // [30:32] is the sub-list for method output_type
-	28, // [28:30] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	19, // 5: watershed.report.v1.NodeReport.node:type_name -> watershed.v1.NodeOverview
+	8,  // 6: watershed.report.v1.NodeReport.status:type_name -> watershed.report.v1.Status
+	20, // 7: watershed.report.v1.NodeReport.events:type_name -> watershed.v1.Event
+	20, // 8: watershed.report.v1.NodeReport.last_call:type_name -> watershed.v1.Event
+	21, // 9: watershed.report.v1.NodeReport.figures:type_name -> watershed.v1.Figure
+	13, // 10: watershed.report.v1.NodeReport.trial:type_name -> watershed.report.v1.Trial
+	22, // 11: watershed.report.v1.NodeReport.costs:type_name -> watershed.v1.CostsResponse
+	23, // 12: watershed.report.v1.NodeReport.queries:type_name -> watershed.v1.QueriesResponse
+	5,  // 13: watershed.report.v1.NodeReport.load:type_name -> watershed.report.v1.Load
+	7,  // 14: watershed.report.v1.NodeReport.tokens:type_name -> watershed.report.v1.Tokens
+	3,  // 15: watershed.report.v1.NodeReport.checks:type_name -> watershed.report.v1.Checks
+	4,  // 16: watershed.report.v1.Checks.checks:type_name -> watershed.report.v1.Check
+	6,  // 17: watershed.report.v1.Load.shards:type_name -> watershed.report.v1.ShardLoad
+	14, // 18: watershed.report.v1.Tokens.subjects:type_name -> watershed.report.v1.Tokens.SubjectsEntry
+	9,  // 19: watershed.report.v1.Status.shards:type_name -> watershed.report.v1.ShardStatus
+	24, // 20: watershed.report.v1.Status.links:type_name -> watershed.v1.RegionLink
+	25, // 21: watershed.report.v1.Status.damaged:type_name -> watershed.v1.Damage
+	10, // 22: watershed.report.v1.Status.jobs:type_name -> watershed.report.v1.JobStatus
+	26, // 23: watershed.report.v1.Status.tables:type_name -> watershed.v1.TableOverview
+	27, // 24: watershed.report.v1.JobStatus.job:type_name -> watershed.v1.JobOverview
+	28, // 25: watershed.report.v1.JobStatus.stalls:type_name -> watershed.v1.Stall
+	11, // 26: watershed.report.v1.JobStatus.waits:type_name -> watershed.report.v1.Wait
+	12, // 27: watershed.report.v1.JobStatus.stopped:type_name -> watershed.report.v1.StoppedSource
+	29, // 28: watershed.report.v1.Trial.obstacles:type_name -> watershed.v1.Obstacle
+	30, // 29: watershed.report.v1.Trial.groups:type_name -> watershed.v1.ConsumerGroup
+	0,  // 30: watershed.report.v1.ReportService.Node:input_type -> watershed.report.v1.ReportRequest
+	0,  // 31: watershed.report.v1.ReportService.Region:input_type -> watershed.report.v1.ReportRequest
+	2,  // 32: watershed.report.v1.ReportService.Node:output_type -> watershed.report.v1.NodeReport
+	1,  // 33: watershed.report.v1.ReportService.Region:output_type -> watershed.report.v1.RegionReport
+	32, // [32:34] is the sub-list for method output_type
+	30, // [30:32] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_watershed_report_v1_report_proto_init() }
@@ -1288,7 +1431,7 @@ func file_watershed_report_v1_report_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_report_v1_report_proto_rawDesc), len(file_watershed_report_v1_report_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
