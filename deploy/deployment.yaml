@@ -21,7 +21,7 @@ shards: 32
 #replication: 3
 
 # The memory limit of each node; 0B for none. Default: half of its machine's, unless you set worker.memory, store.cache or store.table;
-# 1800MiB for a pod
+# for a pod a tenth less than helm.resources.limits.memory, or 1800MiB
 #memory: 4GiB
 
 # What the ACLs allow. A name that ends with * stands for all that begin so. Default: none

@@ -80,10 +80,13 @@ func (b *builder) nodeFile(r *region, n *node) *yaml.Node {
 		file = merge(file, mapping("peers", config.Peers{Fixed: true}))
 	}
 	if r.Kubernetes != nil {
-		pod := mapping("data", dataHome+"/node", "advertise", advertise("{node}"+podDomain), "memory", "1800MiB", "log", config.Log{Format: "json"})
+		pod := mapping("data", dataHome+"/node", "advertise", advertise("{node}"+podDomain), "memory", podMemory, "log", config.Log{Format: "json"})
 		file = merge(without(file, "node"), pod)
 	}
 	file = merge(file, only(r.tree, settings...), only(n.tree, settings...))
+	if r.Kubernetes != nil {
+		file = b.withPodMemory(r, n, file)
+	}
 	if !r.Witness {
 		file = b.withEdition(file)
 	}

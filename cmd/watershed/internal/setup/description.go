@@ -32,9 +32,10 @@ type deploymentFields struct {
 
 type region struct {
 	regionFields
-	tree  *yaml.Node // its entry, over what the file says of all regions
-	nodes []*node    // in Kubernetes, those that found it
-	entry *regionEntry
+	tree      *yaml.Node // its entry, over what the file says of all regions
+	nodes     []*node    // in Kubernetes, those that found it
+	entry     *regionEntry
+	container container
 	// reborn says that it has just got a new member number, for a restore. Its nodes may all be new then.
 	reborn bool
 }
@@ -162,6 +163,7 @@ func (d *description) addRegion(entry *yaml.Node) {
 	d.checkRegion(r)
 	if r.Kubernetes != nil {
 		d.checkCluster(r)
+		r.container = d.readContainer(r)
 		return
 	}
 	for _, host := range d.list(entry, "hosts", "a list of the region's machines, or the field kubernetes") {

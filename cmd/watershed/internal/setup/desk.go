@@ -18,7 +18,15 @@ func (b *builder) addDesk() error {
 		return err
 	}
 	b.put(".gitignore", []byte("# This folder has keys and passwords.\n*\n"))
-	b.put("env", fmt.Appendf(nil, "export WATERSHED_ACCESS=%s\nexport WATERSHED_ENDPOINT=%s\n", quote(dir+"/operator"), quote(b.endpoints())))
+	env := fmt.Sprintf("export WATERSHED_ACCESS=%s\nexport WATERSHED_ENDPOINT=%s\n", quote(dir+"/operator"), quote(b.endpoints()))
+	forward := b.portForward()
+	if forward != "" {
+		env += "# That address needs: " + forward + "\n"
+	}
+	b.put("env", []byte(env))
+	if forward != "" {
+		b.suggest("env", forward+" &")
+	}
 	b.suggest("env", "source "+b.command("env"))
 	if len(b.onMachines()) > 0 {
 		b.addScrapes()
@@ -29,6 +37,15 @@ func (b *builder) addDesk() error {
 	return nil
 }
 
+// portForward returns the command that leads to a region without a load balancer, or "" if there is no such region.
+func (b *builder) portForward() string {
+	r := b.regions[0]
+	if r.Kubernetes == nil || r.Kubernetes.Address != "" {
+		return ""
+	}
+	return fmt.Sprintf("kubectl port-forward --context %s --namespace watershed service/watershed %s", r.Name, grpcPort)
+}
+
 // endpoints returns a few nodes of each region that holds data.
 func (b *builder) endpoints() string {
 	var all []string
@@ -36,7 +53,7 @@ func (b *builder) endpoints() string {
 		all = append(all, r.entry.GRPC[:min(len(r.entry.GRPC), 3)]...)
 	}
 	if len(all) == 0 {
-		return address("localhost", grpcPort) // for kubectl port-forward
+		return address("localhost", grpcPort) // see portForward
 	}
 	return strings.Join(all, ",")
 }

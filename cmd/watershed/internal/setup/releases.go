@@ -10,7 +10,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
-	"github.com/watershed-db/watershed/region/config"
 )
 
 // addReleases writes the values of the chart for each region in Kubernetes. Secrets have a file of their own, so the other may be shown.
@@ -40,12 +39,12 @@ func (b *builder) release(r *region, dir string) (values, hidden *yaml.Node, err
 		return nil, nil, err
 	}
 	found := secrets{}
-	limit := mapping("memory", containerMemory(n.config.Memory))
+	b.checkContainer(r, n.config.Memory)
 	values = mapping(
 		"replicas", r.Kubernetes.Nodes,
 		"config", b.withSecrets(n.file, home, found),
 		"env", b.environment(r, found),
-		"resources", mapping("requests", limit, "limits", limit),
+		"resources", r.container.resources(n.config.Memory),
 		"podAnnotations", mapping("watershed/retargeted", strconv.Itoa(r.entry.Retargeted)),
 		"link", b.link(r, dir+"/values.yaml"),
 	)
@@ -95,9 +94,6 @@ func (b *builder) link(r *region, values string) *yaml.Node {
 	}
 	return merge(link, mapping("annotations", mapping(awsInternal, "true")))
 }
-
-// containerMemory returns a limit of which a node's is a tenth less.
-func containerMemory(node config.Size) string { return fmt.Sprintf("%dMi", (node>>20)*10/9) }
 
 // encoded returns the files in base64, since they need not be text.
 func (s secrets) encoded() secrets {
