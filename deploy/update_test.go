@@ -111,3 +111,43 @@ func TestAnUpdateTakesNoPodWhileAnotherIsDown(t *testing.T) {
 	c.until("all 3 pods are up to date\n", said)
 	t.Log(said())
 }
+
+func TestAnUpdateStopsAtAPodThatFailsACheckOfTheOldOnes(t *testing.T) {
+	c := startControlPlane(t)
+	manifests, err := exec.Command("kubectl", "kustomize", "kubernetes/base").Output()
+	ok(t, err)
+	apply := func(tag string) {
+		c.kubectl("apply", "--filename", c.write("all.yaml", strings.NewReplacer("v1.2.0", tag, "minReadySeconds: 10", "minReadySeconds: 0").Replace(string(manifests))))
+	}
+	replaced := func(pod, tag string) {
+		t.Helper()
+		c.await(":"+tag, "get", "pod", pod, "--output", "jsonpath={.spec.containers[0].image}")
+		c.setReady(pod, "True")
+	}
+	// No pod runs, so a script answers for them. The bucket is down for all.
+	kubectl, err := exec.LookPath("kubectl")
+	ok(t, err)
+	ok(t, os.Chmod(c.write("kubectl", fmt.Sprintf(`#!/bin/sh
+[ "$1" = exec ] || exec %q "$@"
+echo "FAILED  checkpoints: no response"
+%[1]q get pod "$2" --output yaml | grep -q 'image: .*:bad' && echo "FAILED  kafka: no response" || echo "ok      kafka"
+exit 1`, kubectl)), 0o700))
+	t.Setenv("PATH", c.folder+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	pods := []string{"watershed-2", "watershed-1", "watershed-0"}
+	apply("old")
+	for _, pod := range pods {
+		replaced(pod, "old")
+	}
+
+	apply("bad")
+	said := c.start("kubernetes/update.sh")
+	replaced(pods[0], "bad")
+	c.until("watershed-2 fails these checks:\nkafka: no response\nCorrect the change or undo it, and run this again. To go on anyway, pass --skip-check.\n", said)
+
+	apply("good")
+	said = c.start("kubernetes/update.sh")
+	for _, pod := range pods {
+		replaced(pod, "good")
+	}
+	c.until("all 3 pods are up to date\n", said)
+}

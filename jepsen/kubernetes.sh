@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the Helm chart in Kubernetes' own control plane, under load: a rollout, a drain, scaling up and down, more replicas, and two regions with a
-# witness and mirrors. It takes some minutes. The suite has only the rollout, with shorter pauses.
+# Runs the Helm chart in Kubernetes' own control plane, under load: good and bad rollouts, a drain, scaling up and down, more replicas, and two
+# regions with a witness and mirrors. It takes some minutes. The suite has only two rollouts, with shorter pauses.
 #
 # It needs etcd, Kubernetes' servers, kubectl and helm: see .ci/tools. docs/operations/kubernetes.md says what it shows.
 set -euo pipefail

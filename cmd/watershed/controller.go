@@ -39,7 +39,7 @@ func newController() *cobra.Command {
 	f.StringArrayVar(&o.Without, "without", nil, "a region that need not answer at the founding; repeatable")
 	f.Uint32Var(&o.Replication, "replication", 0, "raise the replicas of each shard to this number")
 	f.StringVar(&o.ConfigMap, "config-map", "watershed", "the `name` of the ConfigMap with the nodes' node.yaml")
-	f.BoolVar(&o.SkipCheck, "skip-check", false, "replace pods even if new residency rules would stop a running job")
+	f.BoolVar(&o.SkipCheck, "skip-check", false, "replace pods even if new residency rules would stop a running job, or replaced pods fail their checks")
 	f.StringVar(&listen, "http", ":7405", "the `address` for the readiness probe")
 	require(cmd, "api", "service-account", "namespace")
 	return calls(cmd, 30*time.Second, func(ctx context.Context, nodes *client.Client, _ output.Format, _ []string) error {

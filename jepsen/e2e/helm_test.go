@@ -3,9 +3,13 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/jepsen/kube"
@@ -22,18 +26,25 @@ type chartDesk struct {
 
 func newChartDesk(t *testing.T, namespaces ...string) *chartDesk {
 	x := newTerminal(t, "operations/kubernetes.md")
-	clear(x.left) // two tests share the page
 	if _, err := exec.LookPath("helm"); err != nil {
 		leftout.Skip(t, "the Helm chart", err)
 	}
 	k := kube.Start(t, namespaces...).StartKubelet(binary(t), 4)
-	x.env = append(x.env, k.Env...)
 	kubectl, err := exec.LookPath("kubectl")
 	noError(t, err)
 	x.program("kubectl", fmt.Sprintf(`[ "$1" = exec ] || exec %q "$@"
 exec sh "%s/$(%[1]q config current-context)/$2" "${@:5}"`, kubectl, k.Programs()))
+	desk := chartDeskIn(x, k.Cluster)
+	desk.kubelet = k
+	return desk
+}
+
+// chartDeskIn leads a terminal to a cluster.
+func chartDeskIn(x *terminal, c *kube.Cluster) *chartDesk {
+	clear(x.left) // several tests share the page
+	x.env = append(x.env, c.Env...)
 	blocks := x.blocks("Install with Helm")
-	return &chartDesk{x, k, blocks[0], blocks[1]}
+	return &chartDesk{terminal: x, install: blocks[0], settle: blocks[1]}
 }
 
 // ofNodes returns the command that prints a field of the nodes' pods.
@@ -63,7 +74,7 @@ func TestTheChartLosesNoMajorityAndNoRow(t *testing.T) {
 	x.run("kubectl exec watershed-0 -- watershed job apply --timeout 1m " + writeJob(t, file))
 	flow.goesOn()
 
-	steps := []func(){x.rollOut}
+	steps := []func(){func() { x.stops(kafka.ListenAddrs()[0], freeAddress(t), "kafka: ") }, x.rollOut}
 	if *allOfKubernetes {
 		steps = append(steps, x.addTarget, x.drain, x.scale)
 	}
@@ -86,6 +97,63 @@ func (x *chartDesk) rollOut() {
 	if on := x.run(ofNodes("spec.nodeName")); strings.Count(on, "machine-1") != 1 || strings.Count(on, "machine-2") != 1 { // the others share a zone
 		x.t.Errorf("the pods are on %s", on)
 	}
+}
+
+// holds waits until the controller holds a change for a failed check. That keeps `helm upgrade --wait` from reporting success.
+func (x *chartDesk) holds(check string) {
+	x.t.Helper()
+	const controllers = "kubectl get pods --selector app.kubernetes.io/name=watershed-controller --output 'jsonpath={.items[*].status.podIP}'"
+	x.eventually("for ip in $("+controllers+"); do curl -s $ip:7405/readyz || true; done | grep 'fails these checks'", check)
+	x.refuses(strings.TrimSpace(x.install)+" --wait --timeout 3s", "watershed-controller")
+}
+
+// stops makes a change that breaks a check, sees that it reaches one pod, and undoes it in the file.
+func (x *chartDesk) stops(from, to, check string) {
+	x.t.Helper()
+	x.edit(from, to)
+	x.run(x.install)
+	x.holds(check)
+	revision := x.run("kubectl get statefulset watershed --output 'jsonpath={.status.updateRevision}'")
+	if pods := x.run(ofNodes("metadata.labels.controller-revision-hash")); strings.Count(pods, revision) != 1 {
+		x.t.Errorf("%s is held, and the pods have %s", revision, pods)
+	}
+	x.edit(to, from)
+}
+
+// The only pod is gone before its successor runs, so the controller has to remember how it fared.
+func TestTheChartHoldsABadChangeOfASinglePod(t *testing.T) {
+	if !*allOfKubernetes {
+		t.Skip("jepsen/kubernetes.sh runs it")
+	}
+	x := newChartDesk(t, "watershed")
+	kafka, _ := brokerWith(t, kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "app", "right"))
+	hook := httptest.NewServer(http.NotFoundHandler())
+	defer hook.Close()
+	x.describe("Install with Helm", strings.NewReplacer("nodes: 3", "nodes: 1", "helm: {", "helm: {minReadySeconds: 0, preStopSeconds: 1, ",
+		`kafka.us.example.org:9092"]`, kafka.ListenAddrs()[0]+`"], sasl: {mechanism: plain, user: app, password: "file:secrets/kafka"}`,
+		"regions:", fmt.Sprintf("targets: {webhook: [{name: hook, url: %q}]}\nregions:", hook.URL)))
+	x.run("mkdir secrets; echo right > secrets/kafka", x.install, x.settle)
+
+	x.stops(kafka.ListenAddrs()[0], freeAddress(t), "kafka: ")
+	x.run("helm rollback watershed 1 --wait --timeout 5m")
+	x.stops("sasl: {", "tls: {ca: /etc/missing.crt}, sasl: {", "missing.crt")
+	x.stops(hook.URL, "http://"+freeAddress(t), "targets.webhook hook: ")
+	x.stops("regions:", `checkpoints: {url: "s3://rides/a?region=b&endpoint=http://`+freeAddress(t)+"\"}\nregions:", "checkpoints: ")
+	x.run(x.install, x.settle)
+
+	before := x.run(ofNodes("metadata.uid"))
+	x.run("echo wrong > secrets/kafka", x.install)
+	x.holds("kafka: ")
+	x.run("echo right > secrets/kafka", x.install, x.settle)
+	if after := x.run(ofNodes("metadata.uid")); after != before {
+		t.Error("a new password has replaced the pod")
+	}
+
+	kafka.Close()
+	x.run("kubectl delete pod watershed-0")
+	x.available(1)
+	x.edit("v1.2.0", "v1.3.0")
+	x.run(x.install, x.settle)
 }
 
 func (x *chartDesk) addTarget() {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
@@ -111,7 +112,8 @@ func (p *process) report(s state) error {
 	p.kubelet.setState(p, s)
 	status := map[state]string{ready: "True", unready: "False"}[s]
 	return p.kubelet.call(http.MethodPatch, p.path()+"/status", fmt.Sprintf(
-		`{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}]}}`, status, time.Now().Format(time.RFC3339)), nil)
+		`{"status": {"phase": "Running", "podIP": %q, "conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}]}}`,
+		p.address(), status, time.Now().Format(time.RFC3339)), nil)
 }
 
 var prober = http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
@@ -176,8 +178,9 @@ func (p *process) project() (err error) {
 		if !found && v.Secret.SecretName != "" && !v.Secret.Optional {
 			return errors.New("there is no Secret " + v.Secret.SecretName)
 		}
-		for name, text := range secret.Data {
-			err = errors.Join(err, replace(filepath.Join(p.folder(v.Name), name), text))
+		// A kubelet replaces all at once. Here the file with their version, whose name begins with a dot, comes last.
+		for _, name := range slices.Backward(lists.SortedKeys(secret.Data)) {
+			err = errors.Join(err, replace(filepath.Join(p.folder(v.Name), name), secret.Data[name]))
 		}
 		configMap, _ := find(o.configMaps, p.Metadata.Namespace, v.ConfigMap.Name)
 		for name, text := range configMap.Data {

@@ -37,12 +37,12 @@ affinity: {} # of the nodes' pods, beside the rule that each has a machine of it
 minReadySeconds: 10
 preStopSeconds: 5
 
-# It founds a new region, raises its replication, and replaces outdated pods one at a time. Without it, see docs/operations/kubernetes.md.
+# It founds a new region, raises its replication, and replaces outdated pods one at a time, while new ones pass their checks. Without it, see docs/operations/kubernetes.md.
 controller:
   enabled: true
   found: true # false leaves the founding to `watershed region found`
   without: [] # regions that need not answer at the founding, since they have never run or were removed
-  skipCheck: false # true replaces pods even if new residency rules would stop a running job
+  skipCheck: false # true replaces pods even if new residency rules would stop a running job, or replaced pods fail their checks
   image: "" # default: the nodes'
   resources:
     requests: {cpu: 10m, memory: 64Mi}

@@ -1,8 +1,8 @@
 // Package controller does for a region on Kubernetes what a StatefulSet can't: it founds the region once, raises its replication, and replaces
-// outdated pods without losing a majority. The Helm chart runs it.
+// outdated pods without losing a majority, or spreading a change that breaks them. The Helm chart runs it.
 //
 // It is a Deployment and no hook, since tools that only render a chart run hooks otherwise than Helm does, and after the pods are ready.
-// It keeps nothing in memory between rounds, so it may be stopped at any time. Nodes don't depend on it.
+// What it must remember is in ConfigMaps, so it may be stopped at any time. Nodes don't depend on it.
 package controller
 
 import (
@@ -29,6 +29,8 @@ const (
 	busyPause, calmPause = time.Second, 10 * time.Second
 	// callWithin bounds a call, and lookWithin the question to a node that may be down.
 	callWithin, lookWithin = 30 * time.Second, 5 * time.Second
+	// retryEvery is how often the checks are repeated in a settled region while one fails, so that a past outage excuses no later change.
+	retryEvery = time.Minute
 )
 
 // Options configures a Controller.
@@ -43,7 +45,7 @@ type Options struct {
 	Without     []string // regions that need not answer at the founding
 	Replication uint32   // 0: as it is
 	ConfigMap   string   // the one with the nodes' file
-	SkipCheck   bool     // replace pods even if new residency rules would stop a job
+	SkipCheck   bool     // replace pods even if new residency rules would stop a job, or replaced pods fail their checks
 	Access      string   // the directory with the nodes' certificate; "" for plain text
 }
 
@@ -56,6 +58,7 @@ type Controller struct {
 	securing []grpc.DialOption // nil for plain text
 	logger   hclog.Logger
 	last     atomic.Pointer[step]
+	tried    time.Time // when the nodes last ran their checks
 }
 
 // New connects to nothing yet.
@@ -115,16 +118,21 @@ func (c *Controller) round(ctx context.Context) (step, error) {
 	if err != nil {
 		return step{text: "reading from Kubernetes"}, err
 	}
-	if c.o.Found && v.mayBeNew() && slices.ContainsFunc(v.pods, v.outdated) {
+	if v.region == nil && !slices.ContainsFunc(v.pods, pod.ready) && (v.marked || slices.ContainsFunc(v.pods, v.outdated)) {
 		file, err := c.cluster.nodeFile(ctx, c.o.ConfigMap)
 		if err != nil {
 			return step{text: "reading from Kubernetes"}, err
 		}
-		v.empty = allEmpty(ctx, c.conns, file.Deployment, lists.Map(v.pods, pod.address))
+		v.empty = countEmpty(ctx, c.conns, file.Deployment, lists.Map(v.pods, pod.address))
 	}
 	s := decide(c.o, v)
 	ctx, cancel := context.WithTimeout(ctx, callWithin)
 	defer cancel()
+	if s.record != nil {
+		if err := c.cluster.record(ctx, v.set, s.record); err != nil {
+			return step{text: "recording the nodes' checks"}, err
+		}
+	}
 	switch s.action {
 	case found:
 		if _, err = c.nodes.FoundRegion(ctx, c.o.Without...); err == nil {
@@ -138,7 +146,7 @@ func (c *Controller) round(ctx context.Context) (step, error) {
 		err = c.cluster.evict(ctx, s.pod)
 	case remove:
 		err = c.cluster.delete(ctx, s.pod)
-	case wait, hold, check, settled:
+	case wait, hold, check, try, settled:
 	}
 	return s, err
 }
@@ -150,18 +158,26 @@ func (c *Controller) observe(ctx context.Context) (view, error) {
 		return first, err
 	}
 	first.region, first.silence = c.region(ctx, first.pods)
+	if next := decide(c.o, first).action; next == try || (next == settled && first.baseline.hasFailures() && time.Since(c.tried) > retryEvery) {
+		first.trials, err = c.trials(ctx, first.pods)
+		if err != nil {
+			return first, err
+		}
+		c.tried = time.Now()
+	}
 	if decide(c.o, first).action == check {
 		first.checked, first.objection = first.set.Status.UpdateRevision, c.checkResidency(ctx, lists.Filter(first.pods, first.outdated))
 	}
 	v, err := c.cluster.look(ctx)
 	v.region, v.silence, v.checked, v.objection = first.region, first.silence, first.checked, first.objection
+	v.trials = first.trials
 	return v, err
 }
 
-// allEmpty reports whether the node at each address answers that it holds no data. One that is restoring a checkpoint does not answer.
-func allEmpty(ctx context.Context, conns *router.Conns, deployment string, addresses []string) bool {
-	return !slices.Contains(lists.Concurrently(addresses, func(address string) bool {
+// countEmpty returns how many of the nodes at some addresses answer that they hold no data. One that is restoring a checkpoint does not answer.
+func countEmpty(ctx context.Context, conns *router.Conns, deployment string, addresses []string) int {
+	return lists.Count(lists.Concurrently(addresses, func(address string) bool {
 		heard, err := carrier.AskFounder(ctx, conns, deployment, address, false)
 		return err == nil && heard.Blank
-	}), false)
+	}), func(empty bool) bool { return empty })
 }

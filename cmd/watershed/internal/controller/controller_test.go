@@ -42,13 +42,13 @@ func TestARegionIsEmptyOnlyIfEveryNodeSaysSo(t *testing.T) {
 	conns := router.NewConns()
 	defer conns.Close()
 	empty := startNode(t, &regionv1.PlacementResponse{Holds: true, Awaits: true})
-	for tries := 1; !allEmpty(t.Context(), conns, "shop", []string{empty, empty}); tries++ { // a loaded machine may miss the deadline
+	for tries := 1; countEmpty(t.Context(), conns, "shop", []string{empty, empty}) != 2; tries++ { // a loaded machine may miss the deadline
 		if tries == 20 {
 			t.Fatal("empty nodes don't count as empty")
 		}
 	}
 	for name, holds := range map[string]*regionv1.PlacementResponse{"fails": nil, "has data": {Holds: true}, "has a table": {Table: []byte{1}}} {
-		if allEmpty(t.Context(), conns, "shop", []string{empty, startNode(t, holds)}) {
+		if countEmpty(t.Context(), conns, "shop", []string{startNode(t, holds)}) != 0 {
 			t.Errorf("a node that %s counts as empty", name)
 		}
 	}

@@ -18,11 +18,14 @@ type view struct {
 	// region is nil if no node has described it, and silence then says why.
 	region  *watershedv1.Region
 	silence error
-	// empty says that the node of every pod has answered that it holds no data. It is asked only if mayBeNew.
-	empty bool
+	// empty counts the pods whose nodes have answered that they hold no data. They are asked only while no pod is ready.
+	empty int
 	// checked is the revision whose residency rules were checked in this round, if any. objection is why they must not come into force.
 	checked   string
 	objection error
+	baseline  *baseline // nil before the first
+	// trials has the outcomes of the nodes' checks in this round, by their pods' UIDs. It is nil if they were not asked.
+	trials map[string]trial
 }
 
 type action int
@@ -31,6 +34,7 @@ const (
 	wait  action = iota
 	hold         // a wait that only an operator ends
 	check        // a wait for the residency check
+	try          // a wait for the nodes' checks
 	settled
 	found
 	mark
@@ -44,6 +48,7 @@ type step struct {
 	action action
 	pod    pod // to evict or to remove
 	text   string
+	record *baseline // to store first, unless it is nil
 }
 
 func waiting(format string, args ...any) step {
@@ -60,8 +65,10 @@ func (p pod) unschedulable() bool {
 	return slices.ContainsFunc(p.Status.Conditions, func(c condition) bool { return c.Type == "PodScheduled" && c.Reason == "Unschedulable" })
 }
 
+func (p pod) revision() string { return p.Metadata.Labels[revisionLabel] }
+
 func (v view) outdated(p pod) bool {
-	return !p.terminating() && p.Metadata.Labels[revisionLabel] != v.set.Status.UpdateRevision
+	return !p.terminating() && p.revision() != v.set.Status.UpdateRevision
 }
 
 // decide is a pure function.
@@ -92,8 +99,8 @@ func (v view) begin(o Options) step {
 	switch {
 	case !o.Found:
 		return waiting("no pod is ready; if the region is new, run `watershed region found`")
-	case anyOutdated && v.empty && running >= v.set.Spec.Replicas:
-		return step{remove, outdated, "replacing " + outdated.Metadata.Name}
+	case anyOutdated && v.empty == len(v.pods) && running >= v.set.Spec.Replicas:
+		return step{action: remove, pod: outdated, text: "replacing " + outdated.Metadata.Name}
 	case anyOutdated:
 		return waiting("%s is outdated, no pod is ready, and not all nodes say that they are empty; if the region is new, delete its pods%s",
 			outdated.Metadata.Name, v.unschedulable())
@@ -126,12 +133,23 @@ func (v view) update(o Options) step {
 	case p.GetDone() != p.GetPlan():
 		return waiting("replicas are being moved: %s", p.GetReason())
 	}
-	for _, p := range slices.Backward(v.pods) {
-		if v.outdated(p) {
-			return v.replace(o, p)
-		}
+	if v.keepsBaseline() {
+		return v.judge(o)
 	}
-	return step{action: settled, text: fmt.Sprintf("ready: all %d pods are up to date", wanted)}
+	return v.proceed(o)
+}
+
+// proceed replaces the next pod. One that an abandoned change has left goes first, so that a second bad change breaks no second pod.
+func (v view) proceed(o Options) step {
+	outdated := lists.Filter(v.pods, v.outdated)
+	if len(outdated) == 0 {
+		return step{action: settled, text: fmt.Sprintf("ready: all %d pods are up to date", v.set.Spec.Replicas)}
+	}
+	slices.Reverse(outdated)
+	if p, ok := lists.Find(outdated, func(p pod) bool { return v.baseline != nil && p.revision() != v.baseline.Revision }); ok {
+		return v.replace(o, p)
+	}
+	return v.replace(o, outdated[0])
 }
 
 func (v view) replace(o Options, p pod) step {
@@ -143,7 +161,7 @@ func (v view) replace(o Options, p pod) step {
 		return step{action: hold, text: fmt.Sprintf("waiting: the residency check has failed, so %s is not replaced: %v. "+
 			"To roll out anyway, set controller.skipCheck", p.Metadata.Name, v.objection)}
 	}
-	return step{evict, p, "replacing " + p.Metadata.Name}
+	return step{action: evict, pod: p, text: "replacing " + p.Metadata.Name}
 }
 
 // lacksPod reports whether replicas was lowered past a node that the region still counts on. Neither the StatefulSet nor the disruption
@@ -159,8 +177,9 @@ func (v view) describe(down []pod) (text string) {
 		return ""
 	}
 	text = "; not ready: " + strings.Join(lists.Map(down, func(p pod) string { return p.Metadata.Name }), ", ") + v.unschedulable()
-	if len(down) == len(v.pods) {
-		text += "; the region was founded before: if its volumes are lost, restore it, or delete the ConfigMap " + markerName + " to begin anew"
+	if 2*v.empty > len(v.pods) && v.region == nil {
+		text += fmt.Sprintf("; the region was founded before, and %d of its nodes are empty: restore it, or delete the ConfigMap %s to begin anew",
+			v.empty, markerName)
 	}
 	return text
 }

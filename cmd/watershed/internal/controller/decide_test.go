@@ -15,7 +15,7 @@ func viewOf(pods string) view {
 	v.set.Status.UpdateRevision, v.checked = "new", "new"
 	for i, word := range strings.Fields(pods) {
 		revision, state, _ := strings.Cut(word, "-")
-		p := pod{Metadata: metadata{Name: fmt.Sprint("watershed-", i), Labels: map[string]string{revisionLabel: revision}}}
+		p := pod{Metadata: metadata{Name: fmt.Sprint("watershed-", i), UID: fmt.Sprint(i), Labels: map[string]string{revisionLabel: revision}}}
 		p.Status.Phase = "Running"
 		switch state {
 		case "":
@@ -83,13 +83,14 @@ func TestNoPodIsTakenWhileAnotherNodeIsDown(t *testing.T) {
 func TestARegionIsFoundedOnlyOnce(t *testing.T) {
 	const empty, outdated = "new-down new-down new-down", "old-down old-down old-down"
 	fresh := func(_ *Options, v *view) { v.marked, v.region = false, nil }
-	blank := func(o *Options, v *view) { fresh(o, v); v.empty = true }
+	blank := func(o *Options, v *view) { fresh(o, v); v.empty = len(v.pods) }
 	play(t, map[string]scene{
 		"new":                  {empty, fresh, found, ""},
-		"its volumes are lost": {empty, func(_ *Options, v *view) { v.region = nil }, wait, "restore it"},
+		"its volumes are lost": {empty, func(_ *Options, v *view) { v.region, v.empty = nil, 3 }, wait, "restore it"},
 		"left to the operator": {empty, func(o *Options, v *view) { fresh(o, v); o.Found = false }, wait, "watershed region found"},
 		"corrected values":     {outdated, blank, remove, "watershed-0"},
 		"silent nodes":         {outdated, fresh, wait, "not all nodes say that they are empty"},
+		"one has data":         {outdated, func(o *Options, v *view) { blank(o, v); v.empty-- }, wait, "not all nodes"},
 		"a pod is missing":     {outdated, func(o *Options, v *view) { blank(o, v); v.set.Spec.Replicas++ }, wait, "not all nodes"},
 		"founding is off":      {outdated, func(o *Options, v *view) { blank(o, v); o.Found = false }, wait, "watershed region found"},
 		"too few machines":     {"new-down new-down new-pending", fresh, wait, "fits no machine"},
@@ -107,4 +108,14 @@ func TestNoPodIsReplacedWhileTheResidencyCheckFails(t *testing.T) {
 		"skipped":          {"old old old", func(o *Options, v *view) { o.SkipCheck, v.checked = true, "" }, evict, ""},
 		"none is outdated": {"new new new", fails, settled, ""},
 	})
+}
+
+func TestARestoreIsSuggestedOnlyIfMostNodesAreEmpty(t *testing.T) {
+	for empty, want := range []bool{false, false, true, true} {
+		v := viewOf("new-down new-down new-down")
+		v.region, v.empty = nil, empty
+		if s := decide(Options{}, v); strings.Contains(s.text, "restore") != want || strings.Contains(s.text, markerName) != want {
+			t.Errorf("with %d empty nodes: %s", empty, s.text)
+		}
+	}
 }

@@ -21,12 +21,20 @@ import (
 const (
 	setName          = "watershed"
 	valuesAnnotation = "watershed/values"
+	// secretsAnnotation has the version of the nodes' secrets, or "" if the chart does not know it. A chart without it does not let the
+	// controller keep a baseline.
+	secretsAnnotation = "watershed/secrets"
+	// ownAnnotations begins those of a pod that stand for its node's configuration.
+	ownAnnotations = "watershed/"
+	// baselineName is a ConfigMap with the baseline, under baselineKey. It lasts as long as the StatefulSet.
+	baselineName, baselineKey = "watershed-checks", "baseline.json"
 	// markerName is a ConfigMap that says that the region was founded. It is no part of the release, so it outlasts an uninstall.
 	markerName    = "watershed-founded"
 	revisionLabel = "controller-revision-hash"
 	nodeFileName  = "node.yaml"
+	grpcPort      = "7401"
 	// afterPodName completes the gRPC address of a pod's node.
-	afterPodName = ".watershed-nodes:7401"
+	afterPodName = ".watershed-nodes:" + grpcPort
 )
 
 // maxResponse bounds a response of the API server.
@@ -54,8 +62,8 @@ type statefulSet struct {
 type pod struct {
 	Metadata metadata
 	Status   struct {
-		Phase      string
-		Conditions []condition
+		Phase, PodIP string
+		Conditions   []condition
 	}
 }
 
@@ -134,6 +142,12 @@ func (k *kubernetes) look(ctx context.Context) (v view, err error) {
 	if err := k.call(ctx, http.MethodGet, apps, "statefulsets/"+setName, nil, &v.set); err != nil {
 		return v, err
 	}
+	if v.keepsBaseline() {
+		v.baseline, err = k.baseline(ctx)
+		if err != nil {
+			return v, err
+		}
+	}
 	err = k.call(ctx, http.MethodGet, core, "configmaps/"+markerName, nil, nil)
 	if errors.Is(err, errNotFound) {
 		return v, nil
@@ -181,6 +195,37 @@ func (k *kubernetes) mark(ctx context.Context) error {
 		"metadata": object{"name": markerName},
 		"data":     object{"note": "The region was founded. While this ConfigMap exists, the controller does not found it again on empty volumes."},
 	}, nil)
+}
+
+// baseline returns nil if there is none.
+func (k *kubernetes) baseline(ctx context.Context) (*baseline, error) {
+	var found struct{ Data map[string]string }
+	err := k.call(ctx, http.MethodGet, core, "configmaps/"+baselineName, nil, &found)
+	if errors.Is(err, errNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	b := new(baseline)
+	if err := json.Unmarshal([]byte(found.Data[baselineKey]), b); err != nil {
+		return nil, fmt.Errorf("the ConfigMap %s is damaged: %w; delete it", baselineName, err)
+	}
+	return b, nil
+}
+
+// record stores the baseline of a StatefulSet.
+func (k *kubernetes) record(ctx context.Context, of statefulSet, b *baseline) error {
+	text, err := json.Marshal(b)
+	if err != nil {
+		return err
+	}
+	owner := object{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": setName, "uid": of.Metadata.UID}
+	configMap := object{"metadata": object{"name": baselineName, "ownerReferences": []object{owner}}, "data": object{baselineKey: string(text)}}
+	err = k.call(ctx, http.MethodPut, core, "configmaps/"+baselineName, configMap, nil)
+	if errors.Is(err, errNotFound) {
+		return k.call(ctx, http.MethodPost, core, "configmaps", configMap, nil)
+	}
+	return err
 }
 
 // only makes a deletion miss a pod that has taken the name since.

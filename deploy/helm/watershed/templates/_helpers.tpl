@@ -56,7 +56,14 @@ lowered only past those that are not ready, as a removed node is. */}}
 
 {{/* By this hash the controller knows the StatefulSet of its own release. */}}
 {{- define "watershed.values" -}}
-{{ list .Chart.Version (omit .Values "secrets") | toJson | sha256sum | trunc 16 }}
+{{ list .Chart.Version (omit .Values "secrets") (include "watershed.secrets" .) | toJson | sha256sum | trunc 16 }}
+{{- end }}
+
+{{/* The version of the files in watershed-secrets, or nothing if they are not the chart's. Running nodes get new ones only after a while,
+and the controller awaits that before it trusts their checks. The key keeps those who see the hash from guessing a password. */}}
+{{- define "watershed.secrets" -}}
+{{- $key := get (.Values.secrets.tls | default dict) "tls.key" }}
+{{- if and .Values.config .Values.secrets.files $key }}{{ list $key .Values.secrets.files | toJson | sha256sum | trunc 16 }}{{ end }}
 {{- end }}
 
 {{/* A hash of the targets that name a region, or nothing if none does. They are data residency settings, so a change of them needs

@@ -17,6 +17,7 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [watershed-founded, {{ quote $configMap }}], verbs: [get]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [watershed-checks], verbs: [get, update]}
   - {apiGroups: [""], resources: [configmaps], verbs: [create]} # this verb can't be limited to a name
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,5 +1,8 @@
 {{- $given := .Values.secrets }}
 {{- $all := dict "watershed-secrets" $given.files "watershed-mirror-secrets" $given.mirrorFiles }}
+{{- with include "watershed.secrets" . }}
+  {{- $_ := set $all "watershed-secrets" (merge (dict ".version" (b64enc .)) $given.files) }}
+{{- end }}
 {{- range $secret, $files := dict "watershed-tls" $given.tls "watershed-mirror-tls" $given.mirrorTLS }}
   {{- $encoded := dict }}
   {{- range $name, $text := $files }}

@@ -13,7 +13,9 @@ metadata:
   name: watershed
   labels: {app.kubernetes.io/name: watershed}
   {{- if include "watershed.controlled" . }}
-  annotations: {watershed/values: {{ include "watershed.values" . | quote }}}
+  annotations:
+    watershed/values: {{ include "watershed.values" . | quote }}
+    watershed/secrets: {{ include "watershed.secrets" . | quote }}
   {{- end }}
 spec:
   {{- with include "watershed.replicas" . }}
@@ -82,6 +84,9 @@ spec:
             - {name: WATERSHED_ENDPOINT, value: "localhost:7401"} # these two are for kubectl exec
             - {name: WATERSHED_ACCESS, value: /etc/watershed/tls}
             - {name: WATERSHED_CPU_REQUEST, valueFrom: {resourceFieldRef: {resource: requests.cpu}}} # reads get a share of these cores
+            {{- if .Values.config }}
+            - {name: WATERSHED_SECRETS_VERSION_FILE, value: /etc/watershed/secrets/.version}
+            {{- end }}
             {{- if and .Values.autoscaling.enabled (not (hasKey .Values.env "GOMAXPROCS")) }}
             - {name: GOMAXPROCS, valueFrom: {resourceFieldRef: {resource: requests.cpu}}} # a node measures its work against these cores
             {{- end }}
