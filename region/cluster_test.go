@@ -215,7 +215,7 @@ func end(regions ...*cluster) {
 
 func (c *cluster) conn(i int) *grpc.ClientConn {
 	c.t.Helper()
-	conn, err := c.conns.To(c.config.Nodes[i].GRPC)
+	conn, err := c.conns.To(c.config.Nodes[i].ID, c.config.Nodes[i].GRPC)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -340,7 +340,7 @@ func (f *feed) advance(node int, id keyspace.ShardID, advance []byte) {
 	f.t.Helper()
 	address := f.c.config.Nodes[node].GRPC
 	until(f.t, "advance", func(ctx context.Context) error {
-		conn, err := f.c.conns.To(address)
+		conn, err := f.c.conns.To("", address)
 		if err != nil {
 			return err
 		}

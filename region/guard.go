@@ -2,7 +2,6 @@ package region
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -22,7 +21,7 @@ func (n *Node) openGuard() (err error) {
 	if err != nil {
 		return err
 	}
-	n.env.Conns.Secure(n.o.Config.Region, n.env.Guard.DialOptions)
+	n.env.Conns.Secure(n.o.Config.Deployment, n.o.Config.Region, n.env.Guard.DialOptions)
 	n.metrics.Now.MustRegister(n.env.Guard)
 	return nil
 }
@@ -79,13 +78,10 @@ func (n *Node) warnOfExposure() {
 
 // probeKey asks a node of the region for the key that it signs its probes with.
 func (n *Node) probeKey(ctx context.Context, node string) ([]byte, error) {
-	conn, err := n.env.Conns.To(n.env.Router.Address(node))
+	conn, err := n.env.Conns.To(node, n.env.Router.Address(node))
 	if err != nil {
 		return nil, err
 	}
 	answer, err := regionv1.NewProbeServiceClient(conn).Key(ctx, &regionv1.KeyRequest{}, grpc.WaitForReady(true))
-	if err == nil && answer.GetNode() != node {
-		return nil, fmt.Errorf("node %.64q answers", answer.GetNode())
-	}
 	return answer.GetKey(), err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
@@ -56,10 +57,13 @@ func newOwners(env *Env, p *peering.Peers, clock owner.Clock, slack *overload.Sl
 		o.clock = owner.NewClock(o.set.Margin/2, o.set.Lease)
 	}
 	o.wall = owner.NewWallClock(time.Now, o.clock)
-	o.conns = router.NewConns().Secure(c.Region, p.DialOptions)
+	o.conns = router.NewConns().LogTo(o.logger).Secure(c.Deployment, c.Region, p.DialOptions)
+	near := func(address string) (*grpc.ClientConn, error) {
+		return env.Conns.To(env.Router.NodeAt(address), address)
+	}
 	o.exchange = owner.NewExchange(owner.ExchangeOptions{
 		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.Server.Check,
-		Directory: p.Directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,
+		Directory: p.Directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: near, Shard: o.Shard, Shards: c.Shards,
 		Memory: env.Buffers,
 		Leader: func(id keyspace.ShardID) string {
 			if n, ok := env.Router.Leader(id); ok && n.ID != c.Node {

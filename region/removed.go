@@ -40,7 +40,7 @@ func Rejoin(ctx context.Context, c config.Config, logger hclog.Logger) error {
 		return err
 	}
 	defer guard.Close()
-	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
+	conns := router.NewConns().Secure(c.Deployment, c.Region, guard.DialOptions)
 	defer conns.Close()
 	admission.Rejoin(ctx, c, conns, logger)
 	return nil
@@ -58,7 +58,7 @@ func AwaitReturn(ctx context.Context, c config.Config, removed *RemovedError, ve
 	if err != nil {
 		return err
 	}
-	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
+	conns := router.NewConns().Secure(c.Deployment, c.Region, guard.DialOptions)
 	defer conns.Close()
 	why := fmt.Sprintf("the node was removed from the region: stop it, or take it back with `watershed node add %s`", c.Node)
 	logger.Warn(why)

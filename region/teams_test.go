@@ -73,7 +73,7 @@ func newTenants(t *testing.T, adjust func(*Options), regions ...string) *tenants
 		}
 	}, regions...)
 	c := d.regions[0]
-	c.conns.Secure("a", c.nodes[0].node.env.Guard.DialOptions)
+	c.conns.Secure(c.config.Deployment, "a", c.nodes[0].node.env.Guard.DialOptions)
 	for team, folder := range d.folders {
 		d.conns[team] = d.dial(folder, c.config.Nodes[0].GRPC)
 	}

@@ -24,13 +24,13 @@ var ErrNotLost = errors.New("`checkpoints.alone` restores this region without th
 // servingNode returns a node of the region that has a placement table, or "". Restoring a node beside it would found the region
 // a second time.
 func servingNode(ctx context.Context, c config.Config, guard *access.Guard) string {
-	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
+	conns := router.NewConns().Secure(c.Deployment, c.Region, guard.DialOptions)
 	defer conns.Close()
 	for _, n := range c.Nodes {
 		if n.ID == c.Node {
 			continue
 		}
-		if h, err := carrier.ReportEmpty(ctx, conns, c.Deployment, "", n.GRPC, nil); err == nil && h.Table {
+		if h, err := carrier.ReportEmpty(ctx, conns, c.Deployment, "", router.Node{ID: n.ID, GRPC: n.GRPC}, nil); err == nil && h.Table {
 			return n.ID
 		}
 	}

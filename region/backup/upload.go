@@ -73,7 +73,7 @@ func (u Uploaders) to(node string) (*grpc.ClientConn, error) {
 	if address == "" {
 		return nil, fmt.Errorf("%w: node %s is not a member of this region", checkpoint.ErrNode, node)
 	}
-	return u.Conns.To(address)
+	return u.Conns.To(node, address)
 }
 
 // Upload implements checkpoint.Nodes.

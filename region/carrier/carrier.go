@@ -245,7 +245,7 @@ func (c *Carrier) step(ctx context.Context, t *placement.Table, o placement.Obse
 	if leader.ID == c.o.Self {
 		return Alter(ctx, c.o.Router.Local(), s, node.Raft)
 	}
-	err := c.alterAt(ctx, leader.GRPC, s, node.Raft)
+	err := c.alterAt(ctx, leader, s, node.Raft)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}

@@ -68,7 +68,7 @@ func TestAPlanIsFinishedThoughShardZeroChangesLeaders(t *testing.T) {
 		}
 	}
 	f.await("the newcomer to say the same", func() bool {
-		known, err := AskTable(t.Context(), f.nodes[3].conns, "test", f.newcomer().GRPC)
+		known, err := AskTable(t.Context(), f.nodes[3].conns, "test", router.Node{ID: f.newcomer().ID, GRPC: f.newcomer().GRPC})
 		return err == nil && reflect.DeepEqual(known, table)
 	})
 }

@@ -9,10 +9,15 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
-// AskFounder asks the node at an address what it holds, for an operator who founds the region. With permit the node may found it from
-// then on. A node that waits for that permission counts as blank here, and only here.
+// AskFounder is AskHolding for a caller that knows only a node's address.
 func AskFounder(ctx context.Context, conns *router.Conns, deployment, address string, permit bool) (placement.Heard, error) {
-	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Permit: permit})
+	return AskHolding(ctx, conns, deployment, router.Node{GRPC: address}, permit)
+}
+
+// AskHolding asks a node what it holds, for an operator who founds the region. With permit the node may found it from
+// then on. A node that waits for that permission counts as blank here, and only here.
+func AskHolding(ctx context.Context, conns *router.Conns, deployment string, at router.Node, permit bool) (placement.Heard, error) {
+	answer, err := askPlacement(ctx, conns, at, &regionv1.PlacementRequest{Deployment: deployment, Permit: permit})
 	table := len(answer.GetTable()) > 0
 	return placement.Heard{Table: table, Blank: !table && (!answer.GetHolds() || answer.GetAwaits())}, err
 }

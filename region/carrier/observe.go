@@ -51,7 +51,7 @@ func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Obs
 			views[i], up[i] = c.OwnView(), true
 			continue
 		}
-		asking.Go(func() { views[i], up[i] = c.ask(ctx, n.GRPC) })
+		asking.Go(func() { views[i], up[i] = c.ask(ctx, n) })
 	}
 	asking.Wait()
 	byNode := map[string]*regionv1.ObserveResponse{}
@@ -97,10 +97,10 @@ func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Obs
 	return o
 }
 
-func (c *Carrier) ask(ctx context.Context, address string) (*regionv1.ObserveResponse, bool) {
+func (c *Carrier) ask(ctx context.Context, n placement.Node) (*regionv1.ObserveResponse, bool) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	conn, err := c.o.Conns.To(address)
+	conn, err := c.o.Conns.To(n.ID, n.GRPC)
 	if err != nil {
 		return nil, false
 	}
@@ -108,8 +108,8 @@ func (c *Carrier) ask(ctx context.Context, address string) (*regionv1.ObserveRes
 	return answer, err == nil
 }
 
-func (c *Carrier) alterAt(ctx context.Context, address string, s placement.Step, raft string) error {
-	conn, err := c.o.Conns.To(address)
+func (c *Carrier) alterAt(ctx context.Context, leader placement.Node, s placement.Step, raft string) error {
+	conn, err := c.o.Conns.To(leader.ID, leader.GRPC)
 	if err != nil {
 		return err
 	}
@@ -142,10 +142,10 @@ func Alter(ctx context.Context, local *router.Local, s placement.Step, address s
 
 var errStep = errors.New("internal error: unknown kind of shard placement step")
 
-// ReportEmpty tells the node at an address that self holds no data of the region, and asks about that node's state. first is
+// ReportEmpty tells a node that self holds no data of the region, and asks about that node's state. first is
 // the table that self would found the region with, or nil.
-func ReportEmpty(ctx context.Context, conns *router.Conns, deployment, self, address string, first *placement.Table) (placement.Heard, error) {
-	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Blank: self})
+func ReportEmpty(ctx context.Context, conns *router.Conns, deployment, self string, at router.Node, first *placement.Table) (placement.Heard, error) {
+	answer, err := askPlacement(ctx, conns, at, &regionv1.PlacementRequest{Deployment: deployment, Blank: self})
 	if err != nil {
 		return placement.Heard{}, err
 	}
@@ -158,26 +158,26 @@ func ReportEmpty(ctx context.Context, conns *router.Conns, deployment, self, add
 	return h, nil
 }
 
-// AskTable returns the table of the node at an address, or nil if it has none.
-func AskTable(ctx context.Context, conns *router.Conns, deployment, address string) (*placement.Table, error) {
-	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
+// AskTable returns the table of a node, or nil if it has none.
+func AskTable(ctx context.Context, conns *router.Conns, deployment string, at router.Node) (*placement.Table, error) {
+	answer, err := askPlacement(ctx, conns, at, &regionv1.PlacementRequest{Deployment: deployment})
 	if err != nil || len(answer.GetTable()) == 0 {
 		return nil, err
 	}
 	return placement.Decode(answer.GetTable())
 }
 
-// AskGenesis asks the node at an address what the region's shards began with; nil if it holds nothing, or runs an older build.
-func AskGenesis(ctx context.Context, conns *router.Conns, deployment, address string) ([]byte, error) {
-	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
+// AskGenesis asks a node what the region's shards began with; nil if it holds nothing, or runs an older build.
+func AskGenesis(ctx context.Context, conns *router.Conns, deployment string, at router.Node) ([]byte, error) {
+	answer, err := askPlacement(ctx, conns, at, &regionv1.PlacementRequest{Deployment: deployment})
 	return answer.GetFounded(), err
 }
 
-// askPlacement asks the node at an address what it knows of its region.
-func askPlacement(ctx context.Context, conns *router.Conns, address string, in *regionv1.PlacementRequest) (*regionv1.PlacementResponse, error) {
+// askPlacement asks a node what it knows of its region.
+func askPlacement(ctx context.Context, conns *router.Conns, at router.Node, in *regionv1.PlacementRequest) (*regionv1.PlacementResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	conn, err := conns.To(address)
+	conn, err := conns.To(at.ID, at.GRPC)
 	if err != nil {
 		return nil, err
 	}

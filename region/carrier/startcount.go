@@ -22,10 +22,10 @@ func StartCountOf(kept shard.KeptNote, restored uint64) uint64 {
 	return number
 }
 
-// AskStartCount asks the node at an address for the region's number for self's data folder. It returns 0 if that node doesn't lead
+// AskStartCount asks a node for the region's number for self's data folder. It returns 0 if that node doesn't lead
 // shard 0.
-func AskStartCount(ctx context.Context, conns *router.Conns, deployment, self, address string) (uint64, error) {
-	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Starts: self})
+func AskStartCount(ctx context.Context, conns *router.Conns, deployment, self string, at router.Node) (uint64, error) {
+	answer, err := askPlacement(ctx, conns, at, &regionv1.PlacementRequest{Deployment: deployment, Starts: self})
 	return answer.GetStarts(), err
 }
 

@@ -209,7 +209,7 @@ func (g *Group) Campaign() {
 		return
 	}
 	if err == nil {
-		err = g.transport.Campaign(raft.ServerID(g.host.cfg.NodeID), g.transport.LocalAddr(), g.campaignRequest())
+		err = g.transport.CallSelf(g.campaignRequest())
 	}
 	if err != nil {
 		g.logger.Warn("campaigning at once failed", "error", err)
@@ -224,11 +224,9 @@ const nobody = "nobody"
 // of a newer term makes a follower, so stepBack sends that in the name of a candidate without a log, who gets no vote. If
 // the node has a leader by then, it keeps it.
 func (g *Group) stepBack() error {
-	self := raft.ServerID(g.host.cfg.NodeID)
-	args := &raft.RequestVoteRequest{
+	return g.transport.CallSelf(&raft.RequestVoteRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte(nobody)}, Term: g.raft.CurrentTerm() + 1,
-	}
-	return g.transport.RequestVote(self, g.transport.LocalAddr(), args, new(raft.RequestVoteResponse))
+	})
 }
 
 // campaignRequest returns the request by which this node tells a member, or itself, to ask for votes at once.

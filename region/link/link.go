@@ -189,7 +189,7 @@ func (l *Link) session(ctx context.Context, address string, report func() []work
 		}
 		address = leader.GRPC
 	}
-	conn, err := l.Conns.To(address)
+	conn, err := l.Conns.To(l.Router.NodeAt(address), address)
 	if err != nil {
 		return err
 	}

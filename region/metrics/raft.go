@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 )
 
-// RegisterRaft registers what the node knows of its Raft host: damaged frames, stalls of the log's disk, and snapshots.
+// RegisterRaft registers what the node knows of its Raft host: refused connections, damaged frames, stalls of the log's disk, and snapshots.
 func RegisterRaft(r prometheus.Registerer, h *group.Host) {
 	r.MustRegister(
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "watershed_raft_damaged_frames_total",
@@ -22,6 +22,10 @@ func RegisterRaft(r prometheus.Registerer, h *group.Host) {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "watershed_disk_stalls_total",
 			Help: "Calls to the Raft log's stores that were overdue."}, func() float64 { return float64(h.Stalls()) }),
 	)
+	for reason := range h.Refused() {
+		r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "watershed_raft_refused_total", ConstLabels: prometheus.Labels{"reason": reason},
+			Help: "Raft connections that this node has refused, by reason."}, func() float64 { return float64(h.Refused()[reason]) }))
+	}
 	registerSnapshots(r, h)
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
@@ -20,9 +21,11 @@ import (
 // Links are the connections to nodes of other regions, made at first use and shared by all shards. Each address has one for live data,
 // and one for backlogs and state. It is safe for concurrent use.
 type Links struct {
-	options  []grpc.DialOption
-	securing router.SecurityOptions // nil for plain text
-	throttle throttle               // of all bulk connections
+	options    []grpc.DialOption
+	deployment string
+	logger     hclog.Logger
+	securing   router.SecurityOptions // nil for plain text
+	throttle   throttle               // of all bulk connections
 
 	mu     sync.Mutex
 	open   map[linkTarget]*link
@@ -55,12 +58,13 @@ func (l *link) markHeard() { l.heard.Store(time.Now().UnixMilli()) }
 
 // NewLinks returns an empty set. The options come on top of those of all connections between nodes.
 func NewLinks(options ...grpc.DialOption) *Links {
-	return &Links{options: append(router.DialOptions(), options...), open: map[linkTarget]*link{}}
+	return &Links{options: append(router.DialOptions(), options...), logger: hclog.NewNullLogger(), open: map[linkTarget]*link{}}
 }
 
-// Secure says how connections are secured. It is called before the first use, and returns l.
-func (l *Links) Secure(securing router.SecurityOptions) *Links {
-	l.securing = securing
+// Secure names the deployment, how connections are secured, and where those that lead elsewhere are reported. It is called before
+// the first use, and returns l.
+func (l *Links) Secure(deployment string, securing router.SecurityOptions, logger hclog.Logger) *Links {
+	l.deployment, l.securing, l.logger = deployment, securing, logger
 	return l
 }
 
@@ -96,7 +100,9 @@ func (l *Links) connect(target linkTarget) (*link, error) {
 	if l.securing != nil {
 		options = slices.Concat(options, l.securing(target.Region))
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, slices.Concat(options, router.BetweenRegions(at.count, nil))...)
+	wanted := target.Target
+	wanted.Deployment = l.deployment
+	conn, err := router.DialRegion(wanted, options, l.logger, at.count, nil)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}

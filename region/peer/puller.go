@@ -267,7 +267,8 @@ func isFromPeer(err error) bool {
 	case codes.OK, codes.Unknown, codes.Canceled, codes.DeadlineExceeded:
 		return false
 	case codes.Unavailable:
-		return router.Detail(err) != nil
+		detail := router.Detail(err)
+		return detail != nil && detail.GetReason() != router.ReasonNotReached
 	}
 	return true
 }

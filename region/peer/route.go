@@ -14,7 +14,7 @@ type route struct {
 }
 
 // learn picks the next try's address from the result of the last one. It prefers the leader's own address. If that is
-// unreachable, it asks the node that named the leader to forward the calls. passed is false for that try, which needs no
+// unreachable, or leads to another node, it asks the node that named the leader to forward the calls. passed is false for that try, which needs no
 // pause.
 func (r *route) learn(addresses []string, worked bool, err error) (passed bool) {
 	was, here := r.forwarded, addresses[r.next]
@@ -25,9 +25,9 @@ func (r *route) learn(addresses []string, worked bool, err error) (passed bool) 
 	}
 	at := slices.Index(addresses, leader)
 	switch {
-	case leader == "" || was && at < 0 || at == r.next:
+	case leader == "" || was && (at < 0 || at == r.next):
 		r.next++
-	case at < 0 || leader == r.silent:
+	case at < 0 || at == r.next || leader == r.silent:
 		r.forwarded = true
 		return false
 	default:

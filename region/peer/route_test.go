@@ -23,6 +23,7 @@ func TestALeaderIsFoundByWhateverWayThereIs(t *testing.T) {
 		"one address":            {[]string{"all"}, []error{leads("10.0.0.2"), gone, leads("10.0.0.3")}, []string{"all", "all+", "all", "all+"}},
 		"leadership moves":       {[]string{"all"}, []error{leads("10.0.0.2"), leads("10.0.0.3"), leads("10.0.0.3")}, []string{"all", "all+", "all", "all+"}},
 		"no way to the leader":   {[]string{"a", "b"}, []error{gone, leads("a"), gone}, []string{"a", "b", "b+", "a"}},
+		"a stale name":           {[]string{"a", "b"}, []error{leads("a"), leads("a")}, []string{"a", "a+", "b"}},
 		"nobody leads":           {[]string{"a", "b"}, []error{leads(""), leads("")}, []string{"a", "b", "a"}},
 	} {
 		var r route
@@ -39,5 +40,14 @@ func TestALeaderIsFoundByWhateverWayThereIs(t *testing.T) {
 				r.learn(c.addresses, false, c.answers[i])
 			}
 		}
+	}
+}
+
+// Otherwise a region that is down would seem alive while another one has its address.
+func TestARefusalByAnotherNodeIsNoSignOfThePeer(t *testing.T) {
+	wanted := router.Target{Region: "us"}
+	_, refusal := wanted.Receive(router.Target{Region: "witness"}, "/any", nil)
+	if refusal == nil || isFromPeer(refusal) {
+		t.Errorf("%v counts for the peer", refusal)
 	}
 }

@@ -151,6 +151,11 @@ func (d *Detector) Leader(now time.Time, shard uint32) (leader string) {
 	return leader
 }
 
+// Hears reports whether a node is alive, and says that it hears this one.
+func (d *Detector) Hears(now time.Time, node string) bool {
+	return d.Known(node) && !d.Dead(now, node) && hears(d.peers[node].last.Views, d.self)
+}
+
 // Known reports whether a node was ever heard of.
 func (d *Detector) Known(node string) bool { return d.peers[node] != nil }
 

@@ -9,6 +9,9 @@
 //
 // They also show that this node is overloaded, which lengthens its timeouts (slack.go).
 //
+// A probe names the node that it is for, and any other refuses it. A node that is not heard by another one resolves that one's name
+// again every second.
+//
 // Nodes that have TLS sign both kinds (envelope.go).
 //
 // Only who leads, and when, depends on it. A survivor is told to ask for votes at once, as it is told when leadership is

@@ -8,7 +8,7 @@ import (
 )
 
 type counts struct {
-	sent, unsent, heard, broken, versions, strangers, unsigned, campaigns, late atomic.Uint64
+	sent, unsent, heard, broken, versions, strangers, misdirected, unsigned, campaigns, late atomic.Uint64
 }
 
 var (
@@ -59,6 +59,7 @@ func (p *Prober) Collect(ch chan<- prometheus.Metric) {
 	count(refusedDesc, &p.counts.broken, "broken")
 	count(refusedDesc, &p.counts.versions, "version")
 	count(refusedDesc, &p.counts.strangers, "stranger")
+	count(refusedDesc, &p.counts.misdirected, "misdirected")
 	count(refusedDesc, &p.counts.unsigned, "unsigned")
 	count(campaignsDesc, &p.counts.campaigns)
 	count(lateDesc, &p.counts.late)

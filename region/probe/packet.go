@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 
 	"github.com/zeebo/xxh3"
 )
@@ -41,7 +42,8 @@ type View struct {
 //	varint    sequence: rises while the node runs
 //	1         1 where the node's disk has stalled, else 0
 //	name      of the sender
-//	varint    number of views; each a name and one byte, 1 for dead
+//	varint    number of views; each a name and one byte, 1 for dead. The last may be the addressee, with a zero byte before
+//	          its name: older builds take that for a node that they don't know
 //	varint    number of candidacies; each shard, term, last term, last index, voters, flags, leader: 0 for none, 1 for the
 //	          sender, else 2 + the place among the views. A sender that is named and does not lead asks for votes
 //	4         CRC-32C of the above
@@ -51,12 +53,15 @@ type Packet struct {
 	Sequence uint64
 	Stalled  bool
 	Node     string
+	To       string // the node that it is for; "" from an older build, and where the views have no room for it
 	Views    []View
 	Groups   []Candidacy
 }
 
 const (
 	magic = "WSPB"
+	// addressee begins the view that is Packet.To.
+	addressee = "\x00"
 	// Version is the format version of packets.
 	Version = 1
 
@@ -98,9 +103,13 @@ func (p *Packet) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, p.Sequence)
 	dst = append(dst, asByte(p.Stalled))
 	dst = appendName(dst, p.Node)
-	dst = binary.AppendUvarint(dst, uint64(len(p.Views)))
+	addressed := p.To != "" && len(p.To) < MaxName && len(p.Views) < MaxNodes
+	dst = binary.AppendUvarint(dst, uint64(len(p.Views))+uint64(asByte(addressed)))
 	for _, v := range p.Views {
 		dst = append(appendName(dst, v.Node), asByte(v.Dead))
+	}
+	if addressed {
+		dst = append(appendName(dst, addressee+p.To), 0)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(p.Groups)))
 	for i := range p.Groups {
@@ -161,7 +170,12 @@ func Decode(raw []byte, buffer []Candidacy) (Packet, error) {
 	d := decoder{rest: body[fixed:]}
 	p := Packet{Identity: d.fixed(), Boot: d.fixed(), Sequence: d.number(1<<64 - 1), Stalled: d.byte(1) == 1, Node: d.name()}
 	for range d.number(MaxNodes) {
-		p.Views = append(p.Views, View{Node: d.name(), Dead: d.byte(1) == 1})
+		v := View{Node: d.name(), Dead: d.byte(1) == 1}
+		if to, ok := strings.CutPrefix(v.Node, addressee); ok && to != "" {
+			p.To = to
+		} else {
+			p.Views = append(p.Views, v)
+		}
 	}
 	groups := d.number(MaxGroups)
 	p.Groups = slices.Grow(buffer[:0], min(int(groups), len(d.rest)/7)) // a candidacy takes 7 bytes or more

@@ -96,3 +96,13 @@ func TestTheProbeOfTheLargestRegionIsRead(t *testing.T) {
 		t.Errorf("%d views and %d groups are read: %v", len(got.Views), len(got.Groups), err)
 	}
 }
+
+// Older builds read the addressee as one more view.
+func TestTheAddresseeTravelsAsAView(t *testing.T) {
+	p, older := sample(), sample()
+	p.To, older.Views = "b", append(older.Views, View{Node: "\x00b"})
+	got, err := Decode(p.Append(nil), nil)
+	if err != nil || !reflect.DeepEqual(got, p) || !reflect.DeepEqual(p.Append(nil), older.Append(nil)) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}

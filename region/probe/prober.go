@@ -59,10 +59,12 @@ type Prober struct {
 	names    resolver
 	key      []byte // the local one; nil if it does not sign
 	keys     keys
+	repeats  clock.LogLimiter
 
 	reportedSlack time.Duration // of Run
 	toldShort     bool          // of Run
 	own           []Candidacy   // Run's buffer for this node's groups
+	encoded       []byte        // Run's buffer for a packet
 	decoded       []Candidacy   // read's buffer for those of another node
 
 	mu struct {
@@ -167,10 +169,14 @@ func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []u
 		Identity: p.identity, Boot: p.boot, Sequence: sequence, Stalled: stalled, Node: p.o.Node,
 		Views: p.views(now, names), Groups: own,
 	}
-	raw := sign(p.key, packet.Append(nil))
 	for _, name := range names {
+		if !d.Hears(now, name) {
+			p.names.doubt(name)
+		}
+		packet.To = name
+		p.encoded = packet.Append(p.encoded[:0])
 		at[name] = p.names.of(ctx, now, name, peers[name])
-		p.send(raw, at[name])
+		p.send(sign(p.key, p.encoded), at[name])
 		p.report(now, name, now.Sub(began))
 	}
 	p.notePartialPartition(now, packet.Views)
@@ -237,13 +243,18 @@ func (p *Prober) read(ctx context.Context) {
 			p.counts.versions.Add(1)
 		case errors.Is(err, errStranger):
 			p.counts.strangers.Add(1)
+		case errors.Is(err, errMisdirected):
+			p.counts.misdirected.Add(1)
 		case err != nil:
 			p.counts.broken.Add(1)
 		}
 	}
 }
 
-var errStranger = errors.New("a health probe packet was ignored: the sender is not a node of this region")
+var (
+	errStranger    = errors.New("a health probe packet was ignored: the sender is not a node of this region")
+	errMisdirected = errors.New("a health probe packet was ignored: it is for another node")
+)
 
 // take handles a datagram of any kind.
 func (p *Prober) take(ctx context.Context, raw []byte) error {
@@ -264,6 +275,12 @@ func (p *Prober) receive(ctx context.Context, raw, mac []byte) error {
 		return err
 	}
 	p.decoded = packet.Groups
+	if packet.Identity == p.identity && packet.To != "" && packet.To != p.o.Node {
+		if p.repeats.Due("") {
+			p.o.Logger.Warn("refused a probe for another node: its sender has a stale address of that node", "from", packet.Node, "wants", packet.To)
+		}
+		return errMisdirected
+	}
 	if packet.Identity != p.identity || p.o.Peers()[packet.Node] == "" {
 		return errStranger
 	}

@@ -3,7 +3,9 @@ package probe
 import (
 	"context"
 	"net"
+	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -137,4 +139,33 @@ func TestStrangersAreRefused(t *testing.T) {
 	if _, err := registry.Gather(); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestAProbeForAnotherNodeIsRefusedAndItsNameResolvedAgain(t *testing.T) {
+	var fresh atomic.Bool
+	f := newFleetWith(t, func(o *Options) {
+		if o.Node != "a" {
+			return
+		}
+		addresses, swapped := o.Peers(), map[string]string{"b": "c", "c": "b"}
+		o.Peers = func() map[string]string { return map[string]string{"b": "b.example:1", "c": "c.example:1"} }
+		o.Resolve = func(_ context.Context, name string) (netip.AddrPort, error) {
+			if fresh.Load() {
+				return netip.ParseAddrPort(addresses[name[:1]])
+			}
+			return netip.ParseAddrPort(addresses[swapped[name[:1]]])
+		}
+	}, "a", "b", "c")
+	b := f.probers["b"]
+	for b.counts.misdirected.Load() < 2 {
+		b.mu.Lock()
+		known := b.mu.detector.Known("a")
+		b.mu.Unlock()
+		if known {
+			t.Fatal("b has taken a probe for c")
+		}
+		<-time.After(time.Millisecond)
+	}
+	fresh.Store(true)
+	f.knows("b", "a")
 }

@@ -12,6 +12,8 @@ const (
 	// resolveEach is how often a name is resolved again, and resolveWithin is how long that may take.
 	resolveEach   = 10 * time.Second
 	resolveWithin = 5 * time.Second
+	// resolveDoubted replaces resolveEach while a node does not hear this one: its address may have changed.
+	resolveDoubted = time.Second
 )
 
 // resolver keeps the addresses of peers. A name server may be slow or silent, and a probe that waits for it comes too late: names are
@@ -26,10 +28,11 @@ type resolver struct {
 
 // address is where a peer is.
 type address struct {
-	name  string
-	at    netip.AddrPort // not valid before the first one is known
-	until time.Time      // when to resolve the name again
-	asked bool           // it is being resolved
+	name     string
+	at       netip.AddrPort // not valid before the first one is known
+	resolved time.Time      // when the last lookup ended
+	doubted  bool           // since then
+	asked    bool           // it is being resolved
 }
 
 // of returns the address of a node whose name is given, and has the name resolved if that is due. It does not wait, and the lookup
@@ -45,11 +48,25 @@ func (n *resolver) of(ctx context.Context, now time.Time, node, name string) net
 		a = &address{}
 		n.peers[node] = a
 	}
-	if !a.asked && (a.name != name || now.After(a.until)) {
+	if !a.asked && (a.name != name || a.due(now)) {
 		a.asked = true
 		n.running.Go(func() { n.lookup(ctx, a, name) })
 	}
 	return a.at
+}
+
+func (a *address) due(now time.Time) bool {
+	age := now.Sub(a.resolved)
+	return age > resolveEach || a.doubted && age > resolveDoubted
+}
+
+// doubt has a node's name resolved again soon.
+func (n *resolver) doubt(node string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if a := n.peers[node]; a != nil {
+		a.doubted = true
+	}
 }
 
 // lookup resolves a name for a peer.
@@ -59,7 +76,7 @@ func (n *resolver) lookup(ctx context.Context, a *address, name string) {
 	at, err := n.resolve(ctx, name)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	a.asked, a.name, a.until = false, name, time.Now().Add(resolveEach)
+	a.asked, a.name, a.resolved, a.doubted = false, name, time.Now(), false
 	if err == nil {
 		a.at = at
 	}

@@ -88,3 +88,15 @@ func TestProbesDoNotWaitForNames(t *testing.T) {
 		}
 	}
 }
+
+func TestADoubtedNameIsResolvedSooner(t *testing.T) {
+	now := time.Now()
+	a := address{resolved: now}
+	if a.due(now.Add(2 * resolveDoubted)) {
+		t.Error("a name that works is resolved early")
+	}
+	a.doubted = true
+	if a.due(now) || !a.due(now.Add(2*resolveDoubted)) {
+		t.Error("a doubted name is resolved with each probe, or late")
+	}
+}

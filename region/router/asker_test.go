@@ -21,7 +21,7 @@ func TestAnOlderBuildIsSeldomAsked(t *testing.T) {
 	regionv1.RegisterShardServiceServer(server, regionv1.UnimplementedShardServiceServer{})
 	go server.Serve(l)
 	t.Cleanup(func() { conns.Close(); server.Stop() })
-	conn, err := conns.To(l.Addr().String())
+	conn, err := conns.To("", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func (r *Router) others() iter.Seq[*batcher] {
 			if n.ID == r.o.Self {
 				continue
 			}
-			if conn, err := r.o.Conns.To(n.GRPC); err == nil && !yield(r.batchers.of(n.ID, conn, r.o.Deployment)) {
+			if conn, err := r.o.Conns.To(n.ID, n.GRPC); err == nil && !yield(r.batchers.of(n.ID, conn, r.o.Deployment)) {
 				return
 			}
 		}

@@ -13,13 +13,14 @@ import (
 	"github.com/watershed-db/watershed/region/internal/watchdog"
 )
 
-// channel is a gRPC client of one address, with the TCP connections that it makes one after the other.
+// channel is a gRPC client of one node, with the TCP connections that it makes one after the other.
 type channel struct {
-	conns   *Conns
-	address string
-	options []grpc.DialOption
-	client  *grpc.ClientConn
-	current atomic.Pointer[trackedConn] // the newest; nil before the first
+	conns    *Conns
+	address  string
+	options  []grpc.DialOption
+	verifier *verifier
+	client   *grpc.ClientConn
+	current  atomic.Pointer[trackedConn] // the newest; nil before the first
 }
 
 // open returns the client. A connection that hangs is closed as quickly as one to a dead node. Between regions that would be too
@@ -27,7 +28,7 @@ type channel struct {
 func (h *channel) open() (_ *grpc.ClientConn, err error) {
 	options := append(slices.Clone(h.options), grpc.WithContextDialer(h.dial),
 		grpc.WithChainUnaryInterceptor(h.watchCall), grpc.WithChainStreamInterceptor(h.watchStream))
-	h.client, err = grpc.NewClient("passthrough:///"+h.address, options...)
+	h.client, err = h.verifier.open(options)
 	return h.client, err
 }
 
@@ -49,13 +50,13 @@ func (h *channel) dial(ctx context.Context, address string) (net.Conn, error) {
 		c.mu.wires[address] = make(map[*trackedConn]struct{})
 	}
 	c.mu.wires[address][w] = struct{}{}
-	return w, nil
+	return h.verifier.opened(w), nil
 }
 
 // ping calls a method that does not exist, since gRPC has no call that sends an HTTP/2 ping. The refusal waits for no disk.
 // While the connection has as many streams as the node allows, ping waits, and so the watchdog gives no verdict.
 func (h *channel) ping(ctx context.Context) {
-	_, _ = h.client.NewStream(ctx, &grpc.StreamDesc{}, "/watershed.Connection/Ping") // it ends with ctx
+	_, _ = h.client.NewStream(ctx, &grpc.StreamDesc{}, pingMethod) // it ends with ctx
 }
 
 // dialAnother returns nil if the node completes the handshake of a new connection.

@@ -27,7 +27,7 @@ func TestAGRPCConnectionThatHangsIsReplaced(t *testing.T) {
 	defer server.Stop()
 	conns := NewConns(grpc.WithNoProxy(), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	defer conns.Close()
-	conn, err := conns.To(l.Addr().String())
+	conn, err := conns.To("", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

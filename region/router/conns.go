@@ -58,16 +58,14 @@ func DialOptions() []grpc.DialOption {
 // SecurityOptions returns the options by which a connection makes sure that a node of a region is at its other end.
 type SecurityOptions func(region string) []grpc.DialOption
 
-// Target is an address, and the region whose node is expected there.
-type Target struct{ Region, Address string }
-
-// Conns keeps one connection to each address, made at first use. It is safe for concurrent use.
+// Conns keeps one connection to each Target, made at first use. It is safe for concurrent use.
 type Conns struct {
-	options  []grpc.DialOption
-	region   string          // the local one
-	securing SecurityOptions // nil for plain text
-	logger   hclog.Logger
-	slack    *overload.Slack
+	options    []grpc.DialOption
+	deployment string
+	region     string          // the local one
+	securing   SecurityOptions // nil for plain text
+	logger     hclog.Logger
+	slack      *overload.Slack
 
 	mu struct {
 		sync.Mutex
@@ -89,13 +87,13 @@ func NewConns(options ...grpc.DialOption) *Conns {
 	return c
 }
 
-// Secure names this region, and how connections are secured. It is called before the first use, and returns c.
-func (c *Conns) Secure(region string, securing SecurityOptions) *Conns {
-	c.region, c.securing = region, securing
+// Secure names the deployment and this region, and how connections are secured. It is called before the first use, and returns c.
+func (c *Conns) Secure(deployment, region string, securing SecurityOptions) *Conns {
+	c.deployment, c.region, c.securing = deployment, region, securing
 	return c
 }
 
-// LogTo says where connections that hang are reported. It is called before the first use, and returns c.
+// LogTo says where connections that hang or lead elsewhere are reported. It is called before the first use, and returns c.
 func (c *Conns) LogTo(logger hclog.Logger) *Conns {
 	c.logger = logger
 	return c
@@ -107,12 +105,18 @@ func (c *Conns) WithSlack(slack *overload.Slack) *Conns {
 	return c
 }
 
-// To returns the connection to a node of this region. It does not wait for it to connect.
-func (c *Conns) To(address string) (*grpc.ClientConn, error) { return c.ToRegion(c.region, address) }
+// To returns the connection to a node of this region, which is expected at an address. It does not wait for it to connect. Its calls
+// reach no other node. A caller that knows only the address gives no name.
+func (c *Conns) To(node, address string) (*grpc.ClientConn, error) {
+	return c.to(Target{c.deployment, c.region, node, address})
+}
 
-// ToRegion is To for a node of any region.
+// ToRegion is To for a node of any region, or its load balancer.
 func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
-	target := Target{region, address}
+	return c.to(Target{Deployment: c.deployment, Region: region, Address: address})
+}
+
+func (c *Conns) to(target Target) (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if conn := c.mu.open[target]; conn != nil {
@@ -123,7 +127,7 @@ func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
 	}
 	conn, err := c.newClient(target)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", address, err)
+		return nil, fmt.Errorf("connect to %s: %w", target.Address, err)
 	}
 	c.mu.open[target] = conn
 	return conn, nil
@@ -135,10 +139,10 @@ func (c *Conns) newClient(target Target) (*grpc.ClientConn, error) {
 		options = slices.Concat(options, c.securing(target.Region))
 	}
 	if target.Region == c.region {
-		return (&channel{conns: c, address: target.Address, options: options}).open()
+		return (&channel{conns: c, address: target.Address, options: options, verifier: newVerifier(target, false, c.logger)}).open()
 	}
 	measured := func(took time.Duration) { c.RecordRoundTrip(target.Region, took) }
-	return grpc.NewClient("passthrough:///"+target.Address, slices.Concat(options, BetweenRegions(nil, measured))...)
+	return DialRegion(target, options, c.logger, nil, measured)
 }
 
 // RecordRoundTrip records how long a new connection to another region has waited for its first bytes. The connections of c are recorded

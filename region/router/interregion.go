@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
@@ -19,6 +21,16 @@ const (
 	// ConnectWithin bounds a whole attempt to connect to another region. That takes two round trips, and three with TLS.
 	ConnectWithin = 4 * MaxRoundTrip
 )
+
+// DialRegion returns a client of a node in another region. For opened and measured see BetweenRegions.
+func DialRegion(target Target, options []grpc.DialOption, logger hclog.Logger, opened func(net.Conn) net.Conn, measured func(time.Duration)) (*grpc.ClientConn, error) {
+	v := newVerifier(target, true, logger)
+	wrap := v.opened
+	if opened != nil {
+		wrap = func(conn net.Conn) net.Conn { return v.opened(opened(conn)) }
+	}
+	return v.open(slices.Concat(options, BetweenRegions(wrap, measured)))
+}
 
 // BetweenRegions returns the options of a connection to another region. They must come last, also after those of TLS. opened is called with each new TCP
 // connection, and may wrap it. measured is called with its round trip. Both may be nil.

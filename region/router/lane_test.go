@@ -40,7 +40,7 @@ func TestAProposalFallsBackToAUnaryCallIfItsStreamIsRefused(t *testing.T) {
 		regionv1.RegisterShardServiceServer(server, node)
 		go server.Serve(l)
 		t.Cleanup(func() { conns.Close(); server.Stop() })
-		conn, err := conns.To(l.Addr().String())
+		conn, err := conns.To("", l.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -104,10 +104,13 @@ func (r *Router) Address(node string) string {
 	return n.GRPC
 }
 
-func (r *Router) member(address string) group.Member {
+// NodeAt returns the node of the region that has a gRPC address, or "".
+func (r *Router) NodeAt(address string) string {
 	n, _ := lists.Find(r.Nodes(), func(n Node) bool { return n.GRPC == address })
-	return group.Member{ID: n.ID}
+	return n.ID
 }
+
+func (r *Router) member(address string) group.Member { return group.Member{ID: r.NodeAt(address)} }
 
 // Leader returns the node that leads a shard as far as this one knows; not ok while none is known.
 func (r *Router) Leader(id keyspace.ShardID) (Node, bool) {
@@ -302,7 +305,7 @@ func (r *Router) try(ctx context.Context, id keyspace.ShardID, leader group.Memb
 	if address == "" {
 		return fmt.Errorf("%w: the shard's Raft leader is not known yet; try again", group.ErrUnavailable)
 	}
-	conn, err := r.o.Conns.To(address)
+	conn, err := r.o.Conns.To(leader.ID, address)
 	if err != nil {
 		return fmt.Errorf("%w: %w", group.ErrUnavailable, err)
 	}

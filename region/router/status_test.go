@@ -161,7 +161,7 @@ func TestBreakEndsCallsUnderWay(t *testing.T) {
 		serving.Wait()
 	}()
 	for range 2 {
-		conn, err := conns.To(l.Addr().String())
+		conn, err := conns.To("", l.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -127,7 +127,7 @@ type refusals struct {
 func (r *refusals) note(from, reason string) {
 	r.counter.WithLabelValues(reason).Inc()
 	if r.logged.Due(reason) {
-		const most = 80
+		const most = 160
 		r.logger.Warn("refused", "reason", reason, "says", from[:min(len(from), most)])
 	}
 }

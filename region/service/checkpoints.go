@@ -72,7 +72,7 @@ func (s clusterService) checkpointAtLeader(ctx context.Context, in *watershedv1.
 	if !known || leader.ID == s.o.Node || leader.GRPC == "" || len(metadata.ValueFromIncomingContext(ctx, forwarded)) > 0 {
 		return nil, notHere
 	}
-	conn, err := s.o.Conns.To(leader.GRPC)
+	conn, err := s.o.Conns.To(leader.ID, leader.GRPC)
 	if err != nil {
 		return nil, notHere
 	}

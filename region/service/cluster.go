@@ -118,7 +118,7 @@ func (s *Server) OwnRegion(ctx context.Context) *watershedv1.Region {
 		if n.GetId() == s.o.Node {
 			n.Up, n.Format, n.Damaged = true, shard.Format, s.damaged()
 		} else {
-			asking.Go(func() { views[i] = s.askNode(ctx, n.GetGrpc()) })
+			asking.Go(func() { views[i] = s.askNode(ctx, n) })
 		}
 	}
 	asking.Wait()
@@ -143,10 +143,10 @@ func (s *Server) OwnRegion(ctx context.Context) *watershedv1.Region {
 }
 
 // askNode returns another node's view of this region, as the only region of the answer, or nil if the node does not answer.
-func (s *Server) askNode(ctx context.Context, address string) *watershedv1.TopologyResponse {
+func (s *Server) askNode(ctx context.Context, n *watershedv1.Node) *watershedv1.TopologyResponse {
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, forwarded, s.o.Node), upWithin)
 	defer cancel()
-	conn, err := s.o.Conns.To(address)
+	conn, err := s.o.Conns.To(n.GetId(), n.GetGrpc())
 	if err != nil {
 		return nil
 	}

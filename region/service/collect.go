@@ -126,7 +126,7 @@ func (s *Server) collectNode(ctx context.Context, n *watershedv1.Node, in *repor
 	if n.GetId() == s.o.Node {
 		return s.Reporter.report(ctx, in)
 	}
-	conn, err := s.o.Conns.To(n.GetGrpc())
+	conn, err := s.o.Conns.To(n.GetId(), n.GetGrpc())
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (s *Server) leaderOf(ctx context.Context, method string) *grpc.ClientConn {
 	if !known || leader.ID == s.o.Node || leader.GRPC == "" {
 		return nil
 	}
-	conn, err := s.o.Conns.To(leader.GRPC)
+	conn, err := s.o.Conns.To(leader.ID, leader.GRPC)
 	if err != nil {
 		return nil
 	}

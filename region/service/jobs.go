@@ -43,7 +43,7 @@ type jobService struct {
 
 // forwarded marks a call that a node of this region has forwarded to the leader of shard 0. The node that receives it answers
 // it.
-const forwarded = "watershed-forwarded"
+const forwarded = router.Forwarded
 
 // check parses a job file and asks the log about its topics.
 func (s jobService) check(ctx context.Context, name string, file []byte) (*plan.Plan, findings) {
@@ -444,7 +444,7 @@ func (s jobService) atCoordinator(ctx context.Context, call func(ctx context.Con
 	if s.o.Coordinator.Leading() || !known || leader.ID == s.o.Node || len(incoming.Get(forwarded)) > 0 {
 		return call(ctx, nil)
 	}
-	conn, err := s.o.Conns.To(leader.GRPC)
+	conn, err := s.o.Conns.To(leader.ID, leader.GRPC)
 	if err != nil {
 		return call(ctx, nil)
 	}

@@ -234,7 +234,7 @@ func (s clusterService) rebuildElsewhere(ctx context.Context, in *watershedv1.Re
 	if address == "" {
 		return nil, status.Errorf(codes.NotFound, "there is no node %q in region %s", in.GetNode(), s.o.Region)
 	}
-	conn, err := s.o.Conns.To(address)
+	conn, err := s.o.Conns.To(in.GetNode(), address)
 	if err != nil {
 		return nil, err
 	}
@@ -248,7 +248,7 @@ func (s *Server) LedElsewhere(ctx context.Context, id keyspace.ShardID) bool {
 		if n.GetId() == s.o.Node {
 			return false
 		}
-		view := s.askNode(ctx, n.GetGrpc())
+		view := s.askNode(ctx, n)
 		if view == nil {
 			return false
 		}

@@ -22,6 +22,9 @@ type callSlot struct{}
 // and decodes the message before it calls one, and the memory is used by then. gRPC calls tap for one call per connection at a
 // time, so whatever waits here holds up its connection.
 func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, error) {
+	if err := s.checkWanted(call); err != nil {
+		return ctx, err
+	}
 	unary := s.isUnary[call.FullMethodName]
 	ctx, err := s.o.Guard.Admit(ctx, call.FullMethodName, call.Header, !unary, s.relation)
 	if err != nil {
@@ -51,6 +54,20 @@ func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, erro
 		stop() // or each call would end with a goroutine of its own
 		leave()
 	}), nil
+}
+
+// checkWanted refuses a call that is for another node.
+func (s *Server) checkWanted(call *tap.Info) error {
+	wanted, ok := router.Wanted(call.Header)
+	if !ok {
+		return nil
+	}
+	self := router.Target{Deployment: s.o.Deployment, Region: s.o.Region, Node: s.o.Node}
+	other, err := wanted.Receive(self, call.FullMethodName, s.o.Router.NodeAt)
+	if other != "" {
+		s.refusals.note(wanted.String()+" at "+wanted.Address, "a call for "+other)
+	}
+	return err
 }
 
 // releaseSlot gives back a call's place before the caller gets its answer, since the next call may come at once.

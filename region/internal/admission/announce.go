@@ -63,24 +63,24 @@ func (n *Node) announceAtAny(ctx context.Context, self placement.Node) error {
 	in := &watershedv1.AddNodeRequest{
 		Id: self.ID, Raft: self.Raft, Grpc: self.GRPC, Http: self.HTTP, Zone: self.Zone, Weight: uint32(self.Weight), BySelf: true,
 	}
-	at := func(address string) error { return addAt(ctx, n.o.Conns, address, in) }
+	at := func(node router.Node) error { return addAt(ctx, n.o.Conns, node, in) }
 	others := n.others()
 	if len(others) == 0 {
-		return at(self.GRPC)
+		return at(router.Node{ID: self.ID, GRPC: self.GRPC})
 	}
 	var err error
-	for address := range others {
-		if err = at(address); err == nil || refused(err) {
+	for other := range others {
+		if err = at(other); err == nil || refused(err) {
 			return err
 		}
 	}
 	return err
 }
 
-func addAt(ctx context.Context, conns *router.Conns, address string, in *watershedv1.AddNodeRequest) error {
+func addAt(ctx context.Context, conns *router.Conns, at router.Node, in *watershedv1.AddNodeRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, announceWithin)
 	defer cancel()
-	conn, err := conns.To(address)
+	conn, err := conns.To(at.ID, at.GRPC)
 	if err == nil {
 		_, err = watershedv1.NewClusterServiceClient(conn).AddNode(ctx, in)
 	}

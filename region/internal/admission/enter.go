@@ -215,7 +215,7 @@ func (n *Node) discover(ctx context.Context) error {
 				continue
 			}
 			asking.Go(func() error {
-				if h, err := carrier.ReportEmpty(ctx, n.o.Conns, c.Deployment, blank, x.GRPC, n.firstTable); err == nil {
+				if h, err := carrier.ReportEmpty(ctx, n.o.Conns, c.Deployment, blank, nodeOf(x), n.firstTable); err == nil {
 					return n.bootstrap.record(x.ID, h)
 				}
 				return nil // it is asked again
@@ -292,7 +292,7 @@ var (
 	ErrDuplicate = errors.New("another process answers at this node's address, and has data: check that two nodes do not use the same configuration")
 )
 
-// hasDuplicate reports whether whoever answers at this node's address is a member of a shard's group. It is asked for replicas that hold
+// hasDuplicate reports whether whoever answers to this node's name and address is a member of a shard's group. It is asked for replicas that hold
 // nothing here, so that is another process, whose vote this one must not take.
 func (n *Node) hasDuplicate(ctx context.Context, id keyspace.ShardID) bool {
 	c := n.o.Config
@@ -307,7 +307,7 @@ func (n *Node) hasDuplicate(ctx context.Context, id keyspace.ShardID) bool {
 	if !known {
 		return false
 	}
-	conn, err := n.o.Conns.To(self.GRPC)
+	conn, err := n.o.Conns.To(self.ID, self.GRPC)
 	if err != nil {
 		return false
 	}

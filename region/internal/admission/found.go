@@ -64,7 +64,7 @@ func (n *Node) Found(ctx context.Context, without []string) (already bool, err e
 func (n *Node) askFounders(ctx context.Context, permit bool) (founded bool, err error) {
 	c := n.o.Config
 	ask := func(x config.Node) (placement.Heard, error) {
-		return carrier.AskFounder(ctx, n.o.Conns, c.Deployment, x.GRPC, permit)
+		return carrier.AskHolding(ctx, n.o.Conns, c.Deployment, nodeOf(x), permit)
 	}
 	var silent, holding []string
 	for i, a := range workflow.Each(c.Nodes, workflow.All, ask) {

@@ -115,9 +115,9 @@ func (n *Node) learnGenesis(ctx context.Context) (known bool, err error) {
 	var asking sync.WaitGroup
 	var first *genesis
 	answered := false
-	for address := range n.others() {
+	for other := range n.others() {
 		asking.Go(func() {
-			b, err := carrier.AskGenesis(ctx, n.o.Conns, c.Deployment, address)
+			b, err := carrier.AskGenesis(ctx, n.o.Conns, c.Deployment, other)
 			mu.Lock()
 			defer mu.Unlock()
 			answered = answered || err == nil
@@ -126,7 +126,7 @@ func (n *Node) learnGenesis(ctx context.Context) (known bool, err error) {
 			}
 			f, err := decodeGenesis(b)
 			if err != nil {
-				n.o.Logger.Warn("a node's report of what the region's shards began with is rejected", "node", address, "error", err)
+				n.o.Logger.Warn("a node's report of what the region's shards began with is rejected", "node", other.ID, "error", err)
 			} else if first == nil || f.before(first) {
 				first = f
 			}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/placement"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 // membership is this node's place in a group, by the committed configuration at index. index is 0 if the leader did not answer.
@@ -25,9 +27,9 @@ func (n *Node) askMembership(ctx context.Context, id keyspace.ShardID, takeVote 
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	err = errStillVoter
-	for address := range n.others() {
+	for other := range n.others() {
 		var conn *grpc.ClientConn
-		if conn, err = n.o.Conns.To(address); err == nil {
+		if conn, err = n.o.Conns.To(other.ID, other.GRPC); err == nil {
 			at, err = n.askMembershipAt(ctx, regionv1.NewShardServiceClient(conn), id, takeVote)
 		}
 		if err == nil && at.index > 0 || ctx.Err() != nil {
@@ -37,21 +39,23 @@ func (n *Node) askMembership(ctx context.Context, id keyspace.ShardID, takeVote 
 	return at, err
 }
 
-// others lists where the region's other nodes are reached.
-func (n *Node) others() map[string]bool {
-	c, out := n.o.Config, map[string]bool{}
+// others lists the region's other nodes, with each gRPC address that is known of them.
+func (n *Node) others() map[router.Node]bool {
+	c, out := n.o.Config, map[router.Node]bool{}
 	for _, x := range n.region.Router.Nodes() {
 		if x.ID != c.Node {
-			out[x.GRPC] = true
+			out[router.Node{ID: x.ID, GRPC: x.GRPC}] = true
 		}
 	}
 	for _, x := range c.Nodes {
 		if x.ID != c.Node {
-			out[x.GRPC] = true
+			out[nodeOf(x)] = true
 		}
 	}
 	return out
 }
+
+func nodeOf(x config.Node) router.Node { return router.Node{ID: x.ID, GRPC: x.GRPC} }
 
 // askMembershipAt is askMembership for one node: its answer has no index where it doesn't lead the group.
 func (n *Node) askMembershipAt(ctx context.Context, there regionv1.ShardServiceClient, id keyspace.ShardID, takeVote bool) (at membership, err error) {

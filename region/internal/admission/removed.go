@@ -22,8 +22,8 @@ const wasRemoved = "was removed from the region, so its data is no longer used: 
 // RemovedError is ErrRemoved with what AwaitReturn needs.
 type RemovedError struct {
 	node, region string
-	plan         uint64   // of the placement table that says so
-	others       []string // gRPC addresses of the region's nodes
+	plan         uint64 // of the placement table that says so
+	others       []router.Node
 }
 
 func (e *RemovedError) Error() string {
@@ -41,10 +41,10 @@ func (n *Node) RemovedBy(t *placement.Table) error {
 	return &RemovedError{node: c.Node, region: c.Region, plan: t.Plan, others: slices.Collect(maps.Keys(n.others()))}
 }
 
-// newestTable returns the newest placement table of the nodes at some addresses, nil if none has one.
-func newestTable(ctx context.Context, conns *router.Conns, deployment string, addresses []string) (newest *placement.Table) {
-	for _, address := range addresses {
-		if t, err := carrier.AskTable(ctx, conns, deployment, address); err == nil {
+// newestTable returns the newest placement table of some nodes, nil if none has one.
+func newestTable(ctx context.Context, conns *router.Conns, deployment string, nodes []router.Node) (newest *placement.Table) {
+	for _, node := range nodes {
+		if t, err := carrier.AskTable(ctx, conns, deployment, node); err == nil {
 			newest = placement.Newer(newest, t)
 		}
 	}

@@ -62,7 +62,7 @@ func leaderSaysStale(ctx context.Context, c config.Config, conns *router.Conns, 
 	said := make([]uint64, len(c.Nodes))
 	for i, x := range c.Nodes {
 		if x.ID != c.Node {
-			asking.Go(func() { said[i], _ = carrier.AskStartCount(ctx, conns, c.Deployment, c.Node, x.GRPC) })
+			asking.Go(func() { said[i], _ = carrier.AskStartCount(ctx, conns, c.Deployment, c.Node, nodeOf(x)) })
 		}
 	}
 	asking.Wait()

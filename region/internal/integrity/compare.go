@@ -42,7 +42,7 @@ func (c Comparer) Compare(ctx context.Context, r *replica.Replica, index uint64,
 			continue
 		}
 		asking.Go(func() {
-			if other, ok := c.askChain(ctx, r, address, index); ok {
+			if other, ok := c.askChain(ctx, r, seat.ID, address, index); ok {
 				mu.Lock()
 				defer mu.Unlock()
 				told = append(told, other)
@@ -63,10 +63,10 @@ func (c Comparer) Compare(ctx context.Context, r *replica.Replica, index uint64,
 	return found
 }
 
-func (c Comparer) askChain(ctx context.Context, r *replica.Replica, address string, index uint64) (chain crdt.Hash, ok bool) {
+func (c Comparer) askChain(ctx context.Context, r *replica.Replica, node, address string, index uint64) (chain crdt.Hash, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, compareWithin)
 	defer cancel()
-	conn, err := c.Conns.To(address)
+	conn, err := c.Conns.To(node, address)
 	if err != nil {
 		return chain, false
 	}

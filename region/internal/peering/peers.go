@@ -79,7 +79,7 @@ func New(o Options) *Peers {
 	if c.Peers.Compression != config.NoCompression {
 		p.Compressor = new(compression.Compressor)
 	}
-	p.links = peer.NewLinks().Secure(p.DialOptions)
+	p.links = peer.NewLinks().Secure(c.Deployment, p.DialOptions, p.logger)
 	p.LimitBulk(c.Peers.BulkRate)
 	p.Directory = peer.NewDirectory(id)
 	p.shards = make([]atomic.Pointer[peer.Shard], c.Shards)

@@ -118,7 +118,7 @@ func contains(only []keyspace.ShardID, id keyspace.ShardID) bool {
 func (s *Server) AtHolder(id keyspace.ShardID, call func(n router.Node, there *grpc.ClientConn) error) error {
 	err := s.o.Router.Elsewhere(id)
 	for _, n := range s.o.Router.Holders(id) {
-		conn, e := s.o.Conns.To(n.GRPC)
+		conn, e := s.o.Conns.To(n.ID, n.GRPC)
 		if err = e; err != nil {
 			continue
 		}

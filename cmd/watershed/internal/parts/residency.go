@@ -28,9 +28,9 @@ const maxAsked = 8
 // tryResidency fails if a node's file would stop a job that runs, or if its rules are new and nodes that may run jobs don't list them.
 // It asks the node's own region, which may not run yet.
 func tryResidency(ctx context.Context, c config.Config, guard *access.Guard) error {
-	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
+	conns := router.NewConns().Secure(c.Deployment, c.Region, guard.DialOptions)
 	defer conns.Close()
-	found := lists.Concurrently(c.Known(), func(n config.Node) presence { return findNode(ctx, conns, c.Deployment, n.GRPC) })
+	found := lists.Concurrently(c.Known(), func(n config.Node) presence { return findNode(ctx, conns, c.Deployment, n.ID, n.GRPC) })
 	found = lists.Filter(found, func(p presence) bool { return !p.idle })
 	if len(found) == 0 {
 		return note{fmt.Errorf("no jobs were checked against the data residency rules, because they can't be listed: no node of region %s is running, or the region is not bootstrapped. If the region has jobs, run the check again when its nodes are up", c.Region)}
@@ -66,18 +66,18 @@ type presence struct {
 }
 
 // findNode counts a node as idle only if its machine refuses the connection, DNS says that it does not exist, or it says that it is empty.
-func findNode(ctx context.Context, conns *router.Conns, deployment, address string) presence {
+func findNode(ctx context.Context, conns *router.Conns, deployment, node, address string) presence {
 	conn, err := (&net.Dialer{Timeout: connectWithin}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		lookup, isLookup := errors.AsType[*net.DNSError](err)
 		return presence{address, errors.Is(err, syscall.ECONNREFUSED) || isLookup && lookup.IsNotFound, err}
 	}
 	_ = conn.Close() // nothing was sent
-	// AskFounder's own timeout may be too short for a first TLS handshake.
+	// AskHolding's own timeout may be too short for a first TLS handshake.
 	ctx, cancel := context.WithTimeout(ctx, connectWithin)
 	defer cancel()
 	for {
-		heard, err := carrier.AskFounder(ctx, conns, deployment, address, false)
+		heard, err := carrier.AskHolding(ctx, conns, deployment, router.Node{ID: node, GRPC: address}, false)
 		if status.Code(err) != codes.DeadlineExceeded || ctx.Err() != nil {
 			return presence{address: address, idle: err == nil && heard.Blank}
 		}

@@ -43,20 +43,20 @@ func newMover(t *testing.T) *mover {
 	m := &mover{t: t, from: openedStore(t), to: openedStore(t)}
 	m.receiver = NewReceiver(m.to, hclog.NewNullLogger())
 	t.Cleanup(m.receiver.Close)
-	m.address = string(openTransport(t, m.receiver.Take).LocalAddr())
-	m.sender = NewSender(openTransport(t, nil), NewTransfers(0), func(err error) { m.damaged.Store(&err) })
+	m.address = string(openTransport(t, "b", m.receiver.Take).LocalAddr())
+	m.sender = NewSender(openTransport(t, "a", nil), NewTransfers(0), func(err error) { m.damaged.Store(&err) })
 	return m
 }
 
 // openTransport returns the transport of a node on loopback.
-func openTransport(t *testing.T, snapshots func(net.Conn)) *transport.Transport {
+func openTransport(t *testing.T, name string, snapshots func(net.Conn)) *transport.Transport {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	logger := hclog.NewNullLogger()
-	node := transport.NewListener(l, transport.ListenerConfig{Address: l.Addr().String(), Addresses: transport.NewAddressBook(), Logger: logger})
+	node := transport.NewListener(l, transport.ListenerConfig{Node: name, Address: l.Addr().String(), Addresses: transport.NewAddressBook(), Logger: logger})
 	tr := transport.New(transport.Config{Listener: node, Watchdog: store.NewWatchdog(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
 	t.Cleanup(func() {
 		if err := errors.Join(tr.Close(), node.Close()); err != nil {

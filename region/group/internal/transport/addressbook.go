@@ -16,8 +16,6 @@ type AddressBook struct {
 	removed   map[string]bool
 }
 
-var _ raft.ServerAddressProvider = (*AddressBook)(nil)
-
 var errUnknownMember = errors.New("can't send a Raft message: this node does not know the address of the target node yet; Raft retries")
 
 // NewAddressBook returns an address book that knows no node.
@@ -78,12 +76,12 @@ func (b *AddressBook) Address(id, fallback string) string {
 	return fallback
 }
 
-// ServerAddr tells Raft's transport where a node is.
-func (b *AddressBook) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+// endpointOf returns where a node is.
+func (b *AddressBook) endpointOf(id raft.ServerID) (endpoint, error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if address, ok := b.addresses[string(id)]; ok {
-		return raft.ServerAddress(address), nil
+		return endpoint{id, address}, nil
 	}
-	return "", errUnknownMember
+	return endpoint{}, errUnknownMember
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/secure"
@@ -36,7 +35,7 @@ type Listener struct {
 	slack        *overload.Slack
 	logger       hclog.Logger
 	addresses    *AddressBook
-	refused      [refusedCertificate + 1]atomic.Uint64
+	refused      [lastReply + 1]atomic.Uint64
 	damaged      atomic.Uint64 // frames that arrived with wrong checksums
 	incarnations atomic.Uint64 // streams that were made
 	slots        chan struct{} // bounds the connections without a first frame
@@ -86,7 +85,7 @@ func (m *Listener) Addr() net.Addr { return m.net.Addr() }
 // Refusals returns how many connections were refused so far, by reason.
 func (m *Listener) Refusals() map[string]uint64 {
 	counts := make(map[string]uint64)
-	for v := refusedVersion; v <= refusedCertificate; v++ {
+	for v := refusedVersion; v <= lastReply; v++ {
 		counts[v.String()] = m.refused[v].Load()
 	}
 	return counts
@@ -182,6 +181,8 @@ func (m *Listener) check(conn net.Conn, p preface, err error) (prefaceReply, *st
 		return refusedDeployment, nil
 	case p.Region != m.self.Region:
 		return refusedRegion, nil
+	case !p.isFor(m.self.Node):
+		return refusedAnotherNode, nil
 	case !certifies(conn, p.Node):
 		return refusedCertificate, nil
 	case m.addresses.isRemoved(p.Node):
@@ -221,7 +222,15 @@ func (m *Listener) refuse(conn net.Conn, p preface, v prefaceReply, err error) {
 			reason = err.Error()
 		}
 		m.logger.Warn("refused a connection", "reason", reason, "from", conn.RemoteAddr().String(),
-			"deployment", p.Deployment, "region", p.Region, "node", p.Node)
+			"deployment", p.Deployment, "region", p.Region, "node", p.Node, "wants", p.Wanted)
+	}
+}
+
+// noteStale logs that a node's address has led somewhere else.
+func (m *Listener) noteStale(to endpoint, reason error) {
+	if m.repeats.Due("stale " + string(to.node)) {
+		m.logger.Warn("a node is not at its Raft address. That is normal while DNS is stale after a restart; if it lasts, check the address",
+			"node", to.node, "address", to.address, "reason", reason)
 	}
 }
 
@@ -290,13 +299,13 @@ func (m *Listener) Connections() (n, most int64) {
 	return n, most
 }
 
-// disconnect closes the connections of all groups to an address; see stream.disconnect.
-func (m *Listener) disconnect(address raft.ServerAddress) {
+// disconnect closes the connections of all groups to a node; see stream.disconnect.
+func (m *Listener) disconnect(to endpoint) {
 	now := time.Now()
 	m.mu.Lock()
 	streams := slices.Collect(maps.Values(m.mu.streams))
 	m.mu.Unlock()
 	for _, s := range streams {
-		s.disconnect(address, now)
+		s.disconnect(to, now)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
 	"github.com/watershed-db/watershed/region/internal/watchdog/watchdogtest"
@@ -20,6 +19,7 @@ import (
 func FuzzPreface(f *testing.F) {
 	good := preface{Deployment: "d", Region: "eu", Node: "n1", Shard: 3}.appendTo(nil)
 	f.Add(good)
+	f.Add(preface{Deployment: "d", Region: "eu", Node: "n1", Wanted: "n2"}.appendTo(nil))
 	f.Add(preface{Deployment: strings.Repeat("x", MaxName)}.appendTo(nil))
 	f.Add(good[:len(good)-1])
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
@@ -35,6 +35,8 @@ func FuzzPreface(f *testing.F) {
 		}
 	})
 }
+
+func named(node string) preface { return preface{Deployment: "d", Region: "eu", Node: node} }
 
 // testListener is a node's listener on loopback.
 func testListener(t *testing.T, self preface) *Listener {
@@ -79,7 +81,7 @@ func TestWrongConnectionsAreRefused(t *testing.T) {
 			defer client.Close()
 			s := testStream(t, client, test.shard)
 			defer s.Close()
-			conn, err := s.Dial(raft.ServerAddress(accepting.Addr().String()), time.Second)
+			conn, err := s.connect(endpoint{"a", accepting.Addr().String()}, time.Second)
 			if test.want == accepted {
 				if err != nil {
 					t.Fatal(err)
@@ -151,7 +153,7 @@ func TestNewerConnectionsAreRefused(t *testing.T) {
 
 // newerConnection returns what the older side of a connection says, as the one that is dialled and as the one that dials.
 func newerConnection(t *testing.T) []error {
-	self := preface{Deployment: "d", Region: "r", Node: "n", Shard: 1}
+	self := preface{Deployment: "d", Region: "r", Node: "n", Wanted: "n", Shard: 1}
 	frame := self.appendTo(nil)
 	frame[len(prefaceMagics[prefaceRaft])] = prefaceVersion + 1
 	_, dialled := readPreface(bytes.NewReader(frame))
@@ -179,7 +181,7 @@ func newerConnection(t *testing.T) []error {
 	defer listener.Close()
 	s := testStream(t, listener, 1)
 	defer s.Close()
-	_, dials := s.Dial(raft.ServerAddress(l.Addr().String()), patience)
+	_, dials := s.connect(endpoint{"n", l.Addr().String()}, patience)
 	return []error{dialled, dials}
 }
 

@@ -82,7 +82,7 @@ func TestARepeatIsSentOnlyAfterAConnectionHasEnded(t *testing.T) {
 	}
 	tell(9)
 	tell(9)
-	conn, err := a.stream.Dial(address, patience)
+	conn, err := a.stream.connect(endpoint{"b", string(address)}, patience)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -50,7 +50,18 @@ var (
 
 // RefusedForGood reports whether another node has refused a connection, and will again.
 func RefusedForGood(err error) bool {
-	return errors.As(err, new(refusal)) && !errors.Is(err, ErrNotServed)
+	return errors.As(err, new(refusal)) && !errors.Is(err, ErrNotServed) && !misdirected(err)
+}
+
+var (
+	errAnotherNode error = refusal(refusedAnotherNode)
+	// errOlderBuild says that the other node can't confirm that it is the wanted one.
+	errOlderBuild = errors.New("the other node runs an older build, which does not confirm its name")
+)
+
+// misdirected reports whether a connection has reached another node than the wanted one. The next one may not.
+func misdirected(err error) bool {
+	return errors.Is(err, errAnotherNode) || errors.Is(err, refusal(refusedRegion)) || errors.Is(err, refusal(refusedDeployment))
 }
 
 // advertised is an address as the members know it.
@@ -70,7 +81,7 @@ type stream struct {
 	closed      chan struct{}
 	ended       atomic.Uint64   // connections that were closed
 	incarnation uint64          // differs from that of the group's earlier streams
-	trunked     chan raft.RPC   // calls that trunks have brought
+	trunked     chan raft.RPC   // calls that trunks have brought, and those of this node itself
 	log         *store.ShardLog // of its group; nil for the streams of the whole node
 
 	mu struct {
@@ -116,9 +127,11 @@ func (s *stream) open() error {
 type streamConn struct {
 	net.Conn
 	stream *stream
-	from   string // the node that dialled, empty for this one
-	to     string // the address that this node dialled for Raft's messages, else empty
+	from   string   // the node that dialled, empty for this one
+	to     endpoint // whom this node dialled for Raft's messages, else zero
 	opened time.Time
+	// confirmed says that the other end has confirmed that it is the wanted node. Only the goroutine that has dialled uses it.
+	confirmed bool
 }
 
 func (c *streamConn) Close() error {
@@ -139,7 +152,7 @@ func (c *streamConn) Close() error {
 }
 
 // track registers conn to be closed with the stream, or closes it if the stream is already closed.
-func (s *stream) track(conn net.Conn, from, to string) (net.Conn, error) {
+func (s *stream) track(conn net.Conn, from string, to endpoint) (*streamConn, error) {
 	c := &streamConn{Conn: conn, stream: s, from: from, to: to, opened: time.Now()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,12 +171,12 @@ func (s *stream) track(conn net.Conn, from, to string) (net.Conn, error) {
 	return c, nil
 }
 
-// disconnect closes the connections that were dialled to an address before a time. Their users get an error, and dial again.
-func (s *stream) disconnect(address raft.ServerAddress, before time.Time) {
+// disconnect closes the connections that were dialled to a node before a time. Their users get an error, and dial again.
+func (s *stream) disconnect(to endpoint, before time.Time) {
 	var old []net.Conn
 	s.mu.Lock()
 	for c := range s.mu.conns {
-		if c.to != "" && c.to == string(address) && c.opened.Before(before) {
+		if c.to == to && c.opened.Before(before) {
 			old = append(old, c.Conn)
 		}
 	}
@@ -176,7 +189,7 @@ func (s *stream) disconnect(address raft.ServerAddress, before time.Time) {
 // deliver hands over a connection that a node has dialled: to Accept where it is Raft's. It doesn't wait: a group with a full
 // backlog loses it.
 func (s *stream) deliver(conn net.Conn, p preface) {
-	tracked, err := s.track(conn, p.Node, "")
+	tracked, err := s.track(conn, p.Node, endpoint{})
 	if err != nil {
 		return
 	}
@@ -222,49 +235,68 @@ func (s *stream) Close() error {
 	return nil
 }
 
-// Dial connects to the same shard of another node. Its errors are *dialError.
-func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	conn, err := s.dial(string(address), min(timeout, maxDial)+s.listener.slack.Get())
+// Dial is connect for Raft's library, which passes on what endpoint.key has returned.
+func (s *stream) Dial(key raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	conn, err := s.connect(parseEndpoint(key), timeout)
 	if err != nil {
-		return nil, &dialError{address: string(address), err: err}
+		return nil, err
 	}
 	return conn, nil
 }
 
-func (s *stream) dial(address string, timeout time.Duration) (net.Conn, error) {
-	return s.dialFor(address, timeout, prefaceRaft)
+// connect opens a connection for Raft's messages. Its errors are *dialError.
+func (s *stream) connect(to endpoint, timeout time.Duration) (*streamConn, error) {
+	conn, err := s.dial(to, min(timeout, maxDial)+s.listener.slack.Get(), prefaceRaft)
+	if err != nil {
+		return nil, &dialError{address: to.address, err: err}
+	}
+	return conn, nil
 }
 
-func (s *stream) dialFor(address string, timeout time.Duration, kind prefaceKind) (net.Conn, error) {
-	raw, err := net.DialTimeout("tcp", address, timeout)
+// dial connects to the same shard of another node. Each call resolves the address anew. A node of an older build gets the first
+// frame that it knows, and the connection is then not confirmed.
+func (s *stream) dial(to endpoint, timeout time.Duration, kind prefaceKind) (*streamConn, error) {
+	p := s.listener.self
+	p.Shard, p.Kind, p.Wanted = s.shard, kind, string(to.node)
+	conn, err := s.dialWith(p, to, timeout)
+	if errors.Is(err, errOlderBuild) {
+		p.Wanted = ""
+		conn, err = s.dialWith(p, to, timeout)
+	}
+	if misdirected(err) {
+		s.listener.noteStale(to, err)
+	}
+	return conn, err
+}
+
+func (s *stream) dialWith(p preface, to endpoint, timeout time.Duration) (*streamConn, error) {
+	raw, err := net.DialTimeout("tcp", to.address, timeout)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if raw, err = s.listener.identity.Dial(ctx, raw, s.listener.self.Region); err != nil {
+	if raw, err = s.listener.identity.Dial(ctx, raw, p.Region); err != nil {
 		return nil, err
 	}
-	to := address
-	if kind == prefaceSnapshot {
-		to = "" // a long copy is left to its own timeouts
+	if p.Kind == prefaceSnapshot {
+		to = endpoint{} // a long copy is left to its own timeouts
 	}
 	conn, err := s.track(s.listener.framed(raw), "", to)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.sendPreface(raw, timeout, kind); err != nil { // before the first frame
+	if err := s.sendPreface(raw, p, timeout); err != nil { // before the first frame
 		conn.Close()
 		return nil, err
 	}
+	conn.confirmed = p.Wanted != ""
 	return conn, nil
 }
 
-func (s *stream) sendPreface(conn net.Conn, timeout time.Duration, kind prefaceKind) error {
+func (s *stream) sendPreface(conn net.Conn, p preface, timeout time.Duration) error {
 	conn.SetDeadline(time.Now().Add(timeout))
-	self := s.listener.self
-	self.Shard, self.Kind = s.shard, kind
-	if _, err := conn.Write(self.appendTo(nil)); err != nil {
+	if _, err := conn.Write(p.appendTo(nil)); err != nil {
 		return fmt.Errorf("send the Raft connection's handshake: %w", err)
 	}
 	var answer [1]byte
@@ -276,6 +308,9 @@ func (s *stream) sendPreface(conn net.Conn, timeout time.Duration, kind prefaceK
 	case refusedVersion:
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {
 			return refusal(v)
+		}
+		if answer[0] == unnamedVersion {
+			return errOlderBuild
 		}
 		return fmt.Errorf("%w. The nodes can't connect until you upgrade the one with the lower version: the other node uses Raft transport version %d, and this node uses version %d", refusal(v), answer[0], prefaceVersion)
 	case refusedNode:

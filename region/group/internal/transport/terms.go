@@ -22,8 +22,9 @@ import (
 //	asks:     2 bytes, 1 to maxAsked: how many groups; for each, 4 bytes: its shard
 //	answers:  for each, 8 bytes: the term; 0 where the group doesn't run there
 //
-// The first frame names a shard that does not exist. If a node refuses that, Raft's own check is used. To a question
-// about that shard a node answers what it has counted of the one that asks: how often it has started.
+// The first frame names a shard that does not exist. If a node refuses that, or does not confirm its name, Raft's own check is used.
+// To a question about that shard a node answers what it has counted of the one that asks: how often it has started. That answer counts
+// without a confirmed name too, or nobody would exchange votes with a node of an older build.
 const (
 	// NodeWide is that shard.
 	NodeWide = math.MaxUint32
@@ -160,7 +161,7 @@ type termClient struct {
 	next    []termQuestion // of terms.mu
 	running bool           // of terms.mu
 
-	conn   net.Conn // only run uses this and the next
+	conn   *streamConn // only run uses this and the next
 	failed time.Time
 }
 
@@ -176,9 +177,12 @@ func (q *termClient) run() {
 		}
 		answers, err := q.exchange(asked)
 		for i, a := range asked {
-			if err != nil {
+			switch {
+			case err != nil:
 				a.to <- TermAnswer{From: q.id, Err: err}
-			} else {
+			case !q.conn.confirmed && a.shard != NodeWide:
+				a.to <- TermAnswer{From: q.id, Err: errOlderBuild}
+			default:
 				a.to <- TermAnswer{From: q.id, Term: binary.BigEndian.Uint64(answers[8*i:])}
 			}
 		}
@@ -187,6 +191,10 @@ func (q *termClient) run() {
 
 // exchange makes one round trip, on a new connection where there is none or the last one turns out to be dead.
 func (q *termClient) exchange(asked []termQuestion) (answers []byte, err error) {
+	if q.conn != nil && !q.conn.confirmed && time.Since(q.conn.opened) > refusedPause { // it may lead to another node
+		q.conn.Close()
+		q.conn = nil
+	}
 	if q.conn != nil {
 		if answers, err = q.trip(asked); err == nil {
 			return answers, nil
@@ -195,11 +203,10 @@ func (q *termClient) exchange(asked []termQuestion) (answers []byte, err error) 
 	if time.Since(q.failed) < termsPause {
 		return nil, ErrNotAsked
 	}
-	address, err := q.terms.stream.listener.addresses.ServerAddr(q.id)
+	to, err := q.terms.stream.listener.addresses.endpointOf(q.id)
 	if err == nil {
-		var conn net.Conn
-		if conn, err = q.terms.stream.Dial(address, termsWithin); err == nil {
-			q.conn = conn
+		q.conn, err = q.terms.stream.connect(to, termsWithin)
+		if err == nil {
 			answers, err = q.trip(asked)
 		}
 	}

@@ -53,5 +53,5 @@ func (t *Transport) LastTransfer() *LeadershipTransfer { return t.transfer.Load(
 // Campaign makes a member ask for votes at once. It tries dead connections of an ended process one after the other, as requests for
 // votes do.
 func (t *Transport) Campaign(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest) error {
-	return t.retry(func() error { return t.NetworkTransport.TimeoutNow(id, target, args, new(raft.TimeoutNowResponse)) })
+	return t.retry(func() error { return t.direct.TimeoutNow(id, target, args, new(raft.TimeoutNowResponse)) })
 }

@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"net"
+	"os"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -30,13 +31,13 @@ const (
 // own pauses grow to ten seconds. A leader whose disk stalls sends nothing; any other tells its followers soon what was committed last
 // (commitNotices). The files of snapshots travel on connections of their own (DialSnapshot).
 type Transport struct {
-	*raft.NetworkTransport
-	stream        *stream
+	direct
 	trunks        *Trunks                           // nil for none
 	pipelines     locked.Map[*pipeline, bool]       // the open ones, as keys
 	incarnations  locked.Map[raft.ServerID, uint64] // of the followers' groups, as trunks last told them
 	acks          acks
 	heartbeat     *heartbeat
+	timeout       time.Duration // of one call
 	retryWithin   time.Duration // within which a failed request for a vote is worth repeating
 	attached      atomic.Pointer[Group]
 	stall         func() (stalled bool, changed <-chan struct{})
@@ -70,15 +71,10 @@ type Config struct {
 func New(cfg Config) *Transport {
 	s := newUnopenedStream(cfg.Listener, cfg.Shard, cfg.Snapshots)
 	s.log = cfg.Log
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Logger: cfg.Logger, Stream: s, MaxPool: pooledConns, Timeout: cfg.Timeout})
 	t := &Transport{
-		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			ServerAddressProvider: s.listener.addresses,
-			Logger:                cfg.Logger,
-			Stream:                s,
-			MaxPool:               pooledConns,
-			Timeout:               cfg.Timeout,
-		}),
-		stream:      s,
+		direct:      direct{network, s},
+		timeout:     cfg.Timeout,
 		trunks:      cfg.Trunks,
 		heartbeat:   newHeartbeat(cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout),
 		retryWithin: cfg.ElectionTimeout / 2,
@@ -113,7 +109,7 @@ func (t *Transport) Lost() <-chan string { return t.stream.lost }
 // Gone reports whether nothing listens at a node's address any more, or the node no longer serves the shard. It is false for a
 // node that merely does not answer.
 func (t *Transport) Gone(id raft.ServerID) bool {
-	conn, err := t.stream.dial(string(t.addressOf(id, "")), maxDial)
+	conn, err := t.stream.dial(t.endpointOf(id, ""), maxDial, prefaceRaft)
 	if err == nil {
 		conn.Close()
 		return false
@@ -123,12 +119,33 @@ func (t *Transport) Gone(id raft.ServerID) bool {
 
 // DialSnapshot opens a connection for the files of a snapshot. It ends with the transport.
 func (t *Transport) DialSnapshot(id raft.ServerID, target raft.ServerAddress) (net.Conn, error) {
-	return t.stream.dialFor(string(t.addressOf(id, target)), maxDial, prefaceSnapshot)
+	conn, err := t.stream.dial(t.endpointOf(id, target), maxDial, prefaceSnapshot)
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
 }
 
-// addressOf returns where a node is now. target is where the group's configuration has it.
-func (t *Transport) addressOf(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
-	return raft.ServerAddress(t.stream.listener.addresses.Address(string(id), string(target)))
+// CallSelf passes a request to this node's group as if another node had sent it, and waits for the response. It takes no connection,
+// since this node's own address may be stale.
+func (t *Transport) CallSelf(request any) error {
+	if t.stream.listener.streamOf(t.stream.shard) != t.stream {
+		return ErrNotServed
+	}
+	response := make(chan raft.RPCResponse, 1)
+	late := time.NewTimer(t.timeout)
+	defer late.Stop()
+	for inbox := t.stream.trunked; ; inbox = nil {
+		select {
+		case inbox <- raft.RPC{Command: request, RespChan: response}:
+		case r := <-response:
+			return r.Error
+		case <-late.C:
+			return os.ErrDeadlineExceeded
+		case <-t.stream.closed:
+			return raft.ErrTransportShutdown
+		}
+	}
 }
 
 // SetHeartbeatHandler does nothing, which sends heartbeats through the main loop.
@@ -154,7 +171,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 			return err
 		}
 		t.commitNotices.sent(id, target, args)
-		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+		err := t.direct.AppendEntries(id, target, args, resp)
 		if err == nil {
 			t.reached(id, args, resp)
 		}
@@ -189,19 +206,19 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 // RequestVote asks for a vote.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse) error {
-	return t.onNewConn(id, target, func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+	return t.onNewConn(id, target, func() error { return t.direct.RequestVote(id, target, args, resp) })
 }
 
 // RequestPreVote asks whether a vote would be given.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
-	return t.onNewConn(id, target, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	return t.onNewConn(id, target, func() error { return t.direct.RequestPreVote(id, target, args, resp) })
 }
 
 // onNewConn closes a candidate's older connections to a peer, and makes a call. A vote may wait for a disk, so no short timeout could
 // tell that its connection hangs.
 func (t *Transport) onNewConn(id raft.ServerID, target raft.ServerAddress, call func() error) error {
-	t.stream.disconnect(t.addressOf(id, target), time.Now().Add(-freshFor))
+	t.stream.disconnect(t.endpointOf(id, target), time.Now().Add(-freshFor))
 	return t.retry(call)
 }
 

@@ -26,9 +26,8 @@ func testTransport(t *testing.T, cfg Config) *Transport {
 // testTransports are the transports of two nodes for one shard.
 func testTransports(t *testing.T) (a, b *Transport, addressOfB raft.ServerAddress) {
 	t.Helper()
-	self := preface{Deployment: "d", Region: "eu", Node: "a"}
-	a = testTransport(t, Config{Listener: testListener(t, self), Shard: testShard})
-	b = testTransport(t, Config{Listener: testListener(t, self), Shard: testShard})
+	a = testTransport(t, Config{Listener: testListener(t, named("a")), Shard: testShard})
+	b = testTransport(t, Config{Listener: testListener(t, named("b")), Shard: testShard})
 	return a, b, b.LocalAddr()
 }
 

@@ -29,16 +29,17 @@ type trunked struct {
 }
 
 func newTrunked(t *testing.T) *trunked {
-	self := preface{Deployment: "d", Region: "eu", Node: "a"}
-	x := &trunked{t: t, a: testListener(t, self), b: testListener(t, self)}
+	x := &trunked{t: t, a: testListener(t, named("a")), b: testListener(t, named("b"))}
 	x.address = raft.ServerAddress(x.b.net.Addr().String())
 	for i, l := range []*Listener{x.a, x.b} {
 		x.trunks[i] = must(NewTrunks(l, patience))
 		t.Cleanup(func() { x.trunks[i].Close() })
 	}
-	awaitCondition(t, "a trunk", func() bool { return x.trunks[0].small.to(x.address) != nil })
+	awaitCondition(t, "a trunk", func() bool { return x.trunks[0].small.to(x.toB()) != nil })
 	return x
 }
+
+func (x *trunked) toB() endpoint { return endpoint{"b", string(x.address)} }
 
 // transport starts the transport of a shard at a node. It answers nothing.
 func (x *trunked) transport(l *Listener, shard uint32) *Transport {
@@ -73,7 +74,7 @@ func TestMessagesKeepTheirOrderOverAllConnections(t *testing.T) {
 	x := newTrunked(t)
 	_, calls := x.follower(1)
 	p := x.pipeline(x.transport(x.a, 1))
-	awaitCondition(t, "a trunk for large calls", func() bool { return x.trunks[0].large.to(x.address) != nil })
+	awaitCondition(t, "a trunk for large calls", func() bool { return x.trunks[0].large.to(x.toB()) != nil })
 	const n = unreadAnswers
 	for i := range uint64(n) {
 		must(p.AppendEntries(entryAt(i+2, []int{10, 10, 1 << 20, 10, 10, largeCalls.maxCall, 10, 10}[i%8]), new(raft.AppendEntriesResponse)))
@@ -83,10 +84,10 @@ func TestMessagesKeepTheirOrderOverAllConnections(t *testing.T) {
 			t.Fatalf("message %d came as %d, and was answered as %d", i+2, call.Entries[0].Index, answer.Request().Entries[0].Index)
 		}
 	}
-	if k := x.trunks[0].small.to(x.address); k.mu.last == 0 || k.mu.last > n*3/4 {
+	if k := x.trunks[0].small.to(x.toB()); k.mu.last == 0 || k.mu.last > n*3/4 {
 		t.Errorf("%d of %d messages took the trunk, of which a quarter are large", k.mu.last, n)
 	}
-	if k := x.trunks[0].large.to(x.address); k.mu.last == 0 || k.mu.last > n/8 {
+	if k := x.trunks[0].large.to(x.toB()); k.mu.last == 0 || k.mu.last > n/8 {
 		t.Errorf("%d of %d messages took the trunk for large calls, which an eighth fit", k.mu.last, n)
 	}
 }
@@ -97,7 +98,7 @@ func TestASlowGroupHoldsUpNoOtherOnATrunk(t *testing.T) {
 	x.follower(2)
 	answers := make(chan error, 100)
 	send := func(shard uint32) {
-		x.trunks[0].small.to(x.address).send(shard, entryAt(2, 10), nil, func(a trunkAnswer, err error) {
+		x.trunks[0].small.to(x.toB()).send(shard, entryAt(2, 10), nil, func(a trunkAnswer, err error) {
 			if shard != 1 {
 				answers <- err
 			}
@@ -119,11 +120,11 @@ func TestLargeCallsAvoidATrunkThatSlowGroupsHaveFilled(t *testing.T) {
 	x := newTrunked(t)
 	x.transport(x.b, 1) // answers nothing
 	size := smallCalls.maxCall + 1
-	awaitCondition(t, "a trunk for large calls", func() bool { return x.trunks[0].to(x.address, size) != nil })
+	awaitCondition(t, "a trunk for large calls", func() bool { return x.trunks[0].to(x.toB(), size) != nil })
 	for range maxLargeCalls {
-		x.trunks[0].to(x.address, size).send(1, entryAt(2, size), nil, func(trunkAnswer, error) {})
+		x.trunks[0].to(x.toB(), size).send(1, entryAt(2, size), nil, func(trunkAnswer, error) {})
 	}
-	if x.trunks[0].to(x.address, size) != nil {
+	if x.trunks[0].to(x.toB(), size) != nil {
 		t.Error("one more large call would wait behind the others")
 	}
 }
@@ -171,7 +172,7 @@ func TestATrunkThatHangsIsReplacedWithTheGroupsConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	hang(x.b)
-	hung := x.trunks[0].small.to(x.address)
+	hung := x.trunks[0].small.to(x.toB())
 	awaitCondition(t, "a response", func() bool {
 		err := leader.call("b", x.address, &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse))
 		if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -179,13 +180,13 @@ func TestATrunkThatHangsIsReplacedWithTheGroupsConnections(t *testing.T) {
 		}
 		return err == nil
 	})
-	awaitCondition(t, "a new trunk", func() bool { k := x.trunks[0].small.to(x.address); return k != nil && k != hung })
+	awaitCondition(t, "a new trunk", func() bool { k := x.trunks[0].small.to(x.toB()); return k != nil && k != hung })
 }
 
 func TestATrunksPingIsAnsweredWhileItsGroupIsSlow(t *testing.T) {
 	x := newTrunked(t)
 	x.transport(x.b, 1) // answers nothing
-	k := x.trunks[0].small.to(x.address)
+	k := x.trunks[0].small.to(x.toB())
 	k.send(1, entryAt(2, 10), nil, func(trunkAnswer, error) {})
 	k.watchdog.Stop() // a busy machine must not end the trunk
 	k.ping(t.Context())

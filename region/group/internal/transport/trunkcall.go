@@ -15,7 +15,7 @@ func (t *Transport) trunkFor(id raft.ServerID, target raft.ServerAddress, args *
 	if t.trunks == nil {
 		return nil
 	}
-	return t.trunks.to(t.addressOf(id, target), callSize(args))
+	return t.trunks.to(t.endpointOf(id, target), callSize(args))
 }
 
 // call sends a message without entries and waits for the answer. It takes the trunk, and the group's own connection if that
@@ -23,7 +23,7 @@ func (t *Transport) trunkFor(id raft.ServerID, target raft.ServerAddress, args *
 func (t *Transport) call(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	k := t.trunkFor(id, target, args)
 	if k == nil {
-		return t.NetworkTransport.AppendEntries(id, target, args, resp)
+		return t.direct.AppendEntries(id, target, args, resp)
 	}
 	var answer trunkAnswer
 	done := make(chan error, 1)
@@ -41,7 +41,7 @@ func (t *Transport) call(id raft.ServerID, target raft.ServerAddress, args *raft
 			return err
 		}
 		if err != nil {
-			return t.NetworkTransport.AppendEntries(id, target, args, resp)
+			return t.direct.AppendEntries(id, target, args, resp)
 		}
 	}
 	if was := t.incarnations.Store(id, answer.incarnation); was != answer.incarnation {

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
@@ -32,7 +30,7 @@ var (
 // a long queue, and slow groups hold up no other.
 const maxLargeCalls = 8
 
-// trunkPause is the pause between two tries to dial a node, and refusedPause that after a refusal.
+// trunkPause is the pause between two tries to dial a node, and refusedPause that after a refusal, or for an older build.
 const trunkPause, refusedPause = 500 * time.Millisecond, 10 * time.Second
 
 // Trunks are the connections to other nodes that all groups share, for heartbeats and AppendEntries. A trunk is only a short cut:
@@ -58,13 +56,13 @@ func NewTrunks(l *Listener, timeout time.Duration) (*Trunks, error) {
 // Close ends all trunks, and waits.
 func (t *Trunks) Close() error { return errors.Join(t.small.close(), t.large.close()) }
 
-// to returns the trunk to an address for a call of some bytes, or nil.
-func (t *Trunks) to(address raft.ServerAddress, size int) *trunk {
+// to returns the trunk to a node for a call of some bytes, or nil.
+func (t *Trunks) to(at endpoint, size int) *trunk {
 	switch {
 	case size <= smallCalls.maxCall:
-		return t.small.to(address)
+		return t.small.to(at)
 	case size <= largeCalls.maxCall:
-		if k := t.large.to(address); k != nil && k.unanswered() < maxLargeCalls {
+		if k := t.large.to(at); k != nil && k.unanswered() < maxLargeCalls {
 			return k
 		}
 	}
@@ -84,8 +82,8 @@ type lane struct {
 
 	mu struct {
 		sync.Mutex
-		to     map[raft.ServerAddress]*trunk // those that are up
-		next   map[raft.ServerAddress]time.Time
+		to     map[endpoint]*trunk // those that are up
+		next   map[endpoint]time.Time
 		closed bool
 	}
 }
@@ -96,7 +94,7 @@ func newLane(l *Listener, kind trunkKind, timeout time.Duration) (*lane, error) 
 		return nil, err
 	}
 	t := &lane{kind: kind, stream: s, timeout: timeout}
-	t.mu.to, t.mu.next = map[raft.ServerAddress]*trunk{}, map[raft.ServerAddress]time.Time{}
+	t.mu.to, t.mu.next = map[endpoint]*trunk{}, map[endpoint]time.Time{}
 	t.running.Go(func() {
 		for {
 			conn, err := s.Accept()
@@ -118,39 +116,43 @@ func (t *lane) close() error {
 	return err
 }
 
-// to returns the trunk to an address. If there is none, it returns nil, and dials one for later calls.
-func (t *lane) to(address raft.ServerAddress) *trunk {
+// to returns the trunk to a node. If there is none, it returns nil, and dials one for later calls.
+func (t *lane) to(at endpoint) *trunk {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if k := t.mu.to[address]; k != nil || t.mu.closed || time.Now().Before(t.mu.next[address]) {
+	if k := t.mu.to[at]; k != nil || t.mu.closed || time.Now().Before(t.mu.next[at]) {
 		return k
 	}
-	t.mu.next[address] = time.Now().Add(refusedPause) // longer than a dial takes
-	t.running.Go(func() { t.keep(address) })
+	t.mu.next[at] = time.Now().Add(refusedPause) // longer than a dial takes
+	t.running.Go(func() { t.keep(at) })
 	return nil
 }
 
 // keep dials a trunk, and works it until it ends.
-func (t *lane) keep(address raft.ServerAddress) {
-	conn, err := t.stream.Dial(address, maxDial)
-	if errors.As(err, new(refusal)) {
+func (t *lane) keep(at endpoint) {
+	conn, err := t.stream.connect(at, maxDial)
+	if errors.As(err, new(refusal)) && !misdirected(err) {
+		return
+	}
+	if err == nil && !conn.confirmed { // answers on a trunk have no name
+		conn.Close()
 		return
 	}
 	var k *trunk
 	if err == nil {
-		k = newTrunk(conn, t.kind, t.timeout, t.stream.listener.slack, func(context.Context) error { return t.reach(address) }, func() { t.hung(address) })
+		k = newTrunk(conn, t.kind, t.timeout, t.stream.listener.slack, func(context.Context) error { return t.reach(at) }, func() { t.hung(at) })
 		t.mu.Lock()
-		t.mu.to[address] = k
+		t.mu.to[at] = k
 		t.mu.Unlock()
 		t.running.Go(k.write)
 		err = k.read()
 		t.ended.Add(1)
 	}
 	t.mu.Lock()
-	if t.mu.to[address] == k {
-		delete(t.mu.to, address)
+	if t.mu.to[at] == k {
+		delete(t.mu.to, at)
 	}
-	t.mu.next[address] = time.Now().Add(trunkPause)
+	t.mu.next[at] = time.Now().Add(trunkPause)
 	t.mu.Unlock()
 	if k != nil {
 		k.end(err)
@@ -158,8 +160,8 @@ func (t *lane) keep(address raft.ServerAddress) {
 }
 
 // reach returns nil if a node accepts a new trunk.
-func (t *lane) reach(address raft.ServerAddress) error {
-	conn, err := t.stream.Dial(address, maxDial)
+func (t *lane) reach(at endpoint) error {
+	conn, err := t.stream.connect(at, maxDial)
 	if err == nil {
 		conn.Close()
 	}
@@ -167,8 +169,8 @@ func (t *lane) reach(address raft.ServerAddress) error {
 }
 
 // hung closes a trunk that hangs, and the groups' own connections to its node: they probably hang too, and have no ping.
-func (t *lane) hung(address raft.ServerAddress) {
+func (t *lane) hung(at endpoint) {
 	l := t.stream.listener
-	l.logger.Warn("a Raft connection hangs although its node responds: reconnecting", "address", address)
-	l.disconnect(address)
+	l.logger.Warn("a Raft connection hangs although its node responds: reconnecting", "node", at.node, "address", at.address)
+	l.disconnect(at)
 }
