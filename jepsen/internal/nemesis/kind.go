@@ -67,7 +67,7 @@ const (
 var Servers = map[Need]string{Bucket: schedule.S3, Copies: schedule.Mirror, Archives: schedule.Archive}
 
 // Kinds lists all faults.
-var Kinds = slices.Concat(processFaults, networkFaults, diskFaults, clockFaults, operatorFaults, jobFaults, regionFaults,
+var Kinds = slices.Concat(processFaults, networkFaults, addressFaults, diskFaults, clockFaults, operatorFaults, jobFaults, regionFaults,
 	[]Kind{brokerErrors, isolation, rescale, splitShards, trim, upgrade})
 
 // Find returns a kind by its name.

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"slices"
+
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 const (
@@ -13,21 +14,22 @@ const (
 	maxSenders = 64
 )
 
-// A sender is a socket that has sent to a relay.
+// A sender is a socket that has sent to a relay, with the target of its datagrams.
 type sender struct {
 	at       netip.AddrPort
+	meant    direction // by the address that it sends to
 	sends    direction
 	public   *net.UDPConn
-	upstream *net.UDPConn // one for each sender, so that answers find their way back
+	upstream net.Conn // one for each sender, so that answers find their way back
 	release  func()
 }
 
 // Write sends an answer from the public address.
 func (s *sender) Write(p []byte) (int, error) { return s.public.WriteToUDPAddrPort(p, s.at) }
 
-// relayDatagrams relays what arrives at public to target, and the answers back. sends tells between which hosts a sender's
-// datagrams travel.
-func relayDatagrams(life *lifetime, links *links, public *net.UDPConn, target netip.AddrPort, sends func(netip.AddrPort) direction) {
+// relayDatagrams relays what arrives at public, and the answers back. means tells between which hosts a sender's datagrams are meant
+// to travel, and route where the next one goes.
+func relayDatagrams(life *lifetime, links *links, public *net.UDPConn, means func(netip.AddrPort) direction, route func(meant direction) (string, direction)) {
 	life.own(public)
 	life.wg.Go(func() {
 		var senders []*sender
@@ -37,9 +39,16 @@ func relayDatagrams(life *lifetime, links *links, public *net.UDPConn, target ne
 			if err != nil {
 				continue
 			}
-			at := slices.IndexFunc(senders, func(s *sender) bool { return s.at == from })
-			if at < 0 {
-				upstream, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(target))
+			var meant direction
+			if known, ok := lists.Find(senders, func(s *sender) bool { return s.at == from }); ok {
+				meant = known.meant
+			} else {
+				meant = means(from)
+			}
+			target, sends := route(meant)
+			s, ok := lists.Find(senders, func(s *sender) bool { return s.at == from && s.sends == sends })
+			if !ok {
+				upstream, err := net.Dial("udp4", target)
 				if err != nil {
 					continue
 				}
@@ -47,11 +56,11 @@ func relayDatagrams(life *lifetime, links *links, public *net.UDPConn, target ne
 					senders[0].release()
 					senders = senders[1:]
 				}
-				s := &sender{at: from, sends: sends(from), public: public, upstream: upstream, release: life.own(upstream)}
+				s = &sender{at: from, meant: meant, sends: sends, public: public, upstream: upstream, release: life.own(upstream)}
 				life.wg.Go(func() { s.relayAnswers(links) })
-				at, senders = len(senders), append(senders, s)
+				senders = append(senders, s)
 			}
-			links.send(senders[at].sends, buf[:n], senders[at].upstream)
+			links.send(s.sends, buf[:n], s.upstream)
 		}
 	})
 }

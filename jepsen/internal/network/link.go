@@ -23,6 +23,9 @@ type Link struct {
 	BytesPerSecond int
 	// Hang makes the TCP connections that exist now go silent in both directions without closing, also after Mend. New ones work.
 	Hang bool
+	// LeadsTo makes new TCP connections and datagrams reach this host instead, as a stale name does. It may be the sender. A host's first
+	// port stands for the other's first, and so on. Connections stay where they are, also after Mend.
+	LeadsTo string
 }
 
 // maxBacklog is how long a packet may wait for a link of limited bandwidth. One that would wait longer is lost.
@@ -114,6 +117,17 @@ func (c *conditions) hit(d direction, has func(*Link) bool) (found bool) {
 		}
 	}
 	return found
+}
+
+// redirect returns the direction that a new connection or a datagram really takes.
+func (c *conditions) redirect(d direction) direction {
+	for _, i := range c.of[d] {
+		if i.link.LeadsTo != "" {
+			i.hits.Add(1)
+			return direction{d.from, i.link.LeadsTo}
+		}
+	}
+	return d
 }
 
 // shape returns how size bytes travel in a direction that neither drops nor resets.

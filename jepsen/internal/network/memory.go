@@ -26,13 +26,14 @@ const (
 )
 
 // Sockets are all sockets of a simulation. The overlay sends package net here.
-var Sockets = &memory{hosts: map[string]string{}, listeners: map[string]*memoryListener{}, datagrams: map[string]*memoryPacketConn{}}
+var Sockets = &memory{hosts: map[string]string{}, ports: ports[string]{}, listeners: map[string]*memoryListener{}, datagrams: map[string]*memoryPacketConn{}}
 
 // memory is the carrier of simulations. All hosts share one space of ports. Like the simulated kernel, it needs no locks.
 type memory struct {
 	links     *links
 	lastPort  int
-	hosts     map[string]string            // by port
+	hosts     map[string]string // by port
+	ports     ports[string]
 	listeners map[string]*memoryListener   // by port
 	datagrams map[string]*memoryPacketConn // by port
 	conns     []*memoryConn
@@ -90,7 +91,15 @@ func (m *memory) newPort() string {
 
 func (m *memory) port(host string) (public, listen string, err error) {
 	public, err = m.addServer(host, "127.0.0.1:"+m.newPort())
+	m.ports[host] = append(m.ports[host], portOf(public))
 	return public, public, err
+}
+
+// route returns the direction and the port that a host's new connection or datagram for a port takes.
+func (m *memory) route(from, port string) (direction, string) {
+	meant := direction{from, cmp.Or(m.hosts[port], from)}
+	d := m.links.current.Load().redirect(meant)
+	return d, m.ports.counterpart(meant.to, port, d.to)
 }
 
 func (m *memory) start(host string, cmd *exec.Cmd) (*child.Process, error) {
@@ -133,8 +142,8 @@ func (m *memory) travel(d direction, size int) time.Duration {
 // Dial is net.Dial.
 func (m *memory) Dial(ctx context.Context, address string) (net.Conn, error) {
 	const handshakeBytes = 60
-	self, port := kernel.Self(), portOf(address)
-	out := direction{self.Host, cmp.Or(m.hosts[port], self.Host)}
+	self := kernel.Self()
+	out, port := m.route(self.Host, portOf(address))
 	for pause := firstSYNRetry; m.hasEitherWay(out, drops); pause *= 2 {
 		if pause > lastSYNRetry || !clock.Sleep(ctx, pause) {
 			return nil, socketError("dial", cmp.Or[error](ctx.Err(), syscall.ETIMEDOUT))

@@ -40,7 +40,8 @@ func (c *memoryPacketConn) ReadFrom(b []byte) (int, net.Addr, error) {
 }
 
 func (c *memoryPacketConn) WriteTo(b []byte, to net.Addr) (int, error) {
-	if far := c.memory.datagrams[strconv.Itoa(to.(*net.UDPAddr).Port)]; far != nil {
+	_, port := c.memory.route(c.host, strconv.Itoa(to.(*net.UDPAddr).Port))
+	if far := c.memory.datagrams[port]; far != nil {
 		c.memory.links.send(direction{c.host, far.host}, b, far)
 	}
 	return len(b), nil

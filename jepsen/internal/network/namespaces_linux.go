@@ -140,6 +140,9 @@ func (n *namespaces) addHost(name string) error {
 // attach connects the namespace of the calling thread to the router.
 func (n *namespaces) attach(host string, file *os.File) error {
 	n.last = n.last.Next()
+	if _, _, isAlias := parseAlias(n.last); isAlias {
+		return errors.New("the network has no address left: it takes 255 hosts")
+	}
 	device, err := openTUN(deviceName, netip.PrefixFrom(n.last, subnet.Bits()))
 	if err != nil {
 		return err
@@ -164,7 +167,7 @@ func (n *namespaces) addServer(name, target string) (string, error) {
 		l, err := net.Listen("tcp4", public)
 		if err == nil {
 			// The router applies the faults, so the forwarder's own link is one that nothing impairs.
-			n.streams.serve(l, target, func(netip.AddrPort) direction { return direction{name, name} })
+			n.streams.serve(l, func(netip.AddrPort) (string, direction) { return target, direction{name, name} })
 		}
 		return err
 	})

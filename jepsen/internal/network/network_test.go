@@ -28,6 +28,7 @@ func testMode(t *testing.T, mode Mode) {
 		{"Drop covers the children of a process", dropChild},
 		{"Reset breaks old and new connections", reset},
 		{"Hang outlasts Mend and spares new connections", hang},
+		{"LeadsTo redirects datagrams and new connections, also to their sender", leadsTo},
 		{"delays add up", delay},
 		{"a stream survives jitter, loss and duplicates", noise},
 		{"datagrams are lost, duplicated and reordered", noisyDatagrams},
@@ -140,6 +141,28 @@ func hang(b *bench) {
 	b.b.expect("before", "before", "new", "passes")
 	if len(old.lines) > 0 {
 		b.t.Errorf("the hung connection says %q", old.next())
+	}
+}
+
+func leadsTo(b *bench) {
+	for _, host := range []string{"c", "a"} {
+		_, private, err := b.hosts[host].Port()
+		check(b.t, err)
+		other, _ := b.run(host, os.Args[0], "agent", "listen", private)
+		other.expect("listening")
+		old, datagrams, large := b.tcp("a").echo("before"), b.udp("a").echo("before"), strings.Repeat("x", 9100)
+		i := b.impair("a", "b", Link{LeadsTo: host})
+		wrong := b.tcp("a").echo("wrong")
+		datagrams.echo(large)
+		old.echo("stays")
+		b.tcp(Clients).echo("spared")
+		b.awaitHit(i)
+		i.Mend()
+		wrong.echo("still wrong")
+		b.tcp("a").echo("right")
+		datagrams.echo("right")
+		other.expect("wrong", large, "still wrong")
+		b.b.expect("before", "before", "stays", "spared", "right", "right")
 	}
 }
 

@@ -1,14 +1,16 @@
 package network
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net/netip"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
 
 // The sizes of headers without options.
-const ipHeader, tcpHeader = 20, 20
+const ipHeader, tcpHeader, udpHeader = 20, 20, 8
 
 // The flags of a TCP segment.
 const fin, syn, rst, ack = 0x01, 0x02, 0x04, 0x10
@@ -27,6 +29,24 @@ func (p packet) flags() byte { return p.payload()[13] }
 func (p packet) ends() (from, to netip.AddrPort) {
 	return netip.AddrPortFrom(p.source(), binary.BigEndian.Uint16(p.payload())),
 		netip.AddrPortFrom(p.destination(), binary.BigEndian.Uint16(p.payload()[2:]))
+}
+
+// readdress replaces p's addresses, and adjusts the checksums that cover them (RFC 1624).
+func (p packet) readdress(source, destination netip.Addr) {
+	const fragmentOffset = 0x1fff
+	addresses := slices.Concat(source.AsSlice(), destination.AsSlice())
+	adjust := func(field []byte) {
+		old := uint32(^binary.BigEndian.Uint16(field)) + uint32(checksum(0, p[12:20]))
+		binary.BigEndian.PutUint16(field, cmp.Or(checksum(old, addresses), 0xffff)) // to UDP, 0 means none
+	}
+	adjust(p[10:])
+	switch first := binary.BigEndian.Uint16(p[6:])&fragmentOffset == 0; {
+	case first && p.isTCP():
+		adjust(p.payload()[16:])
+	case first && p[9] == unix.IPPROTO_UDP && len(p.payload()) >= udpHeader:
+		adjust(p.payload()[6:])
+	}
+	copy(p[12:], addresses)
 }
 
 // resets returns the segments that end p's connection at its sender and at its receiver. Each bears the sequence number that its

@@ -24,11 +24,13 @@ type proxies struct {
 	// listeners are the hosts by the addresses that they listen on. A socket that is bound to one outlives its process in the
 	// memory of a relay, so its host must be right even if that process has just been killed.
 	listeners map[netip.AddrPort]string
+	ports     ports[string]
 }
 
 func newProxies(life *lifetime, links *links) *proxies {
 	return &proxies{
 		life: life, links: links, streams: newStreams(life, links), hosts: map[int]string{}, listeners: map[netip.AddrPort]string{},
+		ports: ports[string]{},
 	}
 }
 
@@ -49,8 +51,18 @@ func (p *proxies) proxyTCP(host, target string) (public netip.AddrPort, err erro
 	if err != nil {
 		return public, err
 	}
-	p.streams.serve(l, target, func(peer netip.AddrPort) direction { return direction{p.sender("tcp", peer, public), host} })
+	p.streams.serve(l, func(peer netip.AddrPort) (string, direction) {
+		return p.route(direction{p.sender("tcp", peer, public), host}, target)
+	})
 	return public, nil
+}
+
+// route returns where a new connection or a datagram for a target really goes.
+func (p *proxies) route(meant direction, target string) (string, direction) {
+	d := p.links.current.Load().redirect(meant)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.ports.counterpart(meant.to, target, d.to), d
 }
 
 func (p *proxies) port(host string) (string, string, error) {
@@ -69,9 +81,9 @@ func (p *proxies) port(host string) (string, string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.listeners[listen] = host
-	relayDatagrams(p.life, p.links, conn, listen, func(peer netip.AddrPort) direction {
-		return direction{p.sender("udp", peer, public), host}
-	})
+	p.ports[host] = append(p.ports[host], listen.String())
+	sends := func(peer netip.AddrPort) direction { return direction{p.sender("udp", peer, public), host} }
+	relayDatagrams(p.life, p.links, conn, sends, func(meant direction) (string, direction) { return p.route(meant, listen.String()) })
 	return public.String(), listen.String(), nil
 }
 

@@ -16,6 +16,9 @@ type router struct {
 
 	mu      sync.Mutex
 	devices map[netip.Addr]*device
+	named   map[string]*device // by host
+	// redirected are the devices of the TCP connections that have reached another host than the one that was meant, by caller and callee.
+	redirected map[[2]netip.AddrPort]*device
 	// flows are the TCP connections. One that ends unseen stays until its ports are used again.
 	flows  map[flowKey]*flow
 	tapped map[[2]netip.AddrPort]*tapped // by sender and receiver
@@ -24,6 +27,7 @@ type router struct {
 type device struct {
 	host string
 	io.Writer
+	address netip.Addr
 }
 
 // A flowKey is the two ends of a connection, the lesser first.
@@ -36,15 +40,18 @@ type flow struct {
 }
 
 func newRouter(life *lifetime, links *links) *router {
-	return &router{life: life, links: links, devices: map[netip.Addr]*device{}, flows: map[flowKey]*flow{}, tapped: map[[2]netip.AddrPort]*tapped{}}
+	return &router{
+		life: life, links: links, devices: map[netip.Addr]*device{}, named: map[string]*device{}, redirected: map[[2]netip.AddrPort]*device{},
+		flows: map[flowKey]*flow{}, tapped: map[[2]netip.AddrPort]*tapped{},
+	}
 }
 
 // attach routes what a host's device sends, and what is sent to its address.
 func (r *router) attach(host string, address netip.Addr, file io.ReadWriteCloser) {
-	from := &device{host, file}
+	from := &device{host, file, address}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.devices[address] = from
+	r.devices[address], r.named[host] = from, from
 	r.life.own(file)
 	r.life.wg.Go(func() {
 		buf := make([]byte, mtu)
@@ -59,6 +66,10 @@ func (r *router) attach(host string, address netip.Addr, file io.ReadWriteCloser
 }
 
 func (r *router) route(from *device, p packet) {
+	if !p.isIPv4() {
+		return
+	}
+	from = translateAnswer(from, p)
 	to := r.admit(from, p)
 	if to == nil || !r.links.send(direction{from.host, to.host}, p, to.Writer) || !p.isTCP() {
 		return
@@ -77,12 +88,9 @@ func (r *router) route(from *device, p packet) {
 
 // admit returns the device that p is for, or nil if there is none or p's connection hangs.
 func (r *router) admit(from *device, p packet) *device {
-	if !p.isIPv4() {
-		return nil
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	to := r.devices[p.destination()]
+	to := r.receiverLocked(from, p)
 	if to == nil || !p.isTCP() {
 		return to
 	}

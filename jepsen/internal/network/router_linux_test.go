@@ -12,7 +12,7 @@ var endA, endB = netip.MustParseAddrPort("10.77.0.2:40000"), netip.MustParseAddr
 func connected(t *testing.T) (r *router, a, b *device) {
 	life := newLifetime()
 	t.Cleanup(life.end)
-	r, a, b = newRouter(life, newLinks(life, 1)), &device{"a", io.Discard}, &device{"b", io.Discard}
+	r, a, b = newRouter(life, newLinks(life, 1)), &device{"a", io.Discard, endA.Addr()}, &device{"b", io.Discard, endB.Addr()}
 	r.devices[endA.Addr()], r.devices[endB.Addr()] = a, b
 	r.route(a, segment(endA, endB, 0, 0, syn))
 	r.route(b, segment(endB, endA, 0, 1, syn|ack))

@@ -35,8 +35,8 @@ func newStreams(life *lifetime, links *links) *streams {
 	return &streams{life: life, links: links, open: map[*stream]bool{}}
 }
 
-// serve forwards the connections of l to target. dialled tells between which hosts a connection runs.
-func (s *streams) serve(l net.Listener, target string, dialled func(peer netip.AddrPort) direction) {
+// serve forwards the connections of l to their targets. route tells a connection's target, and between which hosts it runs.
+func (s *streams) serve(l net.Listener, route func(peer netip.AddrPort) (target string, d direction)) {
 	s.life.own(l)
 	s.life.wg.Go(func() {
 		for s.life.ctx.Err() == nil {
@@ -46,7 +46,8 @@ func (s *streams) serve(l net.Listener, target string, dialled func(peer netip.A
 				continue
 			}
 			s.life.wg.Go(func() {
-				s.forward(conn.(*net.TCPConn), target, dialled(conn.RemoteAddr().(*net.TCPAddr).AddrPort()))
+				target, d := route(conn.RemoteAddr().(*net.TCPAddr).AddrPort())
+				s.forward(conn.(*net.TCPConn), target, d)
 			})
 		}
 	})
