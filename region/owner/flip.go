@@ -16,12 +16,8 @@ import (
 // way.
 var ErrFlipBack = errors.New("the flip (planned failover) of the shard did not complete. Check which region owns the shard with `watershed owner show`, and try again")
 
-const (
-	// holdRowsWithin bounds how long a sink may delay a flip.
-	holdRowsWithin = timing.FlipDrain
-	// registryPause is the pause between checks of a region's progress in the registry.
-	registryPause = 10 * time.Millisecond
-)
+// holdRowsWithin bounds how long a sink may delay a flip.
+const holdRowsWithin = timing.FlipDrain
 
 // Handover describes a completed handover. EntryID is this region's last entry; the new owner begins after it.
 type Handover struct {
@@ -88,21 +84,7 @@ func (s *Shard) Hold(ctx context.Context, to crdt.RegionID) (release func(), err
 	if s.id != 0 {
 		return s.holdRows(ctx), nil
 	}
-	if err := s.awaitRegistry(ctx, to); err != nil { // first catch up, so that new entries are blocked only briefly
-		return nil, err
-	}
-	rows := s.holdRows(ctx)
-	entries, err := s.o.Replica.HoldRegistry(ctx)
-	if err != nil {
-		rows()
-		return nil, err
-	}
-	release = func() { entries(); rows() }
-	if err := s.awaitRegistry(ctx, to); err != nil {
-		release()
-		return nil, err
-	}
-	return release, nil
+	return s.holdWithRegistry(ctx, to)
 }
 
 // holdRows stops sending rows. A sink that can't be reached does not prevent the flip.
@@ -117,22 +99,4 @@ func (s *Shard) holdRows(ctx context.Context) (release func()) {
 		s.logger.Warn("a shard is handed over, but its sinks did not confirm that no rows are on their way", "error", err)
 	}
 	return release
-}
-
-// awaitRegistry waits until a region has an exact copy of the registry. Its entries are not in the owned log, and a new
-// owner that lacked some would reuse their numbers.
-func (s *Shard) awaitRegistry(ctx context.Context, region crdt.RegionID) error {
-	for {
-		registry := s.o.Replica.State().Registry()
-		epoch, position, err := s.o.Regions.Registry(ctx, region)
-		if err == nil && position >= registry.Position() && registry.Holds(epoch, position) {
-			return nil
-		}
-		if err == nil {
-			err = fmt.Errorf("the failover's target region can't take over the shard yet: it has replicated the job and table catalog only up to position %d of %d; try again", position, registry.Position())
-		}
-		if !clock.Sleep(ctx, registryPause) {
-			return fmt.Errorf("region %s: %w", region, err)
-		}
-	}
 }

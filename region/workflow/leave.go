@@ -228,16 +228,6 @@ func (w *Runner) AddRegion(ctx context.Context, in *watershedv1.AddRegionRequest
 	return &watershedv1.AddRegionResponse{Missing: missing}, err
 }
 
-// mayUndoAddition reports whether a region that lacks the entry about an added one could take over the registry. A new region
-// can't before it has joined the owned log of shard 0, which it does as soon as its nodes run, admitted or not.
-func (w *Runner) mayUndoAddition(region, added string) bool {
-	r, _ := w.Member(region)
-	_, admitted := w.registry().Region(crdt.RegionID(region))
-	_, joined := w.Router.State(0).Ownership().Record.Config().Member(region)
-	isNew := r.Added && (region == added || !admitted)
-	return !isNew || joined || region == w.Region
-}
-
 // maxHeld bounds the entries that a region may ask about when it wants to be taken in.
 const maxHeld = 2
 

@@ -177,23 +177,6 @@ func (r *Registry) Enter(e Entry) {
 	}
 }
 
-// Cut returns the registry without the entries from a position on, and without what was recorded of the jobs that they began.
-func (r *Registry) Cut(from uint64) *Registry {
-	c := New()
-	c.decided, c.stopped, c.whole = maps.Clone(r.decided), maps.Clone(r.stopped), maps.Clone(r.whole)
-	for _, e := range r.entries[:from-1] {
-		c.Enter(e)
-	}
-	for _, e := range r.After(from - 1) {
-		if e.Op == JobAdded {
-			delete(c.decided, e.Generation)
-			delete(c.stopped, e.Generation)
-			delete(c.whole, e.Generation)
-		}
-	}
-	return c
-}
-
 // Decide records this region's sources of a generation, in source order; the registry must be a clone.
 func (r *Registry) Decide(id crdt.GenerationID, list []Decided) { r.decided[id] = list }
 
@@ -208,15 +191,4 @@ func (r *Registry) Sort() {
 	for _, list := range r.stopped {
 		slices.SortFunc(list, func(a, b Stopped) int { return a.Compare(b.Source) })
 	}
-}
-
-// Diverging lists the entries that a shard would roll back if its registry were given list.
-func (r *Registry) Diverging(list []Entry) []Entry {
-	epoch, position := r.Last()
-	for _, e := range list {
-		if e.Position > 0 && e.Position <= position && !r.Holds(e.Epoch, e.Position) && list[len(list)-1].Epoch > epoch {
-			return r.After(e.Position - 1)
-		}
-	}
-	return nil
 }

@@ -1,6 +1,10 @@
 package registry
 
-import "github.com/watershed-db/watershed/crdt"
+import (
+	"maps"
+
+	"github.com/watershed-db/watershed/crdt"
+)
 
 // An owner that no other region has confirmed since its start may run on an old copy of its disks. Under its own epoch it would
 // give new entries the ids of forgotten ones, and no region could tell them apart. So it enters them under a provisional epoch:
@@ -38,4 +42,32 @@ func (r *Registry) Overruling(theirs []Entry, self crdt.RegionID, owner uint64) 
 	e = r.Next(max(owner, Provisional(last, 1)), RegionAdded)
 	e.Name = string(self)
 	return e, true
+}
+
+// Cut returns the registry without the entries from a position on, and without what was recorded of the jobs that they began.
+func (r *Registry) Cut(from uint64) *Registry {
+	c := New()
+	c.decided, c.stopped, c.whole = maps.Clone(r.decided), maps.Clone(r.stopped), maps.Clone(r.whole)
+	for _, e := range r.entries[:from-1] {
+		c.Enter(e)
+	}
+	for _, e := range r.After(from - 1) {
+		if e.Op == JobAdded {
+			delete(c.decided, e.Generation)
+			delete(c.stopped, e.Generation)
+			delete(c.whole, e.Generation)
+		}
+	}
+	return c
+}
+
+// Diverging lists the entries that a shard would roll back if its registry were given list.
+func (r *Registry) Diverging(list []Entry) []Entry {
+	epoch, position := r.Last()
+	for _, e := range list {
+		if e.Position > 0 && e.Position <= position && !r.Holds(e.Epoch, e.Position) && list[len(list)-1].Epoch > epoch {
+			return r.After(e.Position - 1)
+		}
+	}
+	return nil
 }

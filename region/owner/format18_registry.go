@@ -3,6 +3,7 @@ package owner
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
@@ -11,6 +12,9 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
+
+// registryPause is the pause between checks of a region's progress in the registry.
+const registryPause = 10 * time.Millisecond
 
 // MayEnter returns nil when this node may propose an entry of the registry. After a start the disks may be an old copy: then
 // another region may own the registry, or hold entries whose numbers this one would use again. So the owner waits for the
@@ -122,4 +126,42 @@ func (s *Shard) recoverRegistry(ctx context.Context, region crdt.RegionID) error
 // errUnconfirmed is the error of a call that has to wait until the voters have confirmed the owner.
 func (s *Shard) errUnconfirmed() error {
 	return fmt.Errorf("shard %d: %w: %w", s.id, group.ErrUnavailable, election.ErrChecking)
+}
+
+// awaitRegistry waits until a region has an exact copy of the registry. Its entries are not in the owned log, and a new
+// owner that lacked some would reuse their numbers.
+func (s *Shard) awaitRegistry(ctx context.Context, region crdt.RegionID) error {
+	for {
+		registry := s.o.Replica.State().Registry()
+		epoch, position, err := s.o.Regions.Registry(ctx, region)
+		if err == nil && position >= registry.Position() && registry.Holds(epoch, position) {
+			return nil
+		}
+		if err == nil {
+			err = fmt.Errorf("the failover's target region can't take over the shard yet: it has replicated the job and table catalog only up to position %d of %d; try again", position, registry.Position())
+		}
+		if !clock.Sleep(ctx, registryPause) {
+			return fmt.Errorf("region %s: %w", region, err)
+		}
+	}
+}
+
+// holdWithRegistry is Hold for a registry that is copied beside the owned log. It adds no entries until the release, and the future
+// owner has them all.
+func (s *Shard) holdWithRegistry(ctx context.Context, to crdt.RegionID) (release func(), err error) {
+	if err := s.awaitRegistry(ctx, to); err != nil { // first catch up, so that new entries are blocked only briefly
+		return nil, err
+	}
+	rows := s.holdRows(ctx)
+	entries, err := s.o.Replica.HoldRegistry(ctx)
+	if err != nil {
+		rows()
+		return nil, err
+	}
+	release = func() { entries(); rows() }
+	if err := s.awaitRegistry(ctx, to); err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
 }

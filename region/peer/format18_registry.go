@@ -111,3 +111,23 @@ func nextEntries(list []registry.Entry) []registry.Entry {
 	}
 	return list
 }
+
+// registryMark names an entry of the registry.
+type registryMark struct{ epoch, position uint64 }
+
+// entriesOfRegistry returns the next registry entries to send, on shard 0. If the puller's last entry is not in this
+// region's registry, the two have diverged or this one is behind. If this one wins, all of it is sent.
+func (f *pullStream) entriesOfRegistry() (list [][]byte) {
+	r := f.shard.o.Replica.State().Registry()
+	if !r.Holds(f.registry.epoch, f.registry.position) {
+		if epoch, _ := r.Last(); epoch <= f.registry.epoch {
+			return nil
+		}
+		f.registry = registryMark{}
+	}
+	for _, e := range nextEntries(r.After(f.registry.position)) {
+		list = append(list, e.AppendTo(nil))
+		f.registry = registryMark{e.Epoch, e.Position}
+	}
+	return list
+}
