@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/internal/registrar"
+	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
 )
 
@@ -15,5 +17,14 @@ func (n *Node) leadCatalog(first *replica.Replica, leads *coordinator.Coordinato
 	first.Lead(func(ctx context.Context) { n.server.RecordCutovers(ctx, first.Changed) })
 	if !n.o.Config.Witness() {
 		first.Lead(n.server.Autoscaler.Run)
+		first.Lead(func(ctx context.Context) { n.server.Workflows.KeepPurging(ctx, first.Reconfigured) })
 	}
+}
+
+// keepRegistry connects the registry with the owned log of shard 0.
+func (n *Node) keepRegistry(first *replica.Replica, log *owner.Shard) {
+	r := registrar.New(registrar.Options{Replica: first, Log: log, Submit: n.server.Workflows.Submit, Logger: n.o.Logger})
+	first.SetRegistrar(r)
+	first.Lead(r.Run)
+	first.Lead(r.Offer)
 }

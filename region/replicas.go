@@ -77,6 +77,9 @@ func (n *Node) attach(r *replica.Replica) {
 	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	n.emissions.Store(r.Shard(), rows)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds}, n.server.CheckSinkEpochs, n.admission.Founds())
+	if r.Shard() == 0 && !n.o.Config.Witness() {
+		n.keepRegistry(r, owned)
+	}
 	feeders := feeding.New(feeding.Config{Replica: r, Shards: n.env.Router, Courier: n.courier, Budget: &n.beats, Memory: n.feedMemory, Cache: n.caches,
 		Logger: n.o.Logger, Metrics: n.feedingMetrics, Meter: n.env.Meter})
 	r.Lead(func(ctx context.Context) { n.priceCommands(ctx, r) })

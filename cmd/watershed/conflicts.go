@@ -23,10 +23,14 @@ func newConflicts() *cobra.Command {
 		Short: "List, replay or discard the writes that were lost in a failover",
 		Long: "Each region has a divergence ledger. It lists the writes to owned tables that clients made in that region, and that\n" +
 			"the new owner did not have after a failover. An entry stays until you replay or discard it, or until it turns out that\n" +
-			"the write was not lost.",
+			"the write was not lost. The operation `catalog` marks a version of a job or table that is set aside with its state,\n" +
+			"because another region changed it at the same time.",
 		Example: "  watershed conflicts list --endpoint 127.0.0.1:7401",
 	}, newConflictsList(), newConflictsShow(), newConflictsReplay(), newConflictsDiscard())
 }
+
+// catalogOperation marks a version of a job or table that a fork of the catalog has set aside.
+const catalogOperation = "catalog"
 
 // conflictJSON is a ledger entry in the output.
 type conflictJSON struct {
@@ -51,7 +55,10 @@ func newConflictJSON(c *watershedv1.Conflict) conflictJSON {
 		Epoch: epochText(c.GetEpoch()), Position: c.GetPosition(), By: epochText(c.GetByEpoch()), Bytes: c.GetValueBytes(),
 		Doubt: c.GetDoubt(), Settled: c.GetSettled(), Reason: c.GetReason()}
 	if c.GetKey() != nil {
-		out.Key, out.Time = keyText(c.GetKey()), output.TimeOrNull(c.GetTimeMs())
+		out.Key = keyText(c.GetKey())
+	}
+	if c.GetKey() != nil && c.GetOperation() != catalogOperation {
+		out.Time = output.TimeOrNull(c.GetTimeMs())
 	}
 	return out
 }
@@ -151,7 +158,7 @@ func newConflictsShow() *cobra.Command {
 		}
 		x := answer.GetConflicts()[0]
 		out := shownConflictJSON{conflictJSON: newConflictJSON(x)}
-		if x.GetOperation() == "put" {
+		if x.GetOperation() == "put" || x.GetOperation() == catalogOperation {
 			out.Value = lostValue(x.GetValue())
 		}
 		if x.GetHadBefore() {
@@ -170,7 +177,8 @@ func newConflictsReplay() *cobra.Command {
 		Use:   "replay ID",
 		Short: "Apply a lost write again",
 		Long: "Apply a lost write again at the shard's owner. If the write had a condition that no longer holds, the exit status is\n" +
-			"1. The write is applied only once, even if the client that made it also retries it.",
+			"1. The write is applied only once, even if the client that made it also retries it. A version of a job\n" +
+			"or table takes the place of the present one, which is then listed instead.",
 		Example: "  watershed conflicts replay 3-2@1-17 --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
@@ -191,7 +199,7 @@ func newConflictsDiscard() *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
 		Use:     "discard ID --reason TEXT",
-		Short:   "Discard a lost write",
+		Short:   "Discard a lost write, or a version of a job or table with its state",
 		Example: "  watershed conflicts discard 3-2@1-17 --reason 'the driver has logged off' --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 		PreRunE: func(*cobra.Command, []string) error {

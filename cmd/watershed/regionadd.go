@@ -22,14 +22,14 @@ func newRegionAdd() *cobra.Command {
 		Example: "  watershed region add ap-south --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
-	cmd.Flags().BoolVar(&wait, "wait", false, "retry until no failover can undo the addition, and fail after --timeout")
+	cmd.Flags().BoolVar(&wait, "wait", false, "has no effect once the newest format is in force; see docs/upgrade.md")
 	return calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		return addRegion(ctx, cmd, c.AddRegion, args[0], wait)
 	})
 }
 
-// addRegion calls add, and warns if a failover can still undo the addition. With wait it repeats the call instead, which also
-// restores an addition that was undone.
+// addRegion calls add. Before format.Catalog a failover can undo the addition, and it warns of that. With wait it repeats the call
+// instead, which also restores an addition that was undone.
 func addRegion(ctx context.Context, cmd *cobra.Command, add func(context.Context, string) ([]string, error), region string, wait bool) error {
 	missing, err := add(ctx, region)
 	if err != nil {

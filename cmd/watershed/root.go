@@ -19,7 +19,7 @@ const (
 	statusOK          = 0
 	statusFailure     = 1 // one line on standard error explains it
 	statusUsage       = 2 // wrong usage
-	statusUnknown     = 3 // of a write: it may or may not have been applied
+	statusUnknown     = 3 // of a write or a change of the catalog: it may or may not have been applied
 	statusRemoved     = 4 // of a node: it was removed from its region, so starting it again is of no use
 	statusInterrupted = 130
 )

@@ -110,6 +110,9 @@ func (l *Log) MayLoseWrites(tables bool) bool {
 	return l.head != Head{} && l.head.sum != l.local.staged.head.sum && (tables || l.head.Sessions > 0)
 }
 
+// Timed reports whether an entry of the state in force has brought a time, as every client's write does.
+func (l *Log) Timed() bool { return l.head.Time > 0 }
+
 // Install restarts the log after the staged state; see Staged. Call Cut first, for what election.Result.Cut names. aside
 // keeps the state that is replaced, for the ledger; by is the epoch whose owner has sent the new one.
 func (l *Log) Install(entryID election.EntryID, aside bool, by election.Epoch) {

@@ -6,7 +6,7 @@
 package format
 
 // Newest is the format that this code introduces.
-const Newest = 18
+const Newest = 19
 
 // Each constant is the first format that has a feature.
 const (
@@ -79,6 +79,7 @@ const (
 	MoreTypes   = 18 // jobs read UUIDs and times of day, and write Avro's enums
 	EventCopies = 18 // a source of events may read the copy of a compacted topic
 	SharedFeeds = 18 // the Feeds that share a command may have slots
+	Catalog     = 19 // the registry's entries travel in the owned log, forks are merged, and only a purge drops state
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

@@ -279,7 +279,7 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []shard.Command {
 	untold := state.Untold(reg)
 	var todo []shard.Command
-	for _, g := range state.Generations() {
+	for _, g := range state.Stored() {
 		if reg.Gone(g.ID, g.Name) {
 			todo = append(todo, &shard.DropGeneration{ID: g.ID})
 		}
@@ -360,7 +360,7 @@ func lacksSources(g *shard.Generation, decided []registry.Decided, self crdt.Reg
 func Settled(reg *registry.Registry, states []*shard.State) uint64 {
 	behind := func(state *shard.State) bool {
 		return state != nil && (len(state.Untold(reg)) > 0 ||
-			slices.ContainsFunc(state.Generations(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) ||
+			slices.ContainsFunc(state.Stored(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) ||
 			slices.ContainsFunc(jobsOn(reg, state.Shard), func(live registry.Entry) bool {
 				g := state.Generation(live.Generation)
 				return g == nil || outdated(g, live)

@@ -26,7 +26,7 @@ func (c *Coordinator) tell(ctx context.Context, id keyspace.ShardID, reg *regist
 	list := Everything(reg, id, c.o.Region)
 	for _, k := range registry.Tells {
 		if t := k.Of(reg); t.Empty() && t.AsOf() != (crdt.GenerationID{}) && c.o.Shards.State(0).Format >= uint32(k.Format) {
-			list = append(list, t) // the shard may know of an entry that was rolled back
+			list = append(list, t) // the shard may have been told more
 		}
 	}
 	commands := make(map[xxh3.Uint128]bool, len(list))

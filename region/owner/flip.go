@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/timing"
 )
 
@@ -77,11 +78,10 @@ func (s *Shard) mayFlip(to crdt.RegionID) error {
 	return nil
 }
 
-// Hold pauses this region's duties as owner, other than the owned log, until release is called. The region sends no rows
-// and, on the registry's shard, adds no entries. When Hold returns, the future owner has the whole registry. Every flip
-// begins with Hold.
+// Hold pauses this region's duties as owner, other than the owned log, until release is called. The region sends no rows.
+// Every flip begins with Hold.
 func (s *Shard) Hold(ctx context.Context, to crdt.RegionID) (release func(), err error) {
-	if s.id != 0 {
+	if s.id != 0 || s.o.Replica.State().Format >= format.Catalog {
 		return s.holdRows(ctx), nil
 	}
 	return s.holdWithRegistry(ctx, to)

@@ -13,6 +13,8 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
+// Before format.Catalog the registry is not in the owned log, so its owner needs the guards of this file.
+
 // registryPause is the pause between checks of a region's progress in the registry.
 const registryPause = 10 * time.Millisecond
 

@@ -66,6 +66,7 @@ type leading struct {
 	removed    bool        // told that it is no member any more
 	began      time.Duration
 	waiting    []*write
+	announceAt election.Position // of a change of the catalog whose confirmation the other regions have yet to be told; else 0
 	tail       tail
 	weighed    time.Duration // when the log is weighed next
 	weighedFor uint64        // 1 + the revision at which it was weighed last
@@ -176,6 +177,10 @@ func (l *leading) run(ctx context.Context) error {
 		}
 		if err := l.work(ctx); err != nil {
 			return err
+		}
+		if l.announceAt > 0 && l.state.Confirmed() >= l.announceAt { // they act only then, and a tick tells them
+			l.announceAt = 0
+			timer.Reset(0)
 		}
 		if l.o.Replica.State().Removed() {
 			return ErrRemoved

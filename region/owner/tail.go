@@ -65,10 +65,11 @@ func (l *leading) boundLog(now time.Duration) {
 	}
 }
 
-// Sizes returns what this node's copy of the owned log and its ledger keep.
+// Sizes returns what this node's copy of the owned log and its ledger keep. Conflicts includes those of the catalog.
 func (s *Shard) Sizes() (sizes ownedtable.Sizes, err error) {
 	err = s.readOwned(func(snap *shard.Snapshot, r *ownedtable.Reader) (err error) {
 		sizes, err = r.Sizes(snap.Ownership().Record.Confirmed)
+		sizes.Conflicts += uint64(len(snap.Registry().OpenConflicts()))
 		return err
 	})
 	return sizes, err

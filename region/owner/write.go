@@ -26,8 +26,9 @@ var errInDoubt = fmt.Errorf("%w: the region lost ownership of the shard before t
 
 // write is a client's entry.
 type write struct {
-	entry  []byte
-	quorum bool
+	entry   []byte
+	quorum  bool
+	catalog bool // see WriteCatalog
 
 	at     election.Position
 	epoch  election.Epoch
@@ -50,14 +51,18 @@ func (w *write) finish(result []byte, err error) {
 // the shard, and waits during a flip. After group.ErrIndefinite the entry may or may not take effect. The caller must not
 // change the entry afterwards.
 func (s *Shard) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error) {
-	if len(entry) > ownedtable.MaxEntry {
-		return nil, fmt.Errorf("%w: the write has %d bytes, and the limit is %d. Write a smaller value", group.ErrTooLarge, len(entry), ownedtable.MaxEntry)
+	return s.write(ctx, &write{entry: entry, quorum: quorum})
+}
+
+func (s *Shard) write(ctx context.Context, w *write) ([]byte, error) {
+	if len(w.entry) > ownedtable.MaxEntry {
+		return nil, fmt.Errorf("%w: the write has %d bytes, and the limit is %d. Write a smaller value", group.ErrTooLarge, len(w.entry), ownedtable.MaxEntry)
 	}
 	l := s.awaitLeading(ctx)
 	if l == nil {
 		return nil, s.notLeader()
 	}
-	w := &write{entry: entry, quorum: quorum, ended: make(chan struct{})}
+	w.ended = make(chan struct{})
 	if err := l.add(w); err != nil {
 		return nil, err
 	}
@@ -163,6 +168,9 @@ func (l *leading) propose(ctx context.Context) error {
 	for i, w := range list {
 		w.at, w.epoch = out.Wrote.From+election.Position(i), epoch
 		l.tail.add(w.at, uint64(len(w.entry)))
+		if w.catalog {
+			l.announceAt = w.at
+		}
 		if all := results[0].Entries; i < len(all) {
 			w.result = all[i]
 		}
@@ -197,6 +205,8 @@ func (l *leading) acknowledge() {
 		mine := owning && w.epoch == epoch
 		switch {
 		case w.at <= l.state.Confirmed() && (mine || l.holdsWrite(w)), mine && !w.quorum && serves:
+			w.finish(w.result, nil)
+		case mine && w.catalog && l.state.CannotBeOutvoted():
 			w.finish(w.result, nil)
 		case !mine && (w.epoch != l.given.epoch || l.last >= l.given.till):
 			w.finish(nil, errInDoubt)

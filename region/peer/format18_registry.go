@@ -4,11 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
+
+// Before format.Catalog, the streams of shard 0 carry the registry. That ends when it is not Copied any more.
+
+// lastCopied returns what a puller says of its registry. A region that takes no more entries names one that wins over any other.
+func lastCopied(r *registry.Registry) (epoch, position uint64) {
+	if !r.Copied() {
+		return math.MaxUint64, r.Position()
+	}
+	return r.Last()
+}
 
 // maxParted bounds how much of a diverged registry is buffered until it is clear which of the two wins. It fits into one
 // command.
@@ -17,7 +28,7 @@ const maxParted = 12 << 20
 // takeRegistry proposes registry entries, on shard 0. Of those that both regions have it includes only the last, which shows that the two
 // registries are equal up to there.
 func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
-	if len(list) == 0 || s.replica.Config().Shard != 0 || s.low > 0 {
+	if len(list) == 0 || s.replica.Config().Shard != 0 || s.low > 0 || !s.replica.State().Registry().Copied() {
 		return nil
 	}
 	inForce := s.replica.State().Format
@@ -45,6 +56,9 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	epoch, position := r.Last()
 	switch {
 	case len(fresh) == 0: // another stream has brought it
+		return nil
+	case inForce >= format.Catalog && fresh[0].Position <= position: // the two are merged when the peer has that format too
+		s.registry = nil
 		return nil
 	case fresh[0].Position > position || fresh[len(fresh)-1].Epoch > epoch:
 	case sizeOf(fresh) > maxParted:
@@ -119,6 +133,9 @@ type registryMark struct{ epoch, position uint64 }
 // region's registry, the two have diverged or this one is behind. If this one wins, all of it is sent.
 func (f *pullStream) entriesOfRegistry() (list [][]byte) {
 	r := f.shard.o.Replica.State().Registry()
+	if !r.Copied() {
+		return nil
+	}
 	if !r.Holds(f.registry.epoch, f.registry.position) {
 		if epoch, _ := r.Last(); epoch <= f.registry.epoch {
 			return nil

@@ -118,7 +118,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	first.Credit, first.FlowCredits = s.backlog.resume(s.cursor)
 	s.cannotFetch = false
 	r := s.replica.State().Registry()
-	first.RegistryEpoch, first.Registry = r.Last()
+	first.RegistryEpoch, first.Registry = lastCopied(r)
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
 	s.granted.Store(first.Credit)
 	s.shard.summarizer.invalidate() // the peer would send back what an older summary lacks

@@ -10,6 +10,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
+// Before format.Catalog, a registry command enters the shard's Raft log itself.
+
 // entriesAtOnce is the semaphore's total weight, large enough to impose no limit.
 const entriesAtOnce = math.MaxInt64
 

@@ -47,7 +47,7 @@ func samples(t *testing.T) [2][]any {
 	first := registry.Lineage{Job: "count", Generations: []registry.Generation{{Number: 1, Name: "count"}}}
 	begin := registry.JobBegin{Lineage: first}
 	begin.JobApply = registry.JobApply{Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
-	both = append(both, []registry.JobBegin{begin})
+	both = append(both, []registry.JobBegin{begin}, []crdt.GenerationID{id})
 	return [2][]any{slices.Concat(both, []any{j.File, first}), slices.Concat(both, []any{tableFile, registry.PlainLineage("count", id)})}
 }
 
@@ -179,8 +179,14 @@ func exampleOf(t *testing.T, k registry.CommandKind, epoch uint64) example {
 	return example{}
 }
 
+// copiedKinds lists the commands of a registry that is Copied. The others need a deletion or a fork in one that is not, and are tested
+// with those in package registry.
+func copiedKinds() []registry.CommandKind {
+	return lists.Filter(registry.Commands, func(k registry.CommandKind) bool { return k.Format < format.Catalog })
+}
+
 func TestEveryRegistryCommandKeepsTheContract(t *testing.T) {
-	for _, k := range registry.Commands {
+	for _, k := range copiedKinds() {
 		t.Run(reflect.TypeOf(k.New()).Elem().Name(), func(t *testing.T) {
 			x := exampleOf(t, k, ownerEpoch)
 			t.Run("it and its entry come back from their bytes", x.roundTrip)
@@ -189,6 +195,7 @@ func TestEveryRegistryCommandKeepsTheContract(t *testing.T) {
 			t.Run("it and its entry are refused below their format", x.belowItsFormat)
 			t.Run("applied twice it adds one entry", x.twice)
 			t.Run("every shard learns of it once and for good", x.told)
+			t.Run("its entries are merged once, stored and told", x.merged)
 		})
 	}
 }
@@ -300,6 +307,34 @@ func (x example) told(t *testing.T) {
 	}
 }
 
+func (x example) merged(t *testing.T) {
+	r := x.owner(t).State().Registry()
+	entries, _, err := registry.Writer{Nonce: 7}.Decide(x.command, r, registry.Deployment{Self: "a", Founders: []crdt.RegionID{"a", "b"}, Shards: 2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	merge := &registry.Merge{Entries: append(r.All(), entries...)}
+	b, other := newTestShard(t, "b", 0, shard.Format), newTestShard(t, "b", 1, shard.Format)
+	b.expect(merge, shard.Applied)
+	b.expect(merge, shard.Duplicate)
+	other.expect(merge, shard.Malformed)
+	b.reopen()
+	r = b.State().Registry()
+	if got := (&registry.Merge{Entries: r.All()}); !bytes.Equal(shard.Encode(got), shard.Encode(merge)) || len(got.Entries) != x.entries() {
+		t.Errorf("the region has stored %+v", got.Entries)
+	}
+	for _, c := range other.State().Untold(r) {
+		other.expect(c, shard.Applied)
+		other.expect(c, shard.Duplicate)
+	}
+	if other.reopen(); len(other.State().Untold(r)) > 0 {
+		t.Errorf("a shard still lacks %+v", other.State().Untold(r))
+	}
+	if err := newTestShard(t, "b", 0, format.Catalog-1).Validate(merge); !errors.Is(err, shard.ErrInvalid) {
+		t.Errorf("in the format before: %v", err)
+	}
+}
+
 // A flip holds the registry. It is the last clause of the contract, and needs Raft.
 func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
 	r := alone(t, t.TempDir())
@@ -309,7 +344,7 @@ func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	for _, k := range registry.Commands {
+	for _, k := range copiedKinds() {
 		c := exampleOf(t, k, ownerEpoch).command
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		_, err := r.Propose(ctx, c)
@@ -327,7 +362,7 @@ func (g *risingGuard) MayEnter(context.Context) error { g.epoch += 1 << 16; retu
 func (g *risingGuard) EntryEpoch() uint64             { return g.epoch }
 
 func TestAnEntryGetsTheEpochThatHoldsAfterItsWait(t *testing.T) {
-	for _, k := range registry.Commands {
+	for _, k := range copiedKinds() {
 		x, guard := exampleOf(t, k, ownerEpoch), &risingGuard{ownerEpoch}
 		r := &Replica{entries: semaphore.NewWeighted(entriesAtOnce)}
 		r.GuardRegistry(guard)

@@ -67,21 +67,22 @@ type Options struct {
 
 // Replica is one shard on this node. Its methods are safe for concurrent use.
 type Replica struct {
-	o        Options
-	id       keyspace.ShardID
-	logger   hclog.Logger
-	instance atomic.Pointer[instance]
-	damage   atomic.Pointer[Damage] // nil while the replica is whole
-	damages  atomic.Uint64          // ever found
-	renewing sync.Mutex             // held while one instance ends or the next begins
-	log      *group.LogStore        // the node's
-	watchers watchers
-	outcomes codeCounts
-	waits    blockReasons
-	hasRoom  func() error                  // nil: always
-	entries  *semaphore.Weighted           // see HoldRegistry
-	guard    atomic.Pointer[RegistryGuard] // see GuardRegistry
-	shared   singleflight.Group            // see proposeShared
+	o         Options
+	id        keyspace.ShardID
+	logger    hclog.Logger
+	instance  atomic.Pointer[instance]
+	damage    atomic.Pointer[Damage] // nil while the replica is whole
+	damages   atomic.Uint64          // ever found
+	renewing  sync.Mutex             // held while one instance ends or the next begins
+	log       *group.LogStore        // the node's
+	watchers  watchers
+	outcomes  codeCounts
+	waits     blockReasons
+	hasRoom   func() error                  // nil: always
+	entries   *semaphore.Weighted           // see HoldRegistry
+	guard     atomic.Pointer[RegistryGuard] // see GuardRegistry
+	registrar atomic.Pointer[Registrar]     // see SetRegistrar
+	shared    singleflight.Group            // see proposeShared
 
 	deferrals deferrals
 
@@ -262,6 +263,11 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	raw, err := r.admit(c, raw)
 	if err != nil {
 		return shard.Result{}, fmt.Errorf("shard %d: %w", r.id, err)
+	}
+	if registrar := r.registrarOf(c); registrar != nil {
+		began := time.Now()
+		result, err := registrar.Enter(ctx, c)
+		return r.result(c, shard.KindOf(raw), time.Since(began), result, err)
 	}
 	raw, done, err := r.guardEntry(ctx, c, raw)
 	if err != nil {

@@ -108,9 +108,10 @@ func RetryAfter(err error) time.Duration {
 
 // Reasons attached to a status, which the callers of any service act on.
 const (
-	ReasonNotBegun   = "not begun"     // nothing was taken; the shard takes writes soon
-	ReasonNotOwner   = "not the owner" // another region owns the shard
-	ReasonNotReached = "not reached"   // the call was not delivered: its connection may lead to another node than the wanted one
+	ReasonNotBegun    = "not begun"     // nothing was taken; the shard takes writes soon
+	ReasonNotOwner    = "not the owner" // another region owns the shard
+	ReasonNotReached  = "not reached"   // the call was not delivered: its connection may lead to another node than the wanted one
+	ReasonUnconfirmed = "unconfirmed"   // a change of the catalog may or may not take effect
 )
 
 // WithReason returns a status with an ErrorDetail.reason attached.

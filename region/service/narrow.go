@@ -13,6 +13,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/internal/redact"
+	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // withheld stands for a reason that is not about one job, and may quote data or name what is not the caller's.
@@ -91,7 +92,7 @@ func (g *grants) narrowSources(ctx context.Context, out *watershedv1.SourcesResp
 // narrowConflict reports whether the caller sees a lost write, and withholds its content from one who may not read it.
 func (g *grants) narrowConflict(c *watershedv1.Conflict) bool {
 	c.Payload = nil // it names a session, which may write other tables too
-	if g.Has(secure.Reader, access.Tables, c.GetTable()) {
+	if c.GetOperation() != workflow.CatalogOperation && g.Has(secure.Reader, access.Tables, c.GetTable()) {
 		return true
 	}
 	c.Key = &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: "(key and values are withheld)"}}

@@ -37,9 +37,7 @@ func (s peerService) Summary(ctx context.Context, in *peerv1.SummaryRequest) (*p
 	out := &peerv1.SummaryResponse{Region: region}
 	registry, states := s.o.Router.Replica(0).State().Registry(), s.states()
 	out.Registry = s.settledRemote(ctx, coordinator.Settled(registry, states))
-	if out.Registry > 0 {
-		out.RegistryEpoch = registry.After(out.Registry - 1)[0].Epoch
-	}
+	out.RegistryEpoch = registry.Fingerprint(out.Registry)
 	for _, e := range registry.Jobs() {
 		everywhere := lists.All(states, func(st *shard.State) bool { return st == nil || st.Generation(e.Generation) != nil })
 		if everywhere && out.Registry >= e.Position {

@@ -59,13 +59,14 @@ func (c *Config) Check() error {
 // Change says what a command changed, for watchers. It is derived, never stored.
 type Change struct {
 	Generation crdt.GenerationID
-	Stage      int           // that was fed; 0 for the slots that topics give. See Of
-	Added      []crdt.Delta  // to slots, or in place of them in a later stage; valid during the call only
-	Whole      bool          // anything may have changed: the horizon moved, or a copy was installed
-	Restored   bool          // the whole state was replaced by another replica's, without applying the commands here
-	Out        PeerEntryKind // the command's kind of peer entry; 0 if other regions don't need it
-	Actor      table.Actor   // PeerTable: whose entry the command is
-	Tip        table.Tip     // and the actor's tip after it
+	Stage      int                 // that was fed; 0 for the slots that topics give. See Of
+	Added      []crdt.Delta        // to slots, or in place of them in a later stage; valid during the call only
+	Whole      bool                // anything may have changed: the horizon moved, or a copy was installed
+	Restored   bool                // the whole state was replaced by another replica's, without applying the commands here
+	Shelved    []crdt.GenerationID // that are not live any more
+	Out        PeerEntryKind       // the command's kind of peer entry; 0 if other regions don't need it
+	Actor      table.Actor         // PeerTable: whose entry the command is
+	Tip        table.Tip           // and the actor's tip after it
 
 	touched []touched
 }

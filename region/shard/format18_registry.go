@@ -2,13 +2,15 @@ package shard
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// Registries are copied like Raft logs: two that hold the same entry, by epoch and position, are identical up to it. They
+// Before format.Catalog, registries are copied like Raft logs: two that hold the same entry, by epoch and position, are identical up to it. They
 // diverge if an owner is lost before the others have all its entries, and the next owner writes its own.
 
 // registryCopy copies entries from another region's registry. It appends those that follow the last local entry, even in
@@ -22,7 +24,7 @@ func (a *applier) registryCopy(c *RegistryCopy) {
 	for len(fresh) > 0 && fresh[0].Position > 0 && r.Holds(fresh[0].Epoch, fresh[0].Position) {
 		fresh = fresh[1:]
 	}
-	if len(fresh) == 0 {
+	if len(fresh) == 0 || !r.Copied() {
 		a.end(Duplicate, "")
 		return
 	}
@@ -40,7 +42,7 @@ func (a *applier) registryCopy(c *RegistryCopy) {
 		a.end(Refused, "entry %d is missing", position+1)
 		return
 	case first.Position == position+1 && first.Epoch >= epoch:
-	case last.Epoch <= epoch:
+	case last.Epoch <= epoch || a.st.Format >= format.Catalog: // then the two are merged
 		a.end(Duplicate, "the registry here stands")
 		return
 	case a.st.Owns(): // as far as it knows: it will hear of its successor
@@ -73,5 +75,44 @@ func (a *applier) cutRegistry(from uint64) {
 				a.Set(wholeKey(e.Generation), nil)
 			}
 		}
+	}
+}
+
+func (a *applier) enter(r *registry.Registry, e registry.Entry) {
+	r.Enter(e)
+	a.Set(entryKey(e.Position), e.AppendTo(nil))
+}
+
+// addEntry applies a registry command, if this shard and region write the registry, and that is Copied.
+func (a *applier) addEntry(c registry.Command) {
+	if !a.holdsRegistry() {
+		return
+	}
+	if !a.st.Owns() {
+		a.end(Elsewhere, "another region owns the registry")
+		return
+	}
+	if !a.st.registry.Copied() { // its leader has proposed it just before the format was raised, and is asked again
+		a.end(Elsewhere, "the registry is written through the owned log")
+		return
+	}
+	e, followers, err := registry.Entries(c, a.st.registry, a.cfg.Deployment())
+	a.res.Generation = e.Generation
+	var same registry.NoChange
+	last, _ := a.st.registry.Last()
+	switch {
+	case errors.As(err, &same):
+		a.end(Duplicate, "%s", same.Reason)
+	case err != nil:
+		a.end(Refused, "%v", err)
+	case e.Epoch < last && a.st.Format >= format.Succession: // no other region would take the entry
+		a.end(Elsewhere, "a later owner has added to the registry")
+	default:
+		r := a.editRegistry()
+		a.enter(r, e)
+		for _, next := range followers {
+			a.enter(r, next)
+		}
+		a.end(Applied, "")
 	}
 }

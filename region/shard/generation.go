@@ -21,6 +21,10 @@ import (
 var ErrInvalid = errors.New("invalid shard command")
 
 func (a *applier) addGeneration(c *AddGeneration) {
+	if LastTell[*registry.TellLineages](a.st).Shelves(c.ID) {
+		a.end(Duplicate, "the generation was shelved since")
+		return
+	}
 	if g := a.st.generations[c.ID]; g != nil {
 		if g.Meaning != c.Meaning || g.Name != c.Name {
 			a.end(Refused, "the generation is there with another meaning")
@@ -113,12 +117,13 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 }
 
 func (a *applier) dropGeneration(c *DropGeneration) {
-	g := a.st.generations[c.ID]
+	g := cmp.Or(a.st.generations[c.ID], a.st.shelf[c.ID])
 	if g == nil {
 		a.end(Duplicate, "")
 		return
 	}
 	a.st.setGeneration(c.ID, nil)
+	a.st.setShelved(c.ID, nil)
 	a.Drops = append(a.Drops, Drop{Generation: c.ID, All: true})
 	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID, a.st.Format)...) {
 		a.Clear(keyspace.PrefixRange(prefix))
@@ -171,17 +176,11 @@ func (c *Config) Validate(s *State, cmd Command) error {
 	case *AddGeneration:
 		return s.checkPins(cmd.Name, cmd.Pinned)
 	case *RegistryCopy:
-		for _, e := range cmd.Entries {
-			if err := s.checkPins(e.Name, e.Pinned); err != nil {
-				return err
-			}
-			if err := e.CheckFormat(s.Format); err != nil {
-				return fmt.Errorf("%w: %w", ErrInvalid, err)
-			}
-			if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
-				return fmt.Errorf("%w: job %s needs storage format 2, but format %d is in force: run `watershed upgrade --to 2`", ErrInvalid, e.Name, s.Format)
-			}
-		}
+		return s.CheckEntries(cmd.Entries)
+	case *registry.Merge:
+		return s.CheckEntries(cmd.Entries)
+	case *registry.Offer:
+		return s.CheckEntries(cmd.Entries)
 	case *Advance:
 		return c.validateDeltas(s, &cmd.Advance)
 	case *Feed:

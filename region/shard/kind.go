@@ -118,6 +118,9 @@ var rules = [Kinds]rule{
 	KindFeeds:            ruleFor(format.Feeds, "feeds", (*applier).feeds),
 	KindFeedDone:         ruleFor(format.Stages, "feed_done", (*applier).feedDone),
 	KindWholeFrom:        ruleFor(format.Lineages, "whole_from", (*applier).wholeFrom),
+	KindUpdateTables:     onTables(format.Catalog, "update_tables", (*tables.Step).Update),
+	KindMerge:            ruleFor(format.Catalog, "registry_merge", (*applier).merge),
+	KindOffer:            ruleFor(format.Catalog, "registry_offer", (*applier).offer),
 }
 
 // kinds has the kind of each type of command.

@@ -77,17 +77,23 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	st.regions, st.seals = members.Load(l.scanName), seals.Load(l.scanName)
 	st.removed = st.regions.Removed(cfg.Self)
 	st.tables = tables.Load(l.scanName)
-	for _, g := range st.generations {
+	l.finishGenerations()
+	st.registry.Sort()
+	return st, l.err
+}
+
+// finishGenerations derives what follows from all the records of each generation.
+func (l *loader) finishGenerations() {
+	for _, g := range l.st.generations {
 		for _, origin := range g.origins {
 			origin.sources.seal()
 		}
 		if g.Plan != nil { // else the load has failed
 			g.outboxes.Loaded(g.outlets())
-			st.loadShares(g)
+			l.st.loadShares(g)
 		}
 	}
-	st.registry.Sort()
-	return st, l.err
+	l.st.shelve(LastTell[*registry.TellLineages](l.st))
 }
 
 // loader builds a state from the store's small values, kind by kind. Its first error is sticky.
@@ -104,6 +110,14 @@ func (l *loader) scan(kind byte, f func(name, value *registry.Reader)) { l.scanN
 // scanRegistry loads the registry's entries, and what the region has recorded beside them.
 func (l *loader) scanRegistry() {
 	l.scan(nameEntry, l.entry)
+	var merged []registry.Entry
+	l.scan(nameMerged, func(name, value *registry.Reader) {
+		name.Take16()
+		merged = append(merged, value.LinkedEntry())
+	})
+	if l.err == nil {
+		l.st.registry, _ = l.st.registry.Merged(merged)
+	}
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)
 	l.scan(nameWhole, l.whole)

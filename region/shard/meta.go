@@ -28,7 +28,8 @@ import (
 //	'H' generation region era (8) [count (8)] marks that sources stood at
 //	'F' generation stage shard                what a later stage was fed by a shard
 //	'd' ..., 'D' ..., 'M' ...                 of region/internal/state/outbox
-//	'r' position (8)                          registry entry
+//	'r' position (8)                          registry entry that was copied
+//	'm' id                                    registry entry that was merged
 //	'c' generation                            the region has begun without sources
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped; see hasCause
@@ -57,6 +58,7 @@ const (
 	nameEra        = 'H'
 	namePart       = 'F'
 	nameEntry      = 'r'
+	nameMerged     = 'm'
 	nameDecided    = 'c'
 	nameStopped    = 't'
 	nameWhole      = 'W'
@@ -110,6 +112,8 @@ func keptKey(id crdt.GenerationID, s crdt.Source, n uint64) []byte {
 func entryKey(position uint64) []byte {
 	return binary.BigEndian.AppendUint64(name(nameEntry), position)
 }
+
+func mergedKey(id crdt.GenerationID) []byte { return name(nameMerged, id[:]) }
 
 // generationPrefixes lists the name prefixes of all of a generation's records, except those of the registry, its dirty rows, parts and eras.
 func generationPrefixes(id crdt.GenerationID) [][]byte {

@@ -65,22 +65,26 @@ func (a *applier) outbox(whole *Generation, box *outbox.State) *outbox.Step {
 // changeOwner adapts the outboxes when the region becomes the shard's owner or ceases to be it. former is the owner before.
 func (a *applier) changeOwner(former crdt.RegionID) {
 	for _, g := range a.st.Generations() {
-		if !g.Sends() || !g.NeedsOwner() {
+		a.changeOwnerOf(g, former)
+	}
+}
+
+func (a *applier) changeOwnerOf(g *Generation, former crdt.RegionID) {
+	if !g.Sends() || !g.NeedsOwner() {
+		return
+	}
+	g = a.edit(g.ID)
+	for _, box := range g.Outboxes() {
+		if box.EveryRegion(g.Plan) {
 			continue
 		}
-		g = a.edit(g.ID)
-		for _, box := range g.Outboxes() {
-			if box.EveryRegion(g.Plan) {
-				continue
-			}
-			switch s := a.outbox(g, box); {
-			case box.Role == outbox.Prepared || box.Role == outbox.Standby:
-				s.StandBy()
-			case a.st.Owns():
-				s.Succeed(former, former == a.cfg.Self)
-			default:
-				s.Cede()
-			}
+		switch s := a.outbox(g, box); {
+		case box.Role == outbox.Prepared || box.Role == outbox.Standby:
+			s.StandBy()
+		case a.st.Owns():
+			s.Succeed(former, former == a.cfg.Self)
+		default:
+			s.Cede()
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -39,7 +38,7 @@ func (a *applier) tellRegions(c *members.Tell) {
 	a.resume(func() { a.st.regions, a.st.removed = told, told.Removed(a.cfg.Self) })
 	a.Set(c.Record())
 	if a.st.removed && !before {
-		a.ownedLog(func(s *ownedlog.Step) { s.Yield(election.Epoch(binary.BigEndian.Uint64(c.At[:]))) })
+		a.ownedLog(func(s *ownedlog.Step) { s.Yield(election.Epoch(registry.EpochOf(c.At))) })
 	}
 	shrunk := slices.ContainsFunc(holders, func(r crdt.RegionID) bool { return !slices.Contains(a.st.Members(a.cfg), r) })
 	for _, g := range a.st.Generations() {

@@ -1,13 +1,20 @@
 package shard
 
 import (
-	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// The kinds of commands of format.Catalog, beside those in registry.Commands.
+const (
+	KindMerge        Kind = 202
+	KindOffer        Kind = 203
+	KindUpdateTables Kind = 204
 )
 
 // holdsRegistry ends the command unless this shard holds the registry.
@@ -18,39 +25,46 @@ func (a *applier) holdsRegistry() bool {
 	return a.cfg.Shard == 0
 }
 
-func (a *applier) enter(r *registry.Registry, e registry.Entry) {
-	r.Enter(e)
-	a.Set(entryKey(e.Position), e.AppendTo(nil))
+// Deployment returns what registry commands know of the configuration.
+func (c *Config) Deployment() registry.Deployment {
+	return registry.Deployment{Self: c.Self, Founders: c.Regions, Shards: c.Shards}
 }
 
-// addEntry applies a registry command, if this shard and region write the registry.
-func (a *applier) addEntry(c registry.Command) {
+// merge adds entries to the region's registry. Nothing takes them out again.
+func (a *applier) merge(c *registry.Merge) {
 	if !a.holdsRegistry() {
 		return
 	}
-	if !a.st.Owns() {
-		a.end(Elsewhere, "another region owns the registry")
+	next, added := a.st.registry.Merged(c.Entries)
+	if len(added) == 0 {
+		a.end(Duplicate, "")
 		return
 	}
-	e, followers, err := registry.Entries(c, a.st.registry, registry.Deployment{Self: a.cfg.Self, Founders: a.cfg.Regions, Shards: a.cfg.Shards})
-	a.res.Generation = e.Generation
-	var same registry.NoChange
-	last, _ := a.st.registry.Last()
-	switch {
-	case errors.As(err, &same):
-		a.end(Duplicate, "%s", same.Reason)
-	case err != nil:
-		a.end(Refused, "%v", err)
-	case e.Epoch < last && a.st.Format >= format.Succession: // no other region would take the entry
-		a.end(Elsewhere, "a later owner has added to the registry")
-	default:
-		r := a.editRegistry()
-		a.enter(r, e)
-		for _, next := range followers {
-			a.enter(r, next)
-		}
-		a.end(Applied, "")
+	a.st.registry = next
+	for _, e := range added {
+		a.Set(mergedKey(e.ID()), e.AppendLinked(nil))
 	}
+	a.end(Applied, "")
+}
+
+func (a *applier) offer(*registry.Offer) {
+	a.end(Malformed, "an offer of entries is for the shard's leader")
+}
+
+// CheckEntries fails with ErrInvalid if the shard may not store some entries while its format is in force.
+func (s *State) CheckEntries(entries []registry.Entry) error {
+	for _, e := range entries {
+		if err := s.checkPins(e.Name, e.Pinned); err != nil {
+			return err
+		}
+		if err := e.CheckFormat(s.Format); err != nil {
+			return fmt.Errorf("%w: %w", ErrInvalid, err)
+		}
+		if s.Format < format.Tags && e.Tag != (registry.Tag{}) {
+			return fmt.Errorf("%w: job %s needs storage format 2, but format %d is in force: run `watershed upgrade --to 2`", ErrInvalid, e.Name, s.Format)
+		}
+	}
+	return nil
 }
 
 // NoSourcesFormat is the first format in which a region can decide that it has no sources of a generation.

@@ -26,18 +26,21 @@ func (a *applier) takeSeals(next *seals.State) bool {
 func (a *applier) holdLog(c *seals.Freeze) { a.takeSeals(a.st.seals.Freeze(a, c)) }
 
 func (a *applier) tellSeals(c *seals.Tell) {
-	next := a.st.seals.Tell(a, c)
-	if !a.takeSeals(next) {
+	if !a.takeSeals(a.st.seals.Tell(a, c)) {
 		return
 	}
 	for _, g := range a.st.Generations() {
-		for _, region := range g.Origins() {
-			beyond := func(st SourceState) bool {
-				return next.Sealed(registry.LogOf(st.Source)) && a.st.barred(g, st.Source, st.Point.Offset, st.Point)
-			}
-			if slices.ContainsFunc(g.SourceStates(region), beyond) {
-				a.discardOrigin(a.edit(g.ID), region)
-			}
+		a.discardBeyondSeals(g)
+	}
+}
+
+func (a *applier) discardBeyondSeals(g *Generation) {
+	beyond := func(st SourceState) bool {
+		return a.st.seals.Sealed(registry.LogOf(st.Source)) && a.st.barred(g, st.Source, st.Point.Offset, st.Point)
+	}
+	for _, region := range g.Origins() {
+		if slices.ContainsFunc(g.SourceStates(region), beyond) {
+			a.discardOrigin(a.edit(g.ID), region)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registrylog"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
@@ -47,6 +48,9 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 			}
 		}
 	}
+	for _, g := range st.Shelved() { // it is divided like any other, and stays shelved by the parts' record of lineages
+		st.setGeneration(g.ID, g)
+	}
 	s := &Split{cfg: cfg, st: st, parts: parts}
 	owned, err := ownedlog.Read(v)
 	if err != nil {
@@ -58,6 +62,9 @@ func NewSplit(v *keyspace.View, parts int) (*Split, error) {
 	}
 	folds := foldlog.Division{View: held, Format: st.Format, Parts: parts, PartOf: s.partOfKey}
 	values, err := owned.Divide(parts, func(t ownedtable.TableID, key []byte, row ownedtable.Row, keep func(int, ownedtable.Row)) error {
+		if t == registrylog.Table { // the owner writes the entries again, with their new ranges
+			return nil
+		}
 		if _, ok := foldlog.GenerationOf(t); ok {
 			return folds.Spread(t, key, row, keep)
 		}
@@ -174,6 +181,10 @@ func (s *Split) Small(key, value []byte, put func(part int, key, value []byte)) 
 		}
 		e.Pinned = s.pins(e.Pinned)
 		put(0, key, e.AppendTo(nil))
+	case kind == nameMerged:
+		e := readerOf(value).LinkedEntry() // it was loaded
+		e.Pinned = s.pins(e.Pinned)
+		put(0, key, e.AppendLinked(nil))
 	case slices.Contains(ofTheRegistry, kind):
 		put(0, key, value)
 	case kind == namePart || outbox.IsDirtyRow(kind):

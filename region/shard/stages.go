@@ -271,25 +271,29 @@ func (g *Generation) FedBy(edge int) keyspace.Copy {
 // hold rows that its input no longer has.
 func (a *applier) dropFed() {
 	for _, g := range a.st.Generations() {
-		if !g.Plan.Revises() {
-			continue
-		}
-		g = a.edit(g.ID)
-		g.edges = nil
-		g.setPlan(g.Plan, a.cfg)
-		a.Clear(keyspace.PrefixRange(name(namePart, g.ID[:])))
-		for i := range g.edges {
-			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(i + 1), UpTo: crdt.MaxTime})
-		}
-		for box := range a.outboxes(g) {
-			if box.Feeds > 0 {
-				box.Restart()
-			} else {
-				box.Rewind(crdt.MinTime)
-			}
-		}
-		a.change.Whole, a.change.Restored = true, true
+		a.dropFedOf(g)
 	}
+}
+
+func (a *applier) dropFedOf(g *Generation) {
+	if !g.Plan.Revises() {
+		return
+	}
+	g = a.edit(g.ID)
+	g.edges = nil
+	g.setPlan(g.Plan, a.cfg)
+	a.Clear(keyspace.PrefixRange(name(namePart, g.ID[:])))
+	for i := range g.edges {
+		a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: fedOrigin, Copy: uint32(i + 1), UpTo: crdt.MaxTime})
+	}
+	for box := range a.outboxes(g) {
+		if box.Feeds > 0 {
+			box.Restart()
+		} else {
+			box.Rewind(crdt.MinTime)
+		}
+	}
+	a.change.Whole, a.change.Restored = true, true
 }
 
 func partKey(id crdt.GenerationID, edge int, from keyspace.ShardID) []byte {

@@ -31,7 +31,8 @@ type State struct {
 	restored    bool // the record is of another incarnation than the configuration: it owns nothing
 	removed     bool // the shard was told that its own region was removed
 	generations map[crdt.GenerationID]*Generation
-	ids         []crdt.GenerationID // of the generations, in order; replaced, never changed
+	ids         []crdt.GenerationID               // of the generations, in order; replaced, never changed
+	shelf       map[crdt.GenerationID]*Generation // see Shelved; replaced, never changed
 	registry    *registry.Registry
 	regions     *members.State
 	seals       *seals.State

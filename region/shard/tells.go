@@ -13,7 +13,11 @@ import (
 // Untold lists the commands that tell the shard what a registry says beside jobs, where that has changed since the shard was told.
 func (s *State) Untold(r *registry.Registry) (list []Command) {
 	if registry.Earlier(s.tables.Told.At(), r.TableAt()) {
-		list = append(list, tables.NewTell(r))
+		if r.Copied() {
+			list = append(list, tables.NewTell(r))
+		} else {
+			list = append(list, tables.NewUpdate(r))
+		}
 	}
 	if s.regions.Before(r.RegionAt()) {
 		list = append(list, members.NewTell(r))
@@ -51,7 +55,8 @@ func (a *applier) tell(i int, c registry.Tell) {
 	before := *a.st
 	a.st.tells = slices.Clone(a.st.tells)
 	a.st.tells[i] = c
-	if _, ok := c.(*registry.TellLineages); ok {
+	if lineages, ok := c.(*registry.TellLineages); ok {
+		a.followShelf(lineages)
 		a.followTimelines(&before)
 		a.followSeams(&before)
 	}

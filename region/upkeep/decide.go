@@ -71,7 +71,7 @@ type Observation struct {
 // Decide returns what to propose, in order. Where one of them fails, those after it must not be proposed.
 func (d *Decider) Decide(s *Observation) []shard.Command {
 	d.due = time.Time{}
-	list := slices.Concat(dropLostGenerations(s), stopped(s), paused(s), followIdleFlags(s), advanceIdleTime(s))
+	list := slices.Concat(dropGoneGenerations(s), stopped(s), paused(s), followIdleFlags(s), advanceIdleTime(s))
 	if reach := d.reach(s); reach != nil {
 		list = append(list, reach)
 	}
@@ -107,9 +107,9 @@ func (d *Decider) reached(now, deadline time.Time) bool {
 	return true
 }
 
-// dropLostGenerations drops the generations that the registry has lost. The coordinator knows only those of shards that its node holds.
-func dropLostGenerations(s *Observation) (list []shard.Command) {
-	for _, g := range s.State.Generations() {
+// dropGoneGenerations drops the generations that the registry has purged. The coordinator knows only those of shards that its node holds.
+func dropGoneGenerations(s *Observation) (list []shard.Command) {
+	for _, g := range s.State.Stored() {
 		if s.Registry != nil && s.Registry.Gone(g.ID, g.Name) {
 			list = append(list, &shard.DropGeneration{ID: g.ID})
 		}

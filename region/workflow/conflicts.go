@@ -145,11 +145,13 @@ func (w *Runner) ledger(ctx context.Context, _ Owner, in *watershedv1.ConflictsR
 
 // DiscardConflict implements the service.
 func (w *Runner) DiscardConflict(ctx context.Context, in *watershedv1.DiscardConflictRequest) (*watershedv1.DiscardConflictResponse, error) {
-	switch _, err := ParseConflictID(in.GetId(), w.Shards); {
+	switch id, err := ParseConflictID(in.GetId(), w.Shards); {
 	case err != nil:
 		return nil, err
 	case strings.TrimSpace(in.GetReason()) == "" || len(in.GetReason()) > ownedtable.MaxReason:
 		return nil, status.Errorf(codes.InvalidArgument, "discarding a conflict requires a reason, of at most %d bytes", ownedtable.MaxReason)
+	case w.isOfCatalog(id):
+		return w.discardVersion(ctx, id, in.GetReason())
 	case in.GetRegion() == w.Region:
 		return w.discard(ctx, in)
 	}
@@ -204,6 +206,9 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 	}
 	if len(in.GetPayload()) > 0 {
 		return w.replay(ctx, id, in)
+	}
+	if w.isOfCatalog(id) {
+		return w.chooseVersion(ctx, id)
 	}
 	found, err := w.conflicts(ctx, &watershedv1.ConflictsRequest{Id: in.GetId()})
 	if err != nil {

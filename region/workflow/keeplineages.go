@@ -2,7 +2,6 @@ package workflow
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"sync"
 	"time"
@@ -76,14 +75,17 @@ func dueLineages(reg *registry.Registry, epoch uint64) map[crdt.GenerationID]reg
 func (w *Runner) keep(ctx context.Context, l registry.Lineage, epoch uint64) {
 	next := l.Clone()
 	next.Hold = nil
-	switch inherited := binary.BigEndian.Uint64(l.At[:]) < epoch; {
+	switch tookOver := registry.EpochOf(l.At) < epoch; {
+	case tookOver && !registry.Drawn(l.At):
+		next = afterLostEdits(next, time.Now())
+	case tookOver && l.Rescale.Stopped():
+		next = switching.NewRescaler(l, time.Now()).TakeOver()
 	case l.Rescaling():
 		var due bool
-		if next, due = w.awaitRescale(ctx, l, inherited); !due {
+		if next, due = w.awaitRescale(ctx, l); !due {
 			return
 		}
-	case inherited:
-		// Shards may know of later edits that were lost with the former owner. They take this one only under an id above those.
+	case tookOver && l.Hold != nil: // its caller was told nothing, and the lost region would not answer
 	case l.Hold != nil:
 		decided, err := w.decide(ctx, l)
 		switch {

@@ -224,8 +224,7 @@ func (w *Runner) AddRegion(ctx context.Context, in *watershedv1.AddRegionRequest
 		return &watershedv1.AddRegionResponse{}, nil // it votes as soon as its nodes run
 	}
 	missing, err := w.stage(ctx, r.Name, registry.Member)
-	missing = lists.Filter(missing, func(name string) bool { return w.mayUndoAddition(name, r.Name) })
-	return &watershedv1.AddRegionResponse{Missing: missing}, err
+	return &watershedv1.AddRegionResponse{Missing: w.mayUndo(missing, r.Name)}, err
 }
 
 // maxHeld bounds the entries that a region may ask about when it wants to be taken in.

@@ -70,7 +70,7 @@ func (w *Runner) TakeBack(ctx context.Context, j *plan.Plan, id crdt.GenerationI
 	if err != nil {
 		return nil, err
 	}
-	result, err := w.Submit(ctx, &registry.JobUndo{Name: j.Name, At: registry.GenerationOf(own.Epoch, own.Position)})
+	result, err := w.Submit(ctx, &registry.JobUndo{Name: j.Name, At: own.ID()})
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/router"
@@ -39,7 +40,7 @@ const (
 
 // Submit sends a command to the region that owns the registry. While the registry is handed over nobody owns it for a moment, and the
 // last owner still names itself: then it is asked again.
-func (w *Runner) Submit(ctx context.Context, command registry.Command) (shard.Result, error) {
+func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Result, error) {
 	if w.Router.State(0).Removed() {
 		return shard.Result{}, OwnerStatus(owner.ErrRemoved)
 	}
@@ -64,7 +65,7 @@ func (w *Runner) Submit(ctx context.Context, command registry.Command) (shard.Re
 }
 
 // submitAt sends a command to a region, which takes it if it owns the registry.
-func (w *Runner) submitAt(ctx context.Context, owner string, command registry.Command) (result shard.Result, err error) {
+func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Command) (result shard.Result, err error) {
 	if owner == w.Region {
 		return w.Enter(ctx, command)
 	}
@@ -83,7 +84,7 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command registry.Co
 		result, err = router.DecodeResult(&m)
 		return err
 	})
-	if router.Temporary(err) {
+	if router.Temporary(err) && router.Detail(err).GetReason() != router.ReasonUnconfirmed {
 		return result, status.Errorf(codes.Unavailable, "region %s, which owns the catalog, cannot be reached: %s. Try again when that region responds, or when another has taken over the catalog", owner,
 			status.Convert(err).Message())
 	}
@@ -98,17 +99,14 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	if err := w.Calls.CatchUp(ctx); err != nil {
 		return shard.Result{}, err
 	}
-	sent, ok := command.(registry.Command)
-	if !ok {
-		return shard.Result{}, status.Errorf(codes.InvalidArgument, "internal error: a %T is not a catalog command", command)
-	}
-	state := w.Router.State(0)
-	epoch := state.Registry().EpochFor(uint64(state.Epoch()))
-	command, err := sent.Prepare(registry.Owner{Epoch: epoch, Format: state.Format, Random: rand.Reader})
+	command, err := w.prepare(command)
 	if err != nil {
 		return shard.Result{}, status.Error(codes.InvalidArgument, err.Error())
 	}
 	result, err := w.Router.Propose(ctx, 0, command)
+	if errors.Is(err, group.ErrIndefinite) {
+		return result, router.WithReason(codes.Unavailable, router.ReasonUnconfirmed, "%s", status.Convert(err).Message())
+	}
 	if err == nil && result.Code == shard.Elsewhere {
 		region, epoch := w.Router.State(0).Owner()
 		err = OwnerStatus(&owner.NotOwnerError{Owner: region, Epoch: epoch})
@@ -119,17 +117,28 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	return result, err
 }
 
+// prepare returns what the owner proposes for a command that it was sent.
+func (w *Runner) prepare(command shard.Command) (shard.Command, error) {
+	switch sent := command.(type) {
+	case *registry.Offer:
+		return sent, nil
+	case registry.Command:
+		state := w.Router.State(0)
+		return sent.Prepare(registry.Owner{Epoch: state.Registry().EpochFor(uint64(state.Epoch())), Format: state.Format, Random: rand.Reader})
+	}
+	return nil, fmt.Errorf("internal error: a %T is not a catalog command", command)
+}
+
 // AwaitEntry waits until every region that answers is up to an entry of the registry. position returns the entry's position, 0 while this
-// node does not have it. It names the regions that are up to it, and the others. The entry is durable only if none is missing, since
-// any of them may take over the registry.
+// node does not have it. It names the regions that are up to it, and those in which it is not in effect yet.
 func (w *Runner) AwaitEntry(ctx context.Context, position func(*registry.Registry) uint64) (done, missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, enteredWithin)
 	defer cancel()
-	var at, epoch uint64
+	var at, fingerprint uint64
 	own := w.awaitRegistry(ctx, func(r *registry.Registry) bool {
 		if at == 0 {
 			at = position(r)
-			epoch = r.EpochAt(at)
+			fingerprint = r.Fingerprint(at)
 		}
 		return at != 0 && w.Calls.Settled(ctx, at)
 	})
@@ -140,7 +149,7 @@ func (w *Runner) AwaitEntry(ctx context.Context, position func(*registry.Registr
 		}
 		return at != 0 && w.awaitOther(ctx, r.Name, at), nil
 	})
-	stands := w.registry().Holds(epoch, at) // or a successor's entry has taken its position, and the answers are about that one
+	stands := w.registry().Holds(fingerprint, at) // or another entry has taken its position, and the answers are about that one
 	for i, r := range regions {
 		if answers[i].Value && stands {
 			done = append(done, r.Name)
@@ -202,5 +211,5 @@ func (w *Runner) awaitOther(ctx context.Context, region string, position uint64)
 // replaced fills the same positions as its successor.
 func (w *Runner) reaches(other *peerv1.SummaryResponse, e registry.Entry) bool {
 	r := w.registry()
-	return other.GetRegistryEpoch() == e.Epoch || r.Holds(e.Epoch, e.Position) && r.Holds(other.GetRegistryEpoch(), other.GetRegistry())
+	return other.GetRegistryEpoch() == e.Epoch || r.PositionOf(e.ID()) == e.Position && r.Holds(other.GetRegistryEpoch(), other.GetRegistry())
 }

@@ -20,12 +20,9 @@ const (
 	checkpointWithin = 10 * time.Minute
 )
 
-// awaitRescale returns the next edit of a Lineage that is Rescaling, once it is due. inherited says that a former owner has made the Lineage.
-func (w *Runner) awaitRescale(ctx context.Context, l registry.Lineage, inherited bool) (next registry.Lineage, due bool) {
+// awaitRescale returns the next edit of a Lineage that is Rescaling, once it is due.
+func (w *Runner) awaitRescale(ctx context.Context, l registry.Lineage) (next registry.Lineage, due bool) {
 	x := switching.NewRescaler(l, time.Now())
-	if inherited {
-		return x.TakeOver(time.Now()), true
-	}
 	backoff := clock.Backoff{First: stoppedEvery, Last: rescaleEvery}
 	if l.Rescale.Stopped() {
 		backoff.Last = stoppedEvery

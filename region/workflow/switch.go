@@ -348,7 +348,7 @@ func (w *Runner) hold(ctx context.Context, l registry.Lineage, h registry.Hold) 
 	}
 	waiting, cancel := context.WithTimeout(ctx, surveyWithin)
 	defer cancel()
-	if !w.awaitRegistry(waiting, func(r *registry.Registry) bool { return !registry.Earlier(registry.GenerationOf(r.Last()), held.At) }) {
+	if !w.awaitRegistry(waiting, func(r *registry.Registry) bool { return !registry.Earlier(r.LastID(), held.At) }) {
 		return l, status.Errorf(codes.Unavailable, "region %s has lost contact with the region that owns the catalog, so it is not known whether job %s has switched to the other version. Check with `watershed job show %[2]s` once the regions are connected", w.Region, l.Job)
 	}
 	return w.unheld(ctx, l.Job)

@@ -2,7 +2,6 @@ package workflow
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -135,7 +134,7 @@ func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peer
 	if !w.awaitRegistry(ctx, func(r *registry.Registry) bool {
 		tell = new(registry.TellVerdicts)
 		tell.Fill(r, r.ChangedAt(registry.VerdictEntered))
-		return r.Holds(binary.BigEndian.Uint64(id), binary.BigEndian.Uint64(id[8:]))
+		return r.PositionOf(crdt.GenerationID(id)) > 0
 	}) {
 		return nil, status.Error(codes.Unavailable, "this region has not yet received the proposal to skip a record that crashes the UDF process: try again")
 	}

@@ -233,6 +233,9 @@ func (f *broadcast) run(ctx context.Context) {
 
 // observe records what a command changed. The goroutine that applies commands calls it.
 func (f *broadcast) observe(c shard.Change) {
+	if slices.Contains(c.Shelved, f.generation) { // as if it was dropped
+		c = shard.Change{Generation: f.generation, Whole: true}
+	}
 	if c.Generation != f.generation && !c.Restored {
 		return
 	}

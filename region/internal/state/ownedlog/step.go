@@ -144,6 +144,9 @@ func (s *Step) applyEffects(l *ownedtable.Log, c *Change, base election.Position
 		s.take(l, c, out)
 	case c.Command.Kind == election.Install && !s.Record.Holds(c.Command.EntryID):
 		aside := out.Aside && (s.home.Format < format.Repair || l.MayLoseWrites(s.home.Tables))
+		if s.home.Format >= format.Catalog && !l.Timed() { // it has only the registry's entries, which the region offers again
+			aside = false
+		}
 		l.Install(c.Command.EntryID, aside, by)
 		s.Whole = true
 	}

@@ -78,7 +78,7 @@ func (c *JobBatch) Entry(r *Registry, d Deployment) (Entry, error) {
 }
 
 func (c *JobBatch) entries(r *Registry, d Deployment) (head Entry, rest []Entry, _ error) {
-	last := Entry{Generation: GenerationOf(r.Last())}
+	last := Entry{Generation: r.LastID()}
 	head = r.Next(c.Epoch, BatchBegun)
 	r = r.Clone()
 	r.Enter(head)

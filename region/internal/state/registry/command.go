@@ -14,7 +14,7 @@ type Body interface {
 	ReadBody(r *Reader)
 }
 
-// Command adds an entry to the registry. Only shard 0 of the region that owns the registry applies it, and a flip holds it back.
+// Command adds an entry to the registry. Only the region that owns shard 0 decides it.
 type Command interface {
 	Body
 	// Prepare runs once, on a node of the owner. It checks what a caller has sent, and returns the command to propose, which
@@ -22,7 +22,7 @@ type Command interface {
 	Prepare(o Owner) (Command, error)
 	// Raise raises the command's epoch to at least this one. The leader calls it last, since a command may wait after Prepare.
 	Raise(epoch uint64)
-	// Entry returns the entry that the command adds to r. It runs on every replica, so it is deterministic, and the entry shares
+	// Entry returns the entry that the command adds to r. It is deterministic, and the entry shares
 	// no bytes with the command. It fails with NoChange if r has the command's effect already; any other error refuses the command.
 	// With an error the entry may name the Generation that is in the way.
 	Entry(r *Registry, d Deployment) (Entry, error)

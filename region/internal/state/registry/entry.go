@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -38,18 +39,35 @@ func (e Entry) CheckFormat(inForce uint32) error {
 	return nil
 }
 
-// Entry is one entry of the registry, in the order of the owner region's shard 0. Entries are immutable.
+// Entry is one entry of the registry. Entries are immutable.
 type Entry struct {
-	Epoch, Position uint64 // Position counts from 1 without gaps
-	Op              EntryOp
-	Generation      crdt.GenerationID // which one it is about, or which table by the bytes of its id
-	Name            string
-	File            []byte
-	Table           table.Def // of an entry about a table; what follows is of jobs alone
-	Meaning         [32]byte
-	Pinned          []job.Pinned
-	Tag             Tag
-	Lineage         *Lineage // of the job from this entry on; nil if that stays as it is
+	Epoch    uint64 // the first half of its ID
+	Serial   uint64 // the second half; 0 in an entry that was copied, where that is its Position
+	Position uint64 // in this registry, from 1 without gaps. It rises when an entry with a lower id is merged
+	// Follows is the entry whose version of a job or table this one changes. It is zero for the first, and for other entries.
+	Follows crdt.GenerationID
+	Alone   bool // its owner was not in touch with every region
+
+	Op         EntryOp
+	Generation crdt.GenerationID // which one it is about, or which table by the bytes of its id
+	Name       string
+	File       []byte
+	Table      table.Def // of an entry about a table; what follows is of jobs alone
+	Meaning    [32]byte
+	Pinned     []job.Pinned
+	Tag        Tag
+	Lineage    *Lineage // of the job from this entry on; nil if that stays as it is
+}
+
+// ID returns the entry's id, which is also that of a generation or table that it adds.
+func (e Entry) ID() crdt.GenerationID { return GenerationOf(e.Epoch, cmp.Or(e.Serial, e.Position)) }
+
+// stamp orders what shards are told. It only rises, also when entries with lower ids are merged.
+func (e Entry) stamp() crdt.GenerationID {
+	if e.displaced() {
+		return GenerationOf(drawnBit, e.Position)
+	}
+	return GenerationOf(e.Epoch, e.Position)
 }
 
 // GenerationOf returns the id of the generation that the entry at (epoch, position) began. A region's own counter could be
@@ -62,6 +80,16 @@ func GenerationOf(epoch, position uint64) (id crdt.GenerationID) {
 
 // Earlier reports whether the entry with the id a comes before that with the id b.
 func Earlier(a, b [16]byte) bool { return bytes.Compare(a[:], b[:]) < 0 }
+
+func compareIDs(a, b crdt.GenerationID) int { return bytes.Compare(a[:], b[:]) }
+
+// compareOrder orders entries by their ids, so that each comes after all that its owner knew of.
+func compareOrder(a, b crdt.GenerationID) int {
+	if !Drawn(a) && !Drawn(b) { // before format.Succession, the epochs of a registry could fall
+		return cmp.Or(bytes.Compare(a[8:], b[8:]), compareIDs(a, b))
+	}
+	return compareIDs(a, b)
+}
 
 // An entry says which format its pins need, so that a build without these versions refuses it and does not run the job with another
 // meaning. Up to format 5 that is a mark in the byte of its op. Entries with later pins or a later op have formatFollows there, which

@@ -6,6 +6,44 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
+// Before format.Catalog, the registry is a log that regions copy from each other, beside the owned log. An entry's id is its epoch and
+// position. Where two logs have parted, the one whose last entry has the higher epoch wins, and the other is cut back.
+
+// Copied reports whether the registry has only entries that came that way. The first one from the owned log ends that for good.
+func (r *Registry) Copied() bool { return !r.merged }
+
+// Last returns epoch and position of the last entry, 0 before the first. If two registries have diverged, the one whose
+// last entry has the higher epoch wins.
+func (r *Registry) Last() (epoch, position uint64) {
+	if n := len(r.entries); n > 0 {
+		return r.entries[n-1].Epoch, uint64(n)
+	}
+	return 0, 0
+}
+
+// listCopied prepares for such an entry. The owner of a new epoch may have lacked entries that shards here were told of.
+func (r *Registry) listCopied(e Entry) {
+	last := uint64(1<<17 - 1) // no deployment begins with a higher epoch
+	if len(r.entries) > 0 {
+		last, _ = r.Last()
+	}
+	if last < e.Epoch || e.displaced() {
+		r.restate(e)
+	}
+	if Earlier(r.lastCopied, e.ID()) {
+		r.lastCopied = e.ID()
+	}
+}
+
+// displaced reports whether a copied entry stands behind those of another registry, which had parted from its own.
+func (e Entry) displaced() bool { return e.Serial != 0 && e.Serial != e.Position && !Drawn(e.ID()) }
+
+// linked returns a copied entry as one that can be merged. tip is the entry before it about the same subject.
+func linked(e Entry, tip crdt.GenerationID) Entry {
+	e.Serial, e.Follows, e.Alone = e.Position, tip, true
+	return e
+}
+
 // An owner that no other region has confirmed since its start may run on an old copy of its disks. Under its own epoch it would
 // give new entries the ids of forgotten ones, and no region could tell them apart. So it enters them under a provisional epoch:
 // one with the counter of its own, and a higher number in place of its member's. That ranks above what it has forgotten, and below

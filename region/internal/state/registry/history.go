@@ -56,6 +56,9 @@ func LineageFormat(command Body) (needs uint32) {
 	case *JobBegin:
 		return c.Lineage.Format()
 	case *TellLineages:
+		if len(c.Shelved) > 0 {
+			needs = format.Catalog
+		}
 		for _, l := range c.Lineages {
 			needs = max(needs, l.Format())
 		}

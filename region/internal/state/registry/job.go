@@ -43,8 +43,8 @@ func (r *Reader) Tag() (t Tag) {
 
 // Tag returns the tag of a generation; not known where this copy of the registry has yet to hear of the generation.
 func (r *Registry) Tag(id crdt.GenerationID) (t Tag, known bool) {
-	at := binary.BigEndian.Uint64(id[8:]) // the position of the entry that began it
-	if at == 0 || at > r.Position() || r.entries[at-1].Generation != id {
+	at := r.PositionOf(id)
+	if at == 0 || r.entries[at-1].Generation != id {
 		return t, false
 	}
 	return r.entries[at-1].Tag, true
@@ -207,18 +207,19 @@ func (c *JobDelete) Entry(r *Registry, _ Deployment) (Entry, error) {
 	if !ok {
 		return Entry{}, NoChange{"there is no such job"}
 	}
-	live.Epoch, live.Position, live.Op, live.File = c.Epoch, r.Position()+1, JobDeleted, nil
+	e := r.ending(live, c.Epoch, JobDeleted)
 	if _, stored := r.lineages[c.Name]; stored {
-		live.Lineage = &Lineage{Job: c.Name, At: GenerationOf(live.Epoch, live.Position)}
+		e.Lineage = &Lineage{Job: c.Name, At: e.ID()}
 	}
-	return live, nil
+	return e, nil
 }
 
-// enterJob applies an entry about a job. What the region has recorded of a deleted job stays: where the deletion is rolled back,
-// first points stand.
+// enterJob applies an entry about a job. What the region has recorded of a deleted job stays: if a fork brings the job back,
+// its first points stand.
 func (r *Registry) enterJob(e Entry) {
 	if e.Op == JobDeleted {
 		delete(r.live, e.Name)
+		r.shelve(e.Generation, e)
 	} else {
 		r.live[e.Name] = e
 	}

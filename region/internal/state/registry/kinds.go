@@ -23,6 +23,8 @@ var Commands = []CommandKind{
 	{Kind: Kind{171, format.Absence, "set_defaults"}, New: newCommand[SetDefaults]},
 	{Kind: Kind{176, format.Undo, "job_undo"}, New: newCommand[JobUndo]},
 	{Kind: Kind{190, format.Completion, "job_batch"}, New: newCommand[JobBatch], Grows: true},
+	{Kind: Kind{200, format.Catalog, "purge"}, New: newCommand[Purge]},
+	{Kind: Kind{201, format.Catalog, "settle_conflict"}, New: newCommand[SettleConflict]},
 }
 
 // Tells has a row for each part of the registry that every shard keeps as it was told.
@@ -33,19 +35,22 @@ var Tells = []TellKind{
 
 // What registry entries do. The numbers are on disk.
 const (
-	JobAdded   EntryOp = iota + 1 // a new generation: its id is the entry's (Epoch, Position)
+	JobAdded   EntryOp = iota + 1 // a new generation: its id is the entry's
 	JobUpdated                    // a different file with the same meaning
 	JobDeleted
-	TableAdded // a new table: its id is the entry's (Epoch, Position)
+	TableAdded // a new table: its id is the entry's
 	TableDropped
 	RegionAdded // or it stays after all
 	RegionLeaves
 	RegionRemoved
-	LogSealed      // File is the encoded Seal
-	VerdictEntered // File is the encoded Verdict
-	JobSet         // it has only a Lineage
-	DefaultsSet    // File is the encoded Defaults
-	BatchBegun     // File is the number of its Followers
+	LogSealed        // File is the encoded Seal
+	VerdictEntered   // File is the encoded Verdict
+	JobSet           // it has only a Lineage
+	DefaultsSet      // File is the encoded Defaults
+	BatchBegun       // File is the number of its Followers
+	Purged           // File lists the ids of generations and tables
+	VersionChosen    // the version that it Follows is to stand; Name is the subject
+	VersionDiscarded // the version that it Follows is given up; Name is the subject, and File the reason
 )
 
 // ops has a row for each EntryOp.
@@ -63,6 +68,10 @@ var ops = map[EntryOp]opRule{
 	JobSet:         {format: format.Lineages, enter: func(*Registry, Entry) {}},
 	DefaultsSet:    {format: format.Absence, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }, noun: "defaults for jobs"},
 	BatchBegun:     {format: format.Completion, enter: func(*Registry, Entry) {}, value: func(r *Reader) { r.UvarintTo(maxBatchJobs) }, noun: "a batch of jobs"},
+
+	Purged:           {format: format.Catalog, enter: (*Registry).enterPurge, value: func(r *Reader) { r.IDs() }, noun: "a purge"},
+	VersionChosen:    {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
+	VersionDiscarded: {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
 }
 
 // parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.

@@ -327,7 +327,8 @@ func (r *Registry) Serving(name string) (Entry, bool) {
 }
 
 // enterLineage applies the Lineage of an entry, and deletes the generations that it no longer has. The registry must be a clone.
-func (r *Registry) enterLineage(l Lineage) {
+func (r *Registry) enterLineage(e Entry) {
+	l := *e.Lineage
 	lineages, jobOf := map[string]Lineage{}, map[crdt.GenerationID]string{}
 	maps.Copy(lineages, r.lineages)
 	maps.Copy(jobOf, r.jobOf)
@@ -335,6 +336,7 @@ func (r *Registry) enterLineage(l Lineage) {
 		if _, stays := l.Generation(g.ID); !stays {
 			delete(r.live, g.Name)
 			delete(jobOf, g.ID)
+			r.shelve(g.ID, e)
 		}
 	}
 	for _, g := range l.Generations {
@@ -343,5 +345,5 @@ func (r *Registry) enterLineage(l Lineage) {
 	if lineages[l.Job] = l; len(l.Generations) == 0 {
 		delete(lineages, l.Job)
 	}
-	r.lineages, r.jobOf, r.changed[JobSet] = lineages, jobOf, l.At
+	r.lineages, r.jobOf, r.changed[JobSet] = lineages, jobOf, e.stamp()
 }

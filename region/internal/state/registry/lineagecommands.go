@@ -130,33 +130,55 @@ func (c *JobBegin) Entry(r *Registry, d Deployment) (Entry, error) {
 	return e, errors.Join(next.check(), keptFrom(before, next.Generations[:kept]))
 }
 
-// TellLineages tells a shard of every stored Lineage.
+// TellLineages tells a shard of every stored Lineage, and of the shelved generations. One command has both, since a generation
+// without its Lineage would send all its windows.
 type TellLineages struct {
-	At       crdt.GenerationID // see AsOf
-	Lineages []Lineage         // by job
+	At       crdt.GenerationID   // see AsOf
+	Lineages []Lineage           // by job
+	Shelved  []crdt.GenerationID // in order; since format.Catalog
 }
 
 // AppendBody appends the command's encoding.
 func (t *TellLineages) AppendBody(b []byte) []byte {
-	return wire.AppendList(append(b, t.At[:]...), t.Lineages, Lineage.AppendTo)
+	b = wire.AppendList(append(b, t.At[:]...), t.Lineages, Lineage.AppendTo)
+	if len(t.Shelved) == 0 {
+		return b
+	}
+	return AppendIDs(b, t.Shelved)
 }
 
 // ReadBody decodes what AppendBody wrote.
 func (t *TellLineages) ReadBody(r *Reader) {
 	t.At = r.Take16()
 	t.Lineages = wire.List(&r.Reader, MaxSources, r.storedLineage, func(a, b Lineage) int { return strings.Compare(a.Job, b.Job) })
+	if r.Err != nil || len(r.B) == 0 {
+		return
+	}
+	t.Shelved = r.IDs()
+	if len(t.Shelved) == 0 {
+		r.Fail("an empty list of shelved generations")
+	}
 }
 
 // Fill implements Tell.
 func (t *TellLineages) Fill(r *Registry, at crdt.GenerationID) {
 	t.At, t.Lineages = at, sortedLineages(r.lineages)
+	for _, e := range r.Shelved(JobAdded) {
+		t.Shelved = append(t.Shelved, e.Generation)
+	}
 }
 
 // AsOf implements Tell.
 func (t *TellLineages) AsOf() crdt.GenerationID { return t.At }
 
 // Empty implements Tell.
-func (t *TellLineages) Empty() bool { return len(t.Lineages) == 0 }
+func (t *TellLineages) Empty() bool { return len(t.Lineages) == 0 && len(t.Shelved) == 0 }
+
+// Shelves reports whether a generation is shelved.
+func (t *TellLineages) Shelves(id crdt.GenerationID) bool {
+	_, found := slices.BinarySearchFunc(t.Shelved, id, compareIDs)
+	return found
+}
 
 // Named returns the Lineage of a job, or nil.
 func (t *TellLineages) Named(name string) *Lineage {

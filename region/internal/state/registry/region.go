@@ -64,12 +64,15 @@ func (r *Registry) Regions() (list []RegionStage) {
 	return list
 }
 
-// RegionAt returns the id of the last entry about a region.
+// RegionAt returns the stamp of the last entry about a region.
 func (r *Registry) RegionAt() crdt.GenerationID { return r.regionAt }
 
 // enterRegion applies an entry about a region.
 func (r *Registry) enterRegion(e Entry) {
-	r.regions[crdt.RegionID(e.Name)], r.regionAt = Stage(slices.Index(stageOps[:], e.Op)), e.Generation
+	r.regionAt = e.stamp()
+	if region := crdt.RegionID(e.Name); r.regions[region] != Removed || !Drawn(e.ID()) { // the other side of a fork brings none back
+		r.regions[region] = Stage(slices.Index(stageOps[:], e.Op))
+	}
 }
 
 // ChangeRegion records a region's new stage in the registry.

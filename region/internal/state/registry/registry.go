@@ -1,12 +1,12 @@
-// Package registry is the log from which a region's shards learn of jobs, tables, regions and seals. The region that owns
-// shard 0 writes it, and the others copy it. It is pure: its commands decide what is added, and region/shard stores it.
+// Package registry is the catalog, from which a region's shards learn of jobs, tables, regions and seals. It is a function of a set
+// of entries, which only grows. It is pure: its commands decide what is added, and region/shard stores it.
 package registry
 
 import (
-	"bytes"
-	"encoding/binary"
 	"maps"
 	"slices"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -46,18 +46,28 @@ func (x Stopped) Compare(s crdt.Source) int { return crdt.CompareSources(x.Sourc
 // Registry is a region's copy of the registry and what the region itself has recorded beside it. It is immutable once
 // handed out; callers change nothing in it.
 type Registry struct {
-	entries []Entry
+	entries []Entry          // see compareOrder
+	sums    []uint64         // for each entry, a hash of the ids up to it
 	live    map[string]Entry // name to the entry as it stands: file of the last update, Generation of the first; see also unfixEpochs
 	decided map[crdt.GenerationID][]Decided
 	stopped map[crdt.GenerationID][]Stopped
 	tables  map[string]Entry // the live ones by name, each as it was added
 	regions map[crdt.RegionID]Stage
 	seals   map[crdt.Source]*Seal
-	// The ids of the last entries about a table, a region and a seal, or that of the first entry of the last epoch where that one is later.
+	// The stamps of the last entries about a table, a region and a seal, or restatedAt where that is later.
 	tableAt          table.ID
 	regionAt, sealAt crdt.GenerationID
-	epochAt          crdt.GenerationID             // the id of the first entry of the last epoch; zero in the first one
-	changed          map[EntryOp]crdt.GenerationID // the id of the last entry of that epoch with each op
+	restatedAt       crdt.GenerationID             // the stamp of the last entry that may have changed anything; see restate
+	changed          map[EntryOp]crdt.GenerationID // the stamp of the last entry since then with each op
+
+	tips      map[subject]crdt.GenerationID // the last entry of the version that stands
+	forked    map[subject]bool              // never changed once the registry is built
+	conflicts []Conflict                    // likewise
+
+	shelved, purged map[crdt.GenerationID]bool // generations and tables
+	merged          bool                       // see Copied
+	lastCopied      crdt.GenerationID          // the highest id of an entry from before format.Catalog
+	writer          *Writer                    // set only while Decide runs
 	parts
 }
 
@@ -65,40 +75,44 @@ type Registry struct {
 func New() *Registry {
 	return &Registry{live: map[string]Entry{}, decided: map[crdt.GenerationID][]Decided{}, stopped: map[crdt.GenerationID][]Stopped{},
 		tables: map[string]Entry{}, regions: map[crdt.RegionID]Stage{}, seals: map[crdt.Source]*Seal{},
-		changed: map[EntryOp]crdt.GenerationID{}}
+		changed: map[EntryOp]crdt.GenerationID{}, tips: map[subject]crdt.GenerationID{}, forked: map[subject]bool{},
+		shelved: map[crdt.GenerationID]bool{}, purged: map[crdt.GenerationID]bool{}}
 }
 
 // Position returns the position of the last entry, 0 before the first.
 func (r *Registry) Position() uint64 { return uint64(len(r.entries)) }
 
-// Last returns epoch and position of the last entry, 0 before the first. If two registries have diverged, the one whose
-// last entry has the higher epoch wins.
-func (r *Registry) Last() (epoch, position uint64) {
-	if n := len(r.entries); n > 0 {
-		return r.entries[n-1].Epoch, uint64(n)
+// LastID returns the id of the last entry, zero before the first.
+func (r *Registry) LastID() crdt.GenerationID {
+	if len(r.entries) == 0 {
+		return crdt.GenerationID{}
 	}
-	return 0, 0
+	return r.entries[len(r.entries)-1].ID()
 }
 
-// Holds reports whether the registry has this very entry, and so the same ones before it. Position 0 is held by every one.
-func (r *Registry) Holds(epoch, position uint64) bool {
-	return position == 0 || position <= r.Position() && r.entries[position-1].Epoch == epoch
-}
-
-// EpochAt returns the epoch of the entry at a position, 0 if there is none.
-func (r *Registry) EpochAt(position uint64) uint64 {
+// Fingerprint identifies the entries up to a position, so that regions can compare their registries. It is 0 if there is no such entry.
+func (r *Registry) Fingerprint(position uint64) uint64 {
 	if position == 0 || position > r.Position() {
 		return 0
 	}
-	return r.entries[position-1].Epoch
+	if e := r.entries[position-1]; e.ID() == e.stamp() { // from before format.Catalog, when regions compared epochs
+		return e.Epoch
+	}
+	return r.sums[position-1]
+}
+
+// Holds reports whether the registry has the same entries up to a position as one with that Fingerprint.
+func (r *Registry) Holds(fingerprint, position uint64) bool {
+	return position <= r.Position() && (position == 0 || r.Fingerprint(position) == fingerprint)
 }
 
 // PositionOf returns the position of the entry with an id, 0 if the registry does not have it.
 func (r *Registry) PositionOf(id crdt.GenerationID) uint64 {
-	if position := binary.BigEndian.Uint64(id[8:]); r.Holds(binary.BigEndian.Uint64(id[:8]), position) {
-		return position
+	i, found := slices.BinarySearchFunc(r.entries, id, func(e Entry, id crdt.GenerationID) int { return compareOrder(e.ID(), id) })
+	if !found {
+		return 0
 	}
-	return 0
+	return uint64(i) + 1
 }
 
 // After lists the entries above a position.
@@ -120,14 +134,6 @@ func (r *Registry) Job(name string) (Entry, bool) {
 	return e, ok
 }
 
-// Gone reports whether a job's generation was deleted, or began with an entry that was rolled back. It is false for a
-// generation that this copy of the registry has yet to hear of: ids are those of entries, which only rise, so its id is
-// above the last. name is that of the generation, or of its job.
-func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
-	last := GenerationOf(r.Last())
-	return r.live[name].Generation != id && r.jobOf[id] == "" && bytes.Compare(id[:], last[:]) <= 0
-}
-
 // Decided lists this region's sources of a generation with their first points, in source order.
 func (r *Registry) Decided(id crdt.GenerationID) []Decided { return r.decided[id] }
 
@@ -142,39 +148,70 @@ func (r *Registry) Stopped(id crdt.GenerationID) []Stopped { return r.stopped[id
 
 // Clone returns a registry that may be changed.
 func (r *Registry) Clone() *Registry {
-	return &Registry{slices.Clip(r.entries), maps.Clone(r.live), maps.Clone(r.decided), maps.Clone(r.stopped),
-		maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals), r.tableAt, r.regionAt, r.sealAt, r.epochAt, maps.Clone(r.changed), r.parts}
+	c := *r
+	c.entries, c.sums = slices.Clip(r.entries), slices.Clip(r.sums)
+	c.live, c.tables, c.regions, c.seals = maps.Clone(r.live), maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals)
+	c.decided, c.stopped = maps.Clone(r.decided), maps.Clone(r.stopped)
+	c.changed, c.tips = maps.Clone(r.changed), maps.Clone(r.tips)
+	c.shelved, c.purged = maps.Clone(r.shelved), maps.Clone(r.purged)
+	return &c
 }
 
 // Next returns the entry that follows the last one, with a new id.
 func (r *Registry) Next(epoch uint64, op EntryOp) Entry {
-	position := r.Position() + 1
-	return Entry{Epoch: epoch, Position: position, Op: op, Generation: GenerationOf(epoch, position)}
+	e := Entry{Epoch: epoch, Position: r.Position() + 1, Op: op}
+	if r.writer != nil {
+		r.writer.draw(&e, r.LastID())
+	}
+	e.Generation = e.ID()
+	return e
 }
 
-// Enter appends an entry; the registry must be a clone.
+// ending returns the next entry, which ends what a live one has begun.
+func (r *Registry) ending(live Entry, epoch uint64, op EntryOp) Entry {
+	e := r.Next(epoch, op)
+	e.Generation, e.Name, e.Table = live.Generation, live.Name, live.Table
+	e.Meaning, e.Pinned, e.Tag, e.Lineage = live.Meaning, live.Pinned, live.Tag, live.Lineage
+	return e
+}
+
+// Enter appends an entry and applies it; the registry must be a clone.
 func (r *Registry) Enter(e Entry) {
-	last := uint64(1<<17 - 1) // no deployment begins with a higher epoch
-	if n := len(r.entries); n > 0 {
-		last = r.entries[n-1].Epoch
+	r.list(e)
+	r.changed[e.Op] = e.stamp()
+	if s := e.subject(); s != "" {
+		r.tips[s] = e.ID()
 	}
-	if last < e.Epoch { // its owner may have lacked entries that shards here were told of: they are told all again
-		at := GenerationOf(e.Epoch, e.Position)
-		r.tableAt, r.regionAt, r.sealAt, r.epochAt = table.ID(at), at, at, at
-		clear(r.changed)
-	}
-	r.entries = append(r.entries, e)
-	r.changed[e.Op] = GenerationOf(e.Epoch, e.Position)
 	ops[e.Op].enter(r, e)
 	if e.Lineage != nil {
-		r.enterLineage(*e.Lineage)
+		r.enterLineage(e)
 	}
 	if e.Op == JobAdded {
-		r.inheritVerdicts(e.Lineage.RescaleOf(e.Generation))
+		r.inheritVerdicts(e)
 	}
 	if e.Op == JobAdded || e.Op == JobUpdated {
 		r.unfixEpochs(r.LineageOf(e))
 	}
+}
+
+// list appends an entry without applying it.
+func (r *Registry) list(e Entry) {
+	id := e.ID()
+	if !Drawn(id) {
+		r.listCopied(e)
+	}
+	var sum uint64
+	if n := len(r.sums); n > 0 {
+		sum = r.sums[n-1]
+	}
+	r.entries, r.sums = append(r.entries, e), append(r.sums, xxh3.HashSeed(id[:], sum))
+}
+
+// restate has the shards told of everything again, as of an entry.
+func (r *Registry) restate(e Entry) {
+	at := e.stamp()
+	r.tableAt, r.regionAt, r.sealAt, r.restatedAt = table.ID(at), at, at, at
+	clear(r.changed)
 }
 
 // Decide records this region's sources of a generation, in source order; the registry must be a clone.

@@ -191,7 +191,8 @@ func (r *Registry) beginRescale(e Entry, shards int) error {
 }
 
 // inheritVerdicts makes the new generation of a rescale skip the records that the old one does. The registry must be a clone.
-func (r *Registry) inheritVerdicts(x *Rescale) {
+func (r *Registry) inheritVerdicts(added Entry) {
+	x := added.Lineage.RescaleOf(added.Generation)
 	if x == nil || len(r.verdicts[x.From]) == 0 {
 		return
 	}
@@ -200,7 +201,7 @@ func (r *Registry) inheritVerdicts(x *Rescale) {
 		v.Generation = x.To
 		return v
 	})
-	r.changed[VerdictEntered] = x.To
+	r.changed[VerdictEntered] = added.stamp()
 }
 
 func (r *Rescale) appendTo(b []byte) []byte {

@@ -132,14 +132,14 @@ func (r *Registry) Seals() (list []Seal) {
 	return lists.Map(slices.SortedFunc(maps.Keys(r.seals), crdt.CompareSources), func(log crdt.Source) Seal { return *r.seals[log] })
 }
 
-// SealAt returns the id of the last entry about a seal.
+// SealAt returns the stamp of the last entry about a seal.
 func (r *Registry) SealAt() crdt.GenerationID { return r.sealAt }
 
 // enterSeal takes an entry about a seal, which its File holds; the registry must be a clone.
 func (r *Registry) enterSeal(e Entry) {
 	value := Reader{wire.Reader{B: bytes.Clone(e.File)}}
 	if s := value.Seal(); value.Done() == nil { // an entry is only made of a seal, and checked when it is decoded
-		r.seals[s.Log], r.sealAt = &s, e.Generation
+		r.seals[s.Log], r.sealAt = &s, e.stamp()
 	}
 }
 

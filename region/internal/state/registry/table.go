@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace/table"
@@ -25,16 +27,28 @@ func (r *Registry) Table(name string) (Entry, bool) {
 	return e, ok
 }
 
-// TableAt returns the id of the last entry about a table.
+// GoneTables lists the ids of the tables whose values shards may drop, in order.
+func (r *Registry) GoneTables() (ids []crdt.GenerationID) {
+	for _, e := range r.entries {
+		if e.Op == TableAdded && r.Gone(e.Generation, e.Name) {
+			ids = append(ids, e.Generation)
+		}
+	}
+	slices.SortFunc(ids, compareIDs)
+	return ids
+}
+
+// TableAt returns the stamp of the last entry about a table.
 func (r *Registry) TableAt() table.ID { return r.tableAt }
 
 // enterTable applies an entry about a table; the registry must be a clone.
 func (r *Registry) enterTable(e Entry) {
-	r.tableAt = table.IDOf(e.Epoch, e.Position)
+	r.tableAt = table.ID(e.stamp())
 	if e.Op == TableAdded {
 		r.tables[e.Name] = e
 	} else {
 		delete(r.tables, e.Name)
+		r.shelve(e.Generation, e)
 	}
 }
 
@@ -145,6 +159,5 @@ func (c *UnregisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
 	if !ok {
 		return Entry{}, NoChange{"there is no such table"}
 	}
-	live.Epoch, live.Position, live.Op, live.File = c.Epoch, r.Position()+1, TableDropped, nil
-	return live, nil
+	return r.ending(live, c.Epoch, TableDropped), nil
 }

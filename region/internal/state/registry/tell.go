@@ -10,9 +10,9 @@ import (
 // else about it. A Tell is immutable, and shares no bytes with its encoding.
 type Tell interface {
 	Body
-	// Fill makes an empty Tell say what r says. at is the id that AsOf returns from then on.
+	// Fill makes an empty Tell say what r says. at is the stamp that AsOf returns from then on.
 	Fill(r *Registry, at crdt.GenerationID)
-	// AsOf returns the id of the entry up to which the Tell is complete.
+	// AsOf returns the stamp of the entry up to which the Tell is complete.
 	AsOf() crdt.GenerationID
 	// Empty reports whether it says no more than a shard assumes that was never told.
 	Empty() bool
@@ -52,5 +52,7 @@ func (k TellKind) After(last Tell, r *Registry) Tell {
 	return nil
 }
 
-// ChangedAt returns the id of the last entry with an op, or that of the first entry of the last epoch if that is later.
-func (r *Registry) ChangedAt(op EntryOp) crdt.GenerationID { return cmp.Or(r.changed[op], r.epochAt) }
+// ChangedAt returns the stamp of the last entry that may have changed what entries with an op do.
+func (r *Registry) ChangedAt(op EntryOp) crdt.GenerationID {
+	return cmp.Or(r.changed[op], r.restatedAt)
+}

@@ -16,7 +16,7 @@ var errStarted = errors.New("the job can't be rolled back: it has already starte
 type JobUndo struct {
 	Epoch uint64 // of the owner
 	Name  string
-	At    crdt.GenerationID // the entry's epoch and position
+	At    crdt.GenerationID // the entry's id
 }
 
 // AppendBody appends the command's encoding.
@@ -43,7 +43,7 @@ func (c *JobUndo) Raise(epoch uint64) { c.Epoch = max(c.Epoch, epoch) }
 // Entry is that of a JobApply or a JobDelete.
 func (c *JobUndo) Entry(r *Registry, d Deployment) (Entry, error) {
 	live, ok := r.Serving(c.Name)
-	if !ok || GenerationOf(live.Epoch, live.Position) != c.At {
+	if !ok || live.ID() != c.At {
 		return Entry{}, ErrEdited
 	}
 	if e, changed := r.Replaced(live); changed {

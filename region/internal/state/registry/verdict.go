@@ -95,10 +95,11 @@ func (r *Registry) enterVerdict(e Entry) {
 		return // an entry is only made of a verdict, and checked when it is decoded
 	}
 	list := slices.Clone(r.verdicts[v.Generation])
-	if i, known := slices.BinarySearchFunc(list, v, CompareVerdicts); known {
-		list[i] = v
-	} else {
+	switch i, known := slices.BinarySearchFunc(list, v, CompareVerdicts); {
+	case !known:
 		list = slices.Insert(list, i, v)
+	case list[i].Finding == Open: // the other side of a fork changes no decision
+		list[i] = v
 	}
 	of := map[crdt.GenerationID][]Verdict{}
 	maps.Copy(of, r.verdicts)

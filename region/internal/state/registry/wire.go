@@ -18,6 +18,7 @@ const (
 	MaxTopicID = 64      // bytes of a Decided.TopicID
 	MaxPins    = 1 << 12 // pinned versions of a generation
 	MaxSources = 1 << 16 // sources, regions, generations or registry entries in one list
+	maxIDs     = 1 << 19 // ids of generations or tables in one list
 	maxPoint   = 1 << 8  // bytes of an encoded point
 )
 
@@ -55,6 +56,16 @@ func AppendRegions(b []byte, list []crdt.RegionID) []byte {
 // Regions decodes what AppendRegions wrote.
 func (r *Reader) Regions() []crdt.RegionID {
 	return wire.List(&r.Reader, MaxSources, r.Region, cmp.Compare)
+}
+
+// AppendIDs appends the ids of generations or tables, which are sorted.
+func AppendIDs(b []byte, list []crdt.GenerationID) []byte {
+	return wire.AppendList(b, list, func(id crdt.GenerationID, b []byte) []byte { return append(b, id[:]...) })
+}
+
+// IDs decodes what AppendIDs wrote.
+func (r *Reader) IDs() []crdt.GenerationID {
+	return wire.List(&r.Reader, maxIDs, func() crdt.GenerationID { return r.Take16() }, compareIDs)
 }
 
 // Source takes a source.

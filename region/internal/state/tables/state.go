@@ -63,7 +63,7 @@ func (t *State) note() {
 
 // The name prefixes of this package's small values.
 const (
-	nameTold  = 'b' // how far the shard was told; before an id what a live table is
+	nameTold  = 'b' // how far the shard was told; before an id what a live table is, or nothing for a dropped one
 	nameTable = 'w' // all else, by kind
 )
 

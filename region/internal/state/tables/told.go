@@ -2,9 +2,11 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
@@ -20,45 +22,52 @@ type Live struct {
 
 func compareLive(a, b Live) int { return bytes.Compare(a.ID[:], b.ID[:]) }
 
-// Tell tells the shard which tables are live, as of a registry entry about a table. It does not override a later list. A
-// table that is no longer listed is dropped, with all its rows.
-type Tell struct {
-	At   tabledef.ID // of the registry's last entry about a table
-	Live []Live      // ascending by id
+// Update tells the shard of tables. It does not override a later one, and leaves a table that it does not name as it is.
+type Update struct {
+	At      tabledef.ID         // the stamp of the registry's last entry about a table
+	Live    []Live              // ascending by id. A shelved table is among them, so that regions go on exchanging its values
+	Dropped []crdt.GenerationID // ascending
 }
 
-// NewTell returns the command that tells shards about tables.
-func NewTell(r *registry.Registry) *Tell {
-	c := &Tell{At: r.TableAt()}
-	c.Live = lists.Map(r.Tables(), func(e registry.Entry) Live { return Live{e.TableID(), e.Table} })
-	slices.SortFunc(c.Live, compareLive)
-	return c
+// NewUpdate returns the Update that says what a registry says.
+func NewUpdate(r *registry.Registry) *Update {
+	return &Update{At: r.TableAt(), Live: liveOf(append(r.Tables(), r.Shelved(registry.TableAdded)...)), Dropped: r.GoneTables()}
+}
+
+func liveOf(added []registry.Entry) []Live {
+	list := lists.Map(added, func(e registry.Entry) Live { return Live{e.TableID(), e.Table} })
+	slices.SortFunc(list, compareLive)
+	return list
 }
 
 // AppendBody implements shard.Command.
-func (c *Tell) AppendBody(b []byte) []byte {
-	return wire.AppendList(append(b, c.At[:]...), c.Live, func(t Live, b []byte) []byte {
-		return registry.AppendTable(append(b, t.ID[:]...), t.Def)
-	})
+func (c *Update) AppendBody(b []byte) []byte {
+	return registry.AppendIDs(appendLive(append(b, c.At[:]...), c.Live), c.Dropped)
 }
 
 // ReadBody implements shard.Command.
-func (c *Tell) ReadBody(r *registry.Reader) {
-	c.At = r.Take16()
-	c.Live = wire.List(&r.Reader, registry.MaxTables, func() Live { return Live{r.Take16(), r.Table()} }, compareLive)
-	if n := len(c.Live); n > 0 && bytes.Compare(c.At[:], c.Live[n-1].ID[:]) < 0 {
-		r.Fail("a table that was added after entry %x, where the list ends", c.At)
-	}
+func (c *Update) ReadBody(r *registry.Reader) {
+	c.At, c.Live, c.Dropped = r.Take16(), readLive(r, registry.MaxSources), r.IDs()
+}
+
+func appendLive(b []byte, list []Live) []byte {
+	return wire.AppendList(b, list, func(t Live, b []byte) []byte { return registry.AppendTable(append(b, t.ID[:]...), t.Def) })
+}
+
+func readLive(r *registry.Reader, most int) []Live {
+	return wire.List(&r.Reader, most, func() Live { return Live{r.Take16(), r.Table()} }, compareLive)
 }
 
 // Told are the tables that a shard was told of. It is immutable.
 type Told struct {
-	at   tabledef.ID
-	live map[tabledef.ID]tabledef.Def
+	at      tabledef.ID // of the last Tell
+	updated tabledef.ID // of the last Update
+	live    map[tabledef.ID]tabledef.Def
+	dropped map[tabledef.ID]bool // by an Update
 }
 
-// At returns how far the shard was told: every table of this id or a lower one is live or was dropped.
-func (t *Told) At() tabledef.ID { return t.at }
+// At returns how far the shard was told.
+func (t *Told) At() tabledef.ID { return cmp.Or(t.updated, t.at) }
 
 // Get returns a live table. A write to any other is refused.
 func (t *Told) Get(id tabledef.ID) (tabledef.Def, bool) {
@@ -69,7 +78,7 @@ func (t *Told) Get(id tabledef.ID) (tabledef.Def, bool) {
 // Dropped reports whether a table was dropped. One that is neither live nor dropped, the shard has yet to be told of.
 func (t *Told) Dropped(id tabledef.ID) bool {
 	_, live := t.live[id]
-	return !live && bytes.Compare(id[:], t.at[:]) <= 0
+	return !live && (t.dropped[id] || !registry.Earlier(t.at, id))
 }
 
 // Live lists the live tables, ascending by id.
@@ -81,80 +90,59 @@ func (t *Told) Live() []Live {
 
 func toldKey(id ...byte) []byte { return keyspace.MetaKey([]byte{nameTold}, id) }
 
-// Tell takes the list of live tables, and clears the values of those that were dropped.
-func (s *Step) Tell(c *Tell) {
+// updatedName follows nameTold in the record of the last Update.
+const updatedName = 'u'
+
+// Update takes new tables, and clears the values of those that were dropped.
+func (s *Step) Update(c *Update) {
 	told := s.Told
-	if bytes.Compare(told.at[:], c.At[:]) >= 0 {
+	if !registry.Earlier(told.At(), c.At) {
 		s.Duplicate("")
 		return
 	}
-	next := &Told{at: c.At, live: make(map[tabledef.ID]tabledef.Def, len(c.Live))}
-	for _, t := range c.Live {
-		if d, ok := told.live[t.ID]; ok && d != t.Def || !ok && told.Dropped(t.ID) {
-			s.Malformed("table %s is another than was told", t.ID)
-			return
-		}
-		next.live[t.ID] = t.Def
-	}
+	next := &Told{at: told.at, updated: c.At, live: map[tabledef.ID]tabledef.Def{}, dropped: map[tabledef.ID]bool{}}
+	maps.Copy(next.live, told.live)
+	maps.Copy(next.dropped, told.dropped)
 	for _, t := range c.Live {
 		if _, known := told.live[t.ID]; !known {
+			next.live[t.ID] = t.Def
+			delete(next.dropped, t.ID)
 			s.Set(toldKey(t.ID[:]...), registry.AppendTable([]byte{registry.RecordVersion}, t.Def))
 		}
 	}
-	for _, t := range told.Live() {
-		if _, live := next.live[t.ID]; !live {
-			s.Set(toldKey(t.ID[:]...), nil)
+	for _, x := range c.Dropped {
+		if id := tabledef.ID(x); !told.Dropped(id) {
+			next.dropped[id] = true
+			delete(next.live, id)
+			s.Set(toldKey(id[:]...), []byte{registry.RecordVersion})
+			s.clearValues(keyspace.PrefixRange(id[:]))
 		}
 	}
-	s.Set(toldKey(), append([]byte{registry.RecordVersion}, c.At[:]...))
-	s.clearDropped(next)
+	s.Set(toldKey(updatedName), append([]byte{registry.RecordVersion}, c.At[:]...))
 	s.Told = next
 }
 
-// clearDropped clears the values of the tables that were dropped between what the shard was told and is told now. Other regions may
-// have known of tables that it never did.
-func (s *Step) clearDropped(next *Told) {
-	if len(s.Tips) == 0 && s.Staged == nil {
-		return // nothing was ever written
-	}
-	clear := func(from, to []byte) {
-		s.Clear(nameOf(kindValue, from), nameOf(kindValue, to))
-		s.Clear(nameOf(kindBeside, from), nameOf(kindBeside, to))
-	}
-	for _, x := range s.Told.Live() {
-		if _, live := next.live[x.ID]; !live {
-			clear(keyspace.PrefixRange(x.ID[:]))
-		}
-	}
-	from := after(s.Told.at)
-	for _, x := range next.Live() {
-		if bytes.Compare(x.ID[:], s.Told.at[:]) > 0 {
-			clear(from, x.ID[:])
-			from = after(x.ID)
-		}
-	}
-	if end := after(next.at); bytes.Compare(from, end) < 0 {
-		clear(from, end)
-	}
-}
-
-// after returns what is above the names of all rows of a table, and of none of a later one.
-func after(id tabledef.ID) []byte {
-	if _, hi := keyspace.PrefixRange(append([]byte{0}, id[:]...)); hi[0] == 0 {
-		return hi[1:]
-	}
-	return lastRow
+// clearValues clears a range of row names.
+func (s *Step) clearValues(from, to []byte) {
+	s.Clear(nameOf(kindValue, from), nameOf(kindValue, to))
+	s.Clear(nameOf(kindBeside, from), nameOf(kindBeside, to))
 }
 
 // load takes a record of what the shard was told, by what its name has after nameTold.
 func (t *Told) load(name, value *registry.Reader) {
 	value.RecordVersion()
-	if len(name.B) == 0 {
-		t.at = value.Take16()
-		return
-	}
 	if t.live == nil {
-		t.live = map[tabledef.ID]tabledef.Def{}
+		t.live, t.dropped = map[tabledef.ID]tabledef.Def{}, map[tabledef.ID]bool{}
 	}
-	t.live[name.Take16()] = value.Table()
+	switch {
+	case len(name.B) == 0:
+		t.at = value.Take16()
+	case bytes.Equal(name.B, []byte{updatedName}):
+		name.Byte()
+		t.updated = value.Take16()
+	case len(value.B) == 0:
+		t.dropped[name.Take16()] = true
+	default:
+		t.live[name.Take16()] = value.Table()
+	}
 }

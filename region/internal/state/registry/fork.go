@@ -1,0 +1,169 @@
+package registry
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// The entries about one job or table form a tree, by what each Follows. It branches only if two owners have changed it without knowing
+// of each other. Each leaf is then a version, and one of them stands.
+
+// subject is the job or table that an entry changes, such as "job sales". It is "" for entries that can't conflict.
+type subject string
+
+// generationSuffix ends the names of later generations. A job may have such a name too, so it shares a subject with the job whose
+// generation it could displace.
+var generationSuffix = regexp.MustCompile(`(-v[0-9]+)+$`)
+
+func (e Entry) subject() subject {
+	switch e.Op {
+	case JobAdded, JobUpdated, JobDeleted, JobSet:
+		return subject("job " + generationSuffix.ReplaceAllLiteralString(e.Name, ""))
+	case TableAdded, TableDropped:
+		return subject("table " + e.Name)
+	case VersionChosen, VersionDiscarded:
+		return subject(e.Name)
+	}
+	return ""
+}
+
+// version is a job or table as one side of a fork has left it.
+type version struct {
+	entries []Entry             // from the first
+	states  []xxh3.Uint128      // a hash of the job or table before the first entry, and after each
+	result  *Registry           // of the entries alone
+	shared  crdt.GenerationID   // its last entry that was not written Alone
+	lacking bool                // a generation or table of it was purged
+	uses    []crdt.GenerationID // its live generations, or its table
+}
+
+func (v *version) tip() Entry { return v.entries[len(v.entries)-1] }
+
+// versionAt returns the version that ends with an entry.
+func versionAt(tip Entry, byID map[crdt.GenerationID]Entry, purged map[crdt.GenerationID]bool) *version {
+	v := &version{result: New()}
+	for e, ok := tip, true; ok; e, ok = byID[e.Follows] {
+		v.entries = append(v.entries, e)
+	}
+	slices.Reverse(v.entries)
+	v.states = append(v.states, v.result.state())
+	for _, e := range v.entries {
+		v.result.Enter(e)
+		v.states = append(v.states, v.result.state())
+		if !e.Alone {
+			v.shared = e.ID()
+		}
+	}
+	for _, e := range slices.Concat(v.result.Jobs(), v.result.Tables()) {
+		v.uses = append(v.uses, e.Generation)
+		v.lacking = v.lacking || purged[e.Generation]
+	}
+	return v
+}
+
+// state returns a hash of the live jobs and tables, whichever entries have made them so.
+func (r *Registry) state() xxh3.Uint128 {
+	var b []byte
+	for _, e := range slices.Concat(r.Jobs(), r.Tables()) {
+		b = wire.AppendBytes(append(b, e.Generation[:]...), e.File)
+	}
+	for _, l := range r.Lineages() {
+		l.At = crdt.GenerationID{}
+		b = l.AppendTo(b)
+	}
+	return xxh3.Hash128(b)
+}
+
+// compareVersions puts the version that stands last. It is one that nobody has discarded and that has all its state. Of those, it is
+// the one that all regions have known last, and failing that the later owner's.
+func compareVersions(a, b *version) int {
+	usable := func(v *version) byte { return wire.Flag(v.tip().Op != VersionDiscarded, 2) | wire.Flag(!v.lacking, 1) }
+	return cmp.Or(cmp.Compare(usable(a), usable(b)), compareIDs(a.shared, b.shared), compareIDs(a.tip().ID(), b.tip().ID()))
+}
+
+// includes reports whether v has been in another version's state since they parted, as when both sides have paused the job.
+func (v *version) includes(other *version) bool {
+	common := 0
+	for common < min(len(v.entries), len(other.entries)) && v.entries[common].ID() == other.entries[common].ID() {
+		common++
+	}
+	return slices.Contains(v.states[common:], other.states[len(other.states)-1])
+}
+
+// forks says how the forks among some entries are resolved.
+type forks struct {
+	subjects  map[subject]bool           // that have several versions
+	standing  map[crdt.GenerationID]bool // the entries of those of their versions that stand
+	conflicts []Conflict                 // the other versions, by id
+}
+
+func findForks(all []Entry) forks {
+	byID := make(map[crdt.GenerationID]Entry, len(all))
+	followed, purged := map[crdt.GenerationID]bool{}, map[crdt.GenerationID]bool{}
+	for _, e := range all {
+		byID[e.ID()], followed[e.Follows] = e, true
+		for _, id := range e.purges() {
+			purged[id] = true
+		}
+	}
+	tips := map[subject][]Entry{}
+	for _, e := range all {
+		if s := e.subject(); s != "" && !followed[e.ID()] {
+			tips[s] = append(tips[s], e)
+		}
+	}
+
+	f := forks{subjects: map[subject]bool{}, standing: map[crdt.GenerationID]bool{}}
+	for s, list := range tips {
+		if len(list) > 1 {
+			f.resolve(s, lists.Map(list, func(tip Entry) *version { return versionAt(tip, byID, purged) }))
+		}
+	}
+	slices.SortFunc(f.conflicts, func(a, b Conflict) int { return compareIDs(a.ID, b.ID) })
+	return f
+}
+
+func (f *forks) resolve(s subject, versions []*version) {
+	winner := slices.MaxFunc(versions, compareVersions)
+	f.subjects[s] = true
+	for _, e := range winner.entries {
+		f.standing[e.ID()] = true
+	}
+	for _, v := range versions {
+		if !winner.includes(v) {
+			f.conflicts = append(f.conflicts, conflictOf(s, v, winner))
+		}
+	}
+}
+
+// describe says what a version is, for an operator who chooses between two.
+func (v *version) describe() string {
+	if len(v.uses) == 0 {
+		return "deleted"
+	}
+	var b strings.Builder
+	for _, e := range v.result.Tables() {
+		b.Write(e.File)
+	}
+	for _, e := range v.result.Jobs() {
+		l := v.result.LineageOf(e)
+		g, _ := l.Generation(e.Generation)
+		b.WriteString("# " + g.Label())
+		if l.Serving().ID == g.ID {
+			b.WriteString(", serving")
+		}
+		if g.Rate == 0 {
+			b.WriteString(", paused")
+		}
+		b.WriteString("\n" + strings.TrimSuffix(string(e.File), "\n") + "\n")
+	}
+	return b.String()
+}
