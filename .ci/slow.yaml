@@ -5,7 +5,7 @@
 #   e2e        runs the tests in jepsen/e2e/NAME_test.go, and watches these files
 #   paths      further files and directories that the step watches
 #
-# A step without packages or e2e is the function step_NAME in .ci/run. A test fails if a long test belongs to no step.
+# A function step_NAME in .ci/run takes the place of packages and e2e. A test fails if a long test belongs to no step.
 budget: 720
 steps:
   - name: nodes
@@ -123,9 +123,13 @@ steps:
     e2e: [marked, teams]
     paths: [region/access, region/service, region/internal/redact, proto/watershed/v1, docs/operations/teams.md, docs/runbook.md]
   - name: e2e-kubernetes
-    seconds: 100
+    seconds: 130
     e2e: [helm, kubernetes, machines, production]
     paths: [deploy, cmd/watershed/internal/setup, region/config, jepsen/kube, docs/operations]
+  - name: cluster
+    seconds: 360
+    e2e: [kubelet]
+    paths: [deploy/helm, deploy/image, cmd/watershed/internal/controller, cmd/watershed/internal/setup/releases.go, cmd/watershed/internal/setup/memory.go, jepsen/kube]
   - name: e2e-billing
     seconds: 340
     e2e: [billing]

@@ -9,6 +9,9 @@ say() { printf '\n== %s (%s)\n' "$1" "$(date -u +%T)"; }
 # needs COMMAND...: leaves the step out unless the command succeeds.
 needs() { "$@" >/dev/null || exit 75; }
 
+# skip REASON: ends a step that this kind of machine can't run.
+skip() { echo "SKIPPED: step $name: $1" | tee -a "$work/skipped" && exit 0; }
+
 # none MESSAGE: fails if its input has a line.
 none() { if grep .; then echo "$1" && return 1; fi; }
 
@@ -125,6 +128,7 @@ main() {
   esac
   say "result, after $SECONDS s"
   grep -s '^NOT RUN' "$work/plan"
+  grep -s . "$work/skipped"
   if [ -s "$WATERSHED_LEFT_OUT" ]; then
     sort -u "$WATERSHED_LEFT_OUT" | sed 's/^/LEFT OUT: /'
     [[ ${CI_ALLOW_LEFT_OUT:-} = 1 || ${CI_SHORT:-} = 1 ]] || echo "FAILED: CI_ALLOW_LEFT_OUT=1 would allow that" >>"$work/failed"

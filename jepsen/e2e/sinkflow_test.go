@@ -143,11 +143,12 @@ func (s *checkedSink) check(t *testing.T, name string, want map[string]sinkRow) 
 	}
 }
 
-// awaitOraclesRows waits until a query of killsJob returns exactly the wanted rows for the windows that have closed.
-func awaitOraclesRows(t *testing.T, endpoint string, want map[string]sinkRow) {
+// awaitOraclesRows waits until a query of killsJob returns exactly the wanted rows for the windows that have closed. env has
+// further variables for it.
+func awaitOraclesRows(t *testing.T, endpoint string, want map[string]sinkRow, env ...string) {
 	t.Helper()
 	await(t, settleWithin, endpoint+" to have the oracle's rows", func() (bool, string) {
-		r := watershed(t, nil, "query", "kills", "--closed", "--consistency", "local", "--output", "jsonl", "--endpoint", endpoint)
+		r := watershedWith(t, env, nil, "query", "kills", "--closed", "--consistency", "local", "--output", "jsonl", "--endpoint", endpoint)
 		rows := 0
 		for line := range strings.Lines(string(r.stdout)) {
 			var got sinkRow

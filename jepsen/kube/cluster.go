@@ -1,4 +1,5 @@
-// Package kube runs Kubernetes' control plane on loopback for tests, and stands in for the kubelets.
+// Package kube runs Kubernetes for tests. Start runs the control plane on loopback, and StartKubelet stands in for the kubelets, which any
+// user can do. Host and StartMachine run a whole cluster with containers, which needs root.
 package kube
 
 import (
@@ -19,7 +20,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/port"
@@ -34,6 +34,7 @@ type Cluster struct {
 
 	t                  testing.TB
 	folder, url, token string
+	context            string // the current one
 	client             *http.Client
 }
 
@@ -41,13 +42,20 @@ type Cluster struct {
 // is the current one.
 func Start(t testing.TB, namespaces ...string) *Cluster {
 	long.Test(t, "it runs Kubernetes' API server")
-	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl"} {
-		if _, err := exec.LookPath(program); err != nil {
-			leftout.Skip(t, "Kubernetes", program+" is not installed")
-		}
-	}
+	need(t, controlPlane...)
+	c := &Cluster{t: t}
+	c.start("127.0.0.1", namespaces, "--endpoint-reconciler-type=none")
+	c.control("kube-controller-manager", "--controllers=statefulset,disruption,deployment,replicaset,persistentvolume-binder,pvc-protection")
+	return c
+}
+
+var controlPlane = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl"}
+
+// start runs etcd, and the API server at an IP address.
+func (c *Cluster) start(address string, namespaces []string, flags ...string) {
+	t := c.t
 	api, etcd := port.For(t), "http://"+port.Address(port.For(t))
-	c := &Cluster{t: t, folder: t.TempDir(), url: "https://" + port.Address(api), token: rand.Text()}
+	c.folder, c.url, c.token, c.context = t.TempDir(), fmt.Sprint("https://", address, ":", api), rand.Text(), namespaces[0]
 	c.client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}} // it signs its own certificate
 	t.Cleanup(c.client.CloseIdleConnections)
 
@@ -57,7 +65,7 @@ func Start(t testing.TB, namespaces ...string) *Cluster {
 	}
 	config := c.write("config", fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": %q, "contexts": [%s],
 		"clusters": [{"name": "c", "cluster": {"server": %q, "insecure-skip-tls-verify": true}}],
-		"users": [{"name": "c", "user": {"token": %q}}]}`, namespaces[0], strings.Join(contexts, ","), c.url, c.token))
+		"users": [{"name": "c", "user": {"token": %q}}]}`, c.context, strings.Join(contexts, ","), c.url, c.token))
 	c.Env = []string{"KUBECONFIG=" + config, "KUBECACHEDIR=" + c.folder, "HELM_KUBEAPISERVER=" + c.url, "HELM_KUBECONTEXT=", "HELM_NAMESPACE="}
 
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -65,20 +73,26 @@ func Start(t testing.TB, namespaces ...string) *Cluster {
 	keyFile := c.write("key", string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})))
 	c.run("etcd", "--data-dir", c.folder+"/etcd", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", "http://"+port.Address(port.For(t)), "--unsafe-no-fsync")
-	c.run("kube-apiserver", "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", fmt.Sprint("--secure-port=", api),
-		"--endpoint-reconciler-type=none", "--cert-dir", c.folder, "--token-auth-file", c.write("tokens", c.token+",test,1,system:masters\n"),
+	c.run("kube-apiserver", append(flags, "--etcd-servers", etcd, "--bind-address", address, "--advertise-address", address, fmt.Sprint("--secure-port=", api),
+		"--cert-dir", c.folder, "--token-auth-file", c.write("tokens", c.token+",test,1,system:masters\n"),
 		"--authorization-mode=RBAC", "--service-account-issuer=test", "--service-account-key-file", keyFile, "--service-account-signing-key-file", keyFile,
-		"--disable-admission-plugins=TaintNodesByCondition") // no controller would take the taints off
-	for end := time.Now().Add(startWithin); c.call(http.MethodGet, "/readyz", "", nil) != nil; clock.Sleep(t.Context(), lookEvery) {
-		if time.Now().After(end) {
-			t.Fatal("the API server does not become ready")
-		}
-	}
-	c.control("kube-controller-manager", "--controllers=statefulset,disruption,deployment,replicaset,persistentvolume-binder,pvc-protection")
+		"--disable-admission-plugins=TaintNodesByCondition")...) // no controller would take the taints off
+	c.await("the API server", func() error { return c.call(http.MethodGet, "/readyz", "", nil) })
 	for _, name := range namespaces {
 		c.create("namespaces", `{"metadata": {"name": %q, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`, name)
 	}
-	return c
+}
+
+// await repeats try until it succeeds.
+func (c *Cluster) await(what string, try func() error) {
+	c.t.Helper()
+	end := time.Now().Add(startWithin)
+	for err := try(); err != nil; err = try() {
+		if time.Now().After(end) {
+			c.t.Fatalf("%s does not become ready: %v", what, err)
+		}
+		clock.Sleep(c.t.Context(), lookEvery)
+	}
 }
 
 func (c *Cluster) must(err error) {
@@ -94,14 +108,24 @@ func (c *Cluster) write(name, text string) (path string) {
 	return path
 }
 
+type object = map[string]any
+
+func (c *Cluster) writeJSON(name string, o object) (path string) {
+	text, err := json.Marshal(o)
+	c.must(err)
+	return c.write(name, string(text))
+}
+
+func (c *Cluster) kubeconfig() string { return filepath.Join(c.folder, "config") }
+
 // control runs a client of the API server that is part of the control plane.
 func (c *Cluster) control(program string, args ...string) {
-	c.run(program, append(args, "--kubeconfig", filepath.Join(c.folder, "config"), "--secure-port=0", "--leader-elect=false")...)
+	c.run(program, append(args, "--kubeconfig", c.kubeconfig(), "--secure-port=0", "--leader-elect=false")...)
 }
 
 func (c *Cluster) run(program string, args ...string) {
 	cmd, said := exec.Command(program, args...), new(child.Tail)
-	cmd.Env = []string{} // or it might find a cluster that the test itself runs in
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir()} // with more, it might find a cluster that the test itself runs in
 	cmd.Stdout, cmd.Stderr = said, said
 	p, err := child.Start(cmd)
 	c.must(err)
