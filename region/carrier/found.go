@@ -9,11 +9,6 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
-// AskFounder is AskHolding for a caller that knows only a node's address.
-func AskFounder(ctx context.Context, conns *router.Conns, deployment, address string, permit bool) (placement.Heard, error) {
-	return AskHolding(ctx, conns, deployment, router.Node{GRPC: address}, permit)
-}
-
 // AskHolding asks a node what it holds, for an operator who founds the region. With permit the node may found it from
 // then on. A node that waits for that permission counts as blank here, and only here.
 func AskHolding(ctx context.Context, conns *router.Conns, deployment string, at router.Node, permit bool) (placement.Heard, error) {

@@ -123,7 +123,7 @@ func (c *Controller) round(ctx context.Context) (step, error) {
 		if err != nil {
 			return step{text: "reading from Kubernetes"}, err
 		}
-		v.empty = countEmpty(ctx, c.conns, file.Deployment, lists.Map(v.pods, pod.address))
+		v.empty = countEmpty(ctx, c.conns, file.Deployment, lists.Map(v.pods, pod.node))
 	}
 	s := decide(c.o, v)
 	ctx, cancel := context.WithTimeout(ctx, callWithin)
@@ -174,10 +174,10 @@ func (c *Controller) observe(ctx context.Context) (view, error) {
 	return v, err
 }
 
-// countEmpty returns how many of the nodes at some addresses answer that they hold no data. One that is restoring a checkpoint does not answer.
-func countEmpty(ctx context.Context, conns *router.Conns, deployment string, addresses []string) int {
-	return lists.Count(lists.Concurrently(addresses, func(address string) bool {
-		heard, err := carrier.AskFounder(ctx, conns, deployment, address, false)
+// countEmpty returns how many of some nodes answer that they hold no data. One that is restoring a checkpoint does not answer.
+func countEmpty(ctx context.Context, conns *router.Conns, deployment string, nodes []router.Node) int {
+	return lists.Count(lists.Concurrently(nodes, func(n router.Node) bool {
+		heard, err := carrier.AskHolding(ctx, conns, deployment, n, false)
 		return err == nil && heard.Blank
 	}), func(empty bool) bool { return empty })
 }

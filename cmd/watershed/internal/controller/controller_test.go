@@ -26,7 +26,7 @@ func (n node) Placement(_ context.Context, in *regionv1.PlacementRequest) (*regi
 	return n.holds, nil
 }
 
-func startNode(t *testing.T, holds *regionv1.PlacementResponse) (address string) {
+func startNode(t *testing.T, holds *regionv1.PlacementResponse) router.Node {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -35,20 +35,20 @@ func startNode(t *testing.T, holds *regionv1.PlacementResponse) (address string)
 	regionv1.RegisterShardServiceServer(server, node{holds: holds})
 	go func() { _ = server.Serve(l) }() // it fails when it is stopped
 	t.Cleanup(server.Stop)
-	return l.Addr().String()
+	return router.Node{GRPC: l.Addr().String()}
 }
 
 func TestARegionIsEmptyOnlyIfEveryNodeSaysSo(t *testing.T) {
 	conns := router.NewConns()
 	defer conns.Close()
 	empty := startNode(t, &regionv1.PlacementResponse{Holds: true, Awaits: true})
-	for tries := 1; countEmpty(t.Context(), conns, "shop", []string{empty, empty}) != 2; tries++ { // a loaded machine may miss the deadline
+	for tries := 1; countEmpty(t.Context(), conns, "shop", []router.Node{empty, empty}) != 2; tries++ { // a loaded machine may miss the deadline
 		if tries == 20 {
 			t.Fatal("empty nodes don't count as empty")
 		}
 	}
 	for name, holds := range map[string]*regionv1.PlacementResponse{"fails": nil, "has data": {Holds: true}, "has a table": {Table: []byte{1}}} {
-		if countEmpty(t.Context(), conns, "shop", []string{startNode(t, holds)}) != 0 {
+		if countEmpty(t.Context(), conns, "shop", []router.Node{startNode(t, holds)}) != 0 {
 			t.Errorf("a node that %s counts as empty", name)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 // The names that the chart gives its objects.
@@ -68,6 +69,8 @@ type pod struct {
 }
 
 func (p pod) address() string { return p.Metadata.Name + afterPodName }
+
+func (p pod) node() router.Node { return router.Node{ID: p.Metadata.Name, GRPC: p.address()} }
 
 type condition struct{ Type, Status, Reason string }
 

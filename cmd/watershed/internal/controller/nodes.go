@@ -23,7 +23,7 @@ func (r report) responded() bool { return r.err == nil }
 
 // region returns the region as a node describes it: that at the controller's endpoint, or else that of a ready pod.
 func (c *Controller) region(ctx context.Context, pods []pod) (*watershedv1.Region, error) {
-	own, err := askRegion(ctx, c.nodes)
+	own, err := askRegion(ctx, c.nodes, "")
 	if err != nil {
 		ready := lists.Filter(pods, pod.ready)
 		other, ok := lists.Find(c.reports(ctx, ready[:min(len(ready), maxAsked)]), report.responded)
@@ -45,7 +45,7 @@ func (c *Controller) reports(ctx context.Context, pods []pod) []report {
 			return report{pod: p, err: err}
 		}
 		defer node.Close()
-		region, err := askRegion(ctx, node)
+		region, err := askRegion(ctx, node, p.Metadata.Name)
 		return report{p, region, err}
 	})
 }
@@ -56,13 +56,17 @@ func (c *Controller) connect(pods ...pod) (*client.Client, error) {
 	return client.New(addresses, client.WithAccess(""), client.WithDialOptions(c.securing...))
 }
 
-// askRegion returns the region of the node that answers, with the residency rules that this node has in force.
-func askRegion(ctx context.Context, nodes *client.Client) (*watershedv1.Region, error) {
+// askRegion returns the region of the node that answers, with the residency rules that this node has in force. That must be the wanted
+// node, unless wanted is "": a stale name may lead to another pod, with other rules.
+func askRegion(ctx context.Context, nodes *client.Client, wanted string) (*watershedv1.Region, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	t, err := nodes.Topology(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if wanted != "" && t.GetNode() != wanted {
+		return nil, fmt.Errorf("node %.64s has responded at its address", t.GetNode())
 	}
 	own, _ := lists.Find(t.GetRegions(), func(r *watershedv1.Region) bool { return r.GetName() == t.GetRegion() })
 	return own, nil

@@ -24,12 +24,12 @@ func init() { resolver.SetDefaultScheme("passthrough") } // the test's dialer kn
 
 // startPod returns the address of a node that keeps a topic in its region, and has a global job over the topic orders. With "silent" it
 // answers no call, and with the ending "-unlisted" none about jobs.
-func startPod(t *testing.T, rules string) (address string) {
+func startPod(t *testing.T, name, rules string) (address string) {
 	topic, unlisted := strings.CutSuffix(rules, "-unlisted")
 	own := &watershedv1.Region{Name: "eu", ResidentTopics: []string{topic}, Placement: &watershedv1.Placement{Plan: 1, Done: 1}}
 	own.TargetRegions = []*watershedv1.TargetRegion{{Target: "files:lake", Region: "eu"}}
 	responses := map[string]proto.Message{
-		watershedv1.ClusterService_Topology_FullMethodName: &watershedv1.TopologyResponse{Deployment: "shop", Region: "eu", Regions: []*watershedv1.Region{own}},
+		watershedv1.ClusterService_Topology_FullMethodName: &watershedv1.TopologyResponse{Deployment: "shop", Region: "eu", Node: name, Regions: []*watershedv1.Region{own}},
 	}
 	if !unlisted {
 		file := "{name: sales, sources: [{topic: orders, format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {tumbling: 1s}}"
@@ -52,11 +52,15 @@ func startPod(t *testing.T, rules string) (address string) {
 	return l.Addr().String()
 }
 
-// controllerOf returns the controller of some pods, as viewOf and startPod take them. The new file keeps some topics.
+// controllerOf returns the controller of some pods, as viewOf and startPod take them. The new file keeps some topics. The name of a pod
+// with the rules "stale" leads to the first one.
 func controllerOf(t *testing.T, pods, rules, topics string) *Controller {
 	v, addresses := viewOf(pods), map[string]string{}
 	for i, own := range strings.Fields(rules) {
-		addresses[v.pods[i].address()] = startPod(t, own)
+		addresses[v.pods[i].address()] = startPod(t, v.pods[i].Metadata.Name, own)
+		if own == "stale" {
+			addresses[v.pods[i].address()] = addresses[v.pods[0].address()]
+		}
 	}
 	file := `{deployment: shop, region: eu, ofANewerBuild: 1, residency: {topics: [` + topics + `]},
   targets: {files: [{name: lake, url: "s3://shop/rows", region: eu}]}}`
@@ -86,6 +90,7 @@ func TestTheRulesInForceAreThoseOfAnyOutdatedPod(t *testing.T) {
 		"it was recreated":          {"new old old", "orders views views", "orders", "sales would stop"},
 		"before one more change":    {"old old old", "orders views views", "orders", "sales would stop"},
 		"outdated pods are silent":  {"new old old", "orders silent silent", "orders", "no outdated pod responds"},
+		"their names are stale":     {"new old old", "orders stale stale", "orders", "node watershed-0 has responded"},
 		"the jobs are unknown":      {"old", "views-unlisted", "clicks", "can't determine which jobs"},
 		"no job would stop":         {"old old old", "views views silent", "clicks", "replacing watershed-2"},
 		"the same rules":            {"old", "orders-unlisted", "orders", "replacing watershed-0"},
