@@ -81,23 +81,16 @@ func (c *Client) each(ctx context.Context, try func(ctx context.Context, part ti
 	return c.eachAfter(ctx, "", try)
 }
 
-func (c *Client) eachAfter(ctx context.Context, first string, try func(ctx context.Context, part time.Duration, cc *grpc.ClientConn) error) (failure error) {
+func (c *Client) eachAfter(ctx context.Context, first string, try func(ctx context.Context, part time.Duration, cc *grpc.ClientConn) error) error {
 	if c.o.slow != nil {
 		defer time.AfterFunc(slowAfter, c.o.slow).Stop()
 	}
 	s := search{turn: c.firstTurn(), hint: first}
 	backoff := clock.Backoff{First: c.o.minPause, Last: c.o.maxPause}
 	var last error
-	unconfirmed := false // a try has left a change of the catalog in doubt
-	defer func() {
-		if failure != nil && unconfirmed {
-			failure = unknownOutcome{failure}
-		}
-	}()
 	for ctx.Err() == nil {
 		address := cmp.Or(s.hint, c.endpoints[s.turn])
 		err := inWords(c.at(address, func(cc *grpc.ClientConn) error { return try(ctx, c.part(ctx, s.tries), cc) }))
-		unconfirmed = unconfirmed || Detail(err).GetReason() == "unconfirmed"
 		s.tries++
 		s.abroad++
 		if !inOtherRegion(err) {
@@ -133,15 +126,6 @@ func (c *Client) eachAfter(ctx context.Context, first string, try func(ctx conte
 	c.beginWith(s.turn) // not with one that may have used up all the time
 	return fmt.Errorf("%w: %w", ErrNoAnswer, last)
 }
-
-// unknownOutcome is the failure of a change of the catalog that may still take effect. It is an ErrOutcomeUnknown, but may be repeated.
-type unknownOutcome struct{ error }
-
-func (e unknownOutcome) Error() string {
-	return "the change may or may not take effect, and it is safe to repeat: " + e.error.Error()
-}
-
-func (e unknownOutcome) Unwrap() []error { return []error{e.error, ErrOutcomeUnknown} }
 
 func (c *Client) at(address string, try func(*grpc.ClientConn) error) error {
 	conn, err := c.conn(address)

@@ -37,6 +37,7 @@ type answers struct {
 	scan     func(*watershedv1.ScanRequest, watershedv1.StateService_ScanServer) error
 	watch    func(*watershedv1.WatchRequest, watershedv1.StateService_WatchServer) error
 	value    func(*watershedv1.GetValueRequest) (*watershedv1.GetValueResponse, error)
+	remove   func(context.Context) error // of a job that does not exist
 	tables   *fakeTables
 	rebuild  time.Duration // how long it takes
 	gone     bool          // answers no more
@@ -103,7 +104,10 @@ func (n *node) Show(_ context.Context, in *watershedv1.ShowJobRequest) (*watersh
 	return &watershedv1.ShowJobResponse{Job: &watershedv1.Job{Name: in.GetName()}}, nil
 }
 
-func (n *node) Delete(_ context.Context, in *watershedv1.DeleteJobRequest) (*watershedv1.DeleteJobResponse, error) {
+func (n *node) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest) (*watershedv1.DeleteJobResponse, error) {
+	if remove := n.called().remove; remove != nil {
+		return &watershedv1.DeleteJobResponse{}, remove(ctx)
+	}
 	return &watershedv1.DeleteJobResponse{Existed: in.GetName() == "a"}, nil
 }
 

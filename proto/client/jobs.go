@@ -29,7 +29,7 @@ func (c *Client) ValidateReplay(ctx context.Context, name string, file []byte) (
 // changed meaning FAILED_PRECONDITION. If name ends in .sql, the file is SQL, and may have several jobs: see the answer's Results.
 func (c *Client) ApplyJob(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {
 	in := &watershedv1.ApplyJobRequest{FileName: name, File: file}
-	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Apply, in)
+	return change(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Apply, in)
 }
 
 // ValidateTogether checks jobs and pipes as ApplyTogether does. A node that lacks both answers without Results.
@@ -42,7 +42,7 @@ func (c *Client) ValidateTogether(ctx context.Context, name string, files []*wat
 // back, the error says what stands, and the same call applies the rest.
 func (c *Client) ApplyTogether(ctx context.Context, name string, files []*watershedv1.JobFile) (*watershedv1.ApplyJobResponse, error) {
 	in := &watershedv1.ApplyJobRequest{FileName: name, Together: files}
-	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Apply, in)
+	return change(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Apply, in)
 }
 
 // ListJobs returns all jobs by name.
@@ -111,13 +111,13 @@ func (c *Client) show(ctx context.Context, name string, omitPoints bool) (out *w
 
 // DeleteJob ends a job and drops its state in every region. existed may be false after a first try whose answer was lost.
 func (c *Client) DeleteJob(ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error) {
-	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Delete, &watershedv1.DeleteJobRequest{Name: name})
+	return change(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Delete, &watershedv1.DeleteJobRequest{Name: name})
 }
 
 // ForceDeleteJob is DeleteJob that also deletes a replaced generation whose rows are not all sent.
 func (c *Client) ForceDeleteJob(ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error) {
 	in := &watershedv1.DeleteJobRequest{Name: name, Force: true}
-	return ask(ctx, c, whole, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Delete, in)
+	return change(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Delete, in)
 }
 
 // Raise puts a format in force in the answering node's region, for good, without asking some of the other regions; see

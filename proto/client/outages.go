@@ -13,7 +13,7 @@ func (c *Client) JobDefaults(ctx context.Context) (*watershedv1.DefaultsResponse
 
 // SetJobDefaults changes that in every region, also for the jobs that run.
 func (c *Client) SetJobDefaults(ctx context.Context, in *watershedv1.SetDefaultsRequest) (*watershedv1.DefaultsResponse, error) {
-	return ask(ctx, c, whole, watershedv1.NewLifecycleServiceClient, watershedv1.LifecycleServiceClient.SetDefaults, in)
+	return change(ctx, c, watershedv1.NewLifecycleServiceClient, watershedv1.LifecycleServiceClient.SetDefaults, in)
 }
 
 // RegionAway lets the sinks of waiting jobs go on without a region whose sources can't be read, until they can.

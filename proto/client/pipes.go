@@ -16,7 +16,7 @@ func (c *Client) ValidatePipe(ctx context.Context, name string, file []byte) (*w
 // refused is INVALID_ARGUMENT; changing a running pipe's topics is FAILED_PRECONDITION.
 func (c *Client) ApplyPipe(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {
 	in := &watershedv1.ApplyJobRequest{FileName: name, File: file}
-	return ask(ctx, c, whole, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Apply, in)
+	return change(ctx, c, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Apply, in)
 }
 
 // ListPipes returns all pipes by name.
@@ -38,5 +38,5 @@ func (c *Client) ShowPipe(ctx context.Context, name string) (*watershedv1.Job, e
 
 // DeletePipe ends a pipe in every region. One that does not exist is NOT_FOUND, also after a first try whose answer was lost.
 func (c *Client) DeletePipe(ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error) {
-	return ask(ctx, c, whole, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Delete, &watershedv1.DeleteJobRequest{Name: name})
+	return change(ctx, c, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Delete, &watershedv1.DeleteJobRequest{Name: name})
 }

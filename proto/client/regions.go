@@ -20,12 +20,12 @@ func (c *Client) CheckRemoval(ctx context.Context, region string) (*watershedv1.
 
 // RemoveRegion removes a region for good; with force, even if data is lost. It may be called again after a failure.
 func (c *Client) RemoveRegion(ctx context.Context, region string, force bool) (*watershedv1.RemoveRegionResponse, error) {
-	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.RemoveRegion, &watershedv1.RemoveRegionRequest{Region: region, Force: force})
+	return change(ctx, c, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.RemoveRegion, &watershedv1.RemoveRegionRequest{Region: region, Force: force})
 }
 
 // AddRegion admits a region that is listed in the nodes' files, and names the regions that have yet to hear of it.
 func (c *Client) AddRegion(ctx context.Context, region string) ([]string, error) {
-	out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.AddRegion, &watershedv1.AddRegionRequest{Region: region})
+	out, err := change(ctx, c, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.AddRegion, &watershedv1.AddRegionRequest{Region: region})
 	return out.GetMissing(), err
 }
 

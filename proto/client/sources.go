@@ -39,7 +39,7 @@ func (c *Client) Sources(ctx context.Context) ([]*watershedv1.RegionSources, err
 // REGION/TOPIC/PARTITION, or REGION/TOPIC for all stopped partitions; see watershedv1.SealSourceRequest. A retry after an
 // unknown outcome returns the existing seal.
 func (c *Client) SealSource(ctx context.Context, in *watershedv1.SealSourceRequest) (*watershedv1.SealSourceResponse, error) {
-	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.SealSource, in)
+	return change(ctx, c, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.SealSource, in)
 }
 
 // ResyncRegion lets a region that is behind take the other regions' states without proof of a common history. It returns the

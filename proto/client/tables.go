@@ -16,7 +16,7 @@ func (c *Client) ValidateTable(ctx context.Context, name string, file []byte) (*
 // changed meaning FAILED_PRECONDITION.
 func (c *Client) ApplyTable(ctx context.Context, name string, file []byte) (*watershedv1.ApplyTableResponse, error) {
 	in := &watershedv1.ApplyTableRequest{FileName: name, File: file}
-	return ask(ctx, c, whole, watershedv1.NewTableServiceClient, watershedv1.TableServiceClient.Apply, in)
+	return change(ctx, c, watershedv1.NewTableServiceClient, watershedv1.TableServiceClient.Apply, in)
 }
 
 // ListTables returns all tables by name, without their files.
@@ -34,5 +34,5 @@ func (c *Client) ShowTable(ctx context.Context, name string) (*watershedv1.Table
 // DropTable drops a table with all its values in every region. existed may be false after a first try whose answer was
 // lost.
 func (c *Client) DropTable(ctx context.Context, name string) (*watershedv1.DropTableResponse, error) {
-	return ask(ctx, c, whole, watershedv1.NewTableServiceClient, watershedv1.TableServiceClient.Drop, &watershedv1.DropTableRequest{Name: name})
+	return change(ctx, c, watershedv1.NewTableServiceClient, watershedv1.TableServiceClient.Drop, &watershedv1.DropTableRequest{Name: name})
 }

@@ -1,0 +1,52 @@
+package client
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// change is ask for a method that changes the catalog. It fails with ErrOutcomeUnknown if any try may have taken effect.
+func change[S, In, Out any](ctx context.Context, c *Client, service func(grpc.ClientConnInterface) S,
+	method func(S, context.Context, *In, ...grpc.CallOption) (*Out, error), in *In,
+) (out *Out, err error) {
+	maybe := false
+	err = c.call(ctx, whole, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+		var (
+			at      peer.Peer
+			trailer metadata.MD // every response has one
+		)
+		out, err = method(service(cc), ctx, in, grpc.Peer(&at), grpc.Trailer(&trailer))
+		unanswered := err != nil && at.Addr != nil && (len(trailer) == 0 || status.Code(err) == codes.DeadlineExceeded)
+		maybe = maybe || unanswered || Detail(err).GetReason() == "unconfirmed"
+		return err
+	})
+	if dry, ok := any(in).(interface{ GetDryRun() bool }); !maybe || ok && dry.GetDryRun() {
+		return out, err
+	}
+	if err != nil {
+		return nil, unknownOutcome{err}
+	}
+	switch deleted := any(out).(type) { // an earlier try may have deleted it
+	case *watershedv1.DeleteJobResponse:
+		deleted.Existed = true
+	case *watershedv1.DropTableResponse:
+		deleted.Existed = true
+	}
+	return out, nil
+}
+
+// unknownOutcome is the failure of a change of the catalog that may still take effect. It is an ErrOutcomeUnknown, but may be repeated.
+type unknownOutcome struct{ error }
+
+func (e unknownOutcome) Error() string {
+	return "the change may or may not take effect, and it is safe to repeat: " + e.error.Error()
+}
+
+func (e unknownOutcome) Unwrap() []error { return []error{e.error, ErrOutcomeUnknown} }

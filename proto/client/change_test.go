@@ -1,0 +1,57 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+func unconfirmed() error {
+	s, _ := status.New(codes.Unavailable, "not confirmed").WithDetails(&watershedv1.ErrorDetail{Reason: "unconfirmed"})
+	return s.Err()
+}
+
+func TestAChangeThatMayHaveTakenEffectHasAnUnknownOutcome(t *testing.T) {
+	refuse := func(context.Context) error { return status.Error(codes.Unavailable, "no majority") }
+	for name, c := range map[string]struct {
+		first   func(context.Context) error
+		unknown bool
+	}{
+		"refused":     {refuse, false},
+		"unconfirmed": {func(context.Context) error { return unconfirmed() }, true},
+		"unanswered":  {func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := world{}
+			n := w.start(t, a)
+			n.remove = func(ctx context.Context) error {
+				n.change(func(x *answers) { x.remove = refuse })
+				return c.first(ctx)
+			}
+			_, err := w.client(t, []string{a, b}).DeleteJob(t.Context(), "sales")
+			if err == nil || errors.Is(err, ErrOutcomeUnknown) != c.unknown {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}
+
+func TestADeletionWhoseResponseWasLostStillSucceeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := world{}
+		n := w.start(t, a)
+		n.remove = func(context.Context) error {
+			n.change(func(x *answers) { x.remove = nil })
+			return unconfirmed()
+		}
+		if out, err := w.client(t, []string{a}).DeleteJob(t.Context(), "sales"); err != nil || !out.GetExisted() {
+			t.Errorf("%v, %v", out, err)
+		}
+	})
+}
