@@ -40,10 +40,21 @@ type replayCall struct {
 
 // Replay implements the service.
 func (s lifecycleService) Replay(ctx context.Context, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {
+	if err := s.syncUnlessDry(ctx, in.GetDryRun()); err != nil {
+		return nil, err
+	}
 	if name, ok := sqljob.Untranslated(in.GetFileName(), in.GetFile()); ok {
 		return s.replaySQL(ctx, name, in)
 	}
 	return s.replay(ctx, in)
+}
+
+// syncUnlessDry is workflow.Runner.Sync, except that a dry run works in a region that is cut off.
+func (s *Server) syncUnlessDry(ctx context.Context, dry bool) error {
+	if dry {
+		return nil
+	}
+	return s.Workflows.Sync(ctx)
 }
 
 func (s lifecycleService) replay(ctx context.Context, in *watershedv1.ReplayRequest) (*watershedv1.ReplayResponse, error) {

@@ -40,6 +40,9 @@ type rescaleCall struct {
 
 // Rescale implements the service.
 func (s lifecycleService) Rescale(ctx context.Context, in *watershedv1.RescaleRequest) (*watershedv1.RescaleResponse, error) {
+	if err := s.syncUnlessDry(ctx, in.GetDryRun()); err != nil {
+		return nil, err
+	}
 	return s.rescale(ctx, in, "")
 }
 

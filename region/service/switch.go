@@ -24,6 +24,9 @@ import (
 
 // Switch implements the service.
 func (s lifecycleService) Switch(ctx context.Context, in *watershedv1.SwitchRequest) (*watershedv1.SwitchResponse, error) {
+	if err := s.Workflows.Sync(ctx); err != nil {
+		return nil, err
+	}
 	done, err := s.Workflows.Switch(ctx, in)
 	if err != nil {
 		return nil, err

@@ -9,10 +9,14 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/timing"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -64,6 +68,24 @@ func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Resul
 	}
 }
 
+// Sync returns when this node has every change of the catalog that was acknowledged before the call. A command that may find nothing
+// to do begins with it: that answer would be wrong from a region that lags, or from an owner that was deposed.
+func (w *Runner) Sync(ctx context.Context) error {
+	if w.Router.State(0).Format < format.Catalog {
+		return nil
+	}
+	result, err := w.Submit(ctx, &registry.Offer{})
+	if status.Code(err) == codes.InvalidArgument || errors.Is(err, shard.ErrInvalid) { // the owner's format is not raised yet
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return w.hear(ctx, func(r *registry.Registry) bool {
+		return result.Generation == crdt.GenerationID{} || r.PositionOf(result.Generation) > 0
+	})
+}
+
 // submitAt sends a command to a region, which takes it if it owns the registry.
 func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Command) (result shard.Result, err error) {
 	if owner == w.Region {
@@ -72,9 +94,16 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 	if _, ok := w.Member(owner); !ok {
 		return result, status.Errorf(codes.Unavailable, "it is not known yet which region owns the catalog: try again")
 	}
+	maybe := false // a try may have taken effect
 	err = w.Calls.AtRegion(ctx, owner, func(ctx context.Context, there grpc.ClientConnInterface) error {
-		answer, err := peerv1.NewPeerServiceClient(there).Submit(ctx, &peerv1.SubmitRequest{Hello: w.hello(), Command: shard.Encode(command)})
+		var (
+			at      peer.Peer
+			trailer metadata.MD // every response has one
+		)
+		in := &peerv1.SubmitRequest{Hello: w.hello(), Command: shard.Encode(command)}
+		answer, err := peerv1.NewPeerServiceClient(there).Submit(ctx, in, grpc.Peer(&at), grpc.Trailer(&trailer))
 		if err != nil {
+			maybe = maybe || at.Addr != nil && len(trailer) == 0 || router.Detail(err).GetReason() == router.ReasonUnconfirmed
 			return err
 		}
 		var m regionv1.Result
@@ -84,7 +113,11 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 		result, err = router.DecodeResult(&m)
 		return err
 	})
-	if router.Temporary(err) && router.Detail(err).GetReason() != router.ReasonUnconfirmed {
+	if maybe && router.Temporary(err) {
+		return result, router.WithReason(codes.Unavailable, router.ReasonUnconfirmed,
+			"region %s, which owns the catalog, has not confirmed the change: %s", owner, status.Convert(err).Message())
+	}
+	if router.Temporary(err) {
 		return result, status.Errorf(codes.Unavailable, "region %s, which owns the catalog, cannot be reached: %s. Try again when that region responds, or when another has taken over the catalog", owner,
 			status.Convert(err).Message())
 	}

@@ -82,9 +82,6 @@ func (r *Registrar) Enter(ctx context.Context, c shard.Command) (shard.Result, e
 	if err := r.o.Replica.Linearizable(ctx); err != nil {
 		return shard.Result{}, err
 	}
-	if !r.o.Replica.State().Owns() {
-		return elsewhere, nil
-	}
 	result, err := r.enter(ctx, c)
 	if errors.As(err, new(*owner.NotOwnerError)) {
 		return elsewhere, nil
@@ -95,31 +92,36 @@ func (r *Registrar) Enter(ctx context.Context, c shard.Command) (shard.Result, e
 func (r *Registrar) enter(ctx context.Context, c shard.Command) (shard.Result, error) {
 	standing := r.o.Log.Standing()
 	pending, err := r.catchUp(ctx, standing.Safe)
-	offer, isOffer := c.(*registry.Offer)
 	switch {
 	case err != nil:
 		return shard.Result{}, err
-	case pending:
+	case pending: // also in a deposed owner, where this may be the second try of that very change
 		return shard.Result{}, errPending
-	case standing.Bypasses && !isOffer:
-		return r.decide(ctx, c.(registry.Command), standing, r.merge)
+	case !r.o.Replica.State().Owns():
+		return elsewhere, nil
+	case standing.Bypasses:
+		return r.decide(ctx, c, standing, r.merge)
 	case !standing.Writes:
 		return shard.Result{}, errNoQuorum
 	}
 	// No entry may enter the log before one that it rests on.
-	if err := r.write(ctx, r.o.Replica.State().Registry().All()); err != nil {
-		return shard.Result{}, err
+	if r.lacksAny() {
+		if err := r.write(ctx, r.o.Replica.State().Registry().All()); err != nil {
+			return shard.Result{}, err
+		}
 	}
-	if isOffer {
-		return shard.Result{Code: shard.Applied}, r.write(ctx, offer.Entries)
-	}
-	return r.decide(ctx, c.(registry.Command), standing, r.write)
+	return r.decide(ctx, c, standing, r.write)
 }
 
-// decide makes a command's entries, and has keep store them.
-func (r *Registrar) decide(ctx context.Context, c registry.Command, standing owner.Standing,
+// decide makes a command's entries, and has keep store them. The result of an Offer names the registry's last entry.
+func (r *Registrar) decide(ctx context.Context, sent shard.Command, standing owner.Standing,
 	keep func(context.Context, []registry.Entry) error,
 ) (shard.Result, error) {
+	if offer, ok := sent.(*registry.Offer); ok {
+		err := keep(ctx, offer.Entries)
+		return shard.Result{Code: shard.Applied, Generation: r.o.Replica.State().Registry().LastID()}, err
+	}
+	c := sent.(registry.Command)
 	c.Raise(uint64(standing.Epoch))
 	writer := registry.Writer{Nonce: rand.Uint32(), Alone: standing.Alone}
 	entries, about, err := writer.Decide(c, r.o.Replica.State().Registry(), r.o.Replica.Config().Deployment())

@@ -135,8 +135,8 @@ func TestANewOwnerDecidesAgainstAllThatWasAcknowledged(t *testing.T) {
 	a, b := newRegions(t)
 	a.mustEnter("sales", shard.Applied)
 	b.expect()
-	b.mustEnter("sales", shard.Elsewhere)
 	b.takeOver(a)
+	a.mustEnter("sales", shard.Elsewhere)
 	b.mustEnter("sales", shard.Duplicate)
 	b.expect("sales")
 }

@@ -23,7 +23,7 @@ func (c *Merge) AppendBody(b []byte) []byte { return wire.AppendList(b, c.Entrie
 // ReadBody implements Body.
 func (c *Merge) ReadBody(r *Reader) { c.Entries = wire.List(&r.Reader, MaxSources, r.LinkedEntry, nil) }
 
-// Offer asks the owner to write entries that the owned log lacks. No shard applies it.
+// Offer asks the owner to write entries that the owned log lacks. No shard applies it. An empty one only asks how far the owner is.
 type Offer struct{ Merge }
 
 // Merges divides entries among commands, in order. It never divides a batch, or a takeover could leave half of its jobs.
