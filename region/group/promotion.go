@@ -12,7 +12,7 @@ import (
 //
 // The library rejects a candidate that is a non-voter in the local configuration. A promotion can commit without this member, though.
 // If the leader then dies, the promoted member may be the only one whose log can win, and a live majority elects nobody.
-// The library uses a request's ID only for that check, and records the vote by the candidate's address. So the request gets a voter's ID.
+// The library uses a request's ID only for that check, and records the vote by the field of the candidate's address. So the request gets a voter's ID.
 func (g *Group) allowMissedPromotion(rpc raft.RPC) {
 	switch args := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -54,4 +55,30 @@ func TestOnlyANonvoterWithANewerLogPassesAsAVoter(t *testing.T) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
+}
+
+func TestOneVoteIsNotGivenToTwoCandidatesWithTheSameAddress(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	c.propose("on a majority")
+	voter := c.nodes[c.leader()].group
+	self, others := voter.host.cfg.NodeID, slices.DeleteFunc(voter.Voters(), func(id string) bool { return id == voter.host.cfg.NodeID })
+	term := voter.raft.CurrentTerm()
+	grants := func(candidate string) bool {
+		var resp raft.RequestVoteResponse
+		err := c.nodes[0].group.transport.Transport.RequestVote(raft.ServerID(self), "", &raft.RequestVoteRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(candidate), Addr: []byte("reused:1")},
+			Term:      term, LastLogTerm: term, LastLogIndex: 1 << 20, LeadershipTransfer: true,
+		}, &resp)
+		return err == nil && resp.Granted
+	}
+	c.await("a vote that stays with its candidate", func() bool {
+		term += 100
+		if !grants(others[0]) {
+			return false
+		}
+		if grants(others[1]) {
+			t.Fatalf("both candidates have the vote of term %d", term)
+		}
+		return grants(others[0])
+	})
 }

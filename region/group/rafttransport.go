@@ -82,7 +82,7 @@ func (t *raftTransport) receive(b *Backlog, commit func() uint64, refuses func(r
 		if !ok {
 			return
 		}
-		if from, address := candidate(rpc); from != "" && !t.diskCheck.cleared(from) {
+		if from, address := t.candidate(rpc); from != "" && !t.diskCheck.cleared(from) {
 			t.addresses.AddIfUnknown(from, address)
 			waiting.Go(func() { // its connection delivers nothing more meanwhile
 				if err := t.diskCheck.awaitCleared(from, t.clearWithin, t.Done()); err != nil {
@@ -109,10 +109,10 @@ func (t *raftTransport) receive(b *Backlog, commit func() uint64, refuses func(r
 }
 
 // candidate returns who asks for a vote, and where it says it is; "" for any other call.
-func candidate(rpc raft.RPC) (id, address string) {
+func (t *raftTransport) candidate(rpc raft.RPC) (id, address string) {
 	switch args := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
-		return string(args.ID), string(args.Addr)
+		return string(args.ID), string(t.DecodePeer(args.Addr))
 	case *raft.RequestPreVoteRequest:
 		return string(args.ID), string(args.Addr)
 	}

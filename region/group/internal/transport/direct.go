@@ -26,6 +26,19 @@ func (d direct) EncodePeer(id raft.ServerID, target raft.ServerAddress) []byte {
 	return []byte(d.endpointOf(id, target).address)
 }
 
+// DecodePeer returns the address in the header of a message, also after nameCandidate.
+func (direct) DecodePeer(b []byte) raft.ServerAddress {
+	return raft.ServerAddress(parseEndpoint(raft.ServerAddress(b)).address)
+}
+
+// nameCandidate adds the candidate's name to its address in a request for a vote. Raft remembers a vote by that field, and grants it
+// again to whoever has the same. Two nodes do, if one has the former address of another that has not learned of its own move yet.
+func nameCandidate(rpc raft.RPC) {
+	if args, ok := rpc.Command.(*raft.RequestVoteRequest); ok && len(args.ID) > 0 && len(args.Addr) > 0 {
+		args.Addr = []byte(endpoint{raft.ServerID(args.ID), string(args.Addr)}.key())
+	}
+}
+
 // AppendEntries implements raft.Transport.
 func (d direct) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	to := d.endpointOf(id, target)

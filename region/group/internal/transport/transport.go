@@ -97,6 +97,7 @@ func (t *Transport) Next() (rpc raft.RPC, ok bool) {
 	case rpc = <-t.Consumer():
 	case rpc = <-t.stream.trunked:
 	}
+	nameCandidate(rpc)
 	return rpc, true
 }
 
