@@ -8,12 +8,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -25,6 +25,7 @@ import (
 )
 
 // newTranslators returns one for each origin that has a Kafka, and a function that closes their connections to the nodes.
+// Those name the deployment: a node of another one could pass a barrier for a topic of the same name.
 func newTranslators(c config.Mirror, local *mirror.Cluster, origins []*mirror.Cluster, guard *access.Guard, logger hclog.Logger,
 ) (all groups.Translators, closeAll func(), err error) {
 	var conns []*grpc.ClientConn
@@ -38,14 +39,10 @@ func newTranslators(c config.Mirror, local *mirror.Cluster, origins []*mirror.Cl
 	}
 	options := append([]grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 2, MaxDelay: time.Second},
-			MinConnectTimeout: 2 * time.Second,
-		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 	}, guard.DialOptions("")...)
 	for _, address := range c.Endpoints {
-		conn, err := grpc.NewClient(address, options...)
+		conn, err := parts.DialDeployment(c.Deployment, address, options, logger)
 		if err != nil {
 			closeAll()
 			return nil, nil, err
