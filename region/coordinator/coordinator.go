@@ -325,6 +325,9 @@ func tellsLineages(c shard.Command) bool {
 // function.
 func Everything(reg *registry.Registry, id keyspace.ShardID, self crdt.RegionID) []shard.Command {
 	tells := shard.TellAll(reg)
+	if at := reg.ChangedAt(registry.JobSet); !reg.Copied() && lineagesOf(tells) == nil && at != (crdt.GenerationID{}) {
+		tells = append(tells, &registry.TellLineages{At: at}) // it may bring back a generation, which takes no command until then
+	}
 	var todo []shard.Command
 	for _, e := range reg.After(0) {
 		if e.Op == registry.JobAdded && e.TrackedBy(id) && reg.Gone(e.Generation, e.Name) {

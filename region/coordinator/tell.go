@@ -25,6 +25,9 @@ func (c *Coordinator) tell(ctx context.Context, id keyspace.ShardID, reg *regist
 	c.told[id] = told{} // a command that fails may still take effect
 	list := Everything(reg, id, c.o.Region)
 	for _, k := range registry.Tells {
+		if k.Op == registry.JobSet && !reg.Copied() { // it is in the list
+			continue
+		}
 		if t := k.Of(reg); t.Empty() && t.AsOf() != (crdt.GenerationID{}) && c.o.Shards.State(0).Format >= uint32(k.Format) {
 			list = append(list, t) // the shard may have been told more
 		}

@@ -79,3 +79,35 @@ func TestAShardElsewhereGetsAFileThatComesBack(t *testing.T) {
 		}
 	}
 }
+
+func TestAShardElsewhereKeepsADeletedJobUntilThePurgeAndGetsItBack(t *testing.T) {
+	f, _ := withShardsElsewhere(t)
+	for _, m := range f.shards.machines {
+		m.Apply(m.AppliedIndex()+1, shard.Encode(&shard.Raise{Format: shard.Format}))
+	}
+	j, err := job.LoadJob("job.yaml", jobFile(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	// enter decides a command against one side of a fork, and checks how many generations shard 1 then has.
+	enter := func(side *registry.Registry, c registry.Command, live, shelved int) {
+		t.Helper()
+		entries, _, err := registry.Writer{Nonce: 1}.Decide(c, side, registry.Deployment{Shards: 3})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.propose(&registry.Merge{Entries: entries})
+		for range 2 { // a generation that comes back gets its file in the second round
+			f.c.reconcile(t.Context())
+		}
+		if st := f.shards.State(1); len(st.Generations()) != live || len(st.Shelved()) != shelved || !f.settled() {
+			t.Fatalf("after %T, shard 1 has %d live generations and %d shelved ones", c, len(st.Generations()), len(st.Shelved()))
+		}
+	}
+	enter(f.c.registry(), &registry.JobApply{Epoch: 1, Name: j.Name, File: j.File, Meaning: j.Meaning()}, 1, 0)
+	before := f.c.registry()
+	enter(before, &registry.JobDelete{Epoch: 1, Name: j.Name}, 0, 1)
+	enter(before, &registry.JobApply{Epoch: 2, Name: j.Name, File: jobFile("retention: 2h\n"), Meaning: j.Meaning()}, 1, 0)
+	enter(f.c.registry(), &registry.JobDelete{Epoch: 2, Name: j.Name}, 0, 1)
+	enter(f.c.registry(), &registry.Purge{Epoch: 2, IDs: f.c.registry().Purgeable()}, 0, 0)
+}
