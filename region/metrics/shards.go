@@ -12,11 +12,13 @@ import (
 )
 
 var (
-	shardApplied   = gauge("watershed_shard_applied_index", "Index of the last command that this replica has applied.", "shard")
-	shardLeader    = gauge("watershed_shard_leader", "1 where this node leads the shard.", "shard")
-	shardTerm      = gauge("watershed_shard_term", "Raft term.", "shard")
-	shardMissing   = gauge("watershed_shard_leaderless", "1 where this node knows of no leader.", "shard")
-	shardCommands  = counter("watershed_shard_commands_total", "Commands proposed on this node, by kind and outcome.", "shard", "kind", "outcome")
+	shardApplied  = gauge("watershed_shard_applied_index", "Index of the last command that this replica has applied.", "shard")
+	shardLeader   = gauge("watershed_shard_leader", "1 where this node leads the shard.", "shard")
+	shardTerm     = gauge("watershed_shard_term", "Raft term.", "shard")
+	shardMissing  = gauge("watershed_shard_leaderless", "1 where this node knows of no leader.", "shard")
+	shardCommands = counter("watershed_shard_commands_total", "Commands proposed on this node, by kind and outcome.", "shard", "kind", "outcome")
+	shardShelved  = gauge("watershed_shard_shelved_generations",
+		"Generations that don't run and keep their state: deleted ones until every region has the deletion, and those of a conflict.", "shard")
 	shardDisk      = gauge("watershed_shard_disk_bytes", "Bytes that the shard's store takes on this node's disk.", "shard")
 	shardFiles     = gauge("watershed_shard_files", "Table files of the shard's store on this node's disk.", "shard")
 	replicaDamaged = gauge("watershed_replica_damaged", "1 where this node's replica is damaged and out: it is to be rebuilt.", "shard")
@@ -50,6 +52,7 @@ func Shards(r *router.Router) prometheus.Collector {
 				shardFiles.tell(out, float64(files), id)
 				shardDisk.tell(out, float64(bytes), id)
 			}
+			shardShelved.tell(out, float64(len(state.Shelved())), id)
 			tellTables(out, id, state.Tables())
 		}
 	})
