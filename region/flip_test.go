@@ -13,10 +13,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // flip has a shard handed to a region, by way of this one.
@@ -89,14 +91,23 @@ func TestAFlipThereAndBackLeavesRegionsAgreedOnOwnerAndState(t *testing.T) {
 	}
 }
 
-// TestTheRegistryIsHandedOver: before shard 0 goes the other region has the whole registry, and nothing is entered any more. What
-// is meant to be entered while it goes to and fro is taken by whoever owns it, at the first try, and stays.
-func TestTheRegistryIsHandedOver(t *testing.T) {
+// inBothCatalogFormats runs a test with a registry that is copied beside the owned log, and with one in it.
+func inBothCatalogFormats(t *testing.T, shards int, test func(t *testing.T, regions []*cluster, copied bool)) {
 	t.Parallel()
-	regions := newClusters(t, 1, 1, "a", "b")
-	a, b := regions[0], regions[1]
-	owns(t, a, 0, "a", "a", "b")
-	a.apply(0, toyJob)
+	for _, inForce := range []uint32{format.Catalog - 1, shard.Format} {
+		t.Run(fmt.Sprint("format ", inForce), func(t *testing.T) {
+			t.Parallel()
+			regions, _ := newPairAt(t, inForce, shards, func(*Options) {})
+			test(t, regions, inForce < format.Catalog)
+		})
+	}
+}
+
+// What is meant to be entered while shard 0 goes to and fro is taken by whoever owns it, at the first try, and stays.
+func TestTheRegistryIsHandedOver(t *testing.T) { inBothCatalogFormats(t, 1, testHandingOver) }
+
+// checkHold checks that before shard 0 goes, the other region has the whole of a copied registry, and nothing is entered any more.
+func checkHold(t *testing.T, a, b *cluster) {
 	here := a.nodes[0].node.local.Get(0)
 	release, err := a.nodes[0].node.owners.Shard(0).Hold(t.Context(), "b")
 	if err != nil {
@@ -113,7 +124,14 @@ func TestTheRegistryIsHandedOver(t *testing.T) {
 		t.Errorf("an entry while the registry is handed over: %v, %d entries", err, got)
 	}
 	release()
+}
 
+func testHandingOver(t *testing.T, regions []*cluster, copied bool) {
+	a := regions[0]
+	a.apply(0, toyJob)
+	if copied {
+		checkHold(t, a, regions[1])
+	}
 	var entering sync.WaitGroup
 	entered := make(chan struct{})
 	for _, c := range regions {
@@ -151,13 +169,14 @@ func TestTheRegistryIsHandedOver(t *testing.T) {
 	}
 }
 
-// A region is lost before the other has taken a job that it had acknowledged. When it is back the job is
-// in both, if the new owner has entered nothing since; else it is in neither, nor is anything left of it.
-func TestALostOwnersLastJobEndsUpInBothRegionsOrInNeither(t *testing.T) {
-	t.Parallel()
-	regions := newClusters(t, 1, 2, "a", "b")
+// A region is lost before the other has taken a job that it had acknowledged. When it is back the job is in both. A copied registry
+// loses it if the new owner has entered anything since, and then nothing is left of it.
+func TestALostOwnersLastJobEndsUpInBothRegions(t *testing.T) {
+	inBothCatalogFormats(t, 2, testLostOwner)
+}
+
+func testLostOwner(t *testing.T, regions []*cluster, copied bool) {
 	a, b := regions[0], regions[1]
-	owns(t, a, 0, "a", "a", "b")
 	named := func(name string) string { return strings.Replace(toyJob, "name: toy", "name: "+name, 1) }
 	a.apply(0, named("first"))
 	jobs := func(want ...string) {
@@ -177,14 +196,18 @@ func TestALostOwnersLastJobEndsUpInBothRegionsOrInNeither(t *testing.T) {
 			})
 		}
 	}
+	last := []string{"first", "kept", "lost", "next"}
+	if copied {
+		last = []string{"first", "kept", "next"}
+	}
+	jobs("first")
 	for _, x := range []struct {
 		lost, next string
 		want       []string
 	}{
 		{"kept", "", []string{"first", "kept"}},
-		{"lost", "next", []string{"first", "kept", "next"}},
+		{"lost", "next", last},
 	} {
-		jobs(x.want[:len(x.want)-1]...)
 		b.stop(0)
 		a.apply(0, named(x.lost))
 		a.stop(0)

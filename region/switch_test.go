@@ -22,7 +22,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // untrimmedLogs have lost no record.
@@ -36,7 +38,7 @@ func (l untrimmedLogs) Spans(ctx context.Context, topics ...string) (map[log.Par
 	return spans, err
 }
 
-// gate is a node's gRPC port, which nobody reaches while it is shut. A region pulls the registry, so it hears nothing of one whose gate is shut.
+// gate is a node's gRPC port, which nobody reaches while it is shut.
 type gate struct {
 	net.Listener
 	mu    sync.Mutex
@@ -72,6 +74,48 @@ func (g *gate) set(shut bool) {
 	}
 }
 
+// newPairAt starts the regions a and b with one node each, behind gates that are open, and returns when a format is in force. They
+// stay at that format.
+func newPairAt(t *testing.T, inForce uint32, shards int, adjust func(*Options)) ([]*cluster, map[string]*gate) {
+	t.Helper()
+	gates := map[string]*gate{}
+	regions := newClustersWith(t, 1, shards, func(o *Options) {
+		adjust(o)
+		if o.Listeners.GRPC != nil { // regions raise their format once they have met
+			gates[o.Config.Region] = &gate{Listener: o.Listeners.GRPC, shut: true}
+			o.Listeners.GRPC = gates[o.Config.Region]
+		}
+	}, "a", "b")
+	for _, c := range regions {
+		r := c.nodes[0].node.env.Router
+		until(t, "the format that "+c.config.Region+" begins at", func(ctx context.Context) error {
+			kept := r.State(0).Note("beginning")
+			if kept.Revision == 0 {
+				return errors.New("the region is not founded yet")
+			}
+			value := fmt.Appendf(nil, `{"version":1,"begins":%d,"given":1}`, inForce)
+			res, err := r.Propose(ctx, 0, &shard.Note{Name: "beginning", Revision: kept.Revision, Value: value})
+			if err == nil && !res.Code.Accepted() {
+				err = fmt.Errorf("%v: %s", res.Code, res.Reason)
+			}
+			return err
+		})
+	}
+	for _, g := range gates {
+		g.set(false)
+	}
+	owns(t, regions[0], 0, "a", "a", "b")
+	for _, c := range regions {
+		until(t, "the format in "+c.config.Region, func(context.Context) error {
+			if !lists.All(c.nodes[0].node.local.All(), func(r *replica.Replica) bool { return r.State().Format == inForce }) {
+				return errors.New("it is another")
+			}
+			return nil
+		})
+	}
+	return regions, gates
+}
+
 // switchRig is the toy job with a replay, in the regions a and b. Its first generation counts each record under the key "old", and
 // its second under "new".
 type switchRig struct {
@@ -81,22 +125,17 @@ type switchRig struct {
 	feeds [2][]*feed // by generation, then by region
 }
 
-func newSwitchRig(t *testing.T) *switchRig {
+func newSwitchRig(t *testing.T) *switchRig { return newSwitchRigAt(t, shard.Format) }
+
+func newSwitchRigAt(t *testing.T, inForce uint32) *switchRig {
 	t.Helper()
-	r := &switchRig{t: t, gates: map[string]*gate{}}
-	regions := newClustersWith(t, 1, 2, func(o *Options) {
+	r := &switchRig{t: t}
+	var regions []*cluster
+	regions, r.gates = newPairAt(t, inForce, 2, func(o *Options) {
 		o.Parts.Logs.(*fakeLogs).partitions.Store(1)
 		o.Parts.Logs, o.StallAfter = untrimmedLogs{o.Parts.Logs}, 250*time.Millisecond
-		if o.Listeners.GRPC != nil {
-			r.gates[o.Config.Region] = &gate{Listener: o.Listeners.GRPC}
-			o.Listeners.GRPC = r.gates[o.Config.Region]
-		}
-	}, "a", "b")
+	})
 	r.a, r.b = regions[0], regions[1]
-	owns(t, r.a, 0, "a", "a", "b")
-	for _, c := range regions {
-		c.raise(format.Lineages)
-	}
 	r.a.apply(0, toyJob+"retention: 1m\n")
 	until(t, "replay", func(ctx context.Context) error {
 		_, err := watershedv1.NewLifecycleServiceClient(r.a.conn(0)).Replay(ctx, &watershedv1.ReplayRequest{Name: "toy", FromMs: new(int64(crdt.MinTime)),
@@ -188,18 +227,30 @@ func (r *switchRig) hold(ctx context.Context) (registry.Lineage, error) {
 	})
 }
 
-// cutWhileHolding has a decide a switch, of which b hears only the hold. On a slow machine a may give up first; then it begins again.
+// holdBoth enters a hold that b knows of, although a can't reach b any more.
+func (r *switchRig) holdBoth(ctx context.Context) error {
+	r.gates["a"].set(true)
+	r.gates["b"].set(true)
+	held, err := r.hold(ctx)
+	if err != nil {
+		return err
+	}
+	reg := r.a.nodes[0].node.env.Router.State(0).Registry()
+	if _, err := r.b.nodes[0].node.env.Router.Propose(ctx, 0, &registry.Merge{Entries: reg.All()[:reg.PositionOf(held.At)]}); err != nil {
+		return err
+	}
+	r.await(r.b, "the hold", func(l registry.Lineage) bool { return l.At == held.At })
+	return nil
+}
+
+// cutWhileHolding has a decide a switch. b gets the outcome, but does not hear that it is confirmed, since a gets no acknowledgement.
+// On a slow machine a may give up first; then it begins again.
 func (r *switchRig) cutWhileHolding() {
 	r.t.Helper()
 	until(r.t, "a cut during the hold", func(ctx context.Context) error {
-		r.gates["a"].set(false)
-		r.gates["b"].set(true)
-		held, err := r.hold(ctx)
-		if err != nil {
+		if err := r.holdBoth(ctx); err != nil {
 			return err
 		}
-		r.await(r.b, "the hold", func(l registry.Lineage) bool { return !registry.Earlier(l.At, held.At) })
-		r.gates["a"].set(true)
 		r.gates["b"].set(false)
 		r.await(r.a, "the end of the hold", func(l registry.Lineage) bool { return l.Hold == nil })
 		if len(r.lineage(r.a).Timeline) == 1 {
@@ -300,8 +351,9 @@ func TestARegionThatTakesOverTheRegistryEndsAHold(t *testing.T) {
 	r.readBoth(500, 1500)
 	r.closed(r.a, "old")
 	r.closed(r.b, "old")
-	r.cutWhileHolding()
+	until(t, "the hold", r.holdBoth)
 	r.a.stop(0)
+	r.gates["b"].set(false)
 	r.b.force(0)
 	r.await(r.b, "the end of the hold", unswitched)
 	r.a.start(0, Listeners{})
@@ -310,9 +362,9 @@ func TestARegionThatTakesOverTheRegistryEndsAHold(t *testing.T) {
 	r.closed(r.a, "old", "old")
 }
 
-func TestASwitchThatASuccessorNeverHeardOfIsUndone(t *testing.T) {
-	t.Parallel()
-	r := newSwitchRig(t)
+// switchAloneAndForce has a switch while b is down, and b take over by force while a is down.
+func (r *switchRig) switchAloneAndForce() {
+	t := r.t
 	r.readBoth(500, 1500)
 	r.closed(r.a, "old")
 	r.closed(r.b, "old")
@@ -325,7 +377,6 @@ func TestASwitchThatASuccessorNeverHeardOfIsUndone(t *testing.T) {
 		}
 		return nil
 	})
-	before := r.lineage(r.b).At
 	r.b.stop(0)
 	out := r.must(r.a, &watershedv1.SwitchRequest{To: "toy-v2", Without: []string{"b"}})
 	if out.GetAfterMs() != 1000 || !slices.Equal(out.GetMissing(), []string{"b"}) {
@@ -334,6 +385,24 @@ func TestASwitchThatASuccessorNeverHeardOfIsUndone(t *testing.T) {
 	r.a.stop(0)
 	r.b.start(0, Listeners{})
 	r.b.force(0)
+}
+
+func TestASwitchThatAForcedSuccessorNeverHeardOfStands(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRig(t)
+	r.switchAloneAndForce()
+	r.a.start(0, Listeners{})
+	r.await(r.b, "the timeline of a", func(l registry.Lineage) bool { return l.Serving().Number == 2 })
+	r.readBoth(2500)
+	r.closed(r.a, "old", "new")
+	r.closed(r.b, "old", "new")
+}
+
+func TestBeforeFormat19ASwitchThatASuccessorNeverHeardOfIsUndone(t *testing.T) {
+	t.Parallel()
+	r := newSwitchRigAt(t, format.Catalog-1)
+	before := r.lineage(r.a).At
+	r.switchAloneAndForce()
 	r.await(r.b, "the timeline, entered again", func(l registry.Lineage) bool { return registry.Earlier(before, l.At) })
 	r.a.start(0, Listeners{})
 	r.await(r.a, "the timeline of b", unswitched)
@@ -363,7 +432,7 @@ func TestARegionReportsOnlyWhenEveryShardHasTheVeryEntry(t *testing.T) {
 		t.Fatalf("%v, %v", out, err)
 	}
 	other := l.Clone()
-	other.At = registry.GenerationOf(1<<40, 1)
+	other.At = registry.GenerationOf(1<<63, 1)
 	until(t, "tell one shard of another entry", func(ctx context.Context) error {
 		_, err := node.env.Router.Propose(ctx, 1, &registry.TellLineages{At: other.At, Lineages: []registry.Lineage{other}})
 		return err

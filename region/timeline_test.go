@@ -240,7 +240,7 @@ func TestANodeAndAShardAnswerOnlyFromOneTimeline(t *testing.T) {
 
 	// A shard that never hears of the next switch, since it takes what it has for later.
 	r := w.nodes[0].node.env.Router
-	stuck := &registry.TellLineages{At: registry.GenerationOf(1<<60, 1), Lineages: r.State(0).Registry().Lineages()}
+	stuck := &registry.TellLineages{At: registry.GenerationOf(1<<63, 1), Lineages: r.State(0).Registry().Lineages()}
 	until(t, "a tell", func(ctx context.Context) error { _, err := r.Propose(ctx, 1, stuck); return err })
 	w.give(0, crdt.MinTime, w.next[0])
 	until(t, "the shard to refuse", func(ctx context.Context) error {
