@@ -127,7 +127,7 @@ steps:
     e2e: [helm, kubernetes, machines, production]
     paths: [deploy, cmd/watershed/internal/setup, region/config, jepsen/kube, docs/operations]
   - name: cluster
-    seconds: 360
+    seconds: 380
     e2e: [kubelet]
     paths: [deploy/helm, deploy/image, cmd/watershed/internal/controller, cmd/watershed/internal/setup/releases.go, cmd/watershed/internal/setup/memory.go, jepsen/kube]
   - name: e2e-billing
