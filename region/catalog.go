@@ -17,7 +17,7 @@ func (n *Node) leadCatalog(first *replica.Replica, leads *coordinator.Coordinato
 	first.Lead(func(ctx context.Context) { n.server.RecordCutovers(ctx, first.Changed) })
 	if !n.o.Config.Witness() {
 		first.Lead(n.server.Autoscaler.Run)
-		first.Lead(func(ctx context.Context) { n.server.Workflows.KeepPurging(ctx, first.Reconfigured) })
+		first.Lead(func(ctx context.Context) { n.server.Workflows.KeepAgreeing(ctx, first.Reconfigured) })
 	}
 }
 

@@ -109,5 +109,5 @@ func TestAShardElsewhereKeepsADeletedJobUntilThePurgeAndGetsItBack(t *testing.T)
 	enter(before, &registry.JobDelete{Epoch: 1, Name: j.Name}, 0, 1)
 	enter(before, &registry.JobApply{Epoch: 2, Name: j.Name, File: jobFile("retention: 2h\n"), Meaning: j.Meaning()}, 1, 0)
 	enter(f.c.registry(), &registry.JobDelete{Epoch: 2, Name: j.Name}, 0, 1)
-	enter(f.c.registry(), &registry.Purge{Epoch: 2, IDs: f.c.registry().Purgeable()}, 0, 0)
+	enter(f.c.registry(), &registry.Agree{Epoch: 2, Agreement: f.c.registry().Unagreed()}, 0, 0)
 }

@@ -2,9 +2,7 @@ package owner
 
 import (
 	"context"
-	"slices"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 )
 
@@ -19,8 +17,6 @@ type Standing struct {
 	// Bypasses says that nobody can be elected without the owner, and that its log takes no entries while the other region is silent:
 	// it has not confirmed the owner since its start, or too many entries wait for it.
 	Bypasses bool
-	// Alone says that a region with data is not in touch with the owner.
-	Alone bool
 }
 
 // Standing returns that of this node.
@@ -37,9 +33,6 @@ func (s *Shard) Standing() Standing {
 	}
 	_, out.Epoch = state.Owner()
 	out.Writes = s.serves(state)
-	out.Alone = slices.ContainsFunc(st.Members(s.o.Replica.Config()), func(r crdt.RegionID) bool {
-		return r != s.o.Replica.Config().Self && !state.InTouch(string(r), now)
-	})
 	if !state.CannotBeOutvoted() {
 		return out
 	}

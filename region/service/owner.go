@@ -18,7 +18,6 @@ import (
 	"github.com/watershed-db/watershed/processor/apivalue"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/workflow"
@@ -155,29 +154,6 @@ func (s *Server) Ledger(ctx context.Context, id keyspace.ShardID, in *watershedv
 			return out, nil
 		}
 	}
-}
-
-// versionConflicts lists the versions of jobs and tables that a fork has set aside, as far as a request asks for them.
-func (s *Server) versionConflicts(r *registry.Registry, in *watershedv1.ConflictsRequest) (list []*watershedv1.Conflict) {
-	for _, c := range r.Conflicts() {
-		id := workflow.VersionConflictID(c.ID)
-		x := &watershedv1.Conflict{
-			Id: id.String(), Regions: []string{s.o.Region}, Operation: workflow.CatalogOperation,
-			Key:   &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: c.Subject}},
-			Epoch: uint64(id.EntryID.Epoch), Position: uint64(id.EntryID.Position), ByEpoch: registry.EpochOf(c.By),
-			ValueBytes: uint64(len(c.Description)), Settled: c.Discarded, Reason: c.Reason,
-		}
-		switch in.GetId() {
-		case x.Id:
-			x.Value = []byte(c.Description)
-			list = append(list, x)
-		case "":
-			if !c.Discarded || in.GetSettled() {
-				list = append(list, x)
-			}
-		}
-	}
-	return list
 }
 
 func (s *Server) toConflict(id keyspace.ShardID, c ownedtable.Conflict, whole bool) (*watershedv1.Conflict, error) {

@@ -123,7 +123,7 @@ func (r *Registrar) decide(ctx context.Context, sent shard.Command, standing own
 	}
 	c := sent.(registry.Command)
 	c.Raise(uint64(standing.Epoch))
-	writer := registry.Writer{Nonce: rand.Uint32(), Alone: standing.Alone}
+	writer := registry.Writer{Nonce: rand.Uint32()}
 	entries, about, err := writer.Decide(c, r.o.Replica.State().Registry(), r.o.Replica.Config().Deployment())
 	if same, ok := errors.AsType[registry.NoChange](err); ok {
 		return shard.Result{Code: shard.Duplicate, Reason: same.Reason, Generation: about}, nil

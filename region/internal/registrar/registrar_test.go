@@ -169,7 +169,7 @@ func TestAnOwnerWithoutALeaseChangesNothing(t *testing.T) {
 
 func TestEntriesThatTheLogLacksAreOfferedToTheOwner(t *testing.T) {
 	a, b := newRegions(t)
-	a.standing = owner.Standing{Bypasses: true, Alone: true}
+	a.standing = owner.Standing{Bypasses: true}
 	a.mustEnter("west", shard.Applied)
 	b.takeOver(a)
 	b.mustEnter("east", shard.Applied)

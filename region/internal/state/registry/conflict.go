@@ -16,12 +16,12 @@ const maxReason = 1 << 10
 // Conflict is a version of a job or table that does not stand, because the other side of a fork has changed it too. Shards keep its
 // state until an operator discards it.
 type Conflict struct {
-	ID          crdt.GenerationID // of its last entry
-	Subject     string            // such as "job sales"
-	Description string            // its files
-	By          crdt.GenerationID // the last entry of the version that stands
-	Discarded   bool
-	Reason      string // why
+	ID        crdt.GenerationID // of its last entry
+	Subject   string            // such as "job sales"
+	Version   *Registry         // has only that job or table, unless the version deletes it
+	By        crdt.GenerationID // the last entry of the version that stands
+	Discarded bool
+	Reason    string // why
 
 	uses    []crdt.GenerationID // its generations, or its table
 	lacking bool                // one of them was purged
@@ -29,7 +29,7 @@ type Conflict struct {
 
 func conflictOf(s subject, v, winner *version) Conflict {
 	tip := v.tip()
-	c := Conflict{ID: tip.ID(), Subject: string(s), Description: v.describe(), By: winner.tip().ID(), uses: v.uses, lacking: v.lacking}
+	c := Conflict{ID: tip.ID(), Subject: string(s), Version: v.result, By: winner.tip().ID(), uses: v.uses, lacking: v.lacking}
 	if tip.Op == VersionDiscarded {
 		c.ID, c.Discarded, c.Reason = tip.Follows, true, string(tip.File)
 	}
@@ -93,7 +93,6 @@ func (c *SettleConflict) Entry(r *Registry, _ Deployment) (Entry, error) {
 	}
 	e := r.Next(c.Epoch, VersionChosen)
 	e.Name, e.Follows = x.Subject, x.ID
-	e.Alone = false // so it outranks all that its operator knew of
 	if c.Discard {
 		e.Op, e.File = VersionDiscarded, []byte(c.Reason)
 	}

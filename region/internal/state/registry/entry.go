@@ -46,7 +46,6 @@ type Entry struct {
 	Position uint64 // in this registry, from 1 without gaps. It rises when an entry with a lower id is merged
 	// Follows is the entry whose version of a job or table this one changes. It is zero for the first, and for other entries.
 	Follows crdt.GenerationID
-	Alone   bool // its owner was not in touch with every region
 
 	Op         EntryOp
 	Generation crdt.GenerationID // which one it is about, or which table by the bytes of its id

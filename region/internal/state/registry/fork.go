@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/zeebo/xxh3"
 
@@ -40,31 +39,53 @@ type version struct {
 	entries []Entry             // from the first
 	states  []xxh3.Uint128      // a hash of the job or table before the first entry, and after each
 	result  *Registry           // of the entries alone
-	shared  crdt.GenerationID   // its last entry that was not written Alone
+	shared  crdt.GenerationID   // its last entry that all regions have had, or that an operator has chosen
 	lacking bool                // a generation or table of it was purged
 	uses    []crdt.GenerationID // its live generations, or its table
 }
 
 func (v *version) tip() Entry { return v.entries[len(v.entries)-1] }
 
+// history is a set of entries, and what their agreements say.
+type history struct {
+	byID           map[crdt.GenerationID]Entry
+	agreed, purged map[crdt.GenerationID]bool
+}
+
+func historyOf(all []Entry) history {
+	h := history{make(map[crdt.GenerationID]Entry, len(all)), map[crdt.GenerationID]bool{}, map[crdt.GenerationID]bool{}}
+	for _, e := range all {
+		h.byID[e.ID()] = e
+		a := e.agreement()
+		for _, id := range a.Versions {
+			h.agreed[id] = true
+		}
+		for _, id := range a.Purged {
+			h.purged[id] = true
+		}
+	}
+	return h
+}
+
 // versionAt returns the version that ends with an entry.
-func versionAt(tip Entry, byID map[crdt.GenerationID]Entry, purged map[crdt.GenerationID]bool) *version {
+func (h history) versionAt(tip Entry) *version {
 	v := &version{result: New()}
-	for e, ok := tip, true; ok; e, ok = byID[e.Follows] {
+	for e, ok := tip, true; ok; e, ok = h.byID[e.Follows] {
 		v.entries = append(v.entries, e)
 	}
 	slices.Reverse(v.entries)
 	v.states = append(v.states, v.result.state())
 	for _, e := range v.entries {
+		e.Position = v.result.Position() + 1
 		v.result.Enter(e)
 		v.states = append(v.states, v.result.state())
-		if !e.Alone {
+		if h.agreed[e.ID()] || e.Op == VersionChosen {
 			v.shared = e.ID()
 		}
 	}
 	for _, e := range slices.Concat(v.result.Jobs(), v.result.Tables()) {
 		v.uses = append(v.uses, e.Generation)
-		v.lacking = v.lacking || purged[e.Generation]
+		v.lacking = v.lacking || h.purged[e.Generation]
 	}
 	return v
 }
@@ -106,13 +127,9 @@ type forks struct {
 }
 
 func findForks(all []Entry) forks {
-	byID := make(map[crdt.GenerationID]Entry, len(all))
-	followed, purged := map[crdt.GenerationID]bool{}, map[crdt.GenerationID]bool{}
+	followed := map[crdt.GenerationID]bool{}
 	for _, e := range all {
-		byID[e.ID()], followed[e.Follows] = e, true
-		for _, id := range e.purges() {
-			purged[id] = true
-		}
+		followed[e.Follows] = true
 	}
 	tips := map[subject][]Entry{}
 	for _, e := range all {
@@ -121,10 +138,11 @@ func findForks(all []Entry) forks {
 		}
 	}
 
+	h := historyOf(all)
 	f := forks{subjects: map[subject]bool{}, standing: map[crdt.GenerationID]bool{}}
 	for s, list := range tips {
 		if len(list) > 1 {
-			f.resolve(s, lists.Map(list, func(tip Entry) *version { return versionAt(tip, byID, purged) }))
+			f.resolve(s, lists.Map(list, h.versionAt))
 		}
 	}
 	slices.SortFunc(f.conflicts, func(a, b Conflict) int { return compareIDs(a.ID, b.ID) })
@@ -142,28 +160,4 @@ func (f *forks) resolve(s subject, versions []*version) {
 			f.conflicts = append(f.conflicts, conflictOf(s, v, winner))
 		}
 	}
-}
-
-// describe says what a version is, for an operator who chooses between two.
-func (v *version) describe() string {
-	if len(v.uses) == 0 {
-		return "deleted"
-	}
-	var b strings.Builder
-	for _, e := range v.result.Tables() {
-		b.Write(e.File)
-	}
-	for _, e := range v.result.Jobs() {
-		l := v.result.LineageOf(e)
-		g, _ := l.Generation(e.Generation)
-		b.WriteString("# " + g.Label())
-		if l.Serving().ID == g.ID {
-			b.WriteString(", serving")
-		}
-		if g.Rate == 0 {
-			b.WriteString(", paused")
-		}
-		b.WriteString("\n" + strings.TrimSuffix(string(e.File), "\n") + "\n")
-	}
-	return b.String()
 }

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -21,7 +20,6 @@ type side struct {
 	*Registry
 	t      *testing.T
 	epoch  uint64
-	alone  bool
 	random *rand.Rand
 }
 
@@ -29,9 +27,8 @@ func newSide(t *testing.T) *side {
 	return &side{Registry: New(), t: t, epoch: 1<<16 | 1, random: rand.New(rand.NewPCG(1, 2))}
 }
 
-// fork returns another owner with the same entries. Both are alone from then on.
+// fork returns another owner with the same entries.
 func (s *side) fork(epoch uint64) *side {
-	s.alone = true
 	other := *s
 	other.epoch = epoch
 	return &other
@@ -39,7 +36,7 @@ func (s *side) fork(epoch uint64) *side {
 
 func (s *side) try(c Command) (crdt.GenerationID, error) {
 	c.Raise(s.epoch)
-	entries, about, err := Writer{Nonce: s.random.Uint32(), Alone: s.alone}.Decide(c, s.Registry, Deployment{Shards: deployedShards})
+	entries, about, err := Writer{Nonce: s.random.Uint32()}.Decide(c, s.Registry, Deployment{Shards: deployedShards})
 	s.take(entries)
 	return about, err
 }
@@ -67,7 +64,6 @@ func (s *side) take(entries []Entry) {
 func meet(a, b *side) {
 	a.take(b.All())
 	b.take(a.All())
-	a.alone, b.alone = false, false
 }
 
 func applying(name, file string) *JobApply { return &JobApply{Name: name, File: []byte(file)} }
@@ -137,18 +133,18 @@ func TestOfTwoVersionsOneStandsAndTheOtherKeepsItsState(t *testing.T) {
 	lost, won := us.must(applying("sales", "us")), eu.must(applying("sales", "eu"))
 	meet(us, eu)
 	c := us.onlyConflict()
-	if us.file("sales") != "eu" || c.Subject != "job sales" || !strings.Contains(c.Description, "us") {
+	if us.file("sales") != "eu" || c.Subject != "job sales" || string(c.Version.Jobs()[0].File) != "us" {
 		t.Fatalf("%q stands beside %+v", us.file("sales"), c)
 	}
-	if shelved := us.Shelved(JobAdded); len(shelved) != 1 || shelved[0].Generation != lost || us.Gone(lost, "sales") || len(us.Purgeable()) > 0 {
-		t.Fatalf("shelved are %+v, and purgeable %x", shelved, us.Purgeable())
+	if shelved := us.Shelved(JobAdded); len(shelved) != 1 || shelved[0].Generation != lost || us.Gone(lost, "sales") || len(us.Unagreed().Purged) > 0 {
+		t.Fatalf("shelved are %+v, and purgeable %x", shelved, us.Unagreed().Purged)
 	}
 
 	eu.must(&SettleConflict{ID: c.ID})
 	if _, err := eu.try(&SettleConflict{ID: c.ID}); !errors.As(err, new(NoChange)) {
 		t.Errorf("chosen again: %v", err)
 	}
-	if c = eu.onlyConflict(); eu.file("sales") != "us" || eu.Gone(won, "sales") || len(eu.Purgeable()) > 0 {
+	if c = eu.onlyConflict(); eu.file("sales") != "us" || eu.Gone(won, "sales") || len(eu.Unagreed().Purged) > 0 {
 		t.Fatalf("after the choice %q stands beside %+v", eu.file("sales"), c)
 	}
 
@@ -156,7 +152,7 @@ func TestOfTwoVersionsOneStandsAndTheOtherKeepsItsState(t *testing.T) {
 	if c, _ = eu.Conflict(c.ID); eu.file("sales") != "us" || c.Reason != "tried" || len(eu.OpenConflicts()) > 0 || eu.Gone(won, "sales") {
 		t.Fatalf("after discarding %q stands beside %+v", eu.file("sales"), c)
 	}
-	eu.must(&Purge{IDs: eu.Purgeable()})
+	eu.must(&Agree{Agreement: eu.Unagreed()})
 	if !eu.Gone(won, "sales") || eu.Gone(lost, "sales") {
 		t.Error("the purge has not dropped just the discarded version")
 	}
@@ -167,11 +163,12 @@ func TestOldDisksDoNotUndoWhatAllRegionsHaveRun(t *testing.T) {
 		eu := newSide(t)
 		first := eu.must(applying("sales", "1"))
 		old := eu.fork(9<<16 | 1)
-		eu.alone = purged // the purge alone must decide it
 		second := eu.replace("sales", "2")
-		if purged {
-			eu.must(&Purge{IDs: []crdt.GenerationID{first}})
+		agreement := Agreement{Versions: eu.Unagreed().Versions}
+		if purged { // that alone must decide it
+			agreement = Agreement{Purged: []crdt.GenerationID{first}}
 		}
+		eu.must(&Agree{Agreement: agreement})
 		old.must(old.pausing("sales"))
 		meet(old, eu)
 		if serving, _ := old.Serving("sales"); serving.Generation != second || old.Gone(first, "sales") != purged {
@@ -180,6 +177,18 @@ func TestOldDisksDoNotUndoWhatAllRegionsHaveRun(t *testing.T) {
 		if _, err := eu.try(&SettleConflict{ID: eu.onlyConflict().ID}); (err != nil) != purged {
 			t.Errorf("purged %v: choosing the old version: %v", purged, err)
 		}
+	}
+}
+
+func TestTheLaterOwnersVersionStandsUnlessAllRegionsHadTheOther(t *testing.T) {
+	us := newSide(t)
+	us.must(applying("sales", "1"))
+	us.must(&Agree{Agreement: us.Unagreed()})
+	eu := us.fork(2<<16 | 2)
+	us.replace("sales", "us")
+	eu.must(applying("sales", "eu"))
+	if meet(us, eu); us.file("sales") != "eu" {
+		t.Errorf("the version of %s stands", us.file("sales"))
 	}
 }
 
@@ -205,7 +214,7 @@ func TestOnlyAPurgeDropsWhatWasDeleted(t *testing.T) {
 	if _, live := s.Serving("sales"); live || s.Gone(job, "sales") || s.Gone(elsewhere, "other") || len(s.GoneTables()) > 0 {
 		t.Fatal("something is gone before the purge")
 	}
-	s.must(&Purge{IDs: s.Purgeable()})
+	s.must(&Agree{Agreement: s.Unagreed()})
 	if !s.Gone(job, "sales") || s.Gone(elsewhere, "other") || !slices.Equal(s.GoneTables(), []crdt.GenerationID{hits}) {
 		t.Error("the purge has not dropped just what was deleted")
 	}
@@ -266,7 +275,7 @@ func (s *side) anyCommand() Command {
 	case n == 7 && len(s.Conflicts()) > 0:
 		return &SettleConflict{ID: s.Conflicts()[s.random.IntN(len(s.Conflicts()))].ID, Discard: s.random.IntN(2) == 0}
 	}
-	return &Purge{}
+	return &Agree{}
 }
 
 func TestARegistryIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
@@ -285,10 +294,9 @@ func TestARegistryIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
 				if lists.All(sides, func(x *side) bool {
 					return s.Holds(x.Fingerprint(x.Position()), x.Position()) && x.Position() == s.Position()
 				}) {
-					_, _ = s.try(&Purge{IDs: s.Purgeable()})
+					_, _ = s.try(&Agree{Agreement: s.Unagreed()})
 				}
 			default:
-				s.alone = first.random.IntN(2) == 0
 				_, _ = s.try(s.anyCommand())
 			}
 			after, stamps := told(s.Registry)
@@ -309,7 +317,7 @@ func TestARegistryIsAFunctionOfItsEntriesThroughRandomForks(t *testing.T) {
 		}
 		for _, c := range loaded.OpenConflicts() {
 			conflicts++
-			if slices.ContainsFunc(c.uses, func(id crdt.GenerationID) bool { return slices.Contains(loaded.Purgeable(), id) }) {
+			if slices.ContainsFunc(c.uses, func(id crdt.GenerationID) bool { return slices.Contains(loaded.Unagreed().Purged, id) }) {
 				t.Fatalf("seed %d: the state of %+v may be purged", seed, c)
 			}
 		}

@@ -40,7 +40,7 @@ func (e Entry) displaced() bool { return e.Serial != 0 && e.Serial != e.Position
 
 // linked returns a copied entry as one that can be merged. tip is the entry before it about the same subject.
 func linked(e Entry, tip crdt.GenerationID) Entry {
-	e.Serial, e.Follows, e.Alone = e.Position, tip, true
+	e.Serial, e.Follows = e.Position, tip
 	return e
 }
 

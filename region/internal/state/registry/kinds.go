@@ -23,7 +23,7 @@ var Commands = []CommandKind{
 	{Kind: Kind{171, format.Absence, "set_defaults"}, New: newCommand[SetDefaults]},
 	{Kind: Kind{176, format.Undo, "job_undo"}, New: newCommand[JobUndo]},
 	{Kind: Kind{190, format.Completion, "job_batch"}, New: newCommand[JobBatch], Grows: true},
-	{Kind: Kind{200, format.Catalog, "purge"}, New: newCommand[Purge]},
+	{Kind: Kind{200, format.Catalog, "agree"}, New: newCommand[Agree]},
 	{Kind: Kind{201, format.Catalog, "settle_conflict"}, New: newCommand[SettleConflict]},
 }
 
@@ -48,7 +48,7 @@ const (
 	JobSet           // it has only a Lineage
 	DefaultsSet      // File is the encoded Defaults
 	BatchBegun       // File is the number of its Followers
-	Purged           // File lists the ids of generations and tables
+	Agreed           // File is the encoded Agreement
 	VersionChosen    // the version that it Follows is to stand; Name is the subject
 	VersionDiscarded // the version that it Follows is given up; Name is the subject, and File the reason
 )
@@ -69,7 +69,7 @@ var ops = map[EntryOp]opRule{
 	DefaultsSet:    {format: format.Absence, enter: (*Registry).enterDefaults, value: func(r *Reader) { r.defaults() }, noun: "defaults for jobs"},
 	BatchBegun:     {format: format.Completion, enter: func(*Registry, Entry) {}, value: func(r *Reader) { r.UvarintTo(maxBatchJobs) }, noun: "a batch of jobs"},
 
-	Purged:           {format: format.Catalog, enter: (*Registry).enterPurge, value: func(r *Reader) { r.IDs() }, noun: "a purge"},
+	Agreed:           {format: format.Catalog, enter: (*Registry).enterAgreement, value: func(r *Reader) { r.agreement() }, noun: "an agreement"},
 	VersionChosen:    {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
 	VersionDiscarded: {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
 }

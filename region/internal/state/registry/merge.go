@@ -43,16 +43,16 @@ func Merges(entries []Entry) (list []Merge) {
 
 // AppendLinked appends an entry with its id and what it follows. Its position is no part of that.
 func (e Entry) AppendLinked(b []byte) []byte {
-	b = wire.AppendBool(append(binary.AppendUvarint(b, e.Serial), e.Follows[:]...), e.Alone)
+	b = append(binary.AppendUvarint(b, e.Serial), e.Follows[:]...)
 	e.Position = 0
 	return e.AppendTo(b)
 }
 
 // LinkedEntry decodes what AppendLinked wrote. The entry shares the buffer's bytes.
 func (r *Reader) LinkedEntry() Entry {
-	serial, follows, alone := r.Uvarint(), r.Take16(), r.Bool()
+	serial, follows := r.Uvarint(), r.Take16()
 	e := r.Entry()
-	e.Serial, e.Follows, e.Alone = serial, follows, alone
+	e.Serial, e.Follows = serial, follows
 	if r.Err == nil && (serial == 0 || e.Position != 0 || compareOrder(follows, e.ID()) >= 0) {
 		r.Fail("registry entry %x at position %d, which follows %x", e.ID(), e.Position, follows)
 	}
@@ -107,7 +107,7 @@ func (r *Registry) endsWith(e Entry) bool {
 }
 
 func (r *Registry) bearsOnForks(e Entry) bool {
-	return r.forked[e.subject()] || e.Op == Purged && len(r.forked) > 0
+	return r.forked[e.subject()] || e.Op == Agreed && len(r.forked) > 0
 }
 
 // rebuilt applies all entries and some more in order, except those of versions that don't stand.

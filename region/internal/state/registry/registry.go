@@ -61,6 +61,7 @@ type Registry struct {
 	changed          map[EntryOp]crdt.GenerationID // the stamp of the last entry since then with each op
 
 	tips      map[subject]crdt.GenerationID // the last entry of the version that stands
+	agreed    map[crdt.GenerationID]bool    // see Agreement.Versions
 	forked    map[subject]bool              // never changed once the registry is built
 	conflicts []Conflict                    // likewise
 
@@ -76,7 +77,7 @@ func New() *Registry {
 	return &Registry{live: map[string]Entry{}, decided: map[crdt.GenerationID][]Decided{}, stopped: map[crdt.GenerationID][]Stopped{},
 		tables: map[string]Entry{}, regions: map[crdt.RegionID]Stage{}, seals: map[crdt.Source]*Seal{},
 		changed: map[EntryOp]crdt.GenerationID{}, tips: map[subject]crdt.GenerationID{}, forked: map[subject]bool{},
-		shelved: map[crdt.GenerationID]bool{}, purged: map[crdt.GenerationID]bool{}}
+		agreed: map[crdt.GenerationID]bool{}, shelved: map[crdt.GenerationID]bool{}, purged: map[crdt.GenerationID]bool{}}
 }
 
 // Position returns the position of the last entry, 0 before the first.
@@ -152,7 +153,7 @@ func (r *Registry) Clone() *Registry {
 	c.entries, c.sums = slices.Clip(r.entries), slices.Clip(r.sums)
 	c.live, c.tables, c.regions, c.seals = maps.Clone(r.live), maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals)
 	c.decided, c.stopped = maps.Clone(r.decided), maps.Clone(r.stopped)
-	c.changed, c.tips = maps.Clone(r.changed), maps.Clone(r.tips)
+	c.changed, c.tips, c.agreed = maps.Clone(r.changed), maps.Clone(r.tips), maps.Clone(r.agreed)
 	c.shelved, c.purged = maps.Clone(r.shelved), maps.Clone(r.purged)
 	return &c
 }

@@ -20,14 +20,12 @@ func EpochOf(id [16]byte) uint64 { return binary.BigEndian.Uint64(id[:]) &^ draw
 // Writer is what the owner adds to the entries of one command.
 type Writer struct {
 	Nonce uint32 // random, since an owner on old disks uses epochs and positions again
-	Alone bool   // see Entry.Alone
 }
 
 // draw gives an entry an id above last.
 func (w *Writer) draw(e *Entry, last crdt.GenerationID) {
 	e.Epoch = max(e.Epoch, EpochOf(last)) | drawnBit
 	e.Serial = e.Position<<32 | uint64(w.Nonce)
-	e.Alone = w.Alone
 }
 
 // Decide returns the entries that a command adds to a registry, and the generation or table that it is about. It fails as
