@@ -21,14 +21,15 @@ type Standing struct {
 
 // Standing returns that of this node.
 func (s *Shard) Standing() Standing {
-	st := s.o.Replica.State()
+	st := s.o.Replica.State() // it has a step's commands a moment before the leader's state does
+	record := st.Ownership().Record
 	l := s.current()
 	if l == nil {
-		return Standing{Safe: st.Ownership().Record.Confirmed}
+		return Standing{Safe: record.Confirmed}
 	}
 	state, now := l.latest(), s.o.Clock.Now()
-	out := Standing{Safe: state.Confirmed()}
-	if state.Phase() != election.Owning || st.Removed() {
+	out := Standing{Safe: max(state.Confirmed(), record.Confirmed)}
+	if state.Phase() != election.Owning || !st.Owns() {
 		return out
 	}
 	_, out.Epoch = state.Owner()
@@ -36,7 +37,7 @@ func (s *Shard) Standing() Standing {
 	if !state.CannotBeOutvoted() {
 		return out
 	}
-	out.Safe = state.Record.Last
+	out.Safe = max(state.Record.Last, record.Last)
 	if state.Checking() {
 		out.Bypasses = now-l.began >= s.o.Settings.ClaimAfter+s.o.Settings.Lease
 	} else if !out.Writes {
