@@ -45,6 +45,8 @@ type Fault struct {
 	// Forced says that a takeover was forced, and Lacking that the command said that confirmed writes may be lost.
 	Forced  bool `json:"forced,omitempty"`
 	Lacking bool `json:"lacking,omitempty"`
+	// Raised is when an upgrade had put the new format in force in all regions.
+	Raised time.Duration `json:"raised,omitempty"`
 	// Forgot is set if a whole region went back to an earlier state, from old disks or a checkpoint.
 	Forgot *Amnesia `json:"forgot,omitempty"`
 	// Starved is set if a whole region could apply no input.

@@ -163,7 +163,7 @@ func (a *act) addRegion() error {
 		})
 	}
 	heedWarning := func() error {
-		if len(missing) == 0 {
+		if len(missing) == 0 || a.stage.HasQuorumCatalog() {
 			return nil
 		}
 		return a.confirmAddition(added, first)
@@ -176,7 +176,7 @@ func (a *act) addRegion() error {
 	return nil
 }
 
-// confirmAddition does what `region add --wait` does.
+// confirmAddition does what `region add --wait` does in the formats in which a takeover can undo an addition.
 func (a *act) confirmAddition(added, in *cluster.Region) error {
 	return a.command("the addition of "+added.Name+" is to be durable", in, func(ctx context.Context, c *client.Client) error {
 		missing, err := c.AddRegion(ctx, added.Name)

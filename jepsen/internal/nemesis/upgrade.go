@@ -39,6 +39,8 @@ func playUpgrade(a *act) error {
 		return a.InForce(ctx, int(format))
 	})
 	if err == nil {
+		now := a.stage.Journal.Now()
+		a.update(func(f *journal.Fault) { f.Raised = now })
 		a.stage.Verdicts.Held(verdict.Upgrade, len(nodes))
 		a.saw(true, "format %d is in force", format)
 	}

@@ -23,6 +23,9 @@ type Costs struct {
 	Takeover bool
 	// TakenOver are the epochs that began so, if nothing else has set Takeover.
 	TakenOver []uint64
+	// Rewound: a region may have acted on a change of the catalog that did not stay, or without one that was acknowledged. That takes
+	// a fork, or a takeover in a format that has no quorum for the catalog.
+	Rewound bool
 	// Copied are the regions that have taken a whole copy of a state before there were repairs. They may send versions again in the same epoch.
 	Copied []string
 	// OldDisks and Restored: a region has gone back to an earlier state. Forced: a force has left a region alone.
@@ -53,6 +56,7 @@ func CostsOf(s *stage.Stage) Costs {
 		logs.Write(text)
 	}
 	c.readLogs(logs.String())
+	c.Rewound = c.Forced || c.Restored || c.OldDisks || (c.Takeover && s.QuorumCatalogSince() > 0)
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -74,6 +75,25 @@ const guaranteeFormat = 18
 
 // HasGuarantee reports whether all builds of the schedule have that guarantee, and the health check /freshz.
 func (s *Stage) HasGuarantee() bool { return s.Formats[0] >= guaranteeFormat }
+
+// quorumCatalogFormat is the shard format from which a quorum of regions confirms each change of the catalog.
+const quorumCatalogFormat = 19
+
+// QuorumCatalogSince returns the time from which that format is in force. Until it is, that is later than any other time.
+func (s *Stage) QuorumCatalogSince() time.Duration {
+	if s.Formats[0] >= quorumCatalogFormat {
+		return 0
+	}
+	for _, f := range s.Journal.Faults() {
+		if f.Raised > 0 && s.Formats[1] >= quorumCatalogFormat {
+			return f.Raised
+		}
+	}
+	return math.MaxInt64
+}
+
+// HasQuorumCatalog reports whether it is in force now. Before, a takeover drops the changes that its region lacks.
+func (s *Stage) HasQuorumCatalog() bool { return s.QuorumCatalogSince() <= s.Journal.Now() }
 
 // TranslatesOffsets reports whether mirrors translate the offsets of consumer groups. They have no certificate for nodes with TLS.
 func (s *Stage) TranslatesOffsets() bool {

@@ -40,6 +40,9 @@ var Random = random.Kind.Name
 // Changes is the name of the workload that changes jobs on trimmed topics.
 var Changes = changes.Kind.Name
 
+// Registry is the name of the workload that gives every kind of command about jobs and tables.
+var Registry = registry.Kind.Name
+
 // Find returns a workload by its name.
 func Find(name string) (stage.Kind, error) {
 	k, ok := lists.Find(Kinds, func(k stage.Kind) bool { return k.Name == name })

@@ -20,7 +20,7 @@ import (
 func (j *job) check(ctx context.Context) (right bool) {
 	s, name := j.stage, j.shape.job()
 	defer j.keep()
-	if !s.Eventually(ctx, verdict.Drain, name+" is to be changed", j.finish) {
+	if !j.lineage.Await(ctx, s, name) || !s.Eventually(ctx, verdict.Drain, name+" is to be changed", j.finish) {
 		return false
 	}
 	agreed, ok := tables.Agree(ctx, s, "the cutovers of "+name, j.readModel)
@@ -120,7 +120,7 @@ func (j *job) judgeSink(ctx context.Context, c tables.Caller, want []row) error 
 	if err != nil {
 		return stream.Violates(verdict.Output, err.Error())
 	}
-	if j.shape == stateless && (j.excluded || outlet.CostsOf(j.stage).Takeover) {
+	if j.shape == stateless && (j.excluded || outlet.CostsOf(j.stage).Rewound) {
 		want = withAppended(want, got)
 	}
 	return compare(got, want)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/catalog"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/tables"
@@ -36,6 +37,7 @@ type operator struct {
 	callers []tables.Caller
 	random  *rand.Rand
 
+	lineage  catalog.Lineage
 	versions []version // that it has asked for, in order
 	excluded bool      // it has asked for a switch without some region
 	calls    []string  // for people
@@ -126,7 +128,7 @@ func replayOf(job *watershedv1.Job) string {
 
 // change begins a generation as `job apply --replace --abandon` does.
 func (o *operator) change(ctx context.Context, c tables.Caller, v version, then *watershedv1.SwitchRequest) error {
-	out, err := c.ReplayJob(ctx, &watershedv1.ReplayRequest{FileName: o.shape.job() + ".sql", File: o.shape.file(v),
+	out, err := o.lineage.Replay(ctx, o.stage, c.Client, &watershedv1.ReplayRequest{FileName: o.shape.job() + ".sql", File: o.shape.file(v),
 		IfChanged: true, Abandon: true, KeepState: v.edit == keepState, ThenSwitch: then})
 	way := strings.Join(lists.Map(out.GetInputs(), (*watershedv1.InputWay).GetWay), ", ")
 	if err != nil && strings.Contains(err.Error(), rejection) {
@@ -145,7 +147,7 @@ func (o *operator) switchJob(ctx context.Context, c tables.Caller, in *watershed
 		in.KeepMs = new(o.random.Int64N(2000))
 	}
 	o.excluded = o.excluded || len(in.Without) > 0
-	out, err := c.SwitchJob(ctx, in)
+	out, err := o.lineage.Switch(ctx, o.stage, c.Client, in)
 	o.note(c, fmt.Sprint("switch ", in), fmt.Sprintf("changed %t, by offset %t", out.GetChanged(), out.GetByOffset()), err)
 	return err
 }

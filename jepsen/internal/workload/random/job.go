@@ -3,7 +3,6 @@ package random
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,11 +17,13 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/catalog"
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 	"github.com/watershed-db/watershed/jepsen/internal/outlet"
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/proto/client"
 )
 
 // sinkPartitions is how many a sink's topic has.
@@ -40,6 +41,8 @@ type job struct {
 	paused, switching atomic.Bool // from before the command until one that ends it has succeeded
 	recreated         atomic.Bool // one of its topics
 	rescaled          atomic.Bool // an operator has asked for that
+
+	rates, versions, rescales catalog.History[standing]
 
 	replacing sync.Mutex
 	newest    int           // the last version that an operator has asked for
@@ -100,41 +103,13 @@ func (w *workload) command(ctx context.Context, endpoints []string, args ...stri
 	return stdout.Bytes(), nil
 }
 
-func (j *job) command(ctx context.Context, endpoints []string, args ...string) error {
-	_, err := j.workload.command(ctx, endpoints, args...)
-	return err
-}
-
 // Name implements stage.Job.
 func (j *job) Name() string { return j.name }
 
-// Pause implements stage.Job.
-func (j *job) Pause(ctx context.Context, endpoints []string) error {
-	j.paused.Store(true)
-	defer j.paused.Store(true) // another operator may have resumed it meanwhile
-	return j.command(ctx, endpoints, "job", "pause", j.name)
-}
-
-// Resume implements stage.Job. It fails while a region lacks the change, since the command then warns that a takeover may undo it.
-func (j *job) Resume(ctx context.Context, endpoints []string) error {
-	printed, err := j.workload.command(ctx, endpoints, "job", "resume", j.name, "--output", "jsonl")
-	if err != nil {
-		return err
-	}
-	var answer struct{ Missing []string }
-	if err := json.Unmarshal(printed, &answer); err != nil {
-		return err
-	}
-	if len(answer.Missing) > 0 {
-		return fmt.Errorf("the change has not reached %s", strings.Join(answer.Missing, ", "))
-	}
-	j.paused.Store(false)
-	return nil
-}
-
 // Repair implements stage.Job.
 func (j *job) Repair(ctx context.Context, endpoints []string) error {
-	return j.command(ctx, endpoints, "job", "repair", j.name)
+	_, err := j.workload.command(ctx, endpoints, "job", "repair", j.name)
+	return err
 }
 
 // Replace implements stage.Job.
@@ -184,14 +159,15 @@ func (j *job) applyNewest(ctx context.Context, endpoints []string) error {
 			args = append(args, "--without", r.Name)
 		}
 	}
-	return j.command(ctx, endpoints, args...)
+	version := j.newest
+	return j.give(ctx, &j.versions, func(s standing) bool { return s.version == version }, endpoints, args...)
 }
 
-// finishReplacement repeats the last replacement, which a fault may have interrupted. After a region's removal it is rightly refused,
-// since the new version would lack that region's records.
+// finishReplacement repeats the last replacement if a fault has interrupted it, or may rightly have cost it. After a region's removal it
+// is rightly refused, since the new version would lack that region's records.
 func (j *job) finishReplacement(ctx context.Context) (ok bool) {
 	c := j.stage.Cluster
-	if j.newest == 0 || len(c.With(cluster.Removed)) > 0 {
+	if j.newest == 0 || isFirm(j.stage, &j.versions) || len(c.With(cluster.Removed)) > 0 {
 		return true
 	}
 	return j.stage.Eventually(ctx, verdict.Switches, j.name+" is to be replaced", func(ctx context.Context) error {
@@ -206,6 +182,10 @@ func (j *job) servingVersion(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	defer c.Close()
+	return j.servingVersionAt(ctx, c)
+}
+
+func (j *job) servingVersionAt(ctx context.Context, c *client.Client) (int, error) {
 	shown, err := c.ShowJobBriefly(ctx, j.name)
 	if err != nil {
 		return 0, err

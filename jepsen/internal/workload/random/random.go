@@ -120,6 +120,7 @@ func (w *workload) Load(ctx context.Context) {
 		all.Go(func() { p.watch(ctx) })
 	}
 	for _, j := range w.jobs {
+		all.Go(func() { j.keepResumed(ctx) })
 		for _, g := range j.groups {
 			all.Go(func() { g.travel(ctx) })
 		}
@@ -133,7 +134,9 @@ func (w *workload) Load(ctx context.Context) {
 
 // Check implements stage.Workload.
 func (w *workload) Check(ctx context.Context) {
-	finished := lists.Concurrently(w.jobs, func(j *job) bool { return j.finishRescale(ctx) && j.finishReplacement(ctx) })
+	finished := lists.Concurrently(w.jobs, func(j *job) bool {
+		return j.finishRescale(ctx) && j.awaitStanding(ctx) && j.finishPause(ctx) && j.finishReplacement(ctx)
+	})
 	if lists.All(finished, func(ok bool) bool { return ok }) && w.inputs.end(ctx) {
 		lists.Concurrently(w.jobs, func(j *job) bool { return j.check(ctx) })
 	}

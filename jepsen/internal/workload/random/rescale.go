@@ -12,7 +12,8 @@ import (
 // Rescale implements stage.Job. Jobs widen without being asked, so unlike other commands it excuses no delay of their rows.
 func (j *job) Rescale(ctx context.Context, endpoints []string, shards int) error {
 	j.rescaled.Store(true)
-	return j.command(ctx, endpoints, "job", "rescale", j.name, "--parallelism", strconv.Itoa(shards), "--detach")
+	leaves := func(s standing) bool { return s.parallelism == shards || s.resized }
+	return j.give(ctx, &j.rescales, leaves, endpoints, "job", "rescale", j.name, "--parallelism", strconv.Itoa(shards), "--detach")
 }
 
 // finishRescale waits until the nodes have ended the last rescale, which they must without help.
@@ -35,7 +36,7 @@ func (j *job) checkRescaled(ctx context.Context, in *cluster.Region) error {
 	defer c.Close()
 	shown, err := c.ShowJobBriefly(ctx, j.name)
 	switch r := shown.GetJob().GetLineage().GetRescale(); r.GetPhase() {
-	case "", "cancelled": // it was refused, lost in a restore, or given up for a full disk or a removed region
+	case "", "cancelled": // awaitStanding judges whether that is right
 	case "done":
 		j.stage.Verdicts.Held(verdict.Switches, 1)
 	default:

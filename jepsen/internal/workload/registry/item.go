@@ -1,84 +1,80 @@
 package registry
 
 import (
-	"encoding/binary"
+	"bytes"
+	"cmp"
 	"fmt"
-	"maps"
-	"math"
-	"time"
+	"slices"
 
-	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/jepsen/internal/tables"
-	"github.com/watershed-db/watershed/jepsen/internal/verdict"
+	"github.com/watershed-db/watershed/jepsen/internal/catalog"
+	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/stream"
 )
 
-// id is a job's generation or a table's id: the epoch and the position of the entry that added it.
-type id string
-
-func (i id) String() string { return fmt.Sprintf("%x", string(i)) }
-
-func (i id) epoch() uint64 {
-	var padded [8]byte
-	copy(padded[:], i)
-	return binary.BigEndian.Uint64(padded[:])
+// state is what a node lists of a job or a table. The zero value is one that it does not list.
+type state struct {
+	id          []byte
+	version     int // of the file that serves
+	paused      bool
+	parallelism uint32
+	gaveUp      bool // the nodes have cancelled its last rescale, as they do for a full disk
+	generations catalog.Generations
 }
 
-// item is a job or a table.
-type item struct {
-	name             string
-	job              bool
-	id               id
-	applied, deleted change // the last try to delete it
-	existed          bool   // when it was deleted
-}
+func (s state) exists() bool { return s.id != nil }
 
-// change is a call that applies or deletes. Its zero value was never made.
-type change struct {
-	begin, end   time.Duration
-	acknowledged bool
-	missing      []string // regions that did not have it then
-}
-
-func (c change) String() string {
-	return fmt.Sprintf("from %.3f s to %.3f s, without %v", c.begin.Seconds(), c.end.Seconds(), c.missing)
-}
-
-// past is what has happened to the registry's shard.
-type past struct {
-	turns  tables.Turns
-	losses tables.Losses
-}
-
-// lasts reports whether a change to an item must last. One that some region lacked is dropped if a later owner does not know it
-// (docs/operations/ownership.md). One that a region has forgotten may be lost with it (docs/operations/restore.md).
-func (p past) lasts(i *item, c change) bool {
+func (s state) String() string {
 	switch {
-	case !c.acknowledged, p.losses.Forgotten(c.begin, c.end):
-		return false
-	case len(c.missing) == 0:
-		return true
+	case !s.exists():
+		return "absent"
+	case s.version == 0:
+		return fmt.Sprintf("%x", s.id)
 	}
-	return p.turns.OnlyFlips(0, i.id.epoch(), math.MaxUint64) && !p.losses.Forgotten(0, c.end) && !p.losses.Split(tables.Forever)
+	return fmt.Sprintf("%x, version %d, paused %t, parallelism %d, with the generations [%v]", s.id, s.version, s.paused, s.parallelism, s.generations)
 }
 
-// judge compares the items with what is listed in the end. It also returns how many it has found right.
-func (p past) judge(items []*item, listed map[string]id) (flaws tables.Flaws, right int) {
-	strangers := maps.Clone(listed)
-	for _, i := range items {
-		delete(strangers, i.name)
-		got, there := listed[i.name]
-		stays, goes := i.deleted.end == 0 && p.lasts(i, i.applied), i.existed && p.lasts(i, i.deleted)
-		switch {
-		case stays && !there:
-			flaws.Add(verdict.Durable, "a job or table was applied, and is gone", fmt.Sprintf("%s as %v, applied %v", i.name, i.id, i.applied))
-		case goes && there && got == i.id: // under another id, a late try has applied it again
-			flaws.Add(verdict.Durable, "a job or table was deleted, and is back", fmt.Sprintf("%s as %v, deleted %v", i.name, i.id, i.deleted))
-		case stays, goes:
-			right++
+type (
+	history  = catalog.History[state]
+	response = catalog.Response[state]
+)
+
+// item is a job or a table. Its name is used once.
+type item struct {
+	name string
+	ids  [][]byte // that responses have named
+
+	existence, rate, replay, version, parallelism history
+	// deleting says that the operator has begun to delete it, and gone that it is done with it.
+	deleting, gone bool
+
+	increment journal.Op // of a table's only key
+
+	topic *stream.Topic // of a job
+	// untouched says that the job's records can be trimmed, since it has had no other command than its apply.
+	untouched bool
+	serving   int    // the last version whose switch was acknowledged
+	next      string // the generation of the version after it, once its replay was acknowledged
+}
+
+// isDeleted is the effect of a delete. Under another id, a late try has applied it again.
+func (i *item) isDeleted(s state) bool {
+	return !slices.ContainsFunc(i.ids, func(id []byte) bool { return bytes.Equal(id, s.id) })
+}
+
+// judge returns how many of the item's commands stand in its final state, and an error if one does not.
+func (i *item) judge(p catalog.Past, final state, inConflict bool) (standing int, err error) {
+	check := func(h *history, inConflict bool) {
+		n, wrong := catalog.Judge(p, h.Commands(), final, inConflict)
+		standing, err = standing+n, cmp.Or(err, wrong)
+	}
+	check(&i.existence, inConflict && final.exists()) // no conflict removes a job
+	if !i.isDeleted(final) || (final.exists() && !i.deleting) {
+		for _, h := range []*history{&i.rate, &i.replay, &i.version, &i.parallelism} {
+			check(h, inConflict)
 		}
 	}
-	for _, name := range lists.SortedKeys(strangers) {
-		flaws.Add(verdict.Durable, "nobody applied a job or table that is listed", name)
+	if err != nil {
+		err = fmt.Errorf("%s: %w", i.name, err)
 	}
-	return flaws, right
+	return standing, err
 }

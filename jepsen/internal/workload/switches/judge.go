@@ -110,8 +110,8 @@ func (j judge) breaches(view []outlet.Version) map[string][]outlet.Version {
 		rank      versions.Rank
 		retracted bool
 	}
-	// A takeover of the registry, or a region that forgets, can turn any switch into a correction.
-	atomic := j.forward && j.window != global && !j.costs.Takeover
+	// A catalog that is rewound can turn any switch into a correction.
+	atomic := j.forward && j.window != global && !j.costs.Rewound
 	mayRepeat := j.sink.AtLeastOnce || len(j.costs.Copied) > 0 || j.costs.OldDisks && j.costs.Forced
 	found, seen := map[string][]outlet.Version{}, map[sent]outlet.Version{}
 	for _, v := range view {
@@ -121,7 +121,7 @@ func (j judge) breaches(view []outlet.Version) map[string][]outlet.Version {
 			}
 		}
 		same := sent{v.ID, v.Rank, v.Retracted}
-		if atomic {
+		if atomic && !j.costs.Takeover {
 			same.rank.Epoch = 0
 		}
 		_, twice := seen[same]

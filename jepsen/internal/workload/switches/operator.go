@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/jepsen/internal/journal"
+	"github.com/watershed-db/watershed/jepsen/internal/catalog"
+	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/tables"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -29,11 +30,12 @@ type operator struct {
 	job     *job
 	callers []tables.Caller
 	random  *rand.Rand
-	journal *journal.Journal
+	stage   *stage.Stage
 	// forward says that it only switches at the next window, and asks all regions.
 	forward bool
 	began   int64 // event time
 
+	lineage  catalog.Lineage
 	versions int      // made so far
 	switched int      // switches that were acknowledged
 	calls    []string // for people
@@ -81,7 +83,7 @@ func (o *operator) replay(ctx context.Context, c tables.Caller, serving version)
 		next.filter, in.FromMs = serving.filter, nil
 	}
 	o.versions, in.File = next.number, o.job.file(next)
-	out, err := c.ReplayJob(ctx, in)
+	out, err := o.lineage.Replay(ctx, o.stage, c.Client, in)
 	o.note(c, fmt.Sprintf("replay %+v", next), out.GetGeneration(), err)
 	return err
 }
@@ -100,7 +102,7 @@ func (o *operator) switchTo(ctx context.Context, c tables.Caller, in *watershedv
 			in.AfterMs = new((o.began + o.random.Int64N(o.job.events.Now()-o.began+1)) / unit * unit)
 		}
 	}
-	if other := o.callers[o.random.IntN(len(o.callers))]; !o.forward && other.Place != c.Place && o.random.IntN(2) == 0 && o.knownEverywhere(ctx, in.To) {
+	if other := o.callers[o.random.IntN(len(o.callers))]; !o.forward && other.Place != c.Place && o.random.IntN(2) == 0 && o.isSafe(ctx, in.To) {
 		in.Without = []string{other.Place}
 	}
 	if o.random.IntN(8) == 0 {
@@ -108,7 +110,7 @@ func (o *operator) switchTo(ctx context.Context, c tables.Caller, in *watershedv
 		ctx, cancel = context.WithTimeout(ctx, impatience)
 		defer cancel()
 	}
-	out, err := c.SwitchJob(ctx, in)
+	out, err := o.lineage.Switch(ctx, o.stage, c.Client, in)
 	if out.GetChanged() {
 		o.switched++
 	}
@@ -116,9 +118,12 @@ func (o *operator) switchTo(ctx context.Context, c tables.Caller, in *watershedv
 	return err
 }
 
-// knownEverywhere reports whether each region has heard of a generation. One that only a lost owner knew is gone with its entry, and
-// nobody can retract its rows.
-func (o *operator) knownEverywhere(ctx context.Context, name string) bool {
+// isSafe reports whether a generation outlives a takeover. Without a quorum for the catalog, one that only a lost owner knew is gone
+// with its entry, and nobody can retract its rows.
+func (o *operator) isSafe(ctx context.Context, name string) bool {
+	if o.stage.QuorumCatalogSince() == 0 {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return name == "" || !slices.ContainsFunc(o.callers, func(c tables.Caller) bool {
@@ -131,5 +136,5 @@ func (o *operator) note(c tables.Caller, call, answer string, err error) {
 	if err != nil {
 		answer = err.Error()
 	}
-	o.calls = append(o.calls, fmt.Sprintf("%.2f s in %s: %s: %s", o.journal.Now().Seconds(), c.Place, call, answer))
+	o.calls = append(o.calls, fmt.Sprintf("%.2f s in %s: %s: %s", o.stage.Journal.Now().Seconds(), c.Place, call, answer))
 }

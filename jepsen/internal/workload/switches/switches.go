@@ -48,7 +48,7 @@ type workload struct {
 func newWorkload(s *stage.Stage) (stage.Workload, error) {
 	random := s.Random("switches")
 	j := &job{Job: outlet.Job{Name: "switches", Key: []string{"u"}}, having: random.IntN(2) == 0}
-	w := &workload{stage: s, job: j, readings: readings{}, operator: &operator{job: j, random: random, journal: s.Journal, versions: 1,
+	w := &workload{stage: s, job: j, readings: readings{}, operator: &operator{job: j, random: random, stage: s, versions: 1,
 		forward: random.IntN(3) == 0}}
 	if s.Formats[0] < sinksFormat {
 		return w, nil
@@ -131,7 +131,10 @@ func (w *workload) read(ctx context.Context, c tables.Caller) {
 func (w *workload) Check(ctx context.Context) {
 	s, o := w.stage, w.operator
 	defer func() { _ = s.Keep("switches.txt", []byte(strings.Join(o.calls, "\n")+"\n")) }() // it only helps to understand a violation
-	if s.Formats[1] < lineageFormat || !s.Eventually(ctx, verdict.Drain, "the job is to be replaced once", func(ctx context.Context) error {
+	if s.Formats[1] < lineageFormat || !o.lineage.Await(ctx, s, w.job.Name) {
+		return
+	}
+	if !s.Eventually(ctx, verdict.Drain, "the job is to be replaced once", func(ctx context.Context) error {
 		if o.switched > 0 {
 			return nil
 		}
@@ -154,7 +157,7 @@ func (w *workload) Check(ctx context.Context) {
 		s.Verdicts.Undecided(verdict.Switches, fmt.Sprint("the rows of the job are not known: ", err))
 		return
 	}
-	if len(w.differing) > 0 && j.forward && !j.costs.Takeover {
+	if len(w.differing) > 0 && j.forward && !j.costs.Rewound {
 		s.Verdicts.Violated(verdict.Switches, "readers have seen a closed window from two versions", w.differing...)
 	}
 	if !lists.All(o.callers, func(c tables.Caller) bool { return w.checkRows(ctx, c, j) }) {
