@@ -94,6 +94,10 @@ steps:
     seconds: 50
     e2e: [drill, forced, ledger, ownedtables, owner, pausedowner, staledisk, takeover, witness]
     paths: [failover, region/owner]
+  - name: e2e-catalog
+    seconds: 100
+    e2e: [catalog]
+    paths: [jepsen/e2e/orders_test.go, region/internal/state/registry, region/internal/state/ownedlog, region/coordinator, region/owner, region/workflow]
   - name: e2e-regions
     seconds: 280
     e2e: [addregion, longabsence, lostregion, real, regions, removeregion, tables]

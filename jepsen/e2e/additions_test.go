@@ -40,7 +40,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{expiredTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{elementsTrial, syntaxTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{summaryTrial}},
-	{trials: []func(*upgradeRun) upgradeJob{replacedTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{replacedTrial, pausedTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{stagesTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{partsTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{largeSetTrial}}, // sinksTrial has Valkey
@@ -50,6 +50,7 @@ var additions = []addition{
 	{trials: []func(*upgradeRun) upgradeJob{foreignTrial}}, // and largeSetTrial has entries that go to segments
 	{trials: []func(*upgradeRun) upgradeJob{startupTrial}},
 	{trials: []func(*upgradeRun) upgradeJob{editionTrial, inheritedTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{reappliedTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -318,6 +319,29 @@ func replacedTrial(u *upgradeRun) upgradeJob {
 	const source = "format: json, time: {field: n, unit: ms}, key: [who], aggregates: "
 	return comparedJob{name: "replaced", replaces: source + "{events: count()}", source: source + "{total: sum(n)}", more: "start: 1970-01-01T00:00:00.050Z\n",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
+}
+
+// pausedTrial has a job that is paused. keepsItsJobs checks that it stays so.
+func pausedTrial(u *upgradeRun) upgradeJob {
+	return upgradeJob{func(step int) {
+		if step == 0 {
+			u.applyTo("job", strings.Replace(fmt.Sprintf(idleJob, "paused"), "topic: idle", "topic: paused", 1), "paused")
+			u.ok(u.old, east, "job", "pause", "paused")
+		}
+	}, func(int) {}}
+}
+
+// reappliedTrial has a job whose name a deleted one had, so the owned log holds a delete and its purge.
+func reappliedTrial(u *upgradeRun) upgradeJob {
+	x := comparedJob{name: "reapplied", source: "format: json, time: {field: n, unit: ms}, key: [who], aggregates: {total: sum(n)}",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
+	return upgradeJob{func(step int) {
+		if step == 0 {
+			u.applyTo("job", strings.Replace(fmt.Sprintf(idleJob, "reapplied"), "topic: idle", "topic: earlier", 1), "earlier")
+			u.ok(u.old, east, "job", "delete", "reapplied")
+		}
+		x.feed(step)
+	}, x.check}
 }
 
 // inheritedTrial has a generation that began with the converted state of another.

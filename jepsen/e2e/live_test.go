@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"testing"
 
 	"github.com/watershed-db/watershed/jepsen/internal/network"
@@ -14,12 +15,14 @@ type layout struct {
 	nodes, shards int
 	cuts          bool              // whether regions can be cut apart. All traffic then passes through this process
 	more          string            // for the configuration of each node that holds data
+	build         string            // that the nodes begin with; "" for the one under test
 	brokers       map[string]string // by region; the others get an embedded one
 }
 
 // liveCluster is a whole deployment that runs. Its nodes are named by their region and a number from 0.
 type liveCluster struct {
 	*deployment
+	cluster testCluster
 	byName  map[string]*testRegion
 	network *network.Network // nil without layout.cuts
 	cuts    map[[2]string]*network.Impairment
@@ -29,21 +32,16 @@ type liveCluster struct {
 func startCluster(t testing.TB, l layout) *liveCluster {
 	t.Helper()
 	c := newCluster(t, l.shards)
-	c.More = l.more
+	c.More, c.Binary = l.more, cmp.Or(l.build, c.Binary)
 	if l.cuts {
 		c.useProxies()
 	}
-	live := &liveCluster{&deployment{t, endpoints{map[string]regionEndpoints{}}}, map[string]*testRegion{}, c.Network,
+	live := &liveCluster{&deployment{t, endpoints{map[string]regionEndpoints{}}}, c, map[string]*testRegion{}, c.Network,
 		map[[2]string]*network.Impairment{}}
 	for _, name := range l.regions {
 		address := l.brokers[name]
 		if address == "" {
-			b, err := embedded.Start(embedded.Config{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(b.Close)
-			address = b.Addrs()[0]
+			address = startEmbedded(t)
 		}
 		live.byName[name] = c.addRegion(name, l.nodes, address)
 	}
@@ -58,6 +56,23 @@ func startCluster(t testing.TB, l layout) *liveCluster {
 		live.Regions[name] = r.Regions[name]
 	}
 	return live
+}
+
+// startEmbedded returns the address of a new broker.
+func startEmbedded(t testing.TB) string {
+	t.Helper()
+	b, err := embedded.Start(embedded.Config{})
+	noError(t, err)
+	t.Cleanup(b.Close)
+	return b.Addrs()[0]
+}
+
+// declare enters a further region of one node into the configurations that nodes get from their next start. It does not run yet.
+func (c *liveCluster) declare(region string) *testRegion {
+	c.t.Helper()
+	r := c.cluster.addRegion(region, 1, startEmbedded(c.t))
+	r.Added, c.byName[region] = true, r
+	return r
 }
 
 func (c *liveCluster) node(region string, i int) *node { return c.byName[region].nodes[i] }

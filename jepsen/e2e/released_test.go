@@ -139,6 +139,9 @@ func (d *deployment) sameChains(regions ...string) {
 	}
 }
 
+// idleJob is the file of a job whose topic stays empty, without its name.
+const idleJob = "name: %s\nwindow: {global: true}\nsources: [{topic: idle, format: json, time: {field: n, unit: ms}, key: [n], aggregates: {events: count()}}]"
+
 // upgradeSteps is in how many parts the input of an upgrade comes.
 const upgradeSteps = 4
 
@@ -151,6 +154,7 @@ type upgradeRun struct {
 	format   int    // in force
 	flags    []string
 	trials   []upgradeJob
+	jobs     []string // that the old build has left
 }
 
 // foundWith has the build of a format found two regions and a witness. They get jobs that every format allows, and what additions bring.
@@ -215,6 +219,7 @@ func (u *upgradeRun) opensWhole(killed bool) {
 		return string(lines(u.settlePart(region, l, 1, upgradeSteps).rows(u.t)))
 	}
 	before := map[string]string{}
+	u.jobs = u.listedJobs(u.old, east)
 	for _, region := range u.regions() {
 		for _, l := range u.loads {
 			before[region+l.job] = rows(region, l)
@@ -242,7 +247,50 @@ func (u *upgradeRun) opensWhole(killed bool) {
 			u.t.Errorf("tables in %s:\n%s\nbefore the upgrade:\n%s", region, got, before[region])
 		}
 	}
+	u.keepsItsJobs()
 	u.checkTrials(0)
+}
+
+// listedJobs returns the name, the generation and the state of each job and pipe.
+func (u *upgradeRun) listedJobs(build, region string) (jobs []string) {
+	u.t.Helper()
+	listed := u.ok(build, region, "job", "list", "--output", "jsonl")
+	if build == u.now || u.format >= 5 {
+		listed += u.ok(build, region, "pipe", "list", "--output", "jsonl")
+	}
+	for line := range strings.Lines(listed) {
+		var j struct{ Job, Pipe, Generation, State string }
+		noError(u.t, json.Unmarshal([]byte(line), &j))
+		if j.Job+j.Pipe == "" || j.Generation == "" {
+			u.t.Fatalf("%s lists %s", filepath.Base(build), line)
+		}
+		if j.State != "deleted" {
+			jobs = append(jobs, fmt.Sprint(j.Job, j.Pipe, " ", j.Generation, " ", j.State))
+		}
+	}
+	slices.Sort(jobs)
+	return jobs
+}
+
+// keepsItsJobs waits until each region lists exactly the jobs that the old build has left.
+func (u *upgradeRun) keepsItsJobs() {
+	u.t.Helper()
+	for _, region := range u.regions() {
+		await(u.t, settleWithin, "the old build's jobs in "+region, func() (bool, string) {
+			got := u.listedJobs(u.now, region)
+			return slices.Equal(got, u.jobs), fmt.Sprintf("%q, want %q", got, u.jobs)
+		})
+	}
+}
+
+// changesItsCatalog has each build's command line apply and delete a job.
+func (u *upgradeRun) changesItsCatalog() {
+	u.t.Helper()
+	for build, region := range map[string]string{u.old: west, u.now: east} {
+		u.ok(build, region, "job", "apply", writeJob(u.t, fmt.Sprintf(idleJob, "passing")))
+		u.ok(u.now, region, "job", "pause", "passing")
+		u.ok(build, region, "job", "delete", "passing")
+	}
 }
 
 // roll restarts a whole region and a node of the other one with a build, node by node.
@@ -282,6 +330,8 @@ func upgradeFrom(t *testing.T, commit string, format int, additions []addition, 
 		for _, x := range tablesOfAllKinds {
 			u.ok(u.old, west, "table", "apply", writeTable(t, x.name, x.file))
 		}
+		u.applyTo("job", fmt.Sprintf(idleJob, "deleted"), "idle")
+		u.ok(u.old, west, "job", "delete", "deleted")
 		u.writeAll(u.old, east, "first")
 		u.writeAll(u.old, west, "second")
 	})
@@ -300,7 +350,9 @@ func upgradeFrom(t *testing.T, commit string, format int, additions []addition, 
 		u.awaitFormat(u.format)
 		u.writeAll(u.old, west, "raised")
 		u.writeAll(u.now, east, "raised")
+		u.changesItsCatalog()
 	})
+	u.keepsItsJobs()
 	u.check()
 	u.checkOutputs() // in both regions: with a witness, the second takes over whenever the first is slow to start
 	for job, list := range u.versions() {

@@ -30,7 +30,7 @@ func init() {
 	sinkKinds["bucket"], sinkKinds["folder"], sinkKinds["webhook"] = sinkInBucket, sinkInFolder, sinkInWebhook
 }
 
-func noError(t *testing.T, err error) {
+func noError(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
