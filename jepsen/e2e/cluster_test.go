@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/jepsen/internal/cluster"
+	"github.com/watershed-db/watershed/jepsen/internal/kernel"
 	"github.com/watershed-db/watershed/jepsen/internal/network"
 )
 
@@ -39,7 +40,11 @@ func newCluster(t testing.TB, shards int) testCluster {
 // useProxies links the nodes that are added from now on through a network whose links can be broken.
 func (c testCluster) useProxies() {
 	c.t.Helper()
-	proxies, err := network.New(network.Proxies, 1)
+	mode := network.Proxies
+	if kernel.Running() {
+		mode = network.Memory
+	}
+	proxies, err := network.New(mode, 1)
 	if err != nil {
 		c.t.Fatal(err)
 	}

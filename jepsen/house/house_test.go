@@ -287,7 +287,7 @@ var may = map[string][]string{
 	"jepsen/oidc":            {"jepsen/child", "jepsen/port"},
 	"jepsen/s3":              {"jepsen/child", "jepsen/port"},
 	"jepsen/cases":           {"jepsen/oracle"},
-	"jepsen/e2e":             {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/oracle"},
+	"jepsen/e2e":             {"proto", "region/shard", "jepsen/cases", "jepsen/internal", "jepsen/internal/kernel", "jepsen/oracle"},
 	// Workloads and faults know nothing of each other: they meet in the journal.
 	"jepsen/internal": {"jepsen/internal/kernel", "jepsen/nexmark", "crdt", "crdt/table", "failover/drill", "failover/workload", "internal/objects", "internal/secure", "jepsen/child", "jepsen/oracle",
 		"internal/compression", "jepsen/iceberg", "jepsen/port", "jepsen/pulsar", "jepsen/valkey", "jepsen/versions", "processor/sdk/go", "proto", "proto/client"},
