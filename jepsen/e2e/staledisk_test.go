@@ -1,9 +1,10 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,7 +73,7 @@ const narrowCount = `CREATE SOURCE ticks (k BIGINT) WITH (format = 'json', idle_
 CREATE MATERIALIZED VIEW counts WITH (parallelism = 1, edition = '2027') AS SELECT k, count(*) AS n FROM ticks GROUP BY k;
 CREATE SINK FROM counts WITH (kafka.topic = 'counts');`
 
-// Without a witness, an owner may change the catalog during a cut. That must not take back a rescale that it has forgotten.
+// Without a witness, an owner may change the catalog during a cut. Its change of a job yields to the rescale that it has forgotten.
 func TestAnOwnerOnOldDisksDoesNotUndoARescale(t *testing.T) {
 	t.Parallel()
 	d := startCluster(t, layout{regions: []string{east, west}, nodes: 1, shards: 2, cuts: true})
@@ -102,19 +103,14 @@ func TestAnOwnerOnOldDisksDoesNotUndoARescale(t *testing.T) {
 		shown := watershed(t, nil, append([]string{"job", "show", "counts"}, d.endpoint(east)...)...)
 		return strings.Contains(string(shown.stdout), "newer epoch"), string(shown.stdout) + string(shown.stderr)
 	})
-	await(t, settleWithin, "the reason for a refusal", func() (bool, string) {
-		r := watershed(t, nil, append([]string{"job", "pause", "counts"}, d.endpoint(east)...)...)
-		if r.status == 0 {
-			t.Fatal("the job was paused by an owner with an outdated catalog")
-		}
-		return strings.Contains(string(r.stderr), "its catalog may be outdated"), string(r.stderr)
-	})
+	d.acknowledge(east, "job", "pause", "counts")
 	d.heal(east, west)
-	d.until(east, "job", "pause", "counts")
-	shown := must(t, append([]string{"job", "show", "counts", "--output", "json"}, d.endpoint(east)...)...)
-	var job struct{ Parallelism int }
-	if err := json.Unmarshal(shown, &job); err != nil || job.Parallelism != 2 {
-		t.Errorf("the rescale is undone: %v, %s", err, shown)
+	for _, region := range []string{east, west} {
+		await(t, settleWithin, "the rescale to stand in "+region+", and the pause to be a conflict", func() (bool, string) {
+			j, err := d.showJob(region, "counts")
+			conflicts := d.give(region, "conflicts", "list").stdout
+			return j.GetShards().GetCount() == 2 && bytes.Contains(conflicts, []byte("job counts")), fmt.Sprintf("%v, %v, %s", j.GetShards(), err, conflicts)
+		})
 	}
 }
 
