@@ -27,7 +27,7 @@ func newJob() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:     "job",
 		Short:   "Create, validate, change, inspect and delete jobs",
-		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
+		Example: "  watershed job apply surge.sql --endpoint 127.0.0.1:7401",
 	}, newJobInit(), newJobImport(), newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobPause(), newJobResume(), newJobDiff(), newJobDelete(),
 		newJobSwitch(), newJobRescale(), newJobDefaults(), newJobRepair(),
 	)
@@ -368,9 +368,9 @@ func newJobApply() *cobra.Command {
 			"A change that affects a running job's results is rejected without --replace. With it, the command replays the topics\n" +
 			"alongside the running job, waits until the replay has caught up, prints the diff, and switches to it. It accepts the\n" +
 			"flags of job replay and job switch. If you interrupt it, the replay continues; run the same command again to finish.",
-		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401\n" +
+		Example: "  watershed job apply surge.sql --endpoint 127.0.0.1:7401\n" +
 			"  watershed job apply surge.yaml --dry-run\n" +
-			"  watershed job apply surge.yaml --replace --at earliest",
+			"  watershed job apply surge.sql --replace --at earliest",
 	}
 	o.flags(cmd)
 	return appliesFiles(cmd, "job", o.applyAll)
@@ -452,9 +452,11 @@ func newJobDelete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Stop a job and delete its state in every region",
-		Long: "Stop a job and delete its state in every region. Unreachable regions are listed, and delete it later. The name of a\n" +
-			"generation, such as NAME-v2, deletes only that generation. That is rejected if it serves the next windows, or if some\n" +
-			"of its rows have not yet been written to the sinks.",
+		Long: "Stop a job and delete its state in every region. Unreachable regions are listed, and delete it later.\n\n" +
+			"Sinks keep their topics, tables, files and keys, and get no retractions. Rows that they have not yet received, such as\n" +
+			"those of open windows, are never written.\n\n" +
+			"The name of a generation, such as NAME-v2, deletes only that generation. That is rejected if it serves the next\n" +
+			"windows, or if some of its rows have not yet been written to the sinks.",
 		Example:           "  watershed job delete surge --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,

@@ -217,11 +217,11 @@ func newStateJSON(s *watershedv1.HeldState) *stateJSON {
 	return &stateJSON{s.GetRows(), s.GetSessions(), hex.EncodeToString(s.GetDigest())}
 }
 
-// text describes what a certificate shows.
+// text describes what a certificate shows. Equal states have no row count, which readers would take for that of their jobs.
 func (c certificateJSON) text() string {
 	switch {
 	case c.Equal:
-		return fmt.Sprintf("key-value tables match (%d rows, digest %s)", c.Given.Rows, c.Given.Digest)
+		return fmt.Sprintf("key-value tables match (digest %s)", c.Given.Digest)
 	case c.Given != nil && c.Taken != nil:
 		return fmt.Sprintf("NOT THE SAME THERE: %d rows (%s) and %d rows (%s)", c.Given.Rows, c.Given.Digest, c.Taken.Rows, c.Taken.Digest)
 	}
