@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"os"
 	"os/signal"
+	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -44,12 +46,32 @@ func TestTheDemoEndsWithEqualRowsDespiteItsFaults(t *testing.T) {
 		v.Drill.Takeover <= 0 || v.Drill.Rejoined <= 0 || v.FirstNewRow <= 0 {
 		t.Errorf("%s%s", out, stderr)
 	}
+	requireTheREADMEsLines(t, v.Table())
 	if g := v.Group; g == nil || len(g.Regions) != 2 || g.Lost != 0 || g.Rows != v.Rows {
 		t.Errorf("the consumer group has not moved with all %d rows: %+v", v.Rows, g)
 	}
 	left, err := os.ReadDir(os.Getenv("TMPDIR"))
 	if err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
+	}
+}
+
+// requireTheREADMEsLines checks that each line of the README's excerpt begins a line of a report. Numbers differ between runs.
+func requireTheREADMEsLines(t *testing.T, report string) {
+	t.Helper()
+	page, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	excerpt := regexp.MustCompile("(?s)from its report:\n\n```text\n(.+?)\n```").FindSubmatch(page)
+	if excerpt == nil {
+		t.Fatal("the README shows nothing of the demo's report")
+	}
+	number := regexp.MustCompile(`\d+`)
+	for line := range strings.SplitSeq(string(excerpt[1]), "\n") {
+		if !strings.Contains("\n"+number.ReplaceAllString(report, "N"), "\n"+number.ReplaceAllString(line, "N")) {
+			t.Errorf("the README shows %q, but the demo prints:\n%s", line, report)
+		}
 	}
 }
 
