@@ -79,6 +79,7 @@ nav:
   - Recipes:
       - docs/guides/leaderboard.md
       - docs/guides/moving-average.md
+      - docs/guides/deduplication.md
       - docs/guides/attribution.md
       - docs/guides/enrichment.md
       - docs/guides/balances.md

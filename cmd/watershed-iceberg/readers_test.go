@@ -150,7 +150,7 @@ func TestTheIcebergPageRunsAsPrinted(t *testing.T) {
 	examples, err := filepath.Abs(root + "/examples")
 	must(t, err)
 	must(t, os.Symlink(examples, filepath.Join(s.dir, "examples")))
-	s.save("rides.yaml", blocks("yaml")[0])
+	s.save("rides.sql", blocks("sql")[0])
 	s.save("read.py", blocks("python")[0])
 	servers := strings.Split(blocks("sh")[0], "\n")
 	if servers[0] != "jepsen/iceberg/catalog.sh run 8181 ./warehouse" {

@@ -18,7 +18,7 @@ func pulsarOf(b *realpulsar.Broker, namespace string) string {
 func TestThePulsarPageRunsAsPrinted(t *testing.T) {
 	t.Parallel()
 	b := realpulsar.Shared(t)
-	r := openPage(t, "guides/pulsar.md", "rides.yaml")
+	r := openPage(t, "guides/pulsar.md", "rides.sql")
 	var exports, last string
 	for line := range strings.Lines(strings.NewReplacer("pulsar://HOST:6650", b.URL(), "http://HOST:8080", b.AdminURL()).Replace(shellBlock.FindStringSubmatch(r.page)[1])) {
 		switch {

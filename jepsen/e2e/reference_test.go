@@ -12,7 +12,8 @@ import (
 var (
 	// commandName matches what only names a command.
 	commandName = regexp.MustCompile(`^watershed (run|dev|source seal)$`)
-	exampleFile = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+	// exampleFile matches a page's files, by the extension of their names.
+	exampleFile = map[string]*regexp.Regexp{".yaml": yamlExample, ".sql": sqlBlock}
 )
 
 // reference is a page of the manual whose commands are run as they are printed, in a clean folder.
@@ -23,7 +24,7 @@ type reference struct {
 	page string
 }
 
-// openPage makes the folder: it holds the examples and, under the name that the commands give it, the page's first file.
+// openPage makes the folder: it holds the examples and, under the name that the commands give it, the page's first file of that kind.
 func openPage(t *testing.T, page, example string, env ...string) *reference {
 	t.Helper()
 	root, err := filepath.Abs("../..")
@@ -39,7 +40,7 @@ func openPage(t *testing.T, page, example string, env ...string) *reference {
 		t.Fatal(err)
 	}
 	if example != "" {
-		r.file(example, exampleFile.FindStringSubmatch(r.page)[1])
+		r.file(example, exampleFile[filepath.Ext(example)].FindStringSubmatch(r.page)[1])
 	}
 	return r
 }
@@ -90,7 +91,7 @@ func TestTheJobsAndTablesPagesRunAsPrinted(t *testing.T) {
 	}
 	d := startDev(t, filepath.Join(t.TempDir(), "try"), "--nodes", "1", "--shards", "2", "--job", "../../examples/surge/surge.yaml")
 	endpoint := "WATERSHED_ENDPOINT=" + d.Regions[east].GRPC[0]
-	watershed(t, nil, append([]string{"job", "apply", "../../examples/formats/registry.yaml"}, d.endpoint(east)...)...).refused(t, 1, "has no schema registry")
+	watershed(t, nil, append([]string{"job", "apply", "../../examples/formats/registry.sql"}, d.endpoint(east)...)...).refused(t, 1, "has no schema registry")
 	openPage(t, "reference/tables.md", "table.yaml", endpoint).run(nil)
 	if tables := d.tables(east); !strings.Contains(tables, "drivers:owned") {
 		t.Errorf("the tables are %s", tables)

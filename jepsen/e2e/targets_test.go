@@ -24,7 +24,7 @@ import (
 // command, which the page's reader repeats until rows are there.
 func tryIt(t *testing.T, page string, placeholders ...string) (d *deployment, last func() string) {
 	t.Helper()
-	r := openPage(t, page, "rides.yaml")
+	r := openPage(t, page, "rides.sql")
 	if python := os.Getenv("WATERSHED_PYTHON"); python != "" {
 		placeholders = append(placeholders, "python3", python)
 	}

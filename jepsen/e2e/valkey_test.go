@@ -106,9 +106,9 @@ func TestTheValkeyPageRunsAsPrinted(t *testing.T) {
 	noError(t, server.Run(t.Context()))
 	awaitRow()
 
-	firstMinute := writeJob(t, `{name: rides, window: {tumbling: 1m}, emit: {sinks: [{valkey: {target: cache}}]},
-  sources: [{topic: ride-requests, format: json, time: {field: ts, unit: ms}, where: "ts < 1780300860000",
-    key: {area: "geohash(lat, lon, 3)"}, aggregates: {rides: count(), fares: sum(fare)}}]}`)
+	page := openPage(t, "guides/valkey.md", "")
+	page.file("rides.sql", strings.Replace(sqlBlock.FindStringSubmatch(page.page)[1], "GROUP BY", "WHERE ts < TIMESTAMP '2026-06-01 08:01:00' GROUP BY", 1))
+	firstMinute := filepath.Join(page.dir, "rides.sql")
 	must(t, append([]string{"job", "apply", firstMinute, "--replace", "--at", "earliest"}, d.endpoint("local")...)...)
 	await(t, settleWithin, "the row before the one that a correction retracts", func() (bool, string) {
 		said := read()

@@ -76,9 +76,7 @@ func TestTheManualsExamplesReadTheFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	block := func(language string) string {
-		return string(regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindSubmatch(page)[1])
-	}
+	current := string(regexp.MustCompile("(?s)```sql\n(SELECT.*?)```").FindSubmatch(page)[1])
 	dir := t.TempDir()
 	l, spec := at(t, dir+"/lake"), emittest.Spec(t, "key: [cell], aggregates: {rides: count()}", "{files: {target: lake, path: rides}}")
 	l.must(os.Mkdir(l.url, 0o755))
@@ -86,7 +84,7 @@ func TestTheManualsExamplesReadTheFiles(t *testing.T) {
 	gone.Hidden = true
 	l.must(emittest.Send(t, l.opener(), spec, "1", count(0, 1), count(10, 1)))
 	l.must(emittest.Send(t, l.opener(), spec, "2", count(0, 2), gone))
-	python(t, dir, "import duckdb\nprint(duckdb.sql('''"+block("sql")+"''').select('rides').fetchall())", "[(2,)]")
+	python(t, dir, "import duckdb\nprint(duckdb.sql('''"+current+"''').select('rides').fetchall())", "[(2,)]")
 	staged := emittest.Staged(t, "", "sinks: [{files: {target: lake, path: top}}]")
 	row := func(key string, revision uint64) job.Row {
 		return emittest.Typed(0, revision, crdt.Text(key), crdt.Int(1), crdt.Text(key))

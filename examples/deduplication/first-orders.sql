@@ -1,0 +1,5 @@
+CREATE SOURCE orders (id TEXT, amount INT, ts TIMESTAMP, WATERMARK FOR ts AS ts - INTERVAL '1' MINUTE)
+  WITH (format = 'json');
+
+CREATE MATERIALIZED VIEW first_orders WITH (ttl = '1d') AS
+SELECT * FROM orders QUALIFY ROW_NUMBER() OVER (PARTITION BY id ORDER BY ts) = 1;
