@@ -1,5 +1,7 @@
 # How .ci/run runs its steps. A step is a function step_NAME, or tests that slow.yaml lists. It ends at its first failure, or with 75 if it is left out.
 
+source .ci/passed.sh
+use_record steps
 work=$(mktemp -d)
 export WATERSHED_LEFT_OUT=$work/left-out # tests add to this list too; see internal/leftout
 trap '[ -z "${background:-}" ] || kill -- "-$background"; rm -rf "$work"' EXIT
@@ -24,18 +26,30 @@ use_tools() {
 run() {
   for name; do
     say "$name"
-    local began=$SECONDS
+    if [ -n "${resumes:-}" ] && has_passed "$name"; then
+      echo "$name has passed for this commit"
+      continue
+    fi
+    local began=$SECONDS left_out=$work/left-out-by-$name
+    : >"$left_out"
     (
       set -e
+      WATERSHED_LEFT_OUT=$left_out
       perform "$name"
     )
     case $? in
-    0) ;;
-    75) echo "step $name, or a part of it" >>"$WATERSHED_LEFT_OUT" ;;
+    0) if ran_whole "$name" "$left_out"; then note_passed "$name"; fi ;;
+    75) echo "step $name, or a part of it" >>"$left_out" ;;
     *) echo "FAILED: $name" | tee -a "$work/failed" ;;
     esac
+    cat "$left_out" >>"$WATERSHED_LEFT_OUT"
     echo "$name took $((SECONDS - began)) s"
   done
+}
+
+# ran_whole STEP LEFT_OUT: the step has left no test to another step, or to a machine with more programs.
+ran_whole() {
+  [ -z "${simulates:-}" ] && [ "${CI_SHORT:-}" != 1 ] && [ ! -s "$2" ] && ! grep -sq "^SKIPPED: step $1:" "$work/skipped"
 }
 
 perform() {
@@ -116,6 +130,7 @@ main() {
     ;;
   --all)
     slow=$(ciplan list) || exit
+    resumes=1
     pipeline $slow
     ;;
   "")

@@ -7,6 +7,8 @@
 #   mutants.sh --list          none: prints them with their tests
 #   mutants.sh --part 1/3      the first of three parts; a package is in one part, so it is compiled once
 #   mutants.sh --overlay DIR   none: writes DIR/overlay.json, for go build -tags mutant -overlay
+#
+# A run of all, or of a part, skips those that were seen for this commit; see .ci/passed.sh.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
@@ -29,7 +31,10 @@ play() {
   (cd "$root/$1" && WATERSHED_MUTANT="${3:-}" "$exe" -test.run "$pattern" -test.timeout 5m -test.v "${flags[@]}") >"$bin/out" 2>&1
 }
 
-failed=0 count=0 part=1 parts=1
+source .ci/passed.sh
+use_record mutants
+failed=0 count=0 earlier=0 part=1 parts=1 resumes=
+[[ $# -gt 0 && $1 != --part ]] || resumes=1
 case ${1:-} in
 --list)
   cat "$bin/bugs"
@@ -56,6 +61,10 @@ while read -r number name package test; do
   if [ -z "${place[$package]:-}" ]; then place[$package]=${#place[@]}; fi
   [ $((${place[$package]} % parts + 1)) = "$part" ] || continue
   count=$((count + 1))
+  if [ -n "$resumes" ] && has_passed "$name $package $test"; then
+    earlier=$((earlier + 1))
+    continue
+  fi
   if [ -z "${green[$package $test]:-}" ]; then
     play "$package" "$test"
     status=$?
@@ -76,7 +85,9 @@ while read -r number name package test; do
     failed=1
   else
     printf '%-4s %-32s seen by %s %s\n' "$number" "$name" "$package" "$test"
+    note_passed "$name $package $test"
   fi
 done <"$bin/bugs"
 [ $count -gt 0 ] || { echo "no such seeded bug"; exit 1; }
+[ $earlier = 0 ] || echo "$earlier of $count seeded bugs were seen earlier for this commit"
 exit $failed
