@@ -175,6 +175,9 @@ func (l *leading) run(ctx context.Context) error {
 			timer.Reset(next)
 		case <-l.wake:
 		}
+		if l.isOutdated() {
+			return errors.New("a command of an earlier attempt was applied late")
+		}
 		if err := l.work(ctx); err != nil {
 			return err
 		}
@@ -189,6 +192,11 @@ func (l *leading) run(ctx context.Context) error {
 			return l.rejoin(ctx, l.o.Replica.State().Ownership(), false)
 		}
 	}
+}
+
+// isOutdated reports whether the replica has a command that the state lacks: one that was given up while the disk stalled.
+func (l *leading) isOutdated() bool {
+	return l.o.Replica.State().Ownership().Revision != l.revision
 }
 
 // tick takes a tick's step, and rests afterwards if it may. It returns the time to the next tick.

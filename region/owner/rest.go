@@ -149,12 +149,16 @@ func (l *leading) takeRenewal(from crdt.RegionID, m *election.Message, now time.
 	return false
 }
 
-// restingTick returns the Asks of a tick. It wakes the goroutine instead if a renewal is overdue.
+// restingTick returns the Asks of a tick. It wakes the goroutine instead if a renewal is overdue, or the state is outdated.
 func (l *leading) restingTick(now, stamp time.Duration) []outgoing {
 	r := &l.rest
 	r.Lock()
 	defer r.Unlock()
 	if !r.resting || stamp <= r.ticked {
+		return nil
+	}
+	if l.isOutdated() {
+		l.signal()
 		return nil
 	}
 	for i := range r.renewals {
