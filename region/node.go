@@ -336,7 +336,11 @@ func (n *Node) newCoordinator(first *replica.Replica) *coordinator.Coordinator {
 		Nodes:     n.nodeIDs,
 		Clusters:  n.peers.KafkaClusters,
 		Reported:  n.peers.Reported,
-		Archived:  c.Archive.URL != "",
+		Holders:   n.peers.Holders,
+		FirstPointsIn: func(ctx context.Context, regions []crdt.RegionID, id crdt.GenerationID) (crdt.Frontier, error) {
+			return n.server.FirstPointsIn(ctx, regions, id)
+		},
+		Archived: c.Archive.URL != "",
 		Elsewhere: func(ctx context.Context, topics []string) []coordinator.RegionTopics {
 			return n.server.TopicsElsewhere(ctx, topics)
 		},

@@ -50,6 +50,10 @@ type Options struct {
 	Elsewhere func(ctx context.Context, topics []string) []RegionTopics
 	// Reported lists the sources that other regions have of a generation, once that is known. Default: none.
 	Reported func(crdt.GenerationID) (sources []crdt.Source, ok bool)
+	// Holders lists the other regions that have any of some sources of a generation, once that is known. Default: none.
+	Holders func(crdt.GenerationID, []crdt.Source) (regions []crdt.RegionID, ok bool)
+	// FirstPointsIn asks Holders where this region's sources of a generation began.
+	FirstPointsIn func(context.Context, []crdt.RegionID, crdt.GenerationID) (crdt.Frontier, error)
 	// Archived says that the region has an archive of its topics.
 	Archived bool
 	// Dead reports whether a node can't be heard any more. The sources of its worker then move as soon as its session ends,
@@ -125,6 +129,9 @@ func New(o Options) *Coordinator {
 	}
 	if o.Reported == nil {
 		o.Reported = func(crdt.GenerationID) ([]crdt.Source, bool) { return nil, true }
+	}
+	if o.Holders == nil {
+		o.Holders = func(crdt.GenerationID, []crdt.Source) ([]crdt.RegionID, bool) { return nil, true }
 	}
 	if o.Unreadable == nil {
 		o.Unreadable = func(crdt.Source) bool { return false }

@@ -220,6 +220,10 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, g *
 		return err
 	}
 	first, err := c.decideInLogs(ctx, reg, g, known, missing)
+	if errors.Is(err, errNoReports) {
+		c.topics.clear()
+		return nil
+	}
 	if first = append(first, copied...); err != nil || len(first) == 0 {
 		return err
 	}
@@ -256,8 +260,8 @@ func (c *Coordinator) decideInLogs(ctx context.Context, reg *registry.Registry, 
 				"where it goes on", "source", s)
 		}
 	}
-	if len(decided) == 0 {
-		return nil, nil
+	if decided, err = c.withForgotten(ask, g, decided); err != nil || len(decided) == 0 {
+		return nil, err
 	}
 	return decided, c.recordLost(ask, g, decided, spans)
 }

@@ -165,6 +165,28 @@ func (p *Peers) Reported(generation crdt.GenerationID) (sources []crdt.Source, o
 	return sources, ok || len(reports) == 0
 }
 
+// Holders lists the other regions that have any of some sources of a generation in shard 0, which this node leads. It is not ok while a
+// region that may be up has not reported.
+func (p *Peers) Holders(generation crdt.GenerationID, sources []crdt.Source) (regions []crdt.RegionID, ok bool) {
+	s := p.shards[0].Load()
+	if s == nil {
+		return nil, false
+	}
+	for _, report := range s.Reports() {
+		if !report.Connected {
+			if time.Since(p.began) < p.o.Config.Peers.UnreachableAfter.D() {
+				return nil, false
+			}
+			continue
+		}
+		told := report.Told[generation]
+		if told != nil && slices.ContainsFunc(sources, func(s crdt.Source) bool { _, has := told.Points.Point(s); return has }) {
+			regions = append(regions, report.Region)
+		}
+	}
+	return regions, true
+}
+
 // Actor returns the actor that numbers what this region writes to tables on a shard that this node leads; see peer.Shard.
 func (p *Peers) Actor(id keyspace.ShardID) (table.Actor, error) {
 	s := p.shards[id].Load()

@@ -2620,6 +2620,102 @@ func (x *LogState) GetEnd() int64 {
 	return 0
 }
 
+type FirstPointsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FirstPointsRequest) Reset() {
+	*x = FirstPointsRequest{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FirstPointsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FirstPointsRequest) ProtoMessage() {}
+
+func (x *FirstPointsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FirstPointsRequest.ProtoReflect.Descriptor instead.
+func (*FirstPointsRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *FirstPointsRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *FirstPointsRequest) GetGeneration() []byte {
+	if x != nil {
+		return x.Generation
+	}
+	return nil
+}
+
+type FirstPointsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Points        []byte                 `protobuf:"bytes,1,opt,name=points,proto3" json:"points,omitempty"` // crdt.AppendFrontier
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FirstPointsResponse) Reset() {
+	*x = FirstPointsResponse{}
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FirstPointsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FirstPointsResponse) ProtoMessage() {}
+
+func (x *FirstPointsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FirstPointsResponse.ProtoReflect.Descriptor instead.
+func (*FirstPointsResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *FirstPointsResponse) GetPoints() []byte {
+	if x != nil {
+		return x.Points
+	}
+	return nil
+}
+
 type TopicsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -2630,7 +2726,7 @@ type TopicsRequest struct {
 
 func (x *TopicsRequest) Reset() {
 	*x = TopicsRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2642,7 +2738,7 @@ func (x *TopicsRequest) String() string {
 func (*TopicsRequest) ProtoMessage() {}
 
 func (x *TopicsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2655,7 +2751,7 @@ func (x *TopicsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicsRequest.ProtoReflect.Descriptor instead.
 func (*TopicsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *TopicsRequest) GetHello() *Hello {
@@ -2683,7 +2779,7 @@ type TopicsResponse struct {
 
 func (x *TopicsResponse) Reset() {
 	*x = TopicsResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2695,7 +2791,7 @@ func (x *TopicsResponse) String() string {
 func (*TopicsResponse) ProtoMessage() {}
 
 func (x *TopicsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2708,7 +2804,7 @@ func (x *TopicsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicsResponse.ProtoReflect.Descriptor instead.
 func (*TopicsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *TopicsResponse) GetTopics() []*TopicState {
@@ -2746,7 +2842,7 @@ type TopicState struct {
 
 func (x *TopicState) Reset() {
 	*x = TopicState{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2758,7 +2854,7 @@ func (x *TopicState) String() string {
 func (*TopicState) ProtoMessage() {}
 
 func (x *TopicState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +2867,7 @@ func (x *TopicState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicState.ProtoReflect.Descriptor instead.
 func (*TopicState) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *TopicState) GetName() string {
@@ -2819,7 +2915,7 @@ type TrySinksRequest struct {
 
 func (x *TrySinksRequest) Reset() {
 	*x = TrySinksRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2831,7 +2927,7 @@ func (x *TrySinksRequest) String() string {
 func (*TrySinksRequest) ProtoMessage() {}
 
 func (x *TrySinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2844,7 +2940,7 @@ func (x *TrySinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySinksRequest.ProtoReflect.Descriptor instead.
 func (*TrySinksRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TrySinksRequest) GetHello() *Hello {
@@ -2871,7 +2967,7 @@ type TrySinksResponse struct {
 
 func (x *TrySinksResponse) Reset() {
 	*x = TrySinksResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2883,7 +2979,7 @@ func (x *TrySinksResponse) String() string {
 func (*TrySinksResponse) ProtoMessage() {}
 
 func (x *TrySinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2896,7 +2992,7 @@ func (x *TrySinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySinksResponse.ProtoReflect.Descriptor instead.
 func (*TrySinksResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TrySinksResponse) GetPassed() []*SinkTrial {
@@ -2924,7 +3020,7 @@ type SinkTrial struct {
 
 func (x *SinkTrial) Reset() {
 	*x = SinkTrial{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2936,7 +3032,7 @@ func (x *SinkTrial) String() string {
 func (*SinkTrial) ProtoMessage() {}
 
 func (x *SinkTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2949,7 +3045,7 @@ func (x *SinkTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkTrial.ProtoReflect.Descriptor instead.
 func (*SinkTrial) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SinkTrial) GetGeneration() []byte {
@@ -2982,7 +3078,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2994,7 +3090,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3007,7 +3103,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NodesRequest) GetHello() *Hello {
@@ -3030,7 +3126,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3042,7 +3138,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3055,7 +3151,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NodesResponse) GetRegion() string {
@@ -3105,7 +3201,7 @@ type OwnRequest struct {
 
 func (x *OwnRequest) Reset() {
 	*x = OwnRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3213,7 @@ func (x *OwnRequest) String() string {
 func (*OwnRequest) ProtoMessage() {}
 
 func (x *OwnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3226,7 @@ func (x *OwnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnRequest.ProtoReflect.Descriptor instead.
 func (*OwnRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OwnRequest) GetHello() *Hello {
@@ -3172,7 +3268,7 @@ type OwnMessage struct {
 
 func (x *OwnMessage) Reset() {
 	*x = OwnMessage{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3184,7 +3280,7 @@ func (x *OwnMessage) String() string {
 func (*OwnMessage) ProtoMessage() {}
 
 func (x *OwnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3197,7 +3293,7 @@ func (x *OwnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMessage.ProtoReflect.Descriptor instead.
 func (*OwnMessage) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *OwnMessage) GetShard() uint32 {
@@ -3230,7 +3326,7 @@ type OwnResponse struct {
 
 func (x *OwnResponse) Reset() {
 	*x = OwnResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3242,7 +3338,7 @@ func (x *OwnResponse) String() string {
 func (*OwnResponse) ProtoMessage() {}
 
 func (x *OwnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,7 +3351,7 @@ func (x *OwnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnResponse.ProtoReflect.Descriptor instead.
 func (*OwnResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *OwnResponse) GetTimeMs() int64 {
@@ -3276,7 +3372,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3288,7 +3384,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3301,7 +3397,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JoinRequest) GetHello() *Hello {
@@ -3336,7 +3432,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3348,7 +3444,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3361,7 +3457,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *JoinResponse) GetMember() uint32 {
@@ -3395,7 +3491,7 @@ type OwnMark struct {
 
 func (x *OwnMark) Reset() {
 	*x = OwnMark{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3407,7 +3503,7 @@ func (x *OwnMark) String() string {
 func (*OwnMark) ProtoMessage() {}
 
 func (x *OwnMark) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3420,7 +3516,7 @@ func (x *OwnMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnMark.ProtoReflect.Descriptor instead.
 func (*OwnMark) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *OwnMark) GetEpoch() uint64 {
@@ -3448,7 +3544,7 @@ type OwnStateRequest struct {
 
 func (x *OwnStateRequest) Reset() {
 	*x = OwnStateRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3556,7 @@ func (x *OwnStateRequest) String() string {
 func (*OwnStateRequest) ProtoMessage() {}
 
 func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3569,7 @@ func (x *OwnStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateRequest.ProtoReflect.Descriptor instead.
 func (*OwnStateRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *OwnStateRequest) GetHello() *Hello {
@@ -3507,7 +3603,7 @@ type OwnStateResponse struct {
 
 func (x *OwnStateResponse) Reset() {
 	*x = OwnStateResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3615,7 @@ func (x *OwnStateResponse) String() string {
 func (*OwnStateResponse) ProtoMessage() {}
 
 func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3628,7 @@ func (x *OwnStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnStateResponse.ProtoReflect.Descriptor instead.
 func (*OwnStateResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *OwnStateResponse) GetDigest() []byte {
@@ -3565,7 +3661,7 @@ type HoldLogRequest struct {
 
 func (x *HoldLogRequest) Reset() {
 	*x = HoldLogRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3577,7 +3673,7 @@ func (x *HoldLogRequest) String() string {
 func (*HoldLogRequest) ProtoMessage() {}
 
 func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3590,7 +3686,7 @@ func (x *HoldLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogRequest.ProtoReflect.Descriptor instead.
 func (*HoldLogRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *HoldLogRequest) GetHello() *Hello {
@@ -3650,7 +3746,7 @@ type HoldLogResponse struct {
 
 func (x *HoldLogResponse) Reset() {
 	*x = HoldLogResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3662,7 +3758,7 @@ func (x *HoldLogResponse) String() string {
 func (*HoldLogResponse) ProtoMessage() {}
 
 func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3675,7 +3771,7 @@ func (x *HoldLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLogResponse.ProtoReflect.Descriptor instead.
 func (*HoldLogResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *HoldLogResponse) GetEnds() []*SealedAt {
@@ -3732,7 +3828,7 @@ type SealedAt struct {
 
 func (x *SealedAt) Reset() {
 	*x = SealedAt{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3744,7 +3840,7 @@ func (x *SealedAt) String() string {
 func (*SealedAt) ProtoMessage() {}
 
 func (x *SealedAt) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3757,7 +3853,7 @@ func (x *SealedAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedAt.ProtoReflect.Descriptor instead.
 func (*SealedAt) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SealedAt) GetGeneration() []byte {
@@ -3801,7 +3897,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3813,7 +3909,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3826,7 +3922,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AccountRequest) GetHello() *Hello {
@@ -3875,7 +3971,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3887,7 +3983,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3900,7 +3996,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AccountResponse) GetHead() *AccountHead {
@@ -3945,7 +4041,7 @@ type AccountHead struct {
 
 func (x *AccountHead) Reset() {
 	*x = AccountHead{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3957,7 +4053,7 @@ func (x *AccountHead) String() string {
 func (*AccountHead) ProtoMessage() {}
 
 func (x *AccountHead) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3970,7 +4066,7 @@ func (x *AccountHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountHead.ProtoReflect.Descriptor instead.
 func (*AccountHead) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AccountHead) GetFull() int64 {
@@ -4060,7 +4156,7 @@ type ChangedRow struct {
 
 func (x *ChangedRow) Reset() {
 	*x = ChangedRow{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4072,7 +4168,7 @@ func (x *ChangedRow) String() string {
 func (*ChangedRow) ProtoMessage() {}
 
 func (x *ChangedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4085,7 +4181,7 @@ func (x *ChangedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedRow.ProtoReflect.Descriptor instead.
 func (*ChangedRow) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ChangedRow) GetWindowEnd() int64 {
@@ -4117,7 +4213,7 @@ type SinkRequest struct {
 
 func (x *SinkRequest) Reset() {
 	*x = SinkRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4129,7 +4225,7 @@ func (x *SinkRequest) String() string {
 func (*SinkRequest) ProtoMessage() {}
 
 func (x *SinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4142,7 +4238,7 @@ func (x *SinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRequest.ProtoReflect.Descriptor instead.
 func (*SinkRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{58}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SinkRequest) GetHello() *Hello {
@@ -4207,7 +4303,7 @@ type SinkTail struct {
 
 func (x *SinkTail) Reset() {
 	*x = SinkTail{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4315,7 @@ func (x *SinkTail) String() string {
 func (*SinkTail) ProtoMessage() {}
 
 func (x *SinkTail) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4328,7 @@ func (x *SinkTail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkTail.ProtoReflect.Descriptor instead.
 func (*SinkTail) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{59}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SinkTail) GetTopic() string {
@@ -4272,7 +4368,7 @@ type SinkResponse struct {
 
 func (x *SinkResponse) Reset() {
 	*x = SinkResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4284,7 +4380,7 @@ func (x *SinkResponse) String() string {
 func (*SinkResponse) ProtoMessage() {}
 
 func (x *SinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4297,7 +4393,7 @@ func (x *SinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkResponse.ProtoReflect.Descriptor instead.
 func (*SinkResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{60}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SinkResponse) GetEntries() []byte {
@@ -4321,7 +4417,7 @@ type RepairOrder struct {
 
 func (x *RepairOrder) Reset() {
 	*x = RepairOrder{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4333,7 +4429,7 @@ func (x *RepairOrder) String() string {
 func (*RepairOrder) ProtoMessage() {}
 
 func (x *RepairOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4346,7 +4442,7 @@ func (x *RepairOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairOrder.ProtoReflect.Descriptor instead.
 func (*RepairOrder) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{61}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RepairOrder) GetId() string {
@@ -4394,7 +4490,7 @@ type RepairRequest struct {
 
 func (x *RepairRequest) Reset() {
 	*x = RepairRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4406,7 +4502,7 @@ func (x *RepairRequest) String() string {
 func (*RepairRequest) ProtoMessage() {}
 
 func (x *RepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4419,7 +4515,7 @@ func (x *RepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairRequest.ProtoReflect.Descriptor instead.
 func (*RepairRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{62}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RepairRequest) GetHello() *Hello {
@@ -4445,7 +4541,7 @@ type RepairResponse struct {
 
 func (x *RepairResponse) Reset() {
 	*x = RepairResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[63]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4457,7 +4553,7 @@ func (x *RepairResponse) String() string {
 func (*RepairResponse) ProtoMessage() {}
 
 func (x *RepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[63]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4470,7 +4566,7 @@ func (x *RepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairResponse.ProtoReflect.Descriptor instead.
 func (*RepairResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{63}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RepairResponse) GetSinks() []*v1.SinkRepair {
@@ -4490,7 +4586,7 @@ type LogStartsRequest struct {
 
 func (x *LogStartsRequest) Reset() {
 	*x = LogStartsRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[64]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4598,7 @@ func (x *LogStartsRequest) String() string {
 func (*LogStartsRequest) ProtoMessage() {}
 
 func (x *LogStartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[64]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4611,7 @@ func (x *LogStartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogStartsRequest.ProtoReflect.Descriptor instead.
 func (*LogStartsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{64}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *LogStartsRequest) GetHello() *Hello {
@@ -4541,7 +4637,7 @@ type LogStartsResponse struct {
 
 func (x *LogStartsResponse) Reset() {
 	*x = LogStartsResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[65]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4553,7 +4649,7 @@ func (x *LogStartsResponse) String() string {
 func (*LogStartsResponse) ProtoMessage() {}
 
 func (x *LogStartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[65]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4566,7 +4662,7 @@ func (x *LogStartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogStartsResponse.ProtoReflect.Descriptor instead.
 func (*LogStartsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{65}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *LogStartsResponse) GetStarts() []*LogStart {
@@ -4589,7 +4685,7 @@ type LogStart struct {
 
 func (x *LogStart) Reset() {
 	*x = LogStart{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[66]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4601,7 +4697,7 @@ func (x *LogStart) String() string {
 func (*LogStart) ProtoMessage() {}
 
 func (x *LogStart) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[66]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4614,7 +4710,7 @@ func (x *LogStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogStart.ProtoReflect.Descriptor instead.
 func (*LogStart) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{66}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *LogStart) GetTopic() string {
@@ -4657,7 +4753,7 @@ type SurveyRequest struct {
 
 func (x *SurveyRequest) Reset() {
 	*x = SurveyRequest{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[67]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4669,7 +4765,7 @@ func (x *SurveyRequest) String() string {
 func (*SurveyRequest) ProtoMessage() {}
 
 func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[67]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4778,7 @@ func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
 func (*SurveyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{67}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SurveyRequest) GetHello() *Hello {
@@ -4722,7 +4818,7 @@ type SurveyResponse struct {
 
 func (x *SurveyResponse) Reset() {
 	*x = SurveyResponse{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[68]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4734,7 +4830,7 @@ func (x *SurveyResponse) String() string {
 func (*SurveyResponse) ProtoMessage() {}
 
 func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[68]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4747,7 +4843,7 @@ func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
 func (*SurveyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{68}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SurveyResponse) GetExtents() []*Extent {
@@ -4788,7 +4884,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[69]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4800,7 +4896,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[69]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4813,7 +4909,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{69}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Extent) GetClosed() int64 {
@@ -4983,7 +5079,7 @@ type StopTimes struct {
 
 func (x *StopTimes) Reset() {
 	*x = StopTimes{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[70]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5091,7 @@ func (x *StopTimes) String() string {
 func (*StopTimes) ProtoMessage() {}
 
 func (x *StopTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[70]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5104,7 @@ func (x *StopTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopTimes.ProtoReflect.Descriptor instead.
 func (*StopTimes) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{70}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *StopTimes) GetRegion() string {
@@ -5052,7 +5148,7 @@ type Conversion struct {
 
 func (x *Conversion) Reset() {
 	*x = Conversion{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[71]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5064,7 +5160,7 @@ func (x *Conversion) String() string {
 func (*Conversion) ProtoMessage() {}
 
 func (x *Conversion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[71]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5077,7 +5173,7 @@ func (x *Conversion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conversion.ProtoReflect.Descriptor instead.
 func (*Conversion) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{71}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Conversion) GetOrigin() string {
@@ -5122,7 +5218,7 @@ type LogOffset struct {
 
 func (x *LogOffset) Reset() {
 	*x = LogOffset{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[72]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5134,7 +5230,7 @@ func (x *LogOffset) String() string {
 func (*LogOffset) ProtoMessage() {}
 
 func (x *LogOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[72]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5147,7 +5243,7 @@ func (x *LogOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogOffset.ProtoReflect.Descriptor instead.
 func (*LogOffset) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{72}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *LogOffset) GetRegion() string {
@@ -5201,7 +5297,7 @@ type Lack struct {
 
 func (x *Lack) Reset() {
 	*x = Lack{}
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[73]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5213,7 +5309,7 @@ func (x *Lack) String() string {
 func (*Lack) ProtoMessage() {}
 
 func (x *Lack) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_peer_v1_peer_proto_msgTypes[73]
+	mi := &file_watershed_peer_v1_peer_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5226,7 +5322,7 @@ func (x *Lack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lack.ProtoReflect.Descriptor instead.
 func (*Lack) Descriptor() ([]byte, []int) {
-	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{73}
+	return file_watershed_peer_v1_peer_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Lack) GetOf() []byte {
@@ -5514,7 +5610,14 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x1b\n" +
 	"\tsilent_ms\x18\x03 \x01(\x03R\bsilentMs\x12\x10\n" +
-	"\x03end\x18\x04 \x01(\x03R\x03end\"U\n" +
+	"\x03end\x18\x04 \x01(\x03R\x03end\"d\n" +
+	"\x12FirstPointsRequest\x12.\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\fR\n" +
+	"generation\"-\n" +
+	"\x13FirstPointsResponse\x12\x16\n" +
+	"\x06points\x18\x01 \x01(\fR\x06points\"U\n" +
 	"\rTopicsRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\"y\n" +
@@ -5738,7 +5841,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x03log\x18\x04 \x01(\tR\x03log\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\x12R\x05until\x12\x16\n" +
-	"\x06coming\x18\a \x01(\bR\x06coming2\xe9\r\n" +
+	"\x06coming\x18\a \x01(\bR\x06coming2\xc7\x0e\n" +
 	"\vPeerService\x12K\n" +
 	"\x04Pull\x12\x1e.watershed.peer.v1.PullRequest\x1a\x1f.watershed.peer.v1.PullResponse(\x010\x01\x12L\n" +
 	"\x05Fetch\x12\x1f.watershed.peer.v1.FetchRequest\x1a .watershed.peer.v1.FetchResponse0\x01\x12I\n" +
@@ -5752,7 +5855,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05Nodes\x12\x1f.watershed.peer.v1.NodesRequest\x1a .watershed.peer.v1.NodesResponse\x12G\n" +
 	"\x04Logs\x12\x1e.watershed.peer.v1.LogsRequest\x1a\x1f.watershed.peer.v1.LogsResponse\x12M\n" +
 	"\x06Topics\x12 .watershed.peer.v1.TopicsRequest\x1a!.watershed.peer.v1.TopicsResponse\x12V\n" +
-	"\tLogStarts\x12#.watershed.peer.v1.LogStartsRequest\x1a$.watershed.peer.v1.LogStartsResponse\x12S\n" +
+	"\tLogStarts\x12#.watershed.peer.v1.LogStartsRequest\x1a$.watershed.peer.v1.LogStartsResponse\x12\\\n" +
+	"\vFirstPoints\x12%.watershed.peer.v1.FirstPointsRequest\x1a&.watershed.peer.v1.FirstPointsResponse\x12S\n" +
 	"\bTrySinks\x12\".watershed.peer.v1.TrySinksRequest\x1a#.watershed.peer.v1.TrySinksResponse\x12H\n" +
 	"\x03Own\x12\x1d.watershed.peer.v1.OwnRequest\x1a\x1e.watershed.peer.v1.OwnResponse(\x010\x01\x12G\n" +
 	"\x04Join\x12\x1e.watershed.peer.v1.JoinRequest\x1a\x1f.watershed.peer.v1.JoinResponse\x12U\n" +
@@ -5775,83 +5879,85 @@ func file_watershed_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_watershed_peer_v1_peer_proto_rawDescData
 }
 
-var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_watershed_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_watershed_peer_v1_peer_proto_goTypes = []any{
-	(*Hello)(nil),             // 0: watershed.peer.v1.Hello
-	(*Removed)(nil),           // 1: watershed.peer.v1.Removed
-	(*PullRequest)(nil),       // 2: watershed.peer.v1.PullRequest
-	(*Origins)(nil),           // 3: watershed.peer.v1.Origins
-	(*Flow)(nil),              // 4: watershed.peer.v1.Flow
-	(*FlowCredit)(nil),        // 5: watershed.peer.v1.FlowCredit
-	(*Standing)(nil),          // 6: watershed.peer.v1.Standing
-	(*PullResponse)(nil),      // 7: watershed.peer.v1.PullResponse
-	(*Heartbeat)(nil),         // 8: watershed.peer.v1.Heartbeat
-	(*Entry)(nil),             // 9: watershed.peer.v1.Entry
-	(*Announced)(nil),         // 10: watershed.peer.v1.Announced
-	(*FetchRequest)(nil),      // 11: watershed.peer.v1.FetchRequest
-	(*FetchResponse)(nil),     // 12: watershed.peer.v1.FetchResponse
-	(*Piece)(nil),             // 13: watershed.peer.v1.Piece
-	(*StateRequest)(nil),      // 14: watershed.peer.v1.StateRequest
-	(*StateChunk)(nil),        // 15: watershed.peer.v1.StateChunk
-	(*StateHead)(nil),         // 16: watershed.peer.v1.StateHead
-	(*TransferRequest)(nil),   // 17: watershed.peer.v1.TransferRequest
-	(*TransferResponse)(nil),  // 18: watershed.peer.v1.TransferResponse
-	(*TablesRequest)(nil),     // 19: watershed.peer.v1.TablesRequest
-	(*TablesChunk)(nil),       // 20: watershed.peer.v1.TablesChunk
-	(*TablesHead)(nil),        // 21: watershed.peer.v1.TablesHead
-	(*RecallRequest)(nil),     // 22: watershed.peer.v1.RecallRequest
-	(*RecallResponse)(nil),    // 23: watershed.peer.v1.RecallResponse
-	(*DigestRequest)(nil),     // 24: watershed.peer.v1.DigestRequest
-	(*DigestPage)(nil),        // 25: watershed.peer.v1.DigestPage
-	(*DigestSlot)(nil),        // 26: watershed.peer.v1.DigestSlot
-	(*DigestResponse)(nil),    // 27: watershed.peer.v1.DigestResponse
-	(*SummaryRequest)(nil),    // 28: watershed.peer.v1.SummaryRequest
-	(*SummaryResponse)(nil),   // 29: watershed.peer.v1.SummaryResponse
-	(*SubmitRequest)(nil),     // 30: watershed.peer.v1.SubmitRequest
-	(*SubmitResponse)(nil),    // 31: watershed.peer.v1.SubmitResponse
-	(*LogsRequest)(nil),       // 32: watershed.peer.v1.LogsRequest
-	(*LogsResponse)(nil),      // 33: watershed.peer.v1.LogsResponse
-	(*LogState)(nil),          // 34: watershed.peer.v1.LogState
-	(*TopicsRequest)(nil),     // 35: watershed.peer.v1.TopicsRequest
-	(*TopicsResponse)(nil),    // 36: watershed.peer.v1.TopicsResponse
-	(*TopicState)(nil),        // 37: watershed.peer.v1.TopicState
-	(*TrySinksRequest)(nil),   // 38: watershed.peer.v1.TrySinksRequest
-	(*TrySinksResponse)(nil),  // 39: watershed.peer.v1.TrySinksResponse
-	(*SinkTrial)(nil),         // 40: watershed.peer.v1.SinkTrial
-	(*NodesRequest)(nil),      // 41: watershed.peer.v1.NodesRequest
-	(*NodesResponse)(nil),     // 42: watershed.peer.v1.NodesResponse
-	(*OwnRequest)(nil),        // 43: watershed.peer.v1.OwnRequest
-	(*OwnMessage)(nil),        // 44: watershed.peer.v1.OwnMessage
-	(*OwnResponse)(nil),       // 45: watershed.peer.v1.OwnResponse
-	(*JoinRequest)(nil),       // 46: watershed.peer.v1.JoinRequest
-	(*JoinResponse)(nil),      // 47: watershed.peer.v1.JoinResponse
-	(*OwnMark)(nil),           // 48: watershed.peer.v1.OwnMark
-	(*OwnStateRequest)(nil),   // 49: watershed.peer.v1.OwnStateRequest
-	(*OwnStateResponse)(nil),  // 50: watershed.peer.v1.OwnStateResponse
-	(*HoldLogRequest)(nil),    // 51: watershed.peer.v1.HoldLogRequest
-	(*HoldLogResponse)(nil),   // 52: watershed.peer.v1.HoldLogResponse
-	(*SealedAt)(nil),          // 53: watershed.peer.v1.SealedAt
-	(*AccountRequest)(nil),    // 54: watershed.peer.v1.AccountRequest
-	(*AccountResponse)(nil),   // 55: watershed.peer.v1.AccountResponse
-	(*AccountHead)(nil),       // 56: watershed.peer.v1.AccountHead
-	(*ChangedRow)(nil),        // 57: watershed.peer.v1.ChangedRow
-	(*SinkRequest)(nil),       // 58: watershed.peer.v1.SinkRequest
-	(*SinkTail)(nil),          // 59: watershed.peer.v1.SinkTail
-	(*SinkResponse)(nil),      // 60: watershed.peer.v1.SinkResponse
-	(*RepairOrder)(nil),       // 61: watershed.peer.v1.RepairOrder
-	(*RepairRequest)(nil),     // 62: watershed.peer.v1.RepairRequest
-	(*RepairResponse)(nil),    // 63: watershed.peer.v1.RepairResponse
-	(*LogStartsRequest)(nil),  // 64: watershed.peer.v1.LogStartsRequest
-	(*LogStartsResponse)(nil), // 65: watershed.peer.v1.LogStartsResponse
-	(*LogStart)(nil),          // 66: watershed.peer.v1.LogStart
-	(*SurveyRequest)(nil),     // 67: watershed.peer.v1.SurveyRequest
-	(*SurveyResponse)(nil),    // 68: watershed.peer.v1.SurveyResponse
-	(*Extent)(nil),            // 69: watershed.peer.v1.Extent
-	(*StopTimes)(nil),         // 70: watershed.peer.v1.StopTimes
-	(*Conversion)(nil),        // 71: watershed.peer.v1.Conversion
-	(*LogOffset)(nil),         // 72: watershed.peer.v1.LogOffset
-	(*Lack)(nil),              // 73: watershed.peer.v1.Lack
-	(*v1.SinkRepair)(nil),     // 74: watershed.v1.SinkRepair
+	(*Hello)(nil),               // 0: watershed.peer.v1.Hello
+	(*Removed)(nil),             // 1: watershed.peer.v1.Removed
+	(*PullRequest)(nil),         // 2: watershed.peer.v1.PullRequest
+	(*Origins)(nil),             // 3: watershed.peer.v1.Origins
+	(*Flow)(nil),                // 4: watershed.peer.v1.Flow
+	(*FlowCredit)(nil),          // 5: watershed.peer.v1.FlowCredit
+	(*Standing)(nil),            // 6: watershed.peer.v1.Standing
+	(*PullResponse)(nil),        // 7: watershed.peer.v1.PullResponse
+	(*Heartbeat)(nil),           // 8: watershed.peer.v1.Heartbeat
+	(*Entry)(nil),               // 9: watershed.peer.v1.Entry
+	(*Announced)(nil),           // 10: watershed.peer.v1.Announced
+	(*FetchRequest)(nil),        // 11: watershed.peer.v1.FetchRequest
+	(*FetchResponse)(nil),       // 12: watershed.peer.v1.FetchResponse
+	(*Piece)(nil),               // 13: watershed.peer.v1.Piece
+	(*StateRequest)(nil),        // 14: watershed.peer.v1.StateRequest
+	(*StateChunk)(nil),          // 15: watershed.peer.v1.StateChunk
+	(*StateHead)(nil),           // 16: watershed.peer.v1.StateHead
+	(*TransferRequest)(nil),     // 17: watershed.peer.v1.TransferRequest
+	(*TransferResponse)(nil),    // 18: watershed.peer.v1.TransferResponse
+	(*TablesRequest)(nil),       // 19: watershed.peer.v1.TablesRequest
+	(*TablesChunk)(nil),         // 20: watershed.peer.v1.TablesChunk
+	(*TablesHead)(nil),          // 21: watershed.peer.v1.TablesHead
+	(*RecallRequest)(nil),       // 22: watershed.peer.v1.RecallRequest
+	(*RecallResponse)(nil),      // 23: watershed.peer.v1.RecallResponse
+	(*DigestRequest)(nil),       // 24: watershed.peer.v1.DigestRequest
+	(*DigestPage)(nil),          // 25: watershed.peer.v1.DigestPage
+	(*DigestSlot)(nil),          // 26: watershed.peer.v1.DigestSlot
+	(*DigestResponse)(nil),      // 27: watershed.peer.v1.DigestResponse
+	(*SummaryRequest)(nil),      // 28: watershed.peer.v1.SummaryRequest
+	(*SummaryResponse)(nil),     // 29: watershed.peer.v1.SummaryResponse
+	(*SubmitRequest)(nil),       // 30: watershed.peer.v1.SubmitRequest
+	(*SubmitResponse)(nil),      // 31: watershed.peer.v1.SubmitResponse
+	(*LogsRequest)(nil),         // 32: watershed.peer.v1.LogsRequest
+	(*LogsResponse)(nil),        // 33: watershed.peer.v1.LogsResponse
+	(*LogState)(nil),            // 34: watershed.peer.v1.LogState
+	(*FirstPointsRequest)(nil),  // 35: watershed.peer.v1.FirstPointsRequest
+	(*FirstPointsResponse)(nil), // 36: watershed.peer.v1.FirstPointsResponse
+	(*TopicsRequest)(nil),       // 37: watershed.peer.v1.TopicsRequest
+	(*TopicsResponse)(nil),      // 38: watershed.peer.v1.TopicsResponse
+	(*TopicState)(nil),          // 39: watershed.peer.v1.TopicState
+	(*TrySinksRequest)(nil),     // 40: watershed.peer.v1.TrySinksRequest
+	(*TrySinksResponse)(nil),    // 41: watershed.peer.v1.TrySinksResponse
+	(*SinkTrial)(nil),           // 42: watershed.peer.v1.SinkTrial
+	(*NodesRequest)(nil),        // 43: watershed.peer.v1.NodesRequest
+	(*NodesResponse)(nil),       // 44: watershed.peer.v1.NodesResponse
+	(*OwnRequest)(nil),          // 45: watershed.peer.v1.OwnRequest
+	(*OwnMessage)(nil),          // 46: watershed.peer.v1.OwnMessage
+	(*OwnResponse)(nil),         // 47: watershed.peer.v1.OwnResponse
+	(*JoinRequest)(nil),         // 48: watershed.peer.v1.JoinRequest
+	(*JoinResponse)(nil),        // 49: watershed.peer.v1.JoinResponse
+	(*OwnMark)(nil),             // 50: watershed.peer.v1.OwnMark
+	(*OwnStateRequest)(nil),     // 51: watershed.peer.v1.OwnStateRequest
+	(*OwnStateResponse)(nil),    // 52: watershed.peer.v1.OwnStateResponse
+	(*HoldLogRequest)(nil),      // 53: watershed.peer.v1.HoldLogRequest
+	(*HoldLogResponse)(nil),     // 54: watershed.peer.v1.HoldLogResponse
+	(*SealedAt)(nil),            // 55: watershed.peer.v1.SealedAt
+	(*AccountRequest)(nil),      // 56: watershed.peer.v1.AccountRequest
+	(*AccountResponse)(nil),     // 57: watershed.peer.v1.AccountResponse
+	(*AccountHead)(nil),         // 58: watershed.peer.v1.AccountHead
+	(*ChangedRow)(nil),          // 59: watershed.peer.v1.ChangedRow
+	(*SinkRequest)(nil),         // 60: watershed.peer.v1.SinkRequest
+	(*SinkTail)(nil),            // 61: watershed.peer.v1.SinkTail
+	(*SinkResponse)(nil),        // 62: watershed.peer.v1.SinkResponse
+	(*RepairOrder)(nil),         // 63: watershed.peer.v1.RepairOrder
+	(*RepairRequest)(nil),       // 64: watershed.peer.v1.RepairRequest
+	(*RepairResponse)(nil),      // 65: watershed.peer.v1.RepairResponse
+	(*LogStartsRequest)(nil),    // 66: watershed.peer.v1.LogStartsRequest
+	(*LogStartsResponse)(nil),   // 67: watershed.peer.v1.LogStartsResponse
+	(*LogStart)(nil),            // 68: watershed.peer.v1.LogStart
+	(*SurveyRequest)(nil),       // 69: watershed.peer.v1.SurveyRequest
+	(*SurveyResponse)(nil),      // 70: watershed.peer.v1.SurveyResponse
+	(*Extent)(nil),              // 71: watershed.peer.v1.Extent
+	(*StopTimes)(nil),           // 72: watershed.peer.v1.StopTimes
+	(*Conversion)(nil),          // 73: watershed.peer.v1.Conversion
+	(*LogOffset)(nil),           // 74: watershed.peer.v1.LogOffset
+	(*Lack)(nil),                // 75: watershed.peer.v1.Lack
+	(*v1.SinkRepair)(nil),       // 76: watershed.v1.SinkRepair
 }
 var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: watershed.peer.v1.PullRequest.hello:type_name -> watershed.peer.v1.Hello
@@ -5882,84 +5988,87 @@ var file_watershed_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 25: watershed.peer.v1.SubmitRequest.hello:type_name -> watershed.peer.v1.Hello
 	0,  // 26: watershed.peer.v1.LogsRequest.hello:type_name -> watershed.peer.v1.Hello
 	34, // 27: watershed.peer.v1.LogsResponse.logs:type_name -> watershed.peer.v1.LogState
-	0,  // 28: watershed.peer.v1.TopicsRequest.hello:type_name -> watershed.peer.v1.Hello
-	37, // 29: watershed.peer.v1.TopicsResponse.topics:type_name -> watershed.peer.v1.TopicState
-	0,  // 30: watershed.peer.v1.TrySinksRequest.hello:type_name -> watershed.peer.v1.Hello
-	40, // 31: watershed.peer.v1.TrySinksRequest.outlets:type_name -> watershed.peer.v1.SinkTrial
-	40, // 32: watershed.peer.v1.TrySinksResponse.passed:type_name -> watershed.peer.v1.SinkTrial
-	0,  // 33: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 34: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
-	44, // 35: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
-	0,  // 36: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
-	48, // 37: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
-	0,  // 38: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
-	0,  // 39: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
-	53, // 40: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
-	0,  // 41: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
-	56, // 42: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
-	57, // 43: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
-	0,  // 44: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
-	59, // 45: watershed.peer.v1.SinkRequest.tail:type_name -> watershed.peer.v1.SinkTail
-	0,  // 46: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
-	61, // 47: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
-	74, // 48: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
-	0,  // 49: watershed.peer.v1.LogStartsRequest.hello:type_name -> watershed.peer.v1.Hello
-	66, // 50: watershed.peer.v1.LogStartsResponse.starts:type_name -> watershed.peer.v1.LogStart
-	0,  // 51: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
-	69, // 52: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
-	73, // 53: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
-	72, // 54: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
-	71, // 55: watershed.peer.v1.Extent.conversions:type_name -> watershed.peer.v1.Conversion
-	70, // 56: watershed.peer.v1.Extent.times:type_name -> watershed.peer.v1.StopTimes
-	2,  // 57: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
-	11, // 58: watershed.peer.v1.PeerService.Fetch:input_type -> watershed.peer.v1.FetchRequest
-	14, // 59: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
-	19, // 60: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
-	17, // 61: watershed.peer.v1.PeerService.Transfer:input_type -> watershed.peer.v1.TransferRequest
-	22, // 62: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
-	24, // 63: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
-	28, // 64: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
-	30, // 65: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
-	41, // 66: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
-	32, // 67: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
-	35, // 68: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
-	64, // 69: watershed.peer.v1.PeerService.LogStarts:input_type -> watershed.peer.v1.LogStartsRequest
-	38, // 70: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
-	43, // 71: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
-	46, // 72: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
-	49, // 73: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
-	51, // 74: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
-	54, // 75: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
-	58, // 76: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
-	62, // 77: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
-	67, // 78: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
-	7,  // 79: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
-	12, // 80: watershed.peer.v1.PeerService.Fetch:output_type -> watershed.peer.v1.FetchResponse
-	15, // 81: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
-	20, // 82: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
-	18, // 83: watershed.peer.v1.PeerService.Transfer:output_type -> watershed.peer.v1.TransferResponse
-	23, // 84: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
-	27, // 85: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
-	29, // 86: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
-	31, // 87: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
-	42, // 88: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
-	33, // 89: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
-	36, // 90: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
-	65, // 91: watershed.peer.v1.PeerService.LogStarts:output_type -> watershed.peer.v1.LogStartsResponse
-	39, // 92: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
-	45, // 93: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
-	47, // 94: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
-	50, // 95: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
-	52, // 96: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
-	55, // 97: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
-	60, // 98: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
-	63, // 99: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
-	68, // 100: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
-	79, // [79:101] is the sub-list for method output_type
-	57, // [57:79] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	0,  // 28: watershed.peer.v1.FirstPointsRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 29: watershed.peer.v1.TopicsRequest.hello:type_name -> watershed.peer.v1.Hello
+	39, // 30: watershed.peer.v1.TopicsResponse.topics:type_name -> watershed.peer.v1.TopicState
+	0,  // 31: watershed.peer.v1.TrySinksRequest.hello:type_name -> watershed.peer.v1.Hello
+	42, // 32: watershed.peer.v1.TrySinksRequest.outlets:type_name -> watershed.peer.v1.SinkTrial
+	42, // 33: watershed.peer.v1.TrySinksResponse.passed:type_name -> watershed.peer.v1.SinkTrial
+	0,  // 34: watershed.peer.v1.NodesRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 35: watershed.peer.v1.OwnRequest.hello:type_name -> watershed.peer.v1.Hello
+	46, // 36: watershed.peer.v1.OwnRequest.messages:type_name -> watershed.peer.v1.OwnMessage
+	0,  // 37: watershed.peer.v1.JoinRequest.hello:type_name -> watershed.peer.v1.Hello
+	50, // 38: watershed.peer.v1.JoinRequest.held:type_name -> watershed.peer.v1.OwnMark
+	0,  // 39: watershed.peer.v1.OwnStateRequest.hello:type_name -> watershed.peer.v1.Hello
+	0,  // 40: watershed.peer.v1.HoldLogRequest.hello:type_name -> watershed.peer.v1.Hello
+	55, // 41: watershed.peer.v1.HoldLogResponse.ends:type_name -> watershed.peer.v1.SealedAt
+	0,  // 42: watershed.peer.v1.AccountRequest.hello:type_name -> watershed.peer.v1.Hello
+	58, // 43: watershed.peer.v1.AccountResponse.head:type_name -> watershed.peer.v1.AccountHead
+	59, // 44: watershed.peer.v1.AccountResponse.changed:type_name -> watershed.peer.v1.ChangedRow
+	0,  // 45: watershed.peer.v1.SinkRequest.hello:type_name -> watershed.peer.v1.Hello
+	61, // 46: watershed.peer.v1.SinkRequest.tail:type_name -> watershed.peer.v1.SinkTail
+	0,  // 47: watershed.peer.v1.RepairRequest.hello:type_name -> watershed.peer.v1.Hello
+	63, // 48: watershed.peer.v1.RepairRequest.order:type_name -> watershed.peer.v1.RepairOrder
+	76, // 49: watershed.peer.v1.RepairResponse.sinks:type_name -> watershed.v1.SinkRepair
+	0,  // 50: watershed.peer.v1.LogStartsRequest.hello:type_name -> watershed.peer.v1.Hello
+	68, // 51: watershed.peer.v1.LogStartsResponse.starts:type_name -> watershed.peer.v1.LogStart
+	0,  // 52: watershed.peer.v1.SurveyRequest.hello:type_name -> watershed.peer.v1.Hello
+	71, // 53: watershed.peer.v1.SurveyResponse.extents:type_name -> watershed.peer.v1.Extent
+	75, // 54: watershed.peer.v1.Extent.lacks:type_name -> watershed.peer.v1.Lack
+	74, // 55: watershed.peer.v1.Extent.read:type_name -> watershed.peer.v1.LogOffset
+	73, // 56: watershed.peer.v1.Extent.conversions:type_name -> watershed.peer.v1.Conversion
+	72, // 57: watershed.peer.v1.Extent.times:type_name -> watershed.peer.v1.StopTimes
+	2,  // 58: watershed.peer.v1.PeerService.Pull:input_type -> watershed.peer.v1.PullRequest
+	11, // 59: watershed.peer.v1.PeerService.Fetch:input_type -> watershed.peer.v1.FetchRequest
+	14, // 60: watershed.peer.v1.PeerService.State:input_type -> watershed.peer.v1.StateRequest
+	19, // 61: watershed.peer.v1.PeerService.Tables:input_type -> watershed.peer.v1.TablesRequest
+	17, // 62: watershed.peer.v1.PeerService.Transfer:input_type -> watershed.peer.v1.TransferRequest
+	22, // 63: watershed.peer.v1.PeerService.Recall:input_type -> watershed.peer.v1.RecallRequest
+	24, // 64: watershed.peer.v1.PeerService.Digest:input_type -> watershed.peer.v1.DigestRequest
+	28, // 65: watershed.peer.v1.PeerService.Summary:input_type -> watershed.peer.v1.SummaryRequest
+	30, // 66: watershed.peer.v1.PeerService.Submit:input_type -> watershed.peer.v1.SubmitRequest
+	43, // 67: watershed.peer.v1.PeerService.Nodes:input_type -> watershed.peer.v1.NodesRequest
+	32, // 68: watershed.peer.v1.PeerService.Logs:input_type -> watershed.peer.v1.LogsRequest
+	37, // 69: watershed.peer.v1.PeerService.Topics:input_type -> watershed.peer.v1.TopicsRequest
+	66, // 70: watershed.peer.v1.PeerService.LogStarts:input_type -> watershed.peer.v1.LogStartsRequest
+	35, // 71: watershed.peer.v1.PeerService.FirstPoints:input_type -> watershed.peer.v1.FirstPointsRequest
+	40, // 72: watershed.peer.v1.PeerService.TrySinks:input_type -> watershed.peer.v1.TrySinksRequest
+	45, // 73: watershed.peer.v1.PeerService.Own:input_type -> watershed.peer.v1.OwnRequest
+	48, // 74: watershed.peer.v1.PeerService.Join:input_type -> watershed.peer.v1.JoinRequest
+	51, // 75: watershed.peer.v1.PeerService.OwnState:input_type -> watershed.peer.v1.OwnStateRequest
+	53, // 76: watershed.peer.v1.PeerService.HoldLog:input_type -> watershed.peer.v1.HoldLogRequest
+	56, // 77: watershed.peer.v1.PeerService.Account:input_type -> watershed.peer.v1.AccountRequest
+	60, // 78: watershed.peer.v1.PeerService.Sink:input_type -> watershed.peer.v1.SinkRequest
+	64, // 79: watershed.peer.v1.PeerService.Repair:input_type -> watershed.peer.v1.RepairRequest
+	69, // 80: watershed.peer.v1.PeerService.Survey:input_type -> watershed.peer.v1.SurveyRequest
+	7,  // 81: watershed.peer.v1.PeerService.Pull:output_type -> watershed.peer.v1.PullResponse
+	12, // 82: watershed.peer.v1.PeerService.Fetch:output_type -> watershed.peer.v1.FetchResponse
+	15, // 83: watershed.peer.v1.PeerService.State:output_type -> watershed.peer.v1.StateChunk
+	20, // 84: watershed.peer.v1.PeerService.Tables:output_type -> watershed.peer.v1.TablesChunk
+	18, // 85: watershed.peer.v1.PeerService.Transfer:output_type -> watershed.peer.v1.TransferResponse
+	23, // 86: watershed.peer.v1.PeerService.Recall:output_type -> watershed.peer.v1.RecallResponse
+	27, // 87: watershed.peer.v1.PeerService.Digest:output_type -> watershed.peer.v1.DigestResponse
+	29, // 88: watershed.peer.v1.PeerService.Summary:output_type -> watershed.peer.v1.SummaryResponse
+	31, // 89: watershed.peer.v1.PeerService.Submit:output_type -> watershed.peer.v1.SubmitResponse
+	44, // 90: watershed.peer.v1.PeerService.Nodes:output_type -> watershed.peer.v1.NodesResponse
+	33, // 91: watershed.peer.v1.PeerService.Logs:output_type -> watershed.peer.v1.LogsResponse
+	38, // 92: watershed.peer.v1.PeerService.Topics:output_type -> watershed.peer.v1.TopicsResponse
+	67, // 93: watershed.peer.v1.PeerService.LogStarts:output_type -> watershed.peer.v1.LogStartsResponse
+	36, // 94: watershed.peer.v1.PeerService.FirstPoints:output_type -> watershed.peer.v1.FirstPointsResponse
+	41, // 95: watershed.peer.v1.PeerService.TrySinks:output_type -> watershed.peer.v1.TrySinksResponse
+	47, // 96: watershed.peer.v1.PeerService.Own:output_type -> watershed.peer.v1.OwnResponse
+	49, // 97: watershed.peer.v1.PeerService.Join:output_type -> watershed.peer.v1.JoinResponse
+	52, // 98: watershed.peer.v1.PeerService.OwnState:output_type -> watershed.peer.v1.OwnStateResponse
+	54, // 99: watershed.peer.v1.PeerService.HoldLog:output_type -> watershed.peer.v1.HoldLogResponse
+	57, // 100: watershed.peer.v1.PeerService.Account:output_type -> watershed.peer.v1.AccountResponse
+	62, // 101: watershed.peer.v1.PeerService.Sink:output_type -> watershed.peer.v1.SinkResponse
+	65, // 102: watershed.peer.v1.PeerService.Repair:output_type -> watershed.peer.v1.RepairResponse
+	70, // 103: watershed.peer.v1.PeerService.Survey:output_type -> watershed.peer.v1.SurveyResponse
+	81, // [81:104] is the sub-list for method output_type
+	58, // [58:81] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_watershed_peer_v1_peer_proto_init() }
@@ -5968,15 +6077,15 @@ func file_watershed_peer_v1_peer_proto_init() {
 		return
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[6].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[51].OneofWrappers = []any{}
-	file_watershed_peer_v1_peer_proto_msgTypes[56].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[53].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_peer_v1_peer_proto_rawDesc), len(file_watershed_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   74,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

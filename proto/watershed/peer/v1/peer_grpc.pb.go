@@ -21,28 +21,29 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	PeerService_Pull_FullMethodName      = "/watershed.peer.v1.PeerService/Pull"
-	PeerService_Fetch_FullMethodName     = "/watershed.peer.v1.PeerService/Fetch"
-	PeerService_State_FullMethodName     = "/watershed.peer.v1.PeerService/State"
-	PeerService_Tables_FullMethodName    = "/watershed.peer.v1.PeerService/Tables"
-	PeerService_Transfer_FullMethodName  = "/watershed.peer.v1.PeerService/Transfer"
-	PeerService_Recall_FullMethodName    = "/watershed.peer.v1.PeerService/Recall"
-	PeerService_Digest_FullMethodName    = "/watershed.peer.v1.PeerService/Digest"
-	PeerService_Summary_FullMethodName   = "/watershed.peer.v1.PeerService/Summary"
-	PeerService_Submit_FullMethodName    = "/watershed.peer.v1.PeerService/Submit"
-	PeerService_Nodes_FullMethodName     = "/watershed.peer.v1.PeerService/Nodes"
-	PeerService_Logs_FullMethodName      = "/watershed.peer.v1.PeerService/Logs"
-	PeerService_Topics_FullMethodName    = "/watershed.peer.v1.PeerService/Topics"
-	PeerService_LogStarts_FullMethodName = "/watershed.peer.v1.PeerService/LogStarts"
-	PeerService_TrySinks_FullMethodName  = "/watershed.peer.v1.PeerService/TrySinks"
-	PeerService_Own_FullMethodName       = "/watershed.peer.v1.PeerService/Own"
-	PeerService_Join_FullMethodName      = "/watershed.peer.v1.PeerService/Join"
-	PeerService_OwnState_FullMethodName  = "/watershed.peer.v1.PeerService/OwnState"
-	PeerService_HoldLog_FullMethodName   = "/watershed.peer.v1.PeerService/HoldLog"
-	PeerService_Account_FullMethodName   = "/watershed.peer.v1.PeerService/Account"
-	PeerService_Sink_FullMethodName      = "/watershed.peer.v1.PeerService/Sink"
-	PeerService_Repair_FullMethodName    = "/watershed.peer.v1.PeerService/Repair"
-	PeerService_Survey_FullMethodName    = "/watershed.peer.v1.PeerService/Survey"
+	PeerService_Pull_FullMethodName        = "/watershed.peer.v1.PeerService/Pull"
+	PeerService_Fetch_FullMethodName       = "/watershed.peer.v1.PeerService/Fetch"
+	PeerService_State_FullMethodName       = "/watershed.peer.v1.PeerService/State"
+	PeerService_Tables_FullMethodName      = "/watershed.peer.v1.PeerService/Tables"
+	PeerService_Transfer_FullMethodName    = "/watershed.peer.v1.PeerService/Transfer"
+	PeerService_Recall_FullMethodName      = "/watershed.peer.v1.PeerService/Recall"
+	PeerService_Digest_FullMethodName      = "/watershed.peer.v1.PeerService/Digest"
+	PeerService_Summary_FullMethodName     = "/watershed.peer.v1.PeerService/Summary"
+	PeerService_Submit_FullMethodName      = "/watershed.peer.v1.PeerService/Submit"
+	PeerService_Nodes_FullMethodName       = "/watershed.peer.v1.PeerService/Nodes"
+	PeerService_Logs_FullMethodName        = "/watershed.peer.v1.PeerService/Logs"
+	PeerService_Topics_FullMethodName      = "/watershed.peer.v1.PeerService/Topics"
+	PeerService_LogStarts_FullMethodName   = "/watershed.peer.v1.PeerService/LogStarts"
+	PeerService_FirstPoints_FullMethodName = "/watershed.peer.v1.PeerService/FirstPoints"
+	PeerService_TrySinks_FullMethodName    = "/watershed.peer.v1.PeerService/TrySinks"
+	PeerService_Own_FullMethodName         = "/watershed.peer.v1.PeerService/Own"
+	PeerService_Join_FullMethodName        = "/watershed.peer.v1.PeerService/Join"
+	PeerService_OwnState_FullMethodName    = "/watershed.peer.v1.PeerService/OwnState"
+	PeerService_HoldLog_FullMethodName     = "/watershed.peer.v1.PeerService/HoldLog"
+	PeerService_Account_FullMethodName     = "/watershed.peer.v1.PeerService/Account"
+	PeerService_Sink_FullMethodName        = "/watershed.peer.v1.PeerService/Sink"
+	PeerService_Repair_FullMethodName      = "/watershed.peer.v1.PeerService/Repair"
+	PeerService_Survey_FullMethodName      = "/watershed.peer.v1.PeerService/Survey"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -82,6 +83,8 @@ type PeerServiceClient interface {
 	Topics(ctx context.Context, in *TopicsRequest, opts ...grpc.CallOption) (*TopicsResponse, error)
 	// LogStarts says which records of some topics the region can no longer read.
 	LogStarts(ctx context.Context, in *LogStartsRequest, opts ...grpc.CallOption) (*LogStartsResponse, error)
+	// FirstPoints says where the sources of the calling region began. A region on old disks has forgotten that. Any node replies.
+	FirstPoints(ctx context.Context, in *FirstPointsRequest, opts ...grpc.CallOption) (*FirstPointsResponse, error)
 	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
 	TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
@@ -289,6 +292,16 @@ func (c *peerServiceClient) LogStarts(ctx context.Context, in *LogStartsRequest,
 	return out, nil
 }
 
+func (c *peerServiceClient) FirstPoints(ctx context.Context, in *FirstPointsRequest, opts ...grpc.CallOption) (*FirstPointsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FirstPointsResponse)
+	err := c.cc.Invoke(ctx, PeerService_FirstPoints_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) TrySinks(ctx context.Context, in *TrySinksRequest, opts ...grpc.CallOption) (*TrySinksResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TrySinksResponse)
@@ -446,6 +459,8 @@ type PeerServiceServer interface {
 	Topics(context.Context, *TopicsRequest) (*TopicsResponse, error)
 	// LogStarts says which records of some topics the region can no longer read.
 	LogStarts(context.Context, *LogStartsRequest) (*LogStartsResponse, error)
+	// FirstPoints says where the sources of the calling region began. A region on old disks has forgotten that. Any node replies.
+	FirstPoints(context.Context, *FirstPointsRequest) (*FirstPointsResponse, error)
 	// TrySinks says to which of some sinks the answering node could write. An owner asks before it hands shards over.
 	TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error)
 	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
@@ -516,6 +531,9 @@ func (UnimplementedPeerServiceServer) Topics(context.Context, *TopicsRequest) (*
 }
 func (UnimplementedPeerServiceServer) LogStarts(context.Context, *LogStartsRequest) (*LogStartsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method LogStarts not implemented")
+}
+func (UnimplementedPeerServiceServer) FirstPoints(context.Context, *FirstPointsRequest) (*FirstPointsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FirstPoints not implemented")
 }
 func (UnimplementedPeerServiceServer) TrySinks(context.Context, *TrySinksRequest) (*TrySinksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TrySinks not implemented")
@@ -738,6 +756,24 @@ func _PeerService_LogStarts_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_FirstPoints_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FirstPointsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).FirstPoints(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_FirstPoints_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).FirstPoints(ctx, req.(*FirstPointsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_TrySinks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(TrySinksRequest)
 	if err := dec(in); err != nil {
@@ -898,6 +934,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "LogStarts",
 			Handler:    _PeerService_LogStarts_Handler,
+		},
+		{
+			MethodName: "FirstPoints",
+			Handler:    _PeerService_FirstPoints_Handler,
 		},
 		{
 			MethodName: "TrySinks",
