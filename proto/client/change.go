@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -16,8 +17,16 @@ import (
 func change[S, In, Out any](ctx context.Context, c *Client, service func(grpc.ClientConnInterface) S,
 	method func(S, context.Context, *In, ...grpc.CallOption) (*Out, error), in *In,
 ) (out *Out, err error) {
-	maybe := false
+	var (
+		maybe  bool
+		failed error // the last try's
+		began  = time.Now()
+	)
 	err = c.call(ctx, whole, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+		if deadline, _ := ctx.Deadline(); failed != nil && time.Until(deadline) < min(leastTry, deadline.Sub(began)/4) {
+			<-ctx.Done() // a try that the deadline cuts off would turn a certain refusal into doubt
+			return failed
+		}
 		var (
 			at      peer.Peer
 			trailer metadata.MD // every response has one
@@ -25,6 +34,7 @@ func change[S, In, Out any](ctx context.Context, c *Client, service func(grpc.Cl
 		out, err = method(service(cc), ctx, in, grpc.Peer(&at), grpc.Trailer(&trailer))
 		unanswered := err != nil && at.Addr != nil && (len(trailer) == 0 || status.Code(err) == codes.DeadlineExceeded)
 		maybe = maybe || unanswered || Detail(err).GetReason() == "unconfirmed"
+		failed = err
 		return err
 	})
 	if dry, ok := any(in).(interface{ GetDryRun() bool }); !maybe || ok && dry.GetDryRun() {

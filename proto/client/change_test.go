@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -40,6 +41,24 @@ func TestAChangeThatMayHaveTakenEffectHasAnUnknownOutcome(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSlowRefusalsUntilTheDeadlineLeaveNoDoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := world{}
+		w.start(t, a).remove = func(context.Context) error {
+			time.Sleep(900 * time.Millisecond)
+			return status.Error(codes.Unavailable, "no majority")
+		}
+		c := w.client(t, []string{a})
+		for limit := 4 * time.Second; limit < 8*time.Second; limit += 300 * time.Millisecond {
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			if _, err := c.DeleteJob(ctx, "sales"); err == nil || errors.Is(err, ErrOutcomeUnknown) {
+				t.Errorf("within %v: %v", limit, err)
+			}
+			cancel()
+		}
+	})
 }
 
 func TestADeletionWhoseResponseWasLostStillSucceeds(t *testing.T) {

@@ -94,6 +94,13 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 	if _, ok := w.Member(owner); !ok {
 		return result, status.Errorf(codes.Unavailable, "it is not known yet which region owns the catalog: try again")
 	}
+	if deadline, ok := ctx.Deadline(); ok { // the caller can't tell a refusal from a lost response unless it arrives in time
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+	}
+	offer, isOffer := command.(*registry.Offer)
+	changes := !isOffer || len(offer.Entries) > 0
 	maybe := false // a try may have taken effect
 	err = w.Calls.AtRegion(ctx, owner, func(ctx context.Context, there grpc.ClientConnInterface) error {
 		var (
@@ -103,7 +110,7 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 		in := &peerv1.SubmitRequest{Hello: w.hello(), Command: shard.Encode(command)}
 		answer, err := peerv1.NewPeerServiceClient(there).Submit(ctx, in, grpc.Peer(&at), grpc.Trailer(&trailer))
 		if err != nil {
-			maybe = maybe || at.Addr != nil && len(trailer) == 0 || router.Detail(err).GetReason() == router.ReasonUnconfirmed
+			maybe = maybe || changes && at.Addr != nil && len(trailer) == 0 || router.Detail(err).GetReason() == router.ReasonUnconfirmed
 			return err
 		}
 		var m regionv1.Result
