@@ -264,7 +264,7 @@ var may = map[string][]string{
 	"region/group":                    {"region/internal/overload", "region/group/...", "region/limit", "internal/secure"},
 	"region/group/campaign":           {},
 	"region/group/internal/codec":     {},
-	"region/group/internal/store":     {"region/group/internal/codec"},
+	"region/group/internal/store":     {"region/group/internal/codec", "crdt/wire"},
 	"region/group/internal/transport": {"region/internal/overload", "region/internal/watchdog", "region/group/internal/codec", "region/group/internal/store", "internal/secure"},
 	"region/group/internal/snapshot":  {"region/group/internal/codec", "region/group/internal/store", "region/group/internal/transport"},
 

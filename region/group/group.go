@@ -99,8 +99,10 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	if err != nil {
 		return nil, err
 	}
+	stable := h.stable.Shard(shard)
 	if m, ok := machine.(Upgradable); ok {
 		log.AllowSegments(m.AllowsSegments)
+		stable.AllowPacking(m.AllowsPackedVotes)
 	}
 	snapshots, err := snapshot.Open(vfs.Default, dir)
 	if err != nil {
@@ -116,7 +118,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 		}
 	}
 	g := &Group{
-		host: h, shard: shard, log: log, stable: h.stable.Shard(shard), snapshots: snapshots, leaderships: newLeaderships(),
+		host: h, shard: shard, log: log, stable: stable, snapshots: snapshots, leaderships: newLeaderships(),
 		logger: newQuietLogger(h.cfg.Logger.Named("raft").With("shard", shard)),
 		calls:  newPendingCalls(), stopped: make(chan struct{}), ended: make(chan struct{}), watched: make(chan struct{}),
 	}

@@ -42,6 +42,8 @@ type Verifiable interface{ VerifyTable(path string) error }
 type Upgradable interface {
 	// AllowsSegments reports whether the log may keep large entries in files of their own.
 	AllowsSegments() bool
+	// AllowsPackedVotes reports whether the node's terms and votes may be stored as one value.
+	AllowsPackedVotes() bool
 }
 
 var (

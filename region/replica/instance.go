@@ -56,6 +56,9 @@ func (m machine) VerifyTable(path string) error {
 // AllowsSegments implements group.Upgradable.
 func (m machine) AllowsSegments() bool { return m.State().Format >= format.Segments }
 
+// AllowsPackedVotes implements group.Upgradable.
+func (m machine) AllowsPackedVotes() bool { return m.State().Format >= format.Catalog }
+
 // start opens the store and joins the group.
 func (r *Replica) start() error {
 	l := &instance{begun: make(chan struct{})}

@@ -5,29 +5,24 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
-	"go.etcd.io/bbolt"
 
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
 // StableStore holds terms and votes of all groups of a node: an election makes a few small writes. The store reads everything when it
 // is opened, and compares it with its checksums. Later it answers groups from memory.
-//
-// Every value but the version is followed by the CRC-32C of its key and itself, big-endian. One more record, stableSum,
-// holds how many others there are, in 4 bytes, and the exclusive or of their checksums, in 4. It reveals a record that the
-// database lost, which would mean a forgotten vote. Version 1 had neither.
 type StableStore struct {
-	bolt     *bbolt.DB
+	path     string
 	watchdog *Watchdog
+	packs    atomic.Bool // no build that reads only version 2 will open the file again
 
 	mu      sync.RWMutex
 	records map[string][]byte // as stored
@@ -37,6 +32,7 @@ type StableStore struct {
 		writes []*stableWrite
 	}
 	committing sync.Mutex // held by the write that commits what has gathered
+	file       stableFile // under committing
 }
 
 // stableWrite is one record to be stored.
@@ -46,137 +42,58 @@ type stableWrite struct {
 	err        error
 }
 
-// stableVersion is the version of the stable store.
-const stableVersion = 2
-
-const stableChecksum = 4
-
-var (
-	stableBucket = []byte("conf") // named, as is the file's layout, by the package that wrote version 1
-	stableSum    = []byte("\xffsum")
-)
-
 // OpenStableStore opens or creates the file at path. A damaged one is ErrLogDamaged.
 func OpenStableStore(path string, dog *Watchdog) (*StableStore, error) {
-	s := &StableStore{watchdog: dog, records: map[string][]byte{}}
-	if err := s.open(path); err != nil {
+	s := &StableStore{path: path, watchdog: dog}
+	if err := s.open(); err != nil {
 		return nil, fmt.Errorf("open the Raft stable store (terms and votes): %w", err)
 	}
 	return s, nil
 }
 
 // open reads the file and writes it again, since the database trusts its pages and must never see damaged ones.
-func (s *StableStore) open(path string) error {
-	err := s.load(path)
+func (s *StableStore) open() error {
+	records, version, err := readStable(s.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		records = map[string][]byte{}
 	case errors.Is(err, codec.ErrCorrupt):
-		return fmt.Errorf("%w: %s: %w", ErrLogDamaged, path, err)
+		return fmt.Errorf("%w: %s: %w", ErrLogDamaged, s.path, err)
 	case err != nil:
 		return err
 	}
-	if err := s.rewrite(path); err != nil {
-		return err
-	}
-	s.bolt, err = bbolt.Open(path, 0o600, boltOptions())
-	return err
+	s.records = records
+	s.packs.Store(version == stableVersion)
+	return s.rewrite()
 }
 
-// rewrite puts a file with the records in place of the one at path, if there is one.
-func (s *StableStore) rewrite(path string) error {
-	temp := path + ".new"
+// rewrite puts a new file with all records in place of the present one, if there is one. A crash leaves either of them whole.
+func (s *StableStore) rewrite() error {
+	open := openKeyedFile
+	if s.packs.Load() {
+		open = openPackedFile
+	}
+	temp := s.path + ".new"
 	if err := os.RemoveAll(temp); err != nil {
 		return err
 	}
-	bolt, err := bbolt.Open(temp, 0o600, boltOptions())
+	file, err := open(temp)
 	if err != nil {
 		return err
 	}
-	err = bolt.Update(s.fill)
-	if err := errors.Join(err, bolt.Close()); err != nil {
+	if err := errors.Join(file.fill(s.records), file.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(temp, path); err != nil {
+	if err := os.Rename(temp, s.path); err != nil {
 		return err
 	}
-	return SyncDir(vfs.Default, filepath.Dir(path))
-}
-
-// boltOptions leaves the list of free pages unwritten: the file is read whole when it is opened.
-func boltOptions() *bbolt.Options { return &bbolt.Options{Timeout: time.Second, NoFreelistSync: true} }
-
-// load reads the file.
-func (s *StableStore) load(path string) error {
-	stored := map[string][]byte{}
-	err := readBolt(path, stableBucket, func(key, value []byte) error {
-		if _, twice := stored[string(key)]; twice {
-			return fmt.Errorf("%w: two records %q", codec.ErrCorrupt, key)
-		}
-		stored[string(key)] = bytes.Clone(value)
-		return nil
-	})
-	if err != nil {
+	if err := SyncDir(vfs.Default, filepath.Dir(s.path)); err != nil {
 		return err
 	}
-	version, err := readStableVersion(stored[string(storeVersionKey)])
-	if err != nil {
-		return err
+	if file, err = open(s.path); err == nil {
+		s.file = file
 	}
-	delete(stored, string(storeVersionKey))
-	if version > 1 {
-		return s.verify(stored)
-	}
-	if stored[string(stableSum)] != nil {
-		return fmt.Errorf("%w Raft stable store: it is marked as version 1, but has a checksum record that only later versions write", codec.ErrCorrupt)
-	}
-	s.records = stored
-	return nil
-}
-
-// verify accepts the records if each has its own checksum and their sum is that of all.
-func (s *StableStore) verify(stored map[string][]byte) error {
-	for key, value := range stored {
-		value, err := withoutChecksum([]byte(key), value)
-		if err != nil {
-			return err
-		}
-		s.records[key] = value
-	}
-	sum := s.records[string(stableSum)]
-	delete(s.records, string(stableSum))
-	if !bytes.Equal(sum, sumOf(s.records)) {
-		return fmt.Errorf("%w Raft stable store: records are missing (the checksum over all records does not match)", codec.ErrCorrupt)
-	}
-	return nil
-}
-
-// readStableVersion fails for a version that this build doesn't read.
-func readStableVersion(value []byte) (int, error) {
-	if len(value) != 4 {
-		return 0, fmt.Errorf("%w version: %d bytes", codec.ErrCorrupt, len(value))
-	}
-	version := int(binary.BigEndian.Uint32(value))
-	if version == 1 {
-		return version, nil
-	}
-	return version, codec.CheckVersion("stable store", version, stableVersion)
-}
-
-// fill writes the records, their checksum and the version into a new file.
-func (s *StableStore) fill(tx *bbolt.Tx) error {
-	bucket, err := tx.CreateBucket(stableBucket)
-	if err != nil {
-		return err
-	}
-	for key, value := range s.records {
-		if err := bucket.Put([]byte(key), withChecksum([]byte(key), value)); err != nil {
-			return err
-		}
-	}
-	if err := bucket.Put(stableSum, withChecksum(stableSum, sumOf(s.records))); err != nil {
-		return err
-	}
-	return bucket.Put(storeVersionKey, binary.BigEndian.AppendUint32(nil, stableVersion))
+	return err
 }
 
 // set stores records durably, all or none. Groups that call it at about the same time share their syncs: when a node is lost, all
@@ -195,48 +112,27 @@ func (s *StableStore) set(records ...*stableWrite) error {
 	writes := s.gathered.writes
 	s.gathered.writes = nil
 	s.gathered.Unlock()
-	err := s.bolt.Update(func(tx *bbolt.Tx) error { return s.put(tx.Bucket(stableBucket), writes) })
+	err := s.commit(writes)
 	for _, w := range writes {
 		w.done, w.err = true, err
 	}
 	return last.err
 }
 
-// put applies writes, in order.
-func (s *StableStore) put(bucket *bbolt.Bucket, writes []*stableWrite) error {
+// commit applies writes, in order. Only its caller changes the records, so it reads them without their lock.
+func (s *StableStore) commit(writes []*stableWrite) error {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	for _, w := range writes {
 		s.records[string(w.key)] = w.value // a write that fails ends the process
-		if err := bucket.Put(w.key, withChecksum(w.key, w.value)); err != nil {
-			return err
-		}
 	}
-	return bucket.Put(stableSum, withChecksum(stableSum, sumOf(s.records)))
-}
-
-func sumOf(records map[string][]byte) []byte {
-	var all uint32
-	for key, value := range records {
-		all ^= stableCRC([]byte(key), value)
+	s.mu.Unlock()
+	if _, packed := s.file.(packedFile); packed || !s.packs.Load() {
+		return s.file.commit(s.records, writes)
 	}
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, uint32(len(records))), all)
-}
-
-func stableCRC(key, value []byte) uint32 {
-	return crc32.Update(crc32.Checksum(key, codec.Castagnoli), codec.Castagnoli, value)
-}
-
-func withChecksum(key, value []byte) []byte {
-	return binary.BigEndian.AppendUint32(bytes.Clone(value), stableCRC(key, value))
-}
-
-func withoutChecksum(key, stored []byte) ([]byte, error) {
-	n := len(stored) - stableChecksum
-	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != stableCRC(key, stored[:n]) {
-		return nil, fmt.Errorf("%w Raft stable store: record %q does not match its checksum", codec.ErrCorrupt, key)
+	if err := s.file.Close(); err != nil {
+		return err
 	}
-	return stored[:n:n], nil
+	return s.rewrite()
 }
 
 // Close closes the file. No group may use the store any more.
@@ -244,7 +140,7 @@ func (s *StableStore) Close() error {
 	if s.watchdog.err() != nil {
 		return nil
 	}
-	if err := s.bolt.Close(); err != nil {
+	if err := s.file.Close(); err != nil {
 		return fmt.Errorf("close the Raft stable store: %w", err)
 	}
 	return nil
@@ -254,12 +150,17 @@ func (s *StableStore) Close() error {
 type ShardStable struct {
 	store *StableStore
 	shard uint32
+	packs func() bool // see AllowPacking; nil if it was not called
 }
 
 var _ raft.StableStore = (*ShardStable)(nil)
 
 // Shard returns the part of one group.
 func (s *StableStore) Shard(shard uint32) *ShardStable { return &ShardStable{store: s, shard: shard} }
+
+// AllowPacking lets the store convert its file to version 3 at a write of this group, once allowed returns true. Older builds can't read
+// that. Call it before the group writes.
+func (s *ShardStable) AllowPacking(allowed func() bool) { s.packs = allowed }
 
 // raftStableTerm is where Raft keeps its term in the stable store.
 var raftStableTerm = []byte("CurrentTerm")
@@ -282,8 +183,15 @@ func (s *ShardStable) key(key []byte) []byte {
 
 // Set stores a value durably.
 func (s *ShardStable) Set(key, value []byte) error {
-	w := &stableWrite{key: s.key(key), value: append([]byte{}, value...)}
-	return s.store.watchdog.do("store vote", func() error { return s.store.set(w) })
+	return s.write(&stableWrite{key: s.key(key), value: append([]byte{}, value...)})
+}
+
+// write stores records durably, all or none.
+func (s *ShardStable) write(records ...*stableWrite) error {
+	if s.packs != nil && s.packs() {
+		s.store.packs.Store(true)
+	}
+	return s.store.watchdog.do("store vote", func() error { return s.store.set(records...) })
 }
 
 // Get returns a value, or nil if there is none.

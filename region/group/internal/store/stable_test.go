@@ -38,12 +38,13 @@ func changeStable(t *testing.T, path string, change func(*bbolt.Bucket) error) {
 	}
 }
 
-// fillStable makes a store with the terms and votes of a few shards, and returns what it holds.
-func fillStable(t *testing.T, path string) map[string][]byte {
+// fillStable makes a store of a version with the terms and votes of a few shards, and returns what it holds.
+func fillStable(t *testing.T, path string, version int) map[string][]byte {
 	t.Helper()
 	store := must(testStable(t, path))
 	for shard := range uint32(4) {
-		s := &ShardStable{store: store, shard: shard}
+		s := store.Shard(shard)
+		s.AllowPacking(func() bool { return version == stableVersion })
 		for _, err := range []error{s.SetUint64(raftStableTerm, 7), s.SetUint64(raftStableTerm, 8+uint64(shard)),
 			s.Set([]byte("LastVoteCand"), []byte("n1")), s.Set([]byte("LastVoteCand"), nil)} {
 			if err != nil {
@@ -72,8 +73,14 @@ func sameRecords(a, b map[string][]byte) bool {
 // Whichever byte is changed, the store says what was stored or refuses.
 func TestAFlippedByteInTheStableStoreIsFound(t *testing.T) {
 	t.Parallel()
+	for _, version := range []int{keyedVersion, stableVersion} {
+		t.Run(fmt.Sprint(version), func(t *testing.T) { flipEachByte(t, version) })
+	}
+}
+
+func flipEachByte(t *testing.T, version int) {
 	path := filepath.Join(t.TempDir(), "stable.db")
-	want := fillStable(t, path)
+	want := fillStable(t, path, version)
 	if got := must(testStable(t, path)); !sameRecords(got.records, want) {
 		t.Fatalf("%q, stored was %q", got.records, want)
 	} else if err := got.Close(); err != nil {
@@ -91,7 +98,7 @@ func TestAFlippedByteInTheStableStoreIsFound(t *testing.T) {
 			continue // mostly unused
 		}
 		b := bytes.Clone(whole)
-		b[at] ^= 0x03 // which makes version 1 of version 2
+		b[at] ^= byte(version) ^ 1 // which makes version 1 of it
 		if err := os.WriteFile(flipped, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -116,7 +123,7 @@ func TestAFlippedByteInTheStableStoreIsFound(t *testing.T) {
 // A record that is gone is damage.
 func TestAForgottenVoteIsFound(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "stable.db")
-	fillStable(t, path)
+	fillStable(t, path, keyedVersion)
 	key := (&ShardStable{shard: 2}).key([]byte("LastVoteCand"))
 	changeStable(t, path, func(bucket *bbolt.Bucket) error { return bucket.Delete(key) })
 	if _, err := testStable(t, path); !errors.Is(err, ErrLogDamaged) {
@@ -155,6 +162,7 @@ func BenchmarkElection(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
+			store.packs.Store(true)
 			b.ReportAllocs()
 			for term := range uint64(b.N) {
 				var voting sync.WaitGroup

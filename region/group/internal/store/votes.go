@@ -87,5 +87,5 @@ func (v *Votes) storeLocked(writes ...*stableWrite) error {
 	if len(writes) == 0 {
 		return nil
 	}
-	return v.store.watchdog.do("store vote", func() error { return v.store.set(writes...) })
+	return v.write(writes...)
 }
