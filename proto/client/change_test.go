@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -46,8 +47,8 @@ func TestAChangeThatMayHaveTakenEffectHasAnUnknownOutcome(t *testing.T) {
 func TestSlowRefusalsUntilTheDeadlineLeaveNoDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := world{}
-		w.start(t, a).remove = func(context.Context) error {
-			time.Sleep(900 * time.Millisecond)
+		w.start(t, a).remove = func(ctx context.Context) error {
+			clock.Sleep(ctx, 900*time.Millisecond) // a slow node
 			return status.Error(codes.Unavailable, "no majority")
 		}
 		c := w.client(t, []string{a})
