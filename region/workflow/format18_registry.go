@@ -16,7 +16,7 @@ import (
 // were lost with that owner, and take this one only under an id above those.
 func afterLostEdits(l registry.Lineage, now time.Time) registry.Lineage {
 	if l.Rescaling() {
-		return switching.NewRescaler(l, now).GuessSwitch(now)
+		return switching.NewRescaler(l, now).TakeOver(now)
 	}
 	return l
 }

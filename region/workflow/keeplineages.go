@@ -79,7 +79,8 @@ func (w *Runner) keep(ctx context.Context, l registry.Lineage, epoch uint64) {
 	case tookOver && !registry.Drawn(l.At):
 		next = afterLostEdits(next, time.Now())
 	case tookOver && l.Rescale.Stopped():
-		next = switching.NewRescaler(l, time.Now()).TakeOver()
+		now := time.Now()
+		next = switching.NewRescaler(l, now).TakeOver(now)
 	case l.Rescaling():
 		var due bool
 		if next, due = w.awaitRescale(ctx, l); !due {

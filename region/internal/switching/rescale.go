@@ -189,8 +189,19 @@ func (x *Rescaler) resume(waits string) registry.Lineage {
 	return next
 }
 
-// TakeOver returns the first edit of a new owner of the registry, for a job that is stopped. The job goes on without waiting for the former one.
-func (x *Rescaler) TakeOver() registry.Lineage { return x.resume("the region that owned the catalog") }
+// TakeOver returns the first edit of a new owner of the registry. After `owner force` it may lack an entry by which the former one has
+// switched, and then sinks have rows that the old generation's could not replace.
+func (x *Rescaler) TakeOver(now time.Time) registry.Lineage {
+	switch r := x.lineage.Rescale; {
+	case r.Phase == registry.HandingOver:
+		next := x.lineage.Rescaled(now.UnixMilli())
+		next.Rescale.Forced = true
+		return next
+	case r.Stopped():
+		return x.resume("the region that owned the catalog")
+	}
+	return x.lineage
+}
 
 // Fail returns the Lineage in which a rescale that has not switched is cancelled for a reason.
 func Fail(l registry.Lineage, why string, now time.Time) registry.Lineage {

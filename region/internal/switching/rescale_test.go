@@ -76,7 +76,7 @@ func TestANewOwnerFinishesARescaleThatMayHaveSwitched(t *testing.T) {
 	for phase, want := range map[registry.Phase]registry.Phase{
 		registry.Copying: registry.Copying, registry.Aligning: registry.Copying, registry.HandingOver: registry.Switched, registry.Switched: registry.Switched,
 	} {
-		r := NewRescaler(rescaleIn(t, phase).Lineage, time.Time{}).GuessSwitch(time.Time{}).Rescale
+		r := NewRescaler(rescaleIn(t, phase).Lineage, time.Time{}).TakeOver(time.Time{}).Rescale
 		if r.Phase != want || r.Forced != (phase == registry.HandingOver) {
 			t.Errorf("%v becomes %+v", phase, r)
 		}
