@@ -99,8 +99,7 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	offer, isOffer := command.(*registry.Offer)
-	changes := !isOffer || len(offer.Entries) > 0
+	changes := !registry.OnlyAsks(command)
 	maybe := false // a try may have taken effect
 	err = w.Calls.AtRegion(ctx, owner, func(ctx context.Context, there grpc.ClientConnInterface) error {
 		var (

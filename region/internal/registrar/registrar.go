@@ -67,6 +67,8 @@ var (
 		"Try again when they are connected, or in a region that has taken over. If the others are lost, run `watershed owner force`", group.ErrUnavailable)
 	errPending = fmt.Errorf("%w: a change of the catalog waits for other regions to confirm it, and takes effect if they do. "+
 		"Check the connections between the regions, and try again", group.ErrIndefinite)
+	errBusy = fmt.Errorf("%w: an earlier change of the catalog waits for other regions to confirm it. "+
+		"Check the connections between the regions, and try again", group.ErrUnavailable)
 	errOvertaken = fmt.Errorf("%w: another node has changed the catalog meanwhile; try again", group.ErrUnavailable)
 )
 
@@ -95,6 +97,8 @@ func (r *Registrar) enter(ctx context.Context, c shard.Command) (shard.Result, e
 	switch {
 	case err != nil:
 		return shard.Result{}, err
+	case pending && registry.OnlyAsks(c):
+		return shard.Result{}, errBusy
 	case pending: // also in a deposed owner, where this may be the second try of that very change
 		return shard.Result{}, errPending
 	case !r.o.Replica.State().Owns():

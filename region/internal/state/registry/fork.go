@@ -42,6 +42,7 @@ type version struct {
 	shared  crdt.GenerationID   // its last entry that all regions have had, or that an operator has chosen
 	lacking bool                // a generation or table of it was purged
 	uses    []crdt.GenerationID // its live generations, or its table
+	idle    bool                // it has changed nothing since it parted from a version that has
 }
 
 func (v *version) tip() Entry { return v.entries[len(v.entries)-1] }
@@ -90,33 +91,57 @@ func (h history) versionAt(tip Entry) *version {
 	return v
 }
 
-// state returns a hash of the live jobs and tables, whichever entries have made them so.
+// state returns a hash of the live jobs and tables, whichever entries have made them so. It leaves out the steps that an owner takes
+// by itself on the way to a switch.
 func (r *Registry) state() xxh3.Uint128 {
 	var b []byte
 	for _, e := range slices.Concat(r.Jobs(), r.Tables()) {
 		b = wire.AppendBytes(append(b, e.Generation[:]...), e.File)
 	}
 	for _, l := range r.Lineages() {
-		l.At = crdt.GenerationID{}
+		l.At, l.Hold = crdt.GenerationID{}, nil
+		if l.Rescale != nil {
+			l.Rescale = l.Rescale.outline()
+		}
 		b = l.AppendTo(b)
 	}
 	return xxh3.Hash128(b)
 }
 
-// compareVersions puts the version that stands last. It is one that nobody has discarded and that has all its state. Of those, it is
-// the one that all regions have known last, and failing that the later owner's.
+// outline returns what a Rescale is about, and whether it has switched or ended.
+func (r *Rescale) outline() *Rescale {
+	out := &Rescale{From: r.From, To: r.To, FromShards: r.FromShards, ToShards: r.ToShards, Phase: r.Phase}
+	if r.Pending() {
+		out.Phase = Copying
+	}
+	return out
+}
+
+// compareVersions puts the version that stands last. It is one that nobody has discarded, that has all its state, and that is not
+// idle. Of those, it is the one that all regions have known last, and failing that the later owner's.
 func compareVersions(a, b *version) int {
-	usable := func(v *version) byte { return wire.Flag(v.tip().Op != VersionDiscarded, 2) | wire.Flag(!v.lacking, 1) }
+	usable := func(v *version) byte {
+		return wire.Flag(v.tip().Op != VersionDiscarded, 4) | wire.Flag(!v.lacking, 2) | wire.Flag(!v.idle, 1)
+	}
 	return cmp.Or(cmp.Compare(usable(a), usable(b)), compareIDs(a.shared, b.shared), compareIDs(a.tip().ID(), b.tip().ID()))
+}
+
+// common counts the entries before two versions have parted.
+func (v *version) common(other *version) (n int) {
+	for n < min(len(v.entries), len(other.entries)) && v.entries[n].ID() == other.entries[n].ID() {
+		n++
+	}
+	return n
 }
 
 // includes reports whether v has been in another version's state since they parted, as when both sides have paused the job.
 func (v *version) includes(other *version) bool {
-	common := 0
-	for common < min(len(v.entries), len(other.entries)) && v.entries[common].ID() == other.entries[common].ID() {
-		common++
-	}
-	return slices.Contains(v.states[common:], other.states[len(other.states)-1])
+	return slices.Contains(v.states[v.common(other):], other.states[len(other.states)-1])
+}
+
+// changedAfter reports whether any entry after the first n has changed the state.
+func (v *version) changedAfter(n int) bool {
+	return slices.ContainsFunc(v.states[n:], func(s xxh3.Uint128) bool { return s != v.states[n] })
 }
 
 // forks says how the forks among some entries are resolved.
@@ -150,6 +175,12 @@ func findForks(all []Entry) forks {
 }
 
 func (f *forks) resolve(s subject, versions []*version) {
+	for _, v := range versions {
+		v.idle = slices.ContainsFunc(versions, func(other *version) bool {
+			n := v.common(other)
+			return !v.changedAfter(n) && other.changedAfter(n)
+		})
+	}
 	winner := slices.MaxFunc(versions, compareVersions)
 	f.subjects[s] = true
 	for _, e := range winner.entries {

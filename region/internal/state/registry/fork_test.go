@@ -205,6 +205,36 @@ func TestTheSameChangeOnBothSidesIsNoConflict(t *testing.T) {
 	}
 }
 
+func TestAnEditThatChangesNothingDisplacesNoCommand(t *testing.T) {
+	us := newSide(t)
+	us.must(applying("sales", "1"))
+	us.replace("sales", "2")
+	eu := us.fork(2<<16 | 2)
+	us.must(us.pausing("sales"))
+	same, _ := eu.Lineage("sales")
+	eu.must(&SetLineage{Lineage: same})
+	meet(us, eu)
+	if l, _ := eu.Lineage("sales"); l.Serving().Rate != 0 || len(eu.Conflicts()) > 0 {
+		t.Errorf("the job has the rate %d, and the conflicts are %+v", l.Serving().Rate, eu.Conflicts())
+	}
+}
+
+func TestAForkDoesNotRestateTheRegistryAtChangesOfOtherJobs(t *testing.T) {
+	us := newSide(t)
+	us.must(applying("sales", "1"))
+	eu := us.fork(2<<16 | 2)
+	us.replace("sales", "2")
+	eu.replace("sales", "3")
+	meet(us, eu)
+	eu.must(&Agree{Agreement: eu.Unagreed()})
+	before := eu.sealAt
+	eu.must(applying("visits", "1"))
+	eu.must(&Agree{Agreement: eu.Unagreed()})
+	if eu.sealAt != before {
+		t.Error("shards are told everything again")
+	}
+}
+
 func TestOnlyAPurgeDropsWhatWasDeleted(t *testing.T) {
 	s := newSide(t)
 	job, hits := s.must(applying("sales", "1")), s.must(counter("hits"))

@@ -26,6 +26,12 @@ func (c *Merge) ReadBody(r *Reader) { c.Entries = wire.List(&r.Reader, MaxSource
 // Offer asks the owner to write entries that the owned log lacks. No shard applies it. An empty one only asks how far the owner is.
 type Offer struct{ Merge }
 
+// OnlyAsks reports whether a command is an empty Offer.
+func OnlyAsks(c Body) bool {
+	offer, ok := c.(*Offer)
+	return ok && len(offer.Entries) == 0
+}
+
 // Merges divides entries among commands, in order. It never divides a batch, or a takeover could leave half of its jobs.
 func Merges(entries []Entry) (list []Merge) {
 	size := 0
@@ -106,8 +112,13 @@ func (r *Registry) endsWith(e Entry) bool {
 	return compareOrder(r.LastID(), e.ID()) < 0 && e.Follows == r.tips[e.subject()] && !r.bearsOnForks(e)
 }
 
+// bearsOnForks reports whether an entry is about a job or table that has several versions, or is an agreement on one.
 func (r *Registry) bearsOnForks(e Entry) bool {
-	return r.forked[e.subject()] || e.Op == Agreed && len(r.forked) > 0
+	a := e.agreement()
+	return r.forked[e.subject()] || slices.ContainsFunc(slices.Concat(a.Versions, a.Purged), func(id crdt.GenerationID) bool {
+		at := r.PositionOf(id)
+		return at > 0 && r.forked[r.entries[at-1].subject()]
+	})
 }
 
 // rebuilt applies all entries and some more in order, except those of versions that don't stand.
