@@ -115,7 +115,7 @@ var may = map[string][]string{
 	"internal/secure":                   {},
 	"region/access":                     {"region/config", "internal/secure", "log"},
 	"region/probe":                      {"region/internal/overload", "region/group/campaign"},
-	"region/owner":                      {"region/internal/overload", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/internal/state/registry", "region/shard", "region/staging"},
+	"region/owner":                      {"region/internal/overload", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/internal/state/ownedlog", "region/internal/state/registry", "region/internal/state/registrylog", "region/shard", "region/staging"},
 	"region/staging":                    {"region/shard"},
 	"region/internal/state/registry":    {"processor/plan", "crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
 	"region/internal/state/registrylog": {"crdt/wire", "failover/ownedtable", "failover/election", "region/internal/state/registry"},

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/timing"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // ErrFlipBack means that a planned flip could not finish. The region is still the owner, or lost the shard in some other
@@ -81,10 +82,18 @@ func (s *Shard) mayFlip(to crdt.RegionID) error {
 // Hold pauses this region's duties as owner, other than the owned log, until release is called. The region sends no rows.
 // Every flip begins with Hold.
 func (s *Shard) Hold(ctx context.Context, to crdt.RegionID) (release func(), err error) {
-	if s.id != 0 || s.o.Replica.State().Format >= format.Catalog {
+	if s.id != 0 {
 		return s.holdRows(ctx), nil
 	}
-	return s.holdWithRegistry(ctx, to)
+	if s.o.Replica.State().Format < format.Catalog {
+		return s.holdWithRegistry(ctx, to)
+	}
+	release = s.holdRows(ctx)
+	// Any offer makes the registrar write the entries that have bypassed the log. Failing that, they are offered to the new owner.
+	if _, err := s.o.Replica.Propose(ctx, &registry.Offer{}); err != nil {
+		s.logger.Debug("the log may lack entries of the catalog at a handover", "error", err)
+	}
+	return release, nil
 }
 
 // holdRows stops sending rows. A sink that can't be reached does not prevent the flip.

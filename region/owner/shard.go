@@ -30,6 +30,7 @@ type Replica interface {
 	Config() *shard.Config
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
+	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 	Submit(ctx context.Context, c shard.Command, raw []byte) (wait func(context.Context) (shard.Result, error))
 	Linearizable(ctx context.Context) error
 	// CheckLeadership begins a check that this node still leads at a term. False proves nothing: Linearizable may still succeed.

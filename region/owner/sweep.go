@@ -3,12 +3,14 @@ package owner
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/region/internal/state/registrylog"
 )
 
 const (
@@ -89,6 +91,7 @@ func (l *leading) expired(now time.Time) (op ownedtable.Op, more bool, err error
 	if err != nil {
 		return op, false, err
 	}
+	tables = slices.DeleteFunc(tables, func(id ownedtable.TableID) bool { return id == registrylog.Table }) // it is never swept
 	if len(tables) == 0 {
 		all, _, err := r.Sweep(endOfTime, endOfTime)
 		if err == nil && len(all.Expired)+len(all.Sessions) == 0 {

@@ -31,6 +31,10 @@ type solo struct {
 	deposed, unchecked atomic.Bool
 }
 
+func (r *solo) Propose(ctx context.Context, c shard.Command) (shard.Result, error) {
+	return r.Submit(ctx, c, shard.Encode(c))(ctx)
+}
+
 func (r *solo) Submit(_ context.Context, _ shard.Command, raw []byte) func(context.Context) (shard.Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
