@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -265,7 +266,7 @@ func (u *upgradeRun) listedJobs(build, region string) (jobs []string) {
 			u.t.Fatalf("%s lists %s", filepath.Base(build), line)
 		}
 		if j.State != "deleted" {
-			jobs = append(jobs, fmt.Sprint(j.Job, j.Pipe, " ", j.Generation, " ", j.State))
+			jobs = append(jobs, fmt.Sprint(j.Job, j.Pipe, " ", j.Generation, " ", cmp.Or(j.State, "running"))) // the first pipes had no state
 		}
 	}
 	slices.Sort(jobs)
