@@ -133,9 +133,9 @@ func (m *member) snapshot(index uint64) error {
 }
 
 // loopbackTransport returns the open transport of a node without Raft. stop may be called twice.
-func loopbackTransport(snapshots func(net.Conn)) (tr *transport.Transport, stop func()) {
+func loopbackTransport(node string, snapshots func(net.Conn)) (tr *transport.Transport, stop func()) {
 	l, logger := must(net.Listen("tcp", "127.0.0.1:0")), hclog.NewNullLogger()
-	port := transport.NewListener(l, transport.ListenerConfig{Address: l.Addr().String(), Addresses: transport.NewAddressBook(), Logger: logger})
+	port := transport.NewListener(l, transport.ListenerConfig{Node: node, Address: l.Addr().String(), Addresses: transport.NewAddressBook(), Logger: logger})
 	tr = transport.New(transport.Config{Listener: port, Watchdog: store.NewWatchdog(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
 	if err := tr.Open(); err != nil {
 		panic(err)
@@ -159,9 +159,9 @@ func (m *member) install(from *member, index uint64) error {
 	defer archive.Close()
 	taking := snapshot.NewReceiver(m.group.snapshots, hclog.NewNullLogger())
 	defer taking.Close()
-	leader, stopLeader := loopbackTransport(nil)
+	leader, stopLeader := loopbackTransport("leader", nil)
 	defer stopLeader()
-	follower, stopFollower := loopbackTransport(taking.Take)
+	follower, stopFollower := loopbackTransport("follower", taking.Take)
 	defer stopFollower()
 	sent := make(chan error, 1)
 	go func() {
