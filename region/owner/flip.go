@@ -35,8 +35,11 @@ func (s *Shard) Flip(ctx context.Context, to crdt.RegionID) (given Handover, err
 	defer cancel()
 	for {
 		given, err = s.flip(ctx, to)
-		passes := errors.Is(err, election.ErrBusy) || errors.Is(err, election.ErrUnreachable)
-		if !passes || !clock.Sleep(within, retry) {
+		silent := errors.Is(err, election.ErrUnreachable)
+		if silent {
+			err = fmt.Errorf("shard %d: %w. Cause: %w", s.id, ErrFlipBack, election.ErrUnreachable)
+		}
+		if passes := silent || errors.Is(err, election.ErrBusy); !passes || !clock.Sleep(within, retry) {
 			return given, err
 		}
 	}
