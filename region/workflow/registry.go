@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -17,7 +18,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/format"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/timing"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -188,7 +188,8 @@ func (w *Runner) AwaitEntry(ctx context.Context, position func(*registry.Registr
 		}
 		return at != 0 && w.awaitOther(ctx, r.Name, at), nil
 	})
-	stands := w.registry().Holds(fingerprint, at) // or another entry has taken its position, and the answers are about that one
+	// If another entry has taken its position, the answers are about that one.
+	stands := w.registry().Holds(fingerprint, at) && !isSetAside(w.registry(), at)
 	for i, r := range regions {
 		if answers[i].Value && stands {
 			done = append(done, r.Name)
@@ -197,6 +198,15 @@ func (w *Runner) AwaitEntry(ctx context.Context, position func(*registry.Registr
 		}
 	}
 	return done, missing
+}
+
+// isSetAside reports whether the entry at a position ends a version that has lost in a fork. Every region may have it, and none acts on it.
+func isSetAside(r *registry.Registry, position uint64) bool {
+	if position == 0 || position > r.Position() {
+		return false
+	}
+	_, lost := r.Conflict(r.After(position - 1)[0].ID())
+	return lost
 }
 
 // Delete removes a job or a table from the registry, by a command that makes an entry op. It names the regions that have yet to hear of it.
@@ -208,10 +218,19 @@ func (w *Runner) Delete(ctx context.Context, command registry.Command, op regist
 	if result.Code != shard.Applied {
 		return false, nil, status.Errorf(codes.Internal, "the catalog did not accept the deletion, so nothing was deleted (%v: %s)", result.Code, result.Reason)
 	}
-	_, missing = w.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
-		e, _ := lists.Find(r.After(0), func(e registry.Entry) bool { return e.Op == op && e.Generation == result.Generation })
-		return e.Position
-	})
+	position := func(r *registry.Registry) uint64 {
+		for _, e := range slices.Backward(r.After(0)) {
+			if e.Op == op && e.Generation == result.Generation {
+				return e.Position
+			}
+		}
+		return 0
+	}
+	_, missing = w.AwaitEntry(ctx, position)
+	if r := w.registry(); isSetAside(r, position(r)) {
+		return false, nil, router.WithReason(codes.Unavailable, router.ReasonUnconfirmed,
+			"the deletion was of an outdated version, which another one has displaced meanwhile: try again")
+	}
 	return true, missing, nil
 }
 
