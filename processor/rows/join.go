@@ -11,6 +11,35 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// The equi-join (plan.InWindow). JoinReader also serves all other joins and OVER; doc.go lists their files and defines the terms.
+//
+// Inputs: two, each a topic, a table or an earlier stage. Both have the join key as their key, so equal keys are on the same shard.
+//
+// State: the records of both inputs, each in a slot or a bundle. Pairs are not stored. The slot's time is the end of the tumbling or global
+// window. Its key is the join key and then the record's name: input, event time, id. Its cell has the columns that the join reads.
+//
+// Invariant: a window has one row for each two of its records, one of each input, that have equal keys and satisfy `on`. A key with a null
+// matches nothing. A pair is named after its two records, so an update of their values changes the row and keeps its key.
+//
+// Example: an inner join of the tables l and r by id, which selects (l.n, r.n).
+//
+//	input              output
+//	+l(id=1, n=0)      none
+//	+r(id=1, n=10)     +(0, 10)
+//	l.n becomes 1      -(0, 10)  +(1, 10)
+//	-r(id=1)           -(1, 10)
+//
+// Path of a change, after the steps in changes.go:
+//  1. Changes calls changeKey for each marked key, which enters each marked window (joinchanges.go).
+//  2. readMarked reads the changed slots with read (joinscan.go). date gives each record its moment: before, after or always.
+//     If both inputs have changed, the changed records are found by scanning the whole key instead.
+//  3. changeWindow calls changePairs for the join's pass. That pairs the changed records of the first input with all their partners (meet),
+//     and then its unchanged records with the changed partners. So each affected pair is found once.
+//  4. changePair takes the pair at both moments. For each at which both records exist, tell chooses Withdraw or Add, and pairWith evaluates
+//     `on`. Then give evaluates the select list, and handOn emits the row.
+//
+// Path of a whole window: Rows, nextWindow, nextKey (joinscan.go), joinKey (inorder.go), join, run, pairUp, and again pairWith.
+
 // slowPairs is how many pairs of one key `on` is evaluated for between two calls of Span.Slow.
 const slowPairs = 1_000_000
 

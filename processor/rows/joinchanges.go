@@ -12,6 +12,9 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// This file finds the rows of a join that differ between two states. The paths through it are traced at the top of join.go for an equi-join,
+// and of joinscan.go for interval, outer, semi and anti joins.
+
 // comparison is what a JoinReader needs only for Changes. Its pages then have the records of both moments.
 type comparison struct {
 	to     Changes

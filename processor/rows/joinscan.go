@@ -13,6 +13,60 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// This file reads the records of all joins, through lanes, pages and scans. Two families differ from the equi-join (join.go) mostly in what
+// they scan for: interval joins, and joins that give singles.
+
+// The interval join (plan.Interval).
+//
+// Inputs: two streams of events with the same key, and the bounds Low and High of the second record's time minus the first's.
+//
+// State: as in an equi-join, but time is cut into slices. A record is stored once, in the slice of its event time. The stage's window is a
+// hopping one that covers a slice and all earlier ones within the join's reach. Those slices are its lanes, and its rows are the last lane's.
+//
+// Invariant: two records with equal keys are partners if their times are within the bounds and they satisfy `on`. Each row is in exactly one
+// window: a pair in the slice of its later record, and a single in the slice of its last chance, the latest time that a partner can have.
+// That is never before the record's own time. So no row depends on a slice after its own.
+//
+// Example: a left join of impressions i with the clicks c that follow within 10 s, for one key, in slices of 5 s.
+//
+//	input           output
+//	+i1 at 2 s      +(i1, null) in [10,15), which has its last chance, 12 s
+//	+c1 at 7 s      +(i1, c1) in [5,10)  -(i1, null) in [10,15)
+//	+c2 at 13 s     none: it is 11 s after i1
+//	+i2 at 4 s      +(i2, c1) in [5,10)  +(i2, c2) in [10,15)
+//
+// passesOf (join.go) makes up to four passes. Two make pairs: the slice's records of one input look back for partners in the other. For equal
+// times only the second input does. Two make singles: they take the records whose last chance is in the slice. The example has two passes:
+// clicks look back 10 s for impressions, and the impressions of 10 s ago look ahead for any click.
+//
+// Path of a change, after the steps in changes.go:
+//  1. The mark covers every window that has the record's slice as a lane. For c1 these end at 10, 15 and 20 s.
+//  2. Changes calls changeKey, which calls changeWindow for each of these windows (joinchanges.go).
+//  3. For each pass, ownTimes (join.go) gives the times of the records that it takes. changePairs and changePair go on as in an equi-join,
+//     with the pass's low and high as the bounds of each scan for partners. A pass for singles calls changeAlone; see below.
+//  4. scan.next visits the lanes in those bounds. nextLane (filters.go) may skip lanes that are known to lack the key. scan.load fills a
+//     lane's page with read.
+
+// Outer, semi and anti joins (plan.JoinType).
+//
+// Inputs and state: those of the equi-join or interval join. No count of partners is stored. Range joins and lookups have these types too,
+// with paths of their own.
+//
+// Invariant: a record of the first input is a single if it has no partner (left, full, anti), or if it has any (semi). A full join also gives
+// the second input's records without a partner. Semi and anti joins give no pairs. pairing.Rule decides all of this.
+//
+// Example: an equi-join of a with b, for one key.
+//
+//	input      left join                          semi join   anti join
+//	+a         +(a, null)                         none        +a
+//	+b1        -(a, null)  +(a, b1)               +a          -a
+//	+b2        +(a, b2)                           none        none
+//	-b1 -b2    +(a, null)  -(a, b1)  -(a, b2)     -a          +a
+//
+// Path of a change, in joinchanges.go: changeWindow calls changeAlone. That takes the changed records, and the unchanged ones that a changed
+// partner matches or did match (touchedTimes, touchedOf). changeSingles calls singlesAt for both moments, which probes for any partner with
+// search (join.go). changeSingle withdraws the single that a record was and adds the one that it is, with alone (join.go).
+
 // A page ends when it has this many records or bytes.
 const pageRecords, pageBytes = 1024, 1 << 20
 

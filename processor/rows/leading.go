@@ -9,6 +9,29 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
+// Top-N: ROW_NUMBER() or RANK() with an upper bound.
+//
+// A Top-N is an aggregate (rows.go), topn or bottomn, whose result is a list. The next stage explodes that into a row for each place.
+//
+// Inputs: those of any aggregate. The key is the PARTITION BY.
+//
+// State: usually a cell that keeps only the first N items. Such a cell can't take an item back, since it has forgotten the next one. So a global
+// stage whose input rows may be withdrawn keeps each item in a slot of its own, in the order of the ranking (keyspace.Sorted).
+// min, max, first, last and the distinct counts use such slots too. This file reads them.
+//
+// Invariant: merging all sorted slots of a key would give its row. The first N of them, with any of equal rank, give the same row.
+//
+// Example: topn(name, points, 2), for one key.
+//
+//	input        output
+//	+(a, 30)     +[a]
+//	+(b, 20)     -[a]  +[a, b]
+//	+(c, 10)     none
+//	-(a, 30)     -[a, b]  +[b, c]
+//
+// Path of a change: sorter.add (processor/sorter.go) makes the item's slot. Maker.Rows then reads the key in both states. leading.add merges
+// slots until it has enough, and skipColumn jumps over the others. single.close makes the row (rows.go).
+
 // leading makes the rows of a stage with sorted slots. Of each aggregate it reads those that lead, or their counter, and skips the others.
 type leading struct {
 	*single

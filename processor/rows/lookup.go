@@ -10,6 +10,29 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// The temporal join, or lookup (plan.Lookup): FOR SYSTEM_TIME AS OF.
+//
+// Inputs: a stream of events, and a table whose primary key is the join key.
+//
+// State: events are stored as in an equi-join (join.go). The table has a slot for each version of a row. Its slot time is VersionsTime, and
+// its key is the primary key and then the version's time, newest first (AppendVersionKey). So one seek finds the version as of a time.
+//
+// Invariant: an event has at most one partner, the version of its key that holds at the event's time. It has none if that is a delete, or does
+// not satisfy `on`. The row is named after the event, so a version that arrives late updates the row.
+//
+// Example: a left join of one key, which selects the event's time and the table's n.
+//
+//	input                       output
+//	+version n=1 from 2 s       none
+//	+events at 1 s and 4 s      +(1 s, null)  +(4 s, 1)
+//	+version n=2 from 3 s       -(4 s, 1)  +(4 s, 2)
+//	+event at 2 s               +(2 s, 1)
+//
+// Path of a change, in lookupchanges.go: a changed event goes from changeKey (joinchanges.go) to changeLookups. A new version has one mark for
+// all windows from its time on. It goes from Changes to changeVersions, which finds the windows with events of the key, and on to
+// lookUpUnchanged. Both paths end in lookUpTwice. That calls versionAsOf in both states, and giveLookup for the old row and the new one.
+// A lookup has no passes: lookUp makes all rows of a key.
+
 // tableReader is the part of a JoinReader that reads the versions of tables.
 type tableReader struct {
 	patchers [2]Patcher // by input

@@ -11,6 +11,37 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// OVER in the order of event time (plan.Over). For any other order, see oversorted.go.
+//
+// Input: one stream of events. Its key is the PARTITION BY. Each window function has a frame: the neighbouring records that it aggregates.
+//
+// State: the records, stored like the first input of a join (join.go). If all frames reach back by a bounded time, they may be in slices, as in
+// an interval join; otherwise they are in the global window. Results are not stored. A FrameCache (overcache.go) may hold the frames where
+// the last walk has left them.
+//
+// Invariant: each record has one row, which is named after it, with the aggregate of each of its frames. A key's records are ordered by event
+// time, Over.Order, offset and name (compareNeighbours). Their order of arrival does not matter.
+//
+// Example: sum(v) OVER (ORDER BY time ROWS 1 PRECEDING), for one key.
+//
+//	input            output
+//	+(10 s, v=1)     +(10 s, 1)
+//	+(20 s, v=2)     +(20 s, 3)
+//	+(30 s, v=4)     +(30 s, 6)
+//	+(15 s, v=8)     +(15 s, 9)  -(20 s, 3)  +(20 s, 10); the walk ends at 30 s, whose frame is as it was
+//
+// Path of a change, after the steps in changes.go. OVER runs no passes. It uses a JoinReader to scan records and to emit rows.
+//  1. JoinReader.Changes calls changeFrames (overchanges.go), which has one overWalk for the earlier state and one for the present.
+//  2. overChanges.compare finds the first row that the marked slots can affect. That is before them if a frame looks ahead.
+//  3. compareFrom brings both walks to that row. resume rewinds cached frames; without them, begin starts one frame earlier, or at the key's
+//     first record if a frame is unbounded (overresume.go).
+//  4. overChanges.walk advances both walks with step. In each, next and slide move the frames (package frame) on by one record.
+//  5. A record that only the earlier state has is withdrawn, and one that only the present has is added. For a record of both, compareRow does
+//     both if the results differ. overWalk.give makes each row: load fetches the results, and JoinReader.give evaluates the select list.
+//  6. The walk ends once no frame has the change any more, and step 3 repeats for the next one. With an unbounded frame it goes to the end.
+//
+// Path of a whole window: JoinReader.Rows and join (join.go), then overWalk.all.
+
 // overWalk takes the records of a JoinReader's present key in their order, and slides the frames of a plan.Over along them.
 type overWalk struct {
 	*overInput

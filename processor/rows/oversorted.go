@@ -10,6 +10,28 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// OVER in any other order than that of event time (plan.Over.OrderBy), with the ranking functions.
+//
+// Input: one earlier stage, whose rows may come, change and go. Its key is the PARTITION BY.
+//
+// State: a slot for each row, in the global window, sorted by the position of the first ORDER BY value. Rows of one position are sorted in
+// memory (overqueue.go). A FrameCache may hold subtotals of ranges of positions, from which a walk learns what precedes it (overblocks.go).
+//
+// Invariant: each input row has one result row, with its ranks and the aggregates of its frames. The result's name has no position, so a
+// row that moves is updated.
+//
+// Example: rank() OVER (ORDER BY points DESC), for one key.
+//
+//	input                  output
+//	+(a, 30)               +(a, 1)
+//	+(b, 20)               +(b, 2)
+//	+(c, 10)               +(c, 3)
+//	c becomes (c, 25)      -(b, 2)  +(b, 3)  -(c, 3)  +(c, 2)
+//
+// Path of a change: changeFrames (overchanges.go) calls sortedChanges.compare (oversortedchanges.go). Its walk starts a sortedWalk in each
+// state, with begin, at the first position that can be affected. step advances both, and calls sortedWalk.give for the rows that differ.
+// The walk ends when it is past the frames that have the change, and converged finds equal ranks and running totals in both states.
+
 // sortedWalk computes a sorted plan.Over along the rows of a JoinReader's present key. It can begin at any position, and skip ahead.
 type sortedWalk struct {
 	sortedQueue

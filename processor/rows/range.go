@@ -9,6 +9,30 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// The range join (plan.Range): a value of one input lies within bounds that the other gives, as in p.x BETWEEN b.low AND b.high.
+//
+// Inputs: two earlier stages, joined in the global window. One gives the points, and the other one or two bounds.
+//
+// State: as in an equi-join (join.go), but sorted by position. A point has the position of its value. A record with one bound is sorted by
+// that, the widest first, and one with two bounds is in a bin (record.Span.Bin). With Range.Single the bounds are not sorted.
+// A record whose position changes moves to another slot.
+//
+// Invariant: the rows are those of an equi-join that has the range in `on`. Positions only choose the candidates, and Range.Holds decides.
+// A row's name has no position, so a record that moves keeps the keys of its rows.
+//
+// Example: an inner join of one key, which selects the point.
+//
+//	input                   output
+//	+p(5)  +p(15)           none
+//	+b[0, 10]               +(5)
+//	b becomes [0, 20]       +(15); only the points from 10 to 20 are compared
+//	p(5) becomes p(25)      -(5)
+//
+// Path of a change: changeKey (joinchanges.go) calls rangeJoin.change (rangechanges.go). moved (moves.go) yields the changed records, and
+// matches the old slot of each with its new one. For a point, changePoint seeks the candidates around its old and its new position. For
+// bounds, crossed gives the positions of the affected points, and within reads those. Each pair goes to changePair, as in an equi-join.
+// rangeJoin.changeSingles handles singles, and rangeJoin.all makes all rows of a key.
+
 // rangeJoin is the part of a JoinReader for a join with a plan.Range. The times of its records are their positions.
 type rangeJoin struct {
 	r *JoinReader

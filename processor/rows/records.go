@@ -9,6 +9,29 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// Deduplication: a source's `unique`.
+//
+// Keeping the first or last record of each key, as ROW_NUMBER() = 1 does, is an aggregate instead; see rows.go and leading.go.
+//
+// Input: a topic, and an expression that gives each record an id.
+//
+// State: a slot for each record. Its name has the input, the event time and a hash of the id. So the duplicates of a record have the same slot
+// key, in whichever region they arrive. The cell has the values of one of them, and the number of copies.
+//
+// Invariant: records with the same key, event time and id count once. The first in record order (crdt.Order) gives the values, and each copy
+// raises the row's revision. If the copies are in different classes, the lowest class gives the values.
+//
+// Example: (count(), sum(v)) of one key and window, from the regions east and west.
+//
+//	input                              output
+//	+east(1 ms, id=1, v=1)             +(1, 1)
+//	+east(1 ms, id=1, v=20)            none, but for the revision
+//	+west(1 ms, id=1, v=4000)          none, but for the revision: east sorts before west
+//	+west(2 ms, id=1, v=60000)         -(1, 1)  +(2, 60001)
+//
+// Path: the duplicates of one origin merge as their cells are stored. Records.Next merges those of different origins, with repeat. It serves
+// folded.foldKey for aggregates (cells.go), Maker.selected for a select (selected.go), and takeNext for a join (joinscan.go).
+
 // Records walks over slots that keep one record each, and gives a slot that several origins have once: with the record that comes first
 // in record order, and with the Copies of all. Slots that differ in their class stay apart, unless they hold a row of a table.
 type Records struct {

@@ -1,4 +1,3 @@
-// Package rows makes a job's rows from the cells that shards keep, and writes them as JSON. It is pure.
 package rows
 
 import (
@@ -13,6 +12,31 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/plan"
 )
+
+// Aggregates in windows: GROUP BY.
+//
+// Inputs: topics or an earlier stage. Workers and relays have already aggregated their records into cells.
+//
+// State: a slot for each key and window. Hopping and cumulative windows share slots, which hold one slice each. Sessions have a slot for each
+// key and period of the gap's length. The cell has the partial aggregates. A fed stage has separate slots for each feeding shard.
+//
+// Invariant: a row is the merge of all cells of its key that belong to its window. The order of merging does not matter.
+//
+// Example: sum(v) of one key, in hopping windows of 10 s that begin every 5 s.
+//
+//	input                                 output
+//	+(12 s, v=1)                          +([5,15), 1)  +([10,20), 1)
+//	+(17 s, v=2)                          -([10,20), 1)  +([10,20), 3)  +([15,25), 2)
+//	+(13 s, v=4), too late for [5,15)     -([10,20), 3)  +([10,20), 7)
+//
+// Path: Maker.Rows makes one walk over the slots, which MergeStreams (streams.go) has merged over origins. Maker.Cells (cells.go) removes
+// the suffixes of their keys, and build hands each cell to the builder for the kind of window:
+//   - single, for tumbling and global windows, merges the cells of one slot;
+//   - hops (hops.go) keeps a queue of slices for each key;
+//   - growing (windows.go) makes each cumulative window from the one before;
+//   - sessions (windows.go) joins neighbouring cells whose events are closer than the gap.
+// The builder calls walk.make, which computes the results, evaluates derive and having (derive.go), and emits the row.
+// A key with many slots is read from a cached total (totals.go), and a session that has changed is looked up (sessions.go).
 
 // Stream is an ordered walk over slots: by time, key, class. A slot may come more than once, from several origins. What
 // Slot and Cell return is valid until Next. keyspace.Iter is one.

@@ -9,18 +9,38 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// selection makes the rows of a select without a join: each slot is one.
+// Select and union: a row for each record, without a join.
+//
+// Inputs: a topic, a table or an earlier stage; several of them in a union. Workers and relays have already evaluated where and select.
+//
+// State: a slot for each record. Its key is the row's key, which ends with the record's name. Its cell has the row's values.
+//
+// Invariant: each slot is one row, unless it holds the delete of a table's row.
+//
+// Example: a select from a topic, whose slots are in windows of 1 s. The watermark is at 2500 ms after the first record.
+//
+//	input                 output
+//	+(2500 ms, x)         +(x) in [2000,3000), with the time 2500
+//	+(2100 ms, y)         +(y) in [2000,3000), with the time 2100
+//	+(100 ms, z), late    +(z) in [2000,3000), with the time 2000
+//
+// With `unique` or plan.Wiring.Timed, a late record is not moved to a later window.
+//
+// Path: Maker.Rows calls Maker.selected. Records.Next (records.go) merges the copies of each slot, and selection.make decodes its row.
+
+// selection decodes slots into rows. It uses the same row and buffers for all of them.
 type selection struct {
 	*Maker
 	table   bool // the slots hold the current versions of a table's rows
 	row     Row
 	event   [1]Event
-	members []byte       // the key of the last row without its name, which record begins with
-	record  []crdt.Value // the members of the key, then the values
+	members []byte       // the last row's encoded key without its name; it is decoded again only if it changes
+	record  []crdt.Value // the row's columns: those of the key, of which the name is the last, and then the values
 	texts   textBlocks
 }
 
-// selected is Rows for a select without a join.
+// selected calls emit with the row of each slot in the span. The deleted rows of a table come only if the span asks for Hidden ones.
+// If the table holds another job's rows, those that the job has swept away count as deleted (sweeps.go).
 func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
 	b := selection{Maker: m, record: make([]crdt.Value, m.Keys, len(m.Columns))}
 	b.table = len(m.Inputs) > 0 && m.Inputs[0].Table
@@ -55,7 +75,7 @@ func (m *Maker) selected(span Span, s Stream, emit func(*Row) error) error {
 // deleted reports whether the current slot says that a table has no such row.
 func (b *selection) deleted(r *Records) bool { return b.table && Deletes(&r.Cell) }
 
-// make sets the row to that of the current record.
+// make sets b.row to the row of the current record. A deleted row is Hidden, and has its key and null values.
 func (b *selection) make(r *Records) (err error) {
 	members, name := record.Cut(r.Slot.Key)
 	if name == nil {
@@ -88,10 +108,11 @@ func (b *selection) make(r *Records) (err error) {
 	}
 	b.row = Row{Start: start, End: r.Slot.Time, Key: r.Slot.Key, KeyValues: b.record[:b.Keys:b.Keys], Values: b.record[b.Keys:],
 		Revision: r.Cell.Copies, Time: r.Cell.Time}
+	// The next stage places the row by its Time. A table's row has no event time, so it gets its window's last millisecond.
 	if b.table {
 		b.row.Hidden, b.row.Time = b.deleted(r), b.row.End-1
 	} else if !b.Slots.Parts {
-		b.row.Time = max(b.row.Time, start) // a late record was placed here, and the next stage may have closed its own time
+		b.row.Time = max(b.row.Time, start) // a late record is in a later window than its time, which the next stage may have closed
 	}
 	if b.timing.tellsDue {
 		b.row.Due = min(r.Cell.Due(), b.row.End)

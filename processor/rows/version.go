@@ -11,6 +11,28 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
+// Tables: topics whose records insert, update and delete rows by a primary key.
+//
+// Input: the versions of rows. A delete is a version too. Several sources, that is, partitions in any region, may write the same row.
+//
+// State: a slot for each row, at VersionsTime. If versions have times of their own, each source has a separate one (VersionClass). The cell
+// keeps the last version, and the greatest time that the row has had. A lookup's table keeps earlier versions too (lookup.go).
+//
+// Invariant: within a source the last version in the log counts. Between sources the greatest time wins. The row exists unless the version
+// that counts is a delete. The exceptions are inputs with VersionsByTime, and another job's rows (VersionCell, Winner in revision.go).
+//
+// Example: the column n of one row, written in the regions a and b.
+//
+//	input                       output
+//	a: n=1 at 9000 ms           +(1)
+//	a: n=2 at 5 ms              -(1)  +(2): it is later in a's log
+//	b: n=8 at 8999 ms           none: a's greatest time is 9000 ms
+//	a: delete                   -(2)
+//
+// Path: Records.Next (records.go) calls mergeVersions, which gives each of the row's cells to Version.Merge, and takes the result from
+// Version.Cell. Patcher.Resolve (patch.go) completes a version that leaves values out. A select (selected.go) or a join (takeNext in
+// joinscan.go) then treats the version as a record, and a delete as no record. So a join of tables is an equi-join in the global window.
+
 // VersionsTime is the time of the slots of a table. No horizon reaches it.
 //
 // They are record slots. A lookup has one for each primary key and time: see AppendVersionKey. Any other stage has one for each
