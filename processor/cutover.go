@@ -12,16 +12,22 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// Shards copy a predecessor's state at different offsets, up to the cutover. The records in between are evaluated by the predecessor's
-// plan, and converted like the copy. So it does not matter when a shard has made its copy.
+// A changed job can inherit the state of its previous generation, the predecessor, by converting it (package inherit). The predecessor keeps
+// running meanwhile, so each shard copies it at a different offset. The greatest of these offsets in a partition is its cutover.
+//
+// A record before the cutover must have the same effect whether a shard has it from its copy or from a worker. So the worker evaluates it
+// with the predecessor's plan, and converts the resulting cells as the copy was converted. The job's own plan applies from the cutover on.
+//
+// For example, shard 0 has copied the records before offset 100, and shard 1 those before 120. The cutover is 120. The worker reads from 100,
+// and evaluates 100 to 119 with the old plan. It gives their cells to shard 0, and drops those for shard 1, which has them already.
 
 // predecessor evaluates the records of one source that precede its cutover.
 type predecessor struct {
-	reader     Reader // of a batcher with one shard
+	reader     Reader // with the old plan; its batcher has one shard, and is drained after each record
 	conversion *inherit.Conversion
 }
 
-// cutoverOf returns the offset from which a plan evaluates the records of a source itself.
+// cutoverOf returns the offset from which a plan evaluates the records of a source itself. It is 0 if the source has inherited nothing.
 func cutoverOf(p *plan.Plan, source crdt.Source) int64 {
 	if p.Predecessor == nil {
 		return 0
@@ -29,6 +35,7 @@ func cutoverOf(p *plan.Plan, source crdt.Source) int64 {
 	return p.Predecessor.Cutover[source]
 }
 
+// newPredecessor prepares the old plan's reader for one source, and the conversion of that source's input alone.
 func (f *Batcher) newPredecessor(s *fed) (*predecessor, error) {
 	before, source := f.plan.Predecessor, s.source
 	if before.Plan == nil {
@@ -54,7 +61,8 @@ func (f *Batcher) newPredecessor(s *fed) (*predecessor, error) {
 	return &predecessor{reader, conversion}, err
 }
 
-// readBeforeCutover is Read for a record that counts as it did in the predecessor.
+// readBeforeCutover is Read for a record before the cutover. The predecessor's reader takes over the source's point, and reads the record.
+// Its cells and its new point are then converted back. The point is checked against the shards' before any cell is kept.
 func (r Reader) readBeforeCutover(rec *log.Record) (v Decision, err error) {
 	s := r.fed
 	if s.predecessor == nil {
@@ -86,7 +94,8 @@ func (r Reader) readBeforeCutover(rec *log.Record) (v Decision, err error) {
 	return v, nil
 }
 
-// keepConverted is fold for a finished cell.
+// keepConverted adds a converted cell to the batch of its key's shard, unless that shard has the record already or is parked. A sweep goes
+// to all shards. It reports whether the shard's horizon has passed the cell. first says that this is the record's first cell.
 func (r Reader) keepConverted(offset int64, d crdt.Delta, first bool) (expired bool) {
 	s, f := r.fed, r.feed
 	expiry := rows.ExpiryOf(f.plan, d.Slot)

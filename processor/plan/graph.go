@@ -9,8 +9,16 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
+// A job is a directed acyclic graph of stages, numbered from 0. A stage reads topics, or is fed the rows of earlier stages along edges.
+// The last stage gives the job's rows. A chain is the simplest graph: only stage 0 reads topics, and each other stage reads the one before.
+//
+// For example, a job that counts orders and payments separately, and joins the counts, is no chain:
+//
+//	orders   -> stage 0 -- edge 1 --> input 0 of stage 2
+//	payments -> stage 1 -- edge 2 --> input 1 of stage 2
+
 const (
-	// MaxStages bounds the entries of a file's stages.
+	// MaxStages bounds the number of entries in a job file's `stages`.
 	MaxStages = 63
 	// MaxChained bounds them in a job without GraphPin.
 	MaxChained = 7
@@ -18,7 +26,7 @@ const (
 	MaxEdges = 255
 )
 
-// GraphPin is pinned by a job that is no chain.
+// GraphPin is the feature that a job pins if any of its stages is not Chained.
 const GraphPin = "graph"
 
 // Edge takes the rows of a stage to one input of a later stage.
@@ -26,7 +34,8 @@ type Edge struct {
 	Number   int // from 1, in the order of To and Input. In a chain, edge n feeds stage n
 	From, To int // the numbers of the stages
 	Input    int // of To
-	// Lag is how far the time of a row may lie before the window that has it in From, in ms.
+	// Lag is how far a row's event time may lie before its window in From, in ms. It comes from an interval join, whose row has the time
+	// of its first record, and may belong to a later slice. A select that keeps those slices has the same lag.
 	Lag int64
 	// LikeTable says that the rows stand for no events: they are aggregates, or made of tables alone.
 	LikeTable bool
@@ -35,11 +44,12 @@ type Edge struct {
 // Wiring is a stage's place in its job.
 type Wiring struct {
 	Edges []Edge // into the stage, one for each Staged input
-	// Prefix begins the stored keys of the slots that topics give to the stage. All stages keep those in one copy for each origin, so that
-	// a job has one frontier and one horizon. It is empty if only one stage reads topics, and it never chooses a shard.
+	// Prefix begins the stored key of each slot that the stage gets from a topic. All stages of a job store such slots together, in one copy
+	// for each origin, so that the job has one frontier and one horizon. The prefix tells whose a slot is, and plays no part in choosing its
+	// shard. It is empty if only one stage reads topics.
 	Prefix string
-	// Timed says that the job is no chain, and that a later stage goes by the times of this one's rows. A select then can't give a late
-	// record a later time.
+	// Timed says that the results of a later stage depend on the event times of this stage's rows. A select then does not move a late
+	// record to the watermark's window. Timed is never set in a chain.
 	Timed bool
 }
 
@@ -58,8 +68,8 @@ func (s *Stage) LikeTable(input int) bool {
 		slices.ContainsFunc(s.Edges, func(e Edge) bool { return e.Input == input && e.LikeTable })
 }
 
-// Chained reports whether the stage could be one of a chain: the first, unless it is a union or a global select of events; or one that
-// reads only the stage before it.
+// Chained reports whether the stage is allowed in a chain, and so needs no GraphPin. The first stage is, unless it is a union or a global
+// select of events. A later stage is if it reads only the stage before it and, if it has a name, is among the first MaxChained.
 func (s *Stage) Chained() bool {
 	if s.Number == 0 {
 		body, selects := s.Body.(*Select)
@@ -90,7 +100,8 @@ func (s *Stage) Kind() string {
 	return JoinTypes[body.Join.Type] + " join"
 }
 
-// SlicesTime reports whether stages of a Kind hold rows back for the watermark, although their author has written no window.
+// SlicesTime reports whether stages of a Kind cut time into slices of their own. Their rows wait for the watermark, although the job
+// declares no window for them.
 func SlicesTime(kind string) bool {
 	return kind == "bounded over" || strings.HasSuffix(kind, " lookup") || strings.HasSuffix(kind, " interval join")
 }
@@ -103,8 +114,9 @@ func (p *Plan) Edges() (all []Edge) {
 	return all
 }
 
-// SlicedJoins returns the stages with interval joins in whose slices the job's rows lie. A stage with windows of its own goes by the
-// times of the records.
+// SlicedJoins returns the interval joins whose slices are the windows of the job's rows. It searches back from the last stage, through
+// stages that inherit their windows. It stops at a stage with windows of its own, which places rows by their event times.
+// A bounded over is an interval join too.
 func (p *Plan) SlicedJoins() (joins []*Stage) {
 	reached := make([]bool, len(p.Stages))
 	for _, s := range slices.Backward(p.Stages) {
@@ -121,7 +133,7 @@ func (p *Plan) SlicedJoins() (joins []*Stage) {
 	return joins
 }
 
-// LastEnd returns the last time up to t at which a window over topics ends.
+// LastEnd returns the latest window end at or before t, among the stages that read topics.
 func (p *Plan) LastEnd(t int64) int64 {
 	last := int64(crdt.MinTime)
 	for _, s := range p.Stages {
@@ -150,10 +162,11 @@ func (p *Plan) Readers(stage int) []Edge {
 // TopicStages returns the stages that read topics.
 func (p *Plan) TopicStages() []*Stage { return lists.Filter(p.Stages, (*Stage).ReadsTopics) }
 
-// Sources returns the inputs of all stages that are topics. A crdt.Source's Input is an index into it, and so is each one's Index here.
+// Sources returns the job's inputs that are topics, in the order of their stages. A crdt.Source's Input is an index into this list.
+// So is the Index of each Input in it, whereas in Stage.Inputs that counts within the stage.
 func (p *Plan) Sources() []Input { return p.topics }
 
-// AppendTopics appends those of a stage's inputs that are topics, as Plan.Sources has them.
+// AppendTopics appends those of a stage's inputs that are topics, and sets the Index of each to its place in the list; see Plan.Sources.
 func AppendTopics(topics, inputs []Input) []Input {
 	for _, in := range inputs {
 		if !in.Staged {
@@ -180,7 +193,8 @@ func (p *Plan) ReaderOf(topic int) (_ *Stage, input int) {
 	return nil, 0
 }
 
-// CutPrefix returns the stage of a slot that topics have given, and the slot's key there. The stage is nil if the key names none.
+// CutPrefix splits the stored key of a slot from a topic into the stage that its Prefix names, and the rest. The stage is nil if no Prefix
+// matches.
 func (p *Plan) CutPrefix(stored []byte) (_ *Stage, key []byte) {
 	size := len(p.First().Prefix)
 	if len(stored) < size {
@@ -194,7 +208,7 @@ func (p *Plan) CutPrefix(stored []byte) (_ *Stage, key []byte) {
 	return nil, nil
 }
 
-// Own returns those of some stored slots that topics have given to the stage, without its Prefix.
+// Own returns the stage's share of some slots from topics: those whose keys begin with its Prefix, which it removes.
 func (w *Wiring) Own(stored []crdt.Delta) (own []crdt.Delta) {
 	size := len(w.Prefix)
 	if size == 0 {

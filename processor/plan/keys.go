@@ -6,27 +6,42 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// Keys says what the keys of a stage's slots consist of: the values of Input.Key, then a name (see package record), then the number of
-// the feeding shard (keyspace.AppendPart). With the zero Keys a slot's key is its row's.
+// Keys describes the keys of a stage's slots, which are its state entries. Such a key has up to three pieces, in this order:
+//
+//   - The members: the values of Input.Key.
+//   - A name, which tells the slots with equal members apart (see package record).
+//   - A part: the number of the shard that has fed the slot from an earlier stage (keyspace.AppendPart).
+//
+// The kind of stage decides which of them it has, and what they are used for:
+//
+//	stage                     flags            slot's key      UserKey         ShardKey
+//	aggregates                none             members         members         members
+//	aggregates with a ttl     Dated            members, name   members         members
+//	aggregates with unique    Named, Grouped   members, name   members         members
+//	select                    Named            members, name   members, name   members, if there are any
+//	join or over              Named, Grouped   members, name   members         members
+//
+// A slot that an earlier stage has fed has a part too. That is in neither its UserKey nor its ShardKey.
 type Keys struct {
-	// Named says that a slot keeps one record or row, and has its name.
+	// Named says that slots keep whole records or rows, and not aggregates. Their keys have the names of those.
 	Named bool
-	// Grouped says that the slots of a key make their rows together, as with `unique` and in a join. Otherwise a slot with a name is a
-	// row, and the name is that row's RowMember.
+	// Grouped says that the Named slots with equal members are read together to make rows. Otherwise each Named slot is one row, and its
+	// name is that row's RowMember.
 	Grouped bool
-	// Dated says that a key has a cell of aggregates for each slice of the job's ttl. Its name has the slice's beginning.
+	// Dated says that a key's aggregates are split by event time, so that the job's ttl can expire them slice by slice. The name of each
+	// slot has the beginning of its slice.
 	Dated bool
-	// Parts says that the stage is fed by shards.
+	// Parts says that the stage reads an earlier stage, so its keys end with a part.
 	Parts bool
-	// Mixed says that it is a join which reads a topic too. The slots of that have no part.
+	// Mixed says that the stage is a join of an earlier stage with a topic. The topic's slots have no part.
 	Mixed bool
-	// Sorted says that some of its parts are keyspace.Sorted.
+	// Sorted says that some slots hold one value of one aggregate. Their keys have the longer suffix of keyspace.Sorted in place of a part.
 	Sorted bool
-	// BySource is as in the Stage.
+	// BySource says that the rows of one source partition share a shard; see ShardKeyOfUser.
 	BySource bool
 }
 
-// Keys returns what the keys of the stage's slots consist of. Code that looks at many keys asks once.
+// Keys describes the keys of the stage's slots. It is computed on each call, so call it once before a loop over keys.
 func (s *Stage) Keys() Keys {
 	k := Keys{Parts: s.IsFed(), Mixed: s.IsFed() && s.ReadsTopics(), Sorted: s.Sorts, BySource: s.BySource}
 	switch body := s.Body.(type) {
@@ -40,7 +55,7 @@ func (s *Stage) Keys() Keys {
 	return k
 }
 
-// HasUnique reports whether any of a stage's inputs drops duplicates. Then the records of all of them have slots of their own.
+// HasUnique reports whether any of a stage's inputs drops duplicates. The stage then stores each record of every input in a slot of its own.
 func HasUnique(inputs []Input) bool {
 	for i := range inputs {
 		if inputs[i].deduplicates() {
@@ -52,7 +67,7 @@ func HasUnique(inputs []Input) bool {
 
 func (in *Input) deduplicates() bool { return in.Unique != nil || in.UniqueRows || in.Distinct != nil }
 
-// WithoutPart returns a slot's key without its feeding shard.
+// WithoutPart returns a slot's key without its part, if it has one. In a Mixed stage, a key that ends with a name is a topic's and has none.
 func (k Keys) WithoutPart(slotKey []byte) []byte {
 	if k.Parts && !(k.Mixed && record.IsClosed(slotKey)) {
 		slotKey, _, _ = keyspace.CutPart(slotKey)
@@ -60,8 +75,8 @@ func (k Keys) WithoutPart(slotKey []byte) []byte {
 	return slotKey
 }
 
-// UserKey returns the beginning of a slot's key that dirty rows name, and by which one key's rows are read. That is Row.Key, so a
-// select's has its RowMember. Only in a join it is less: the key that both inputs have.
+// UserKey returns the prefix of a slot's key that is shared by all slots which make rows together. Rows are read by this key, and their
+// changes are tracked by it. It equals the Key of the row, except in a join or over, where it lacks the row's name.
 func (k Keys) UserKey(slotKey []byte) []byte {
 	slotKey = k.WithoutPart(slotKey)
 	if k.Grouped || k.Dated {
@@ -70,10 +85,11 @@ func (k Keys) UserKey(slotKey []byte) []byte {
 	return slotKey
 }
 
-// ShardKey returns the part of a slot's key that chooses its shard.
+// ShardKey returns the bytes of a slot's key whose hash chooses its shard.
 func (k Keys) ShardKey(slotKey []byte) []byte { return k.ShardKeyOfUser(k.UserKey(slotKey)) }
 
-// ShardKeyOfUser is ShardKey for a UserKey. A select's RowMember chooses the shard only if its key has no other member.
+// ShardKeyOfUser is ShardKey for a UserKey. The two differ only in a select, whose rows are placed by their members. A select without
+// members spreads its rows by their names, or with BySource by the source partition in their names.
 func (k Keys) ShardKeyOfUser(userKey []byte) []byte {
 	if k.Named && !k.Grouped {
 		switch members, name := record.Cut(userKey); {
@@ -86,8 +102,8 @@ func (k Keys) ShardKeyOfUser(userKey []byte) []byte {
 	return userKey
 }
 
-// Decode returns the n values of an encoded key, fitted to their columns. The key may be that of a slot which keeps a record. It fails with
-// crdt.ErrKey.
+// Decode returns the first n values of an encoded key, fitted to their columns. It ignores what follows them, such as a name or a part.
+// It fails with crdt.ErrKey if the key is malformed, or if anything follows although k is the zero Keys.
 func (k Keys) Decode(key []byte, n int, columns []RowColumn) ([]crdt.Value, error) {
 	values := make([]crdt.Value, n)
 	var err error
