@@ -102,6 +102,11 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 	changes := !registry.OnlyAsks(command)
 	maybe := false // a try may have taken effect
 	err = w.Calls.AtRegion(ctx, owner, func(ctx context.Context, there grpc.ClientConnInterface) error {
+		if changes { // a command that is sent on a connection that has gone silent would be in doubt
+			if _, err := peerv1.NewPeerServiceClient(there).Nodes(ctx, &peerv1.NodesRequest{Hello: w.hello()}); router.Temporary(err) {
+				return err
+			}
+		}
 		var (
 			at      peer.Peer
 			trailer metadata.MD // every response has one
