@@ -25,8 +25,8 @@ import (
 //
 //	input                              output
 //	+east(1 ms, id=1, v=1)             +(1, 1)
-//	+east(1 ms, id=1, v=20)            none, but for the revision
-//	+west(1 ms, id=1, v=4000)          none, but for the revision: east sorts before west
+//	+east(1 ms, id=1, v=20)            the same values, with a higher revision: this is a duplicate
+//	+west(1 ms, id=1, v=4000)          the same values, with a higher revision: east sorts before west, so its copy counts
 //	+west(2 ms, id=1, v=60000)         -(1, 1)  +(2, 60001)
 //
 // Path: the duplicates of one origin merge as their cells are stored. Records.Next merges those of different origins, with repeat. It serves
