@@ -19,9 +19,6 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// auditProgressEvery is how often `audit` prints its progress.
-const auditProgressEvery = 3 * time.Second
-
 func newAudit() *cobra.Command {
 	var from, to string
 	var recount bool

@@ -56,15 +56,6 @@ func (l *lifetime) Set(text string) error {
 	return nil
 }
 
-// require marks flags as required.
-func require(cmd *cobra.Command, names ...string) {
-	for _, name := range names {
-		if err := cmd.MarkFlagRequired(name); err != nil {
-			panic(err)
-		}
-	}
-}
-
 func newCertAuthority() *cobra.Command {
 	var out, trust string
 	until := days(3650)
@@ -79,7 +70,7 @@ func newCertAuthority() *cobra.Command {
 			v := secure.ValidFor(until.left)
 			a, err := secure.NewAuthority(trust, v)
 			if err != nil {
-				return usageError{err}
+				return usage(err)
 			}
 			if err := a.Save(out); err != nil {
 				return fmt.Errorf("cert authority: %w", err)
@@ -125,7 +116,7 @@ func (o *issueFlags) run(cmd *cobra.Command) error {
 	}
 	o.name.Trust = a.Trust
 	if err := o.name.Validate(); err != nil {
-		return usageError{err}
+		return usage(err)
 	}
 	cert, err := a.Issue(o.out, o.name, o.hosts, secure.ValidFor(o.until.left))
 	if err == nil && o.name.Role != secure.Node {

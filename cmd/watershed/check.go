@@ -9,15 +9,6 @@ import (
 	"github.com/watershed-db/watershed/processor/output"
 )
 
-// checkNode is `node --check`.
-func checkNode(cmd *cobra.Command, file nodeFile) error {
-	c, err := file.read()
-	if err != nil {
-		return err
-	}
-	return printChecks(cmd, file.name, parts.CheckNode(cmd.Context(), c))
-}
-
 // printChecks prints a line for each outcome, and fails if one has.
 func printChecks(cmd *cobra.Command, file string, outcomes []parts.Outcome) error {
 	if err := cmd.Context().Err(); err != nil {

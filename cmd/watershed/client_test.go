@@ -311,7 +311,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 }
 
 func TestVersionAndCompletionScriptsArePrinted(t *testing.T) {
-	if out, stderr, code := watershed(t, "--version"); code != 0 || !bytes.Contains(out, []byte(version().Version)) {
+	if out, stderr, code := watershed(t, "--version"); code != 0 || !bytes.Contains(out, []byte(versionOf(release))) {
 		t.Errorf("--version: status %d, %s%s", code, out, stderr)
 	}
 	out, _, code := watershed(t, "version")

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/rowquery"
-	"github.com/watershed-db/watershed/processor/sqljob"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -27,37 +25,6 @@ type connection struct {
 	region    string          // of a command that reads several jobs
 	options   []client.Option // of the command itself
 	outputFlags
-}
-
-// outputFlags holds the flag of all commands that print data.
-type outputFlags struct {
-	output string
-	csv    bool // the command prints rows, and offers CSV too; set it before calling flags
-}
-
-func (p *outputFlags) flags(cmd *cobra.Command) {
-	formats := []string{"table", "json", "jsonl"}
-	if p.csv {
-		formats = slices.Insert(formats, 1, "csv")
-	}
-	cmd.Flags().StringVar(&p.output, "output", "",
-		"how to print: "+listed(formats[:len(formats)-1])+" or jsonl (default table on a terminal, else jsonl)")
-	complete := cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)
-	if err := cmd.RegisterFlagCompletionFunc("output", complete); err != nil {
-		panic(err)
-	}
-}
-
-func (p *outputFlags) format(cmd *cobra.Command) (output.Format, error) {
-	parse := output.ParseFormat
-	if p.csv {
-		parse = output.ParseRowFormat
-	}
-	f, err := parse(p.output, cmd.OutOrStdout())
-	if err != nil {
-		return f, usageError{err}
-	}
-	return f, nil
 }
 
 func (c *connection) flags(cmd *cobra.Command, timeout time.Duration, meaning string) {
@@ -114,7 +81,7 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 	}
 	cl, err := client.New(addresses, options...)
 	if errors.Is(err, client.ErrEndpoint) {
-		return usageError{err}
+		return usage(err)
 	}
 	if err != nil {
 		return err
@@ -146,28 +113,6 @@ func (c *connection) calls(cmd *cobra.Command, within time.Duration, run call) *
 	return cmd
 }
 
-// dropAccess makes this process's clients use plain text: the access folder is for another deployment than the one that the
-// command starts itself.
-func dropAccess() { _ = os.Unsetenv(client.AccessVariable) }
-
-// listed joins names in a sentence.
-func listed(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
-}
-
-// warn prints warnings to standard error, one per line.
-func warn(cmd *cobra.Command, about string, warnings []string) {
-	for _, w := range warnings {
-		if !sqljob.IsReport(w) {
-			w = about + ": " + w
-		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: warning: %s\n", output.Printable(w))
-	}
-}
-
 // calls is connection.calls for a command that does not look at the connection's flags itself.
 func calls(cmd *cobra.Command, within time.Duration, run call) *cobra.Command {
 	return new(connection).calls(cmd, within, run)
@@ -175,3 +120,9 @@ func calls(cmd *cobra.Command, within time.Duration, run call) *cobra.Command {
 
 // call is what a command does with its client.
 type call func(ctx context.Context, c *client.Client, f output.Format, args []string) error
+
+// askWithin bounds a request to another region.
+const askWithin = 3 * time.Second
+
+// auditProgressEvery is how often a long call prints its progress.
+const auditProgressEvery = 3 * time.Second

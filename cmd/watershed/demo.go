@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/demo"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/proto/client"
 )
 
 // errDemo says that the demo has found something wrong. The details are on standard output.
@@ -81,3 +83,7 @@ func printDemo(stdout io.Writer, format output.Format, v *demo.Report) (err erro
 	}
 	return nil
 }
+
+// dropAccess makes this process's clients use plain text: the access folder is for another deployment than the one that the
+// command starts itself.
+func dropAccess() { _ = os.Unsetenv(client.AccessVariable) }

@@ -19,9 +19,6 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// defaultDevData is the default folder of `dev`.
-const defaultDevData = "watershed-data"
-
 const devHelp = "Run every region on this machine. Each node is a separate process, and each region has an embedded Kafka unless\n" +
 	"--kafka or --pulsar names real brokers. The command prints all addresses, and writes them to DIR/endpoints.json. The\n" +
 	"first region owns all shards. Ctrl-C stops the deployment; if you start it again with the same directory, it has the\n" +
@@ -58,7 +55,7 @@ func newDev() *cobra.Command {
 				o.Pulsar, err = dev.ParsePulsar(pulsar)
 			}
 			if err != nil {
-				return usageError{err}
+				return usage(err)
 			}
 			if err := cmp.Or(checkDevCounts(cmd), addToDev(&o, processors, targets)); err != nil {
 				return err
@@ -78,7 +75,7 @@ func newDev() *cobra.Command {
 	f.StringVar(&o.Witness, "witness", "", "an additional region with one node and no data, whose vote enables automatic failover")
 	f.IntVar(&o.Nodes, "nodes", 0, "nodes of each region: 1, 3 or 5 (default 3)")
 	f.IntVar(&o.Shards, "shards", 0, "number of shards that the keys are spread over (default 8)")
-	cmd.PersistentFlags().StringVar(&o.Data, "data", defaultDevData, "the directory for all state")
+	cmd.PersistentFlags().StringVar(&o.Data, "data", dev.DefaultData, "the directory for all state")
 	f.StringArrayVar(&o.Jobs, "job", nil, "a job file to apply, in YAML or SQL, now and whenever it is saved; missing topics that it names are created")
 	f.StringArrayVar(&o.Pipes, "pipe", nil, "a pipe file to apply, now and whenever it is saved; missing topics that it names are created")
 	(*scriptFlags)(&o.Scripts).flag(cmd)
@@ -124,7 +121,7 @@ func runDev(ctx context.Context, o dev.Options, stdout io.Writer) error {
 	started := time.Now()
 	d, err := dev.Start(ctx, o)
 	if errors.Is(err, dev.ErrOptions) {
-		return usageError{err}
+		return usage(err)
 	}
 	if err != nil && ctx.Err() != nil {
 		return nil // stopped before it was ready: as clean an end as later

@@ -73,11 +73,11 @@ func newDrillRun() *cobra.Command {
 			}
 			text, err := os.ReadFile(args[0])
 			if err != nil {
-				return usageError{fmt.Errorf("drill run: %w", err)}
+				return usage(fmt.Errorf("drill run: %w", err))
 			}
 			d, err := drill.Parse(args[0], text)
 			if err != nil {
-				return usageError{err}
+				return usage(err)
 			}
 			return o.run(cmd.Context(), args[0], d, f, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
@@ -105,7 +105,7 @@ func (o *drillRun) run(ctx context.Context, file string, d *drill.Drill, f outpu
 	defer func() { err = errors.Join(err, end(r != nil && !r.OK)) }()
 	d = d.Cast(t.Place)
 	if err := d.Check(file, t.Place); err != nil {
-		return usageError{err}
+		return usage(err)
 	}
 	began = time.Now()
 	if addresses := o.endpoints.addresses(); o.data == "" && len(addresses) > 0 {
@@ -135,7 +135,7 @@ func (o *drillRun) run(ctx context.Context, file string, d *drill.Drill, f outpu
 func (o *drillRun) target(ctx context.Context, file string, d *drill.Drill, say func(string, ...any)) (*player.Target, func(keep bool) error, error) {
 	reached := func(t *player.Target, err error) (*player.Target, func(bool) error, error) {
 		if errors.Is(err, client.ErrEndpoint) {
-			err = usageError{err}
+			err = usage(err)
 		}
 		return t, func(bool) error { return t.Close() }, err
 	}
@@ -147,14 +147,14 @@ func (o *drillRun) target(ctx context.Context, file string, d *drill.Drill, say 
 	if addresses := o.endpoints.addresses(); len(addresses) > 0 {
 		clusters, err := o.configure(d)
 		if err != nil {
-			return nil, nil, usageError{err}
+			return nil, nil, usage(err)
 		}
 		return reached(player.Connect(reaching, addresses, d.Commands, clusters))
 	}
 	options, place := player.Planned(d.Deployment)
 	options.Offsets = d.Has(drill.Consume)
 	if err := d.Cast(place).Check(file, place); err != nil {
-		return nil, nil, usageError{err}
+		return nil, nil, usage(err)
 	}
 	say("starting %s, %d nodes each", strings.Join(options.Regions, ", "), options.Nodes)
 	return startDrill(ctx, options, say)
@@ -198,7 +198,7 @@ func startDrill(ctx context.Context, o dev.Options, say func(string, ...any)) (*
 	d, err := dev.Start(ctx, o)
 	if err != nil {
 		if errors.Is(err, dev.ErrOptions) {
-			err = usageError{err}
+			err = usage(err)
 		}
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}

@@ -39,9 +39,6 @@ func askWhy(ctx context.Context, c *client.Client, o jobview.OpenWindows) {
 	}
 }
 
-// askWithin bounds a request to another region.
-const askWithin = 3 * time.Second
-
 // reasons returns what a region says about its own sources. Its time may be waiting for other sources.
 func reasons(ctx context.Context, t *watershedv1.TopologyResponse, region, job string) map[string]string {
 	i := slices.IndexFunc(t.GetRegions(), func(r *watershedv1.Region) bool { return r.GetName() == region })

@@ -13,7 +13,6 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
 	"github.com/watershed-db/watershed/internal/edition"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/jobview"
 	"github.com/watershed-db/watershed/processor/output"
@@ -44,19 +43,6 @@ type registered struct {
 }
 
 var ofJobs = registered{"job", job.Parse, (*client.Client).ValidateJob, (*client.Client).ApplyJob, (*client.Client).DeleteJob}
-
-// openText returns the jobs of a file as nodes get them: translated if it is SQL, and with the schemas that they name.
-func openText(name string, text []byte) ([]*sqljob.File, error) {
-	return sqljob.OpenAllIn(defaultEdition().Value(), name, text, dump.SchemaFilesBeside(name))
-}
-
-// openAt is openText for a file that goes to a deployment.
-func openAt(ctx context.Context, d sqljob.Deployment, name string, text []byte) ([]*sqljob.File, error) {
-	if own := defaultEdition().Compatibility; own.IgnoresOptions() {
-		d = d.WithEdition(own)
-	}
-	return sqljob.OpenAt(ctx, d, name, text, dump.SchemaFilesBeside(name))
-}
 
 // of returns the kind of a file. SQL with several results may have both, and the commands of either take it.
 func (k registered) of(f *sqljob.File) registered {
@@ -166,26 +152,6 @@ func (k registered) validates(cmd *cobra.Command) *cobra.Command {
 	}
 	o.flags(cmd, 10*time.Second, "how long to try")
 	return cmd
-}
-
-// someArgs is cobra.MinimumNArgs(1) with a usage error.
-func someArgs(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return usagef("%s takes at least one file", cmd.CommandPath())
-	}
-	return nil
-}
-
-// readAll reads the files of jobs or tables. It stops reading a file as soon as it is too long.
-func (d *scriptFlags) readAll(what string, files []string) ([][]byte, error) {
-	texts := make([][]byte, len(files))
-	for i, name := range files {
-		var err error
-		if texts[i], err = d.read(what, name); err != nil {
-			return nil, err
-		}
-	}
-	return texts, nil
 }
 
 func (k registered) validateHere(files []string, texts [][]byte) (out []validation) {
@@ -303,13 +269,6 @@ func errCounted(found []validation) error {
 	return fmt.Errorf("validation found %d %s in %d of %d files", problems, plural(problems, "problem"), len(wrong), len(files))
 }
 
-func plural(n int, noun string) string {
-	if n == 1 {
-		return noun
-	}
-	return noun + "s"
-}
-
 func printValidations(cmd *cobra.Command, f output.Format, found []validation) error {
 	if f != output.Table {
 		return errors.Join(output.Objects(cmd.OutOrStdout(), f, found), errInvalid(found))
@@ -354,9 +313,6 @@ func (a applyResult) result() string {
 	return "replaced by " + a.Replaced.Switch.To
 }
 
-// appliedText says whether a file has changed anything.
-var appliedText = map[bool]string{true: "applied", false: "unchanged"}
-
 func newJobApply() *cobra.Command {
 	var o replaceOptions
 	cmd := &cobra.Command{
@@ -374,29 +330,6 @@ func newJobApply() *cobra.Command {
 	}
 	o.flags(cmd)
 	return appliesFiles(cmd, "job", o.applyAll)
-}
-
-// appliesFiles makes cmd read the files that its arguments name, and pass them to apply.
-func appliesFiles(cmd *cobra.Command, noun string,
-	apply func(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error,
-) *cobra.Command {
-	var o connection
-	var in scriptFlags
-	if noun != "table" {
-		in.flag(cmd)
-	}
-	cmd.Args = someArgs
-	cmd.RunE = func(cmd *cobra.Command, files []string) error {
-		texts, err := in.readAll(noun, files)
-		if err != nil {
-			return err
-		}
-		return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-			return apply(ctx, cmd, c, f, files, texts)
-		})
-	}
-	o.flags(cmd, time.Minute, "how long to try, for each file")
-	return cmd
 }
 
 func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error {
@@ -494,4 +427,10 @@ func (k registered) deletes(cmd *cobra.Command) *cobra.Command {
 		t.Add(args[0], "deleted", listed(answer.GetMissing()))
 		return t.Flush()
 	})
+}
+
+var jobSections = []section{
+	{"Write a job:", []string{"init", "import", "validate"}},
+	{"Run and inspect jobs:", []string{"apply", "list", "show", "pause", "resume", "delete", "defaults", "repair"}},
+	{"Change a running job:", []string{"replay", "diff", "switch", "rescale"}},
 }

@@ -72,11 +72,3 @@ func (d defaultsJSON) lines() []string {
 		lineOfNames("regions that will learn of it later", d.Missing),
 	)
 }
-
-// lineOfNames returns a line with a label and names, or none without names.
-func lineOfNames(label string, names []string) []string {
-	if len(names) == 0 {
-		return nil
-	}
-	return []string{label + ": " + strings.Join(names, ", ")}
-}

@@ -5,17 +5,15 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/watershed-db/watershed/cmd/watershed/internal/rowdiff"
 	"github.com/watershed-db/watershed/processor/output"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 func TestADiffPrintsItsCountsAndSamplesAndFailsUnlessRowsWereEqual(t *testing.T) {
+	integer := func(i int64) *watershedv1.Value { return &watershedv1.Value{Kind: &watershedv1.Value_Int{Int: i}} }
 	row := func(values ...*watershedv1.Value) *watershedv1.Row {
-		return &watershedv1.Row{Key: []*watershedv1.Value{text("Basel")}, Values: values}
+		return &watershedv1.Row{Key: []*watershedv1.Value{{Kind: &watershedv1.Value_Text{Text: "Basel"}}}, Values: values}
 	}
 	of := &rowdiff.Diff{
 		Old: rowdiff.Side{Columns: &watershedv1.Columns{Key: []string{"city"}, Values: []string{"n"}}},
@@ -43,34 +41,5 @@ func TestADiffPrintsItsCountsAndSamplesAndFailsUnlessRowsWereEqual(t *testing.T)
 	}
 	if d.verdict() == nil || (&diffJSON{Nothing: "no window"}).verdict() == nil || (&diffJSON{Rows: diffCounts{Equal: 1}}).verdict() != nil {
 		t.Error("only equal rows are a success")
-	}
-}
-
-func TestAQueryAsksToBeCompleteAndPrintsNoRowsOfANodeThatIgnoresThat(t *testing.T) {
-	n := &fakeNode{}
-	t.Setenv(endpointVariable, n.serve(t))
-	out, stderr, code := watershed(t, "query", "surge", "--complete-to", "1970-01-01T00:01:00Z", "--regions", "a,b")
-	n.mu.Lock()
-	asked := n.scanned.GetSelection().GetComplete()
-	n.mu.Unlock()
-	if asked.GetToMs() != 60_000 || len(asked.GetRegions()) != 2 || code != 1 || len(out) > 0 || !strings.Contains(stderr, "does not support waiting") {
-		t.Errorf("asked for %v; status %d, %s%s", asked, code, out, stderr)
-	}
-	for _, flags := range []string{"--regions a", "--complete-to now --consistency local", "--complete-to soon"} {
-		if _, stderr, code := watershed(t, strings.Fields("query surge "+flags)...); code != 2 {
-			t.Errorf("%s: status %d, %s", flags, code, stderr)
-		}
-	}
-}
-
-func TestAWatchPrintsTheColumnsThatItGetsAfterASwitch(t *testing.T) {
-	n := &fakeNode{watching: func(out watershedv1.StateService_WatchServer) error {
-		_ = out.Send(&watershedv1.WatchResponse{
-			Columns: &watershedv1.Columns{Values: []string{"tips"}}, Rows: []*watershedv1.Row{{Values: []*watershedv1.Value{integer(7)}}},
-		})
-		return status.Error(codes.NotFound, "the job was deleted")
-	}}
-	if out, stderr, _ := watershed(t, "watch", "surge", "--endpoint", n.serve(t)); !bytes.Contains(out, []byte(`"key":{},"tips":7`)) {
-		t.Errorf("%s%s", out, stderr)
 	}
 }

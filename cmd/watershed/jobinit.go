@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -249,14 +248,4 @@ func (o *initOptions) runCommand(sample string) string {
 		command += " --schema-registry " + shellWord(url)
 	}
 	return command
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:=@+-]+$`)
-
-// shellWord quotes a text for a shell, if it needs that.
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

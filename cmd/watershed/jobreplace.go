@@ -393,8 +393,3 @@ func (o *replaceOptions) switchOver(ctx context.Context, cmd *cobra.Command, c *
 	}
 	return nil
 }
-
-// tell prints a line of progress to standard error.
-func tell(cmd *cobra.Command, line string) {
-	fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %s\n", output.Printable(line))
-}

@@ -14,3 +14,6 @@ func main() {
 	stop()
 	os.Exit(status)
 }
+
+// release is the name of a released build, such as v1.2.0: deploy/release.sh sets it. Other builds have the module's version.
+var release string

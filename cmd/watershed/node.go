@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
 	"runtime"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,14 +16,12 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/edition"
-	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region"
 	"github.com/watershed-db/watershed/region/backup"
 	"github.com/watershed-db/watershed/region/config"
 )
 
-func newNode() *cobra.Command {
+func newNode(version string) *cobra.Command {
 	var file nodeFile
 	var rejoin, check bool
 	cmd := &cobra.Command{
@@ -47,7 +43,7 @@ func newNode() *cobra.Command {
 			if check {
 				return checkNode(cmd, file)
 			}
-			return runNode(cmd.Context(), file, rejoin, cmd.ErrOrStderr())
+			return runNode(cmd.Context(), file, version, rejoin, cmd.ErrOrStderr())
 		},
 	}
 	file.flags(cmd)
@@ -60,7 +56,7 @@ func newNode() *cobra.Command {
 }
 
 // runNode runs a node until ctx ends.
-func runNode(ctx context.Context, file nodeFile, rejoin bool, stderr io.Writer) error {
+func runNode(ctx context.Context, file nodeFile, version string, rejoin bool, stderr io.Writer) error {
 	c, watched, err := file.watch()
 	if err != nil {
 		return err
@@ -80,9 +76,9 @@ func runNode(ctx context.Context, file nodeFile, rejoin bool, stderr io.Writer) 
 	defer runtime.KeepAlive(tuneGC(c))
 	for {
 		var removed *region.RemovedError
-		switch err := openNode(ctx, c, watched, logger); {
+		switch err := openNode(ctx, c, watched, version, logger); {
 		case errors.As(err, &removed) && c.Join == config.JoinAuto:
-			if err := region.AwaitReturn(ctx, c, removed, version().Version, logger); err != nil || ctx.Err() != nil {
+			if err := region.AwaitReturn(ctx, c, removed, version, logger); err != nil || ctx.Err() != nil {
 				return err
 			}
 		case errors.Is(err, region.ErrOld) && ctx.Err() == nil:
@@ -94,7 +90,7 @@ func runNode(ctx context.Context, file nodeFile, rejoin bool, stderr io.Writer) 
 }
 
 // openNode opens a node, and runs it until ctx ends.
-func openNode(ctx context.Context, c config.Config, file *parts.File, logger hclog.Logger) error {
+func openNode(ctx context.Context, c config.Config, file *parts.File, version string, logger hclog.Logger) error {
 	err := backup.Restore(ctx, c, logger)
 	if errors.Is(err, backup.ErrNotEmpty) {
 		logger.Info("ignoring checkpoints.restore: the node has data", "data", c.Data)
@@ -110,7 +106,7 @@ func openNode(ctx context.Context, c config.Config, file *parts.File, logger hcl
 	p := parts.New(c, file, logger)
 	defer p.Close()
 	n, err := region.Open(region.Options{
-		Config: c, Version: version().Version, Parts: p.Parts(), Logger: logger, Cores: requestedCores(logger),
+		Config: c, Version: version, Parts: p.Parts(), Logger: logger, Cores: requestedCores(logger),
 		Fatal: func(err error) { exitNow(logger, err) },
 	})
 	if err != nil {
@@ -118,9 +114,6 @@ func openNode(ctx context.Context, c config.Config, file *parts.File, logger hcl
 	}
 	return n.Run(ctx)
 }
-
-// setPrivateUmask makes all files and folders that this process creates private to its user, including those of libraries.
-func setPrivateUmask() { syscall.Umask(0o077) }
 
 // lastWords bounds the time for logging why a node ends: the log may be on the disk that hangs.
 const lastWords = time.Second
@@ -136,66 +129,6 @@ func exitNow(logger hclog.Logger, err error) {
 	os.Exit(statusFailure)
 }
 
-// nodeFile holds the flags that name a node's configuration.
-type nodeFile struct {
-	name string
-	config.Flags
-}
-
-func (f *nodeFile) flags(cmd *cobra.Command) {
-	cmd.PreRunE = func(*cobra.Command, []string) error {
-		if f.name == "" {
-			return usagef("%s needs --config FILE", cmd.CommandPath())
-		}
-		return nil
-	}
-	cmd.Flags().StringVar(&f.name, "config", "", "the node's configuration file")
-	cmd.Flags().StringVar(&f.Node, "node", "", "this node's id, instead of the one in the configuration file")
-}
-
-// read reads the configuration.
-func (f *nodeFile) read() (config.Config, error) {
-	src, err := os.ReadFile(f.name)
-	if err != nil {
-		return config.Config{}, fmt.Errorf("configuration: %w", err)
-	}
-	return f.parse(src)
-}
-
-func (f *nodeFile) parse(src []byte) (config.Config, error) {
-	f.SQL = os.Getenv(config.SQLVariable)
-	f.Environment = defaultEdition()
-	return config.ParseWith(f.name, src, f.Flags)
-}
-
-func defaultEdition() config.EditionChoice {
-	return config.EditionChoice{
-		Compatibility: edition.Edition(os.Getenv(config.CompatibilityVariable)),
-		Edition:       edition.Edition(os.Getenv(config.EditionVariable)),
-	}
-}
-
-// watch is read, and also returns the file to follow. That is nil for a pipe, which can be read only once.
-func (f *nodeFile) watch() (config.Config, *parts.File, error) {
-	if info, err := os.Stat(f.name); err != nil || !info.Mode().IsRegular() {
-		c, err := f.read()
-		return c, nil, err
-	}
-	file, err := secure.Watch(func(contents [][]byte) (*config.Config, error) {
-		c, err := f.parse(contents[0])
-		return &c, err
-	}, f.name)
-	if err != nil {
-		return config.Config{}, nil, err
-	}
-	return *file.Get(), file, nil
-}
-
-// newLogger returns a logger as a configuration describes it.
-func newLogger(name string, c config.Log, w io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(c.Level), JSONFormat: c.Format == "json", Output: w})
-}
-
 // requestedCores returns the cores that the node's container requests, or 0 if nothing says so. A container without a CPU limit can use
 // all cores of its machine, but only these are kept for it.
 func requestedCores(logger hclog.Logger) int {
@@ -206,4 +139,13 @@ func requestedCores(logger hclog.Logger) int {
 		return 0
 	}
 	return int(cores)
+}
+
+// checkNode is `node --check`.
+func checkNode(cmd *cobra.Command, file nodeFile) error {
+	c, err := file.read()
+	if err != nil {
+		return err
+	}
+	return printChecks(cmd, file.name, parts.CheckNode(cmd.Context(), c))
 }

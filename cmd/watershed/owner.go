@@ -15,6 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/proto/client"
@@ -183,9 +185,6 @@ func (v ownershipJSON) cells() []any {
 		strings.Join(members, ", ")}
 }
 
-// epochText prints an epoch as its counter and its owner's member number.
-func epochText(e uint64) string { return fmt.Sprintf("%d@%d", e>>16, e&0xffff) }
-
 type flipJSON struct {
 	Shard    uint32 `json:"shard"`
 	From     string `json:"from,omitempty"`
@@ -352,4 +351,24 @@ func (s *shardChoice) movesTo(cmd *cobra.Command, to *string, run func(context.C
 	})
 	cmd.Flags().Lookup("timeout").Usage += ", for each shard"
 	return cmd
+}
+
+// checkReady refuses a flip after which rows would wait, and warns of the region's other obstacles. A check that can't be made stops
+// no flip: that may be the way out of the trouble.
+func checkReady(ctx context.Context, cmd *cobra.Command, c *client.Client, to string) error {
+	answer, err := c.Readiness(ctx)
+	if err != nil && status.Code(err) != codes.Unimplemented {
+		warn(cmd, to, []string{"it is not known whether it is ready: " + status.Convert(err).Message()})
+	}
+	if why := client.FlipObstacles(answer, to); len(why) > 0 {
+		return fmt.Errorf("owner flip: the failover was not started, because sink output would stall in the new region. %s Fix the sink or pause its job, and try again. To fail over anyway, give --skip-check", strings.Join(why, " "))
+	}
+	for _, r := range answer.GetRegions() {
+		for _, o := range r.GetObstacles() {
+			if r.GetRegion() == to && o.GetLevel() == "warning" && o.GetCheck() != "region" { // of those the flip itself tells
+				warn(cmd, to, []string{o.GetText()})
+			}
+		}
+	}
+	return nil
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -148,19 +147,6 @@ func (x *forceRun) force(ctx context.Context, w io.Writer, f output.Format, shar
 
 // errOwnersAnswer says that --all found no shard without an owner.
 var errOwnersAnswer = errors.New("no failover was forced, because the owner of each shard responds. If an owner has just been lost, try again in a few seconds. For a planned failover, use `watershed owner flip`")
-
-// errNotConfirmed says that the operator did not type the region's name.
-var errNotConfirmed = errors.New("not confirmed: nothing was done, because the name that the prompt asks for was not entered")
-
-// confirm asks the operator to type the region's name.
-func confirm(in io.Reader, w io.Writer, to string) error {
-	fmt.Fprintf(w, "Type %s to go on: ", to)
-	line, err := bufio.NewReader(io.LimitReader(in, 1<<10)).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) || strings.TrimSpace(line) != to {
-		return errNotConfirmed
-	}
-	return nil
-}
 
 func forceOne(ctx context.Context, w io.Writer, c *client.Client, f output.Format, shard uint32, to string) error {
 	out, err := c.Force(ctx, shard, to, false)

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -62,18 +61,4 @@ func newProcessorTest() *cobra.Command {
 	}
 	cmd.Flags().SetInterspersed(false) // arguments after the command belong to it
 	return cmd
-}
-
-// processorCommand returns what starts a processor that is named by its file, or by a command. A jar stays as it is, since its flags
-// depend on the node: see remote.Program.
-func processorCommand(args []string) []string {
-	if len(args) == 1 {
-		switch filepath.Ext(args[0]) {
-		case ".py":
-			return []string{"python3", "-m", "watershed_processor", args[0]}
-		case ".js", ".mjs", ".cjs":
-			return []string{"node", args[0]}
-		}
-	}
-	return args
 }

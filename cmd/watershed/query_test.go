@@ -1,10 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -71,5 +74,34 @@ func TestALimitEndsTheRowsAndATableSaysSo(t *testing.T) {
 	}
 	if err := json.Unmarshal(out, &envelope); err != nil || code != 0 || len(envelope.Rows) != 2 || envelope.Watermark == "" {
 		t.Errorf("status %d, %v: %s%s", code, err, out, stderr)
+	}
+}
+
+func TestAQueryAsksToBeCompleteAndPrintsNoRowsOfANodeThatIgnoresThat(t *testing.T) {
+	n := &fakeNode{}
+	t.Setenv(endpointVariable, n.serve(t))
+	out, stderr, code := watershed(t, "query", "surge", "--complete-to", "1970-01-01T00:01:00Z", "--regions", "a,b")
+	n.mu.Lock()
+	asked := n.scanned.GetSelection().GetComplete()
+	n.mu.Unlock()
+	if asked.GetToMs() != 60_000 || len(asked.GetRegions()) != 2 || code != 1 || len(out) > 0 || !strings.Contains(stderr, "does not support waiting") {
+		t.Errorf("asked for %v; status %d, %s%s", asked, code, out, stderr)
+	}
+	for _, flags := range []string{"--regions a", "--complete-to now --consistency local", "--complete-to soon"} {
+		if _, stderr, code := watershed(t, strings.Fields("query surge "+flags)...); code != 2 {
+			t.Errorf("%s: status %d, %s", flags, code, stderr)
+		}
+	}
+}
+
+func TestAWatchPrintsTheColumnsThatItGetsAfterASwitch(t *testing.T) {
+	n := &fakeNode{watching: func(out watershedv1.StateService_WatchServer) error {
+		_ = out.Send(&watershedv1.WatchResponse{
+			Columns: &watershedv1.Columns{Values: []string{"tips"}}, Rows: []*watershedv1.Row{{Values: []*watershedv1.Value{integer(7)}}},
+		})
+		return status.Error(codes.NotFound, "the job was deleted")
+	}}
+	if out, stderr, _ := watershed(t, "watch", "surge", "--endpoint", n.serve(t)); !bytes.Contains(out, []byte(`"key":{},"tips":7`)) {
+		t.Errorf("%s%s", out, stderr)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -142,24 +141,4 @@ func printGroups(w io.Writer, list []readinessJSON) error {
 		age := time.Duration(g.AgeMs) * time.Millisecond
 		return []any{g.Group, g.Topic, g.Origin, g.region, g.State, age.Round(time.Second).String(), g.Lag}
 	})
-}
-
-// checkReady refuses a flip after which rows would wait, and warns of the region's other obstacles. A check that can't be made stops
-// no flip: that may be the way out of the trouble.
-func checkReady(ctx context.Context, cmd *cobra.Command, c *client.Client, to string) error {
-	answer, err := c.Readiness(ctx)
-	if err != nil && status.Code(err) != codes.Unimplemented {
-		warn(cmd, to, []string{"it is not known whether it is ready: " + status.Convert(err).Message()})
-	}
-	if why := client.FlipObstacles(answer, to); len(why) > 0 {
-		return fmt.Errorf("owner flip: the failover was not started, because sink output would stall in the new region. %s Fix the sink or pause its job, and try again. To fail over anyway, give --skip-check", strings.Join(why, " "))
-	}
-	for _, r := range answer.GetRegions() {
-		for _, o := range r.GetObstacles() {
-			if r.GetRegion() == to && o.GetLevel() == "warning" && o.GetCheck() != "region" { // of those the flip itself tells
-				warn(cmd, to, []string{o.GetText()})
-			}
-		}
-	}
-	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,40 +13,12 @@ import (
 	"github.com/watershed-db/watershed/region"
 )
 
-// Exit statuses.
-const (
-	statusOK          = 0
-	statusFailure     = 1 // one line on standard error explains it
-	statusUsage       = 2 // wrong usage
-	statusUnknown     = 3 // of a write or a change of the catalog: it may or may not have been applied
-	statusRemoved     = 4 // of a node: it was removed from its region, so starting it again is of no use
-	statusInterrupted = 130
-)
-
-// usageError says that the command line was used wrongly.
-type usageError struct{ err error }
-
-func (e usageError) Error() string { return e.err.Error() }
-
-func (e usageError) Unwrap() error { return e.err }
-
-func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
-
-// exactArgs is cobra.ExactArgs with a usage error.
-func exactArgs(n int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) != n {
-			return usagef("%s takes %d %s, not %d", cmd.CommandPath(), n, plural(n, "argument"), len(args))
-		}
-		return nil
-	}
-}
-
 // newRoot returns the command with all its subcommands.
 func newRoot() *cobra.Command {
+	version := versionOf(release)
 	root := group(&cobra.Command{
 		Use:     "watershed",
-		Version: version().Version, // for --version
+		Version: version, // for --version
 		Short:   "An active-active, geo-replicated stream processor",
 		Long: "Watershed is an active-active, geo-replicated stream processor. It runs SQL over Kafka topics in several regions. Each\n" +
 			"region ingests events locally and keeps running during a network partition. Once they are reconnected, all regions\n" +
@@ -60,11 +31,11 @@ func newRoot() *cobra.Command {
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	})
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usageError{fmt.Errorf("%s: %w", cmd.CommandPath(), err)}
+		return usage(fmt.Errorf("%s: %w", cmd.CommandPath(), err))
 	})
-	root.AddCommand(newRun(), newJob(), newPipe(), newExplain(), newAudit(), newTable(), newProcessor(), newQuery(), newSQL(), newWatch(), newSource(), newTopology(), newOwner(), newRegion(), newConflicts(), newDrill(), newShard(), newCheckpoint(), newSavepoint(), newUpgrade(),
-		newVersion(), newCompletion(), newMan())
-	root.AddCommand(newInit(), newNode(), newMirror(), newController(), newDev(), newDemo(), newProduce(), newConsume(), newEmbeddedKafka())
+	root.AddCommand(newRun(), newJob(), newPipe(), newExplain(), newAudit(), newTable(), newProcessor(), newQuery(), newSQL(version), newWatch(), newSource(), newTopology(), newOwner(), newRegion(), newConflicts(), newDrill(), newShard(), newCheckpoint(), newSavepoint(), newUpgrade(),
+		newVersion(release), newCompletion(), newMan())
+	root.AddCommand(newInit(), newNode(version), newMirror(), newController(), newDev(), newDemo(), newProduce(), newConsume(), newEmbeddedKafka())
 	root.AddCommand(newCert(), newToken())
 	markDestroying(root)
 	wrapFlagHelp(root)
@@ -82,10 +53,10 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return statusOK
 	}
 	if missing := cmd.ValidateRequiredFlags(); missing != nil { // cobra's own error has no type
-		err = usageError{fmt.Errorf("%s: %w", cmd.CommandPath(), missing)}
+		err = usage(fmt.Errorf("%s: %w", cmd.CommandPath(), missing))
 	}
 	switch {
-	case errors.As(err, new(usageError)), errors.As(err, new(*rowquery.Mistake)):
+	case isUsage(err), errors.As(err, new(*rowquery.Mistake)):
 		fmt.Fprintf(stderr, "watershed: %s; usage: %s (see --help)\n", oneLine(err), cmd.UseLine())
 		return statusUsage
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
@@ -100,9 +71,4 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return statusRemoved
 	}
 	return statusFailure
-}
-
-// oneLine returns an error's text without line breaks.
-func oneLine(err error) string {
-	return strings.Join(strings.FieldsFunc(err.Error(), func(r rune) bool { return r == '\n' || r == '\r' }), "; ")
 }

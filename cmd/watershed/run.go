@@ -19,7 +19,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/output"
 	"github.com/watershed-db/watershed/processor/remote"
@@ -90,7 +92,7 @@ func newRun() *cobra.Command {
 func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
 	format, err := output.ParseRowFormat(cmp.Or(o.output, "jsonl"), stdout)
 	if err != nil {
-		return usageError{err}
+		return usage(err)
 	}
 	cfg, err := o.config()
 	if err != nil {
@@ -244,7 +246,7 @@ func (o *runOptions) config() (bounded.Config, error) {
 	for _, s := range o.inputs {
 		in, err := bounded.ParseInput(s)
 		if err != nil {
-			return cfg, usageError{err}
+			return cfg, usage(err)
 		}
 		cfg.Inputs = append(cfg.Inputs, in)
 	}
@@ -313,29 +315,6 @@ func assumeTimestamp(cfg *bounded.Config) {
 			s.Inputs[i].MaxPast = job.NoMaxFuture
 		}
 	}
-}
-
-// openJob reads the jobs of a file in YAML or SQL, with the schemas that they name.
-func openJob(name string, in scriptFlags) ([]*sqljob.File, error) {
-	text, err := in.read("job", name)
-	if err != nil {
-		return nil, err
-	}
-	return openText(name, text)
-}
-
-// readFile reads the file of a job, pipe or table. It stops reading a file as soon as it is too long.
-func readFile(what, name string) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, fmt.Errorf("%s file: %w", what, err)
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, job.MaxFileBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("%s file: %w", what, err)
-	}
-	return text, nil
 }
 
 // readAll reads the inputs, and shows progress on a terminal. When ctx is done, it does not wait for a blocked read.
@@ -410,4 +389,19 @@ func (o *runOptions) writeStats(s bounded.Stats, left []bounded.LeftOut, rows ui
 		return fmt.Errorf("write stats: %w", err)
 	}
 	return nil
+}
+
+func regionsOf(inputs []bounded.Input) (regions []string) {
+	return lists.Map(inputs, func(in bounded.Input) string { return string(in.Region) })
+}
+
+// withRegistryAdvice adds the flag that helps a run which has failed for lack of a schema.
+func withRegistryAdvice(err error) error {
+	switch {
+	case errors.Is(err, processor.ErrNoCatalog):
+		return fmt.Errorf("%w; give the schema registry's address with --schema-registry URL", err)
+	case errors.Is(err, catalog.ErrUnknown):
+		return fmt.Errorf("%w; if the schema registry will never have a schema with this id, give --invalid-schema-id ID: records with the id are then skipped and counted as invalid", err)
+	}
+	return err
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -82,14 +81,5 @@ func TestRunCallsFunctions(t *testing.T) {
 	out, stderr, status := watershed(t, "processor", "describe", os.Args[0])
 	if want := "    process:\n      call: words.parts\n      version: 1\n      takes: {word: text}\n      gives: {word: text}\n"; string(out) != want || status != 0 {
 		t.Errorf("status %d: %s%s", status, out, stderr)
-	}
-}
-
-func TestDevPassesOnTheEnvironmentThatRunDoesByName(t *testing.T) {
-	t.Setenv("API_KEY", "secret")
-	t.Setenv("TZ", "Asia/Tokyo")
-	p, err := devProcessor("zones.py")
-	if err != nil || !slices.Contains(p.PassEnv, "API_KEY") || slices.Contains(p.PassEnv, "TZ") || len(p.Env) > 0 {
-		t.Errorf("%+v, %v", p, err)
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,10 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
-	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/bounded"
-	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -79,22 +74,7 @@ func (o *registryFlags) catalogs(regions []string) (parts.Catalogs, error) {
 		list, err = config.ShareSchemaRegistry(list, regions)
 	}
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usage(err)
 	}
 	return parts.NewCatalogs(list, "")
-}
-
-func regionsOf(inputs []bounded.Input) (regions []string) {
-	return lists.Map(inputs, func(in bounded.Input) string { return string(in.Region) })
-}
-
-// withRegistryAdvice adds the flag that helps a run which has failed for lack of a schema.
-func withRegistryAdvice(err error) error {
-	switch {
-	case errors.Is(err, processor.ErrNoCatalog):
-		return fmt.Errorf("%w; give the schema registry's address with --schema-registry URL", err)
-	case errors.Is(err, catalog.ErrUnknown):
-		return fmt.Errorf("%w; if the schema registry will never have a schema with this id, give --invalid-schema-id ID: records with the id are then skipped and counted as invalid", err)
-	}
-	return err
 }

@@ -19,7 +19,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-func newSQL() *cobra.Command {
+func newSQL(version string) *cobra.Command {
 	var o connection
 	var explain string
 	var in scriptFlags
@@ -43,7 +43,7 @@ func newSQL() *cobra.Command {
 			case len(args) == 1 && sqljob.IsSQL(args[0]) && !strings.Contains(args[0], " "):
 				return usagef("%s is not a SQL statement: `watershed job apply` starts a job, --explain prints its job file, and `< FILE` runs queries", args[0])
 			}
-			return readInSQL(cmd, &o, args)
+			return readInSQL(cmd, &o, version, args)
 		},
 	}
 	cmd.Flags().StringVar(&explain, "explain", "", "print the job file that a `FILE.sql` compiles to")
@@ -77,7 +77,7 @@ func explainSQL(cmd *cobra.Command, name string, in scriptFlags) error {
 	return err
 }
 
-func readInSQL(cmd *cobra.Command, o *connection, args []string) error {
+func readInSQL(cmd *cobra.Command, o *connection, version string, args []string) error {
 	// The engine takes one connection, and the client has none to show. So the client makes a call, which finds a node as it does for
 	// any command, and the statement goes where that call went.
 	var answered *grpc.ClientConn
@@ -95,7 +95,7 @@ func readInSQL(cmd *cobra.Command, o *connection, args []string) error {
 	}
 	o.options = append(o.options, client.WithDialOptions(grpc.WithChainUnaryInterceptor(note), grpc.WithChainStreamInterceptor(noteScan)))
 	return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-		shell := sqlshell.Shell{Format: f, Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Version: version().Version}
+		shell := sqlshell.Shell{Format: f, Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Version: version}
 		locate := func(ctx context.Context, probe *watershedv1.Selection) (grpc.ClientConnInterface, string, error) {
 			scan, err := c.Scan(ctx, &watershedv1.ScanRequest{Selection: probe})
 			if err != nil {

@@ -55,7 +55,7 @@ func newTokenNew() *cobra.Command {
 				return usagef("a token needs --role, which applies to everything, or --team")
 			}
 			if err := o.entry.CheckName(); err != nil {
-				return usageError{err}
+				return usage(err)
 			}
 			if err := o.run(cmd); err != nil {
 				return fmt.Errorf("token new: %w", err)

@@ -23,7 +23,7 @@ type clusterFlags struct {
 func (o *clusterFlags) inDev() bool { return len(o.brokers) == 0 && o.config == "" }
 
 func (o *clusterFlags) flags(cmd *cobra.Command, verb string) {
-	cmd.Flags().StringVar(&o.data, "data", defaultDevData, "the `directory` of the running watershed dev")
+	cmd.Flags().StringVar(&o.data, "data", dev.DefaultData, "the `directory` of the running watershed dev")
 	cmd.Flags().StringSliceVar(&o.brokers, "kafka", nil, verb+" these brokers instead: HOST:PORT,...")
 	cmd.Flags().StringVar(&o.config, "config", "", "read brokers, TLS settings and credentials from a node's configuration `file`, or from one with only its kafka or pulsar section")
 }

@@ -19,9 +19,6 @@ import (
 	"github.com/watershed-db/watershed/region"
 )
 
-// release is the name of a released build, such as v1.2.0: deploy/release.sh sets it. Other builds have the module's version.
-var release string
-
 // versionJSON describes a binary and the formats that it understands.
 type versionJSON struct {
 	Version  string `json:"version"`
@@ -36,7 +33,7 @@ type versionJSON struct {
 	Builtins map[string]uint16 `json:"builtins"`
 }
 
-func newVersion() *cobra.Command {
+func newVersion(release string) *cobra.Command {
 	var o outputFlags
 	cmd := &cobra.Command{
 		Use:               "version",
@@ -49,7 +46,7 @@ func newVersion() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v := version()
+			v := describeBuild(release)
 			if f != output.Table {
 				return output.Object(cmd.OutOrStdout(), f, v)
 			}
@@ -67,7 +64,10 @@ func newVersion() *cobra.Command {
 	return cmd
 }
 
-func version() versionJSON {
+// versionOf returns the version of this binary: the name of its release if it has one, and else the module's version.
+func versionOf(release string) string { return describeBuild(release).Version }
+
+func describeBuild(release string) versionJSON {
 	v := versionJSON{
 		Version: "unknown", API: string(watershedv1.File_watershed_v1_state_proto.Package()), Folder: region.FolderVersion,
 		Formats: region.Formats(), Builtins: map[string]uint16{},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -27,7 +28,11 @@ func TestEveryFormatIsDocumented(t *testing.T) {
 			documented[strings.Trim(name, " `")] = strings.TrimSpace(cells[2])
 		}
 	}
-	v := version()
+	var v struct{ Formats map[string]int }
+	out, stderr, status := watershed(t, "version", "--output", "json")
+	if err := json.Unmarshal(out, &v); err != nil || status != statusOK {
+		t.Fatalf("status %d, %v\n%s%s", status, err, out, stderr)
+	}
 	for name, number := range v.Formats {
 		if documented[name] != fmt.Sprint(number) {
 			t.Errorf("%s has version %d, the table says %q", name, number, documented[name])

@@ -19,6 +19,9 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
+// DefaultData is the folder of a deployment, unless --data names another.
+const DefaultData = "watershed-data"
+
 // Limits for a deployment on one machine.
 const (
 	MaxRegions    = 5

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,4 +27,23 @@ func group(cmd *cobra.Command, subs ...*cobra.Command) *cobra.Command {
 	}
 	cmd.AddCommand(subs...)
 	return cmd
+}
+
+// section is a heading in the help, and the names of the subcommands that are listed under it.
+type section struct {
+	title    string
+	commands []string
+}
+
+// arrange groups the subcommands of parent in its help. Cobra lists those that no section names under "Additional Commands".
+func arrange(parent *cobra.Command, sections []section) *cobra.Command {
+	for _, s := range sections {
+		parent.AddGroup(&cobra.Group{ID: s.title, Title: s.title})
+		for _, cmd := range parent.Commands() {
+			if slices.Contains(s.commands, cmd.Name()) {
+				cmd.GroupID = s.title
+			}
+		}
+	}
+	return parent
 }

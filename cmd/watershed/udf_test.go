@@ -1,0 +1,15 @@
+package main
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestDevPassesOnTheEnvironmentThatRunDoesByName(t *testing.T) {
+	t.Setenv("API_KEY", "secret")
+	t.Setenv("TZ", "Asia/Tokyo")
+	p, err := devProcessor("zones.py")
+	if err != nil || !slices.Contains(p.PassEnv, "API_KEY") || slices.Contains(p.PassEnv, "TZ") || len(p.Env) > 0 {
+		t.Errorf("%+v, %v", p, err)
+	}
+}
