@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/jepsen/port"
 )
 
@@ -41,12 +42,12 @@ func TestACheckNamesAllThatFailsAndLeavesNothingBehind(t *testing.T) {
 	t.Chdir(files(t, map[string]string{"good.yaml": good, "bad.yaml": bad}))
 
 	out, stderr, status := watershed(t, "node", "--config", "good.yaml", "--check")
-	if left, _ := os.ReadDir(dir); status != statusOK || len(left) > 0 || !strings.Contains(string(out), "note    node n: the node does not respond") {
+	if left, _ := os.ReadDir(dir); status != cli.StatusOK || len(left) > 0 || !strings.Contains(string(out), "note    node n: the node does not respond") {
 		t.Errorf("status %d, and %v are left: %s%s", status, left, out, stderr)
 	}
 	out, stderr, status = watershed(t, "node", "--config", "bad.yaml", "--check")
 	const want = "failed these checks: data, tls and access, kafka, schema_registries[0], targets.postgres db, targets.valkey cache, processors[0]\n"
-	if status != statusFailure || !strings.HasSuffix(stderr, want) || strings.Contains(string(out), "hush") {
+	if status != cli.StatusFailure || !strings.HasSuffix(stderr, want) || strings.Contains(string(out), "hush") {
 		t.Errorf("status %d: %s%s", status, out, stderr)
 	}
 }

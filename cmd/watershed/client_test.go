@@ -14,6 +14,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/aboutcmd"
 )
 
 var update = flag.Bool("update", false, "rewrite the files of expected outputs")
@@ -89,7 +92,7 @@ func golden(t *testing.T, name string, got []byte) {
 
 func TestQueryFlagsBecomeTheScanRequest(t *testing.T) {
 	n := &fakeNode{}
-	t.Setenv(endpointVariable, "127.0.0.1:1,"+n.serve(t)) // nobody listens on the first
+	t.Setenv(cli.EndpointVariable, "127.0.0.1:1,"+n.serve(t)) // nobody listens on the first
 	_, stderr, code := watershed(t, "query", "surge", "--key", "cell=a=b", "--key", "vip=", "--from", "1970-01-01T00:00:01Z",
 		"--to", "1970-01-01T01:00:00.0005+01:00", "--closed", "--consistency", "local", "--top", "3", "--by", "requests")
 	if code != 0 || stderr != "" {
@@ -202,7 +205,7 @@ func TestWatchOutlivesACutButFailsWhenTheJobIsGone(t *testing.T) {
 }
 
 func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
-	t.Setenv(endpointVariable, "")
+	t.Setenv(cli.EndpointVariable, "")
 	dir := files(t, map[string]string{
 		"ok.yaml": editsJob, "bad.yaml": strings.Replace(editsJob, "format", "fromat", 1),
 		"csv.yaml":    strings.Replace(strings.Replace(editsJob, "json", "csv", 1), "user.name", "user", 1),
@@ -226,11 +229,11 @@ func TestValidateChecksJobFilesWithoutAnEndpoint(t *testing.T) {
 }
 
 func TestWrongUsageIsRefusedWithWhatIsWrong(t *testing.T) {
-	t.Setenv(endpointVariable, "")
+	t.Setenv(cli.EndpointVariable, "")
 	tests := []struct{ args, says string }{
 		{"query", "takes 1 argument"},
 		{"query a b", "takes 1 argument"},
-		{"query a", endpointVariable},
+		{"query a", cli.EndpointVariable},
 		{"query a --endpoint x", "HOST:PORT"},
 		{"query a --endpoint h:1 --key x", "PART=VALUE"},
 		{"query a --endpoint h:1 --from noon", "--from"},
@@ -311,7 +314,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 }
 
 func TestVersionAndCompletionScriptsArePrinted(t *testing.T) {
-	if out, stderr, code := watershed(t, "--version"); code != 0 || !bytes.Contains(out, []byte(versionOf(release))) {
+	if out, stderr, code := watershed(t, "--version"); code != 0 || !bytes.Contains(out, []byte(aboutcmd.Version(release))) {
 		t.Errorf("--version: status %d, %s%s", code, out, stderr)
 	}
 	out, _, code := watershed(t, "version")

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/demo"
 	"github.com/watershed-db/watershed/internal/long"
 )
@@ -83,7 +84,7 @@ func TestDemoIsInterrupted(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 	defer cancel()
 	var out, errs bytes.Buffer
-	if status := execute(ctx, []string{"demo"}, &out, &errs); status == statusOK || out.Len() > 0 {
+	if status := execute(ctx, []string{"demo"}, &out, &errs); status == cli.StatusOK || out.Len() > 0 {
 		t.Errorf("status %d, %s%s", status, out.String(), errs.String())
 	}
 	left, err := os.ReadDir(os.Getenv("TMPDIR"))
@@ -95,13 +96,13 @@ func TestDemoIsInterrupted(t *testing.T) {
 func TestDemoAndDevRefuseWrongArguments(t *testing.T) {
 	for _, args := range [][]string{{"--duration", "1s"}, {"--duration", "0"}, {"--keep", "--duration", "1s"}, {"--rate", "1"}, {"--output", "xml"}, {"now"}} {
 		out, stderr, status := watershed(t, append([]string{"demo"}, args...)...)
-		if status != statusUsage || len(out) > 0 || stderr == "" {
+		if status != cli.StatusUsage || len(out) > 0 || stderr == "" {
 			t.Errorf("%q: status %d, %s%s", args, status, out, stderr)
 		}
 	}
 	for _, args := range [][]string{{"--regions", "A"}, {"--nodes", "2"}, {"--kafka", "x"}, {"restart"}, {"cut", "a"}} {
 		out, stderr, status := watershed(t, append([]string{"dev", "--data", t.TempDir()}, args...)...)
-		if status != statusUsage || len(out) > 0 || stderr == "" {
+		if status != cli.StatusUsage || len(out) > 0 || stderr == "" {
 			t.Errorf("%q: status %d, %s%s", args, status, out, stderr)
 		}
 	}

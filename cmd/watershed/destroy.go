@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 )
 
 // destroying lists the commands that can't be undone, each with what it does; %s is its argument. `owner force` asks in its own way.
@@ -26,6 +28,6 @@ func markDestroying(root *cobra.Command) {
 		if err != nil || len(rest) > 0 {
 			panic("there is no command " + path)
 		}
-		askFirst(cmd, what)
+		cli.AskFirst(cmd, what)
 	}
 }

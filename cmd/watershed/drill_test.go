@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 )
 
 // A wrong file is refused with all its problems before anything starts.
@@ -29,7 +31,7 @@ func TestAWrongDrillIsRefusedBeforeAnythingStarts(t *testing.T) {
 		{[]string{good, "--endpoint", "a"}, []string{"not HOST:PORT"}},
 	} {
 		out, stderr, status := watershed(t, append([]string{"drill", "run"}, c.args...)...)
-		if status != statusUsage || len(out) > 0 {
+		if status != cli.StatusUsage || len(out) > 0 {
 			t.Errorf("%q: status %d, %s%s", c.args, status, out, stderr)
 		}
 		for _, want := range c.want {

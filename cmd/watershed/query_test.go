@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/apivalue"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -27,7 +28,7 @@ func leaders() *fakeNode {
 }
 
 func TestTheTopIsInRankOrderExceptForProgramsThatDoNotAsk(t *testing.T) {
-	t.Setenv(endpointVariable, leaders().serve(t))
+	t.Setenv(cli.EndpointVariable, leaders().serve(t))
 	top := func(flags ...string) string {
 		out, stderr, code := watershed(t, append([]string{"query", "surge", "--top", "3", "--by", "surge"}, flags...)...)
 		if code != 0 {
@@ -61,7 +62,7 @@ func TestTheTopIsInRankOrderExceptForProgramsThatDoNotAsk(t *testing.T) {
 }
 
 func TestALimitEndsTheRowsAndATableSaysSo(t *testing.T) {
-	t.Setenv(endpointVariable, leaders().serve(t))
+	t.Setenv(cli.EndpointVariable, leaders().serve(t))
 	for limit, want := range map[string]string{"4": "the first 4 rows; there are more\n", "5": "5 rows, watermark"} {
 		if _, stderr, code := watershed(t, "query", "surge", "--limit", limit, "--output", "table"); code != 0 || !strings.HasPrefix(stderr, want) {
 			t.Errorf("--limit %s: status %d: %s", limit, code, stderr)
@@ -79,7 +80,7 @@ func TestALimitEndsTheRowsAndATableSaysSo(t *testing.T) {
 
 func TestAQueryAsksToBeCompleteAndPrintsNoRowsOfANodeThatIgnoresThat(t *testing.T) {
 	n := &fakeNode{}
-	t.Setenv(endpointVariable, n.serve(t))
+	t.Setenv(cli.EndpointVariable, n.serve(t))
 	out, stderr, code := watershed(t, "query", "surge", "--complete-to", "1970-01-01T00:01:00Z", "--regions", "a,b")
 	n.mu.Lock()
 	asked := n.scanned.GetSelection().GetComplete()

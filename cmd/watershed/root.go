@@ -8,6 +8,23 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/aboutcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/accesscmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/checkpointcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/deploycmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/devcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/inspectcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/jobcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/mirrorcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/nodecmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/ownercmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/processorcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/querycmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/regioncmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/runcmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/tablecmd"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/commands/topiccmd"
 	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/proto/client"
 	"github.com/watershed-db/watershed/region"
@@ -15,8 +32,8 @@ import (
 
 // newRoot returns the command with all its subcommands.
 func newRoot() *cobra.Command {
-	version := versionOf(release)
-	root := group(&cobra.Command{
+	version := aboutcmd.Version(release)
+	root := cli.Group(&cobra.Command{
 		Use:     "watershed",
 		Version: version, // for --version
 		Short:   "An active-active, geo-replicated stream processor",
@@ -31,15 +48,29 @@ func newRoot() *cobra.Command {
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	})
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usage(fmt.Errorf("%s: %w", cmd.CommandPath(), err))
+		return cli.Usage(fmt.Errorf("%s: %w", cmd.CommandPath(), err))
 	})
-	root.AddCommand(newRun(), newJob(), newPipe(), newExplain(), newAudit(), newTable(), newProcessor(), newQuery(), newSQL(version), newWatch(), newSource(), newTopology(), newOwner(), newRegion(), newConflicts(), newDrill(), newShard(), newCheckpoint(), newSavepoint(), newUpgrade(),
-		newVersion(release), newCompletion(), newMan())
-	root.AddCommand(newInit(), newNode(version), newMirror(), newController(), newDev(), newDemo(), newProduce(), newConsume(), newEmbeddedKafka())
-	root.AddCommand(newCert(), newToken())
+	root.AddCommand(
+		aboutcmd.NewVersion(release), aboutcmd.NewCompletion(), aboutcmd.NewMan(),
+		accesscmd.NewCert(), accesscmd.NewToken(),
+		checkpointcmd.New(), checkpointcmd.NewSavepoint(),
+		deploycmd.NewInit(), deploycmd.NewController(), deploycmd.NewUpgrade(),
+		devcmd.New(), devcmd.NewDemo(), devcmd.NewDrill(), devcmd.NewEmbeddedKafka(),
+		inspectcmd.NewSource(), inspectcmd.NewExplain(), inspectcmd.NewAudit(),
+		jobcmd.New(), jobcmd.NewPipe(),
+		mirrorcmd.New(),
+		nodecmd.New(version), nodecmd.NewShard(),
+		ownercmd.New(), ownercmd.NewConflicts(),
+		processorcmd.New(),
+		querycmd.New(), querycmd.NewWatch(), querycmd.NewSQL(version),
+		regioncmd.New(), regioncmd.NewTopology(),
+		runcmd.New(),
+		tablecmd.New(),
+		topiccmd.NewProduce(), topiccmd.NewConsume(),
+	)
 	markDestroying(root)
 	wrapFlagHelp(root)
-	return arrange(root, rootSections)
+	return cli.Arrange(root, rootSections)
 }
 
 // execute runs one command line and returns its exit status. It prints errors to stderr in one line.
@@ -50,25 +81,25 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetErr(stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
-		return statusOK
+		return cli.StatusOK
 	}
 	if missing := cmd.ValidateRequiredFlags(); missing != nil { // cobra's own error has no type
-		err = usage(fmt.Errorf("%s: %w", cmd.CommandPath(), missing))
+		err = cli.Usage(fmt.Errorf("%s: %w", cmd.CommandPath(), missing))
 	}
 	switch {
-	case isUsage(err), errors.As(err, new(*rowquery.Mistake)):
-		fmt.Fprintf(stderr, "watershed: %s; usage: %s (see --help)\n", oneLine(err), cmd.UseLine())
-		return statusUsage
+	case cli.IsUsage(err), errors.As(err, new(*rowquery.Mistake)):
+		fmt.Fprintf(stderr, "watershed: %s; usage: %s (see --help)\n", cli.OneLine(err), cmd.UseLine())
+		return cli.StatusUsage
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		fmt.Fprintln(stderr, "watershed: interrupted")
-		return statusInterrupted
+		return cli.StatusInterrupted
 	}
-	fmt.Fprintf(stderr, "watershed: %s\n", oneLine(err))
+	fmt.Fprintf(stderr, "watershed: %s\n", cli.OneLine(err))
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		return statusUnknown
+		return cli.StatusUnknown
 	case errors.Is(err, region.ErrRemoved):
-		return statusRemoved
+		return cli.StatusRemoved
 	}
-	return statusFailure
+	return cli.StatusFailure
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 	"github.com/watershed-db/watershed/internal/leftout"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/cases"
@@ -246,7 +247,7 @@ func TestRunIsInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	cancel()
-	if status := <-done; status != statusInterrupted || errs.String() != "watershed: interrupted\n" || out.Len() > 0 {
+	if status := <-done; status != cli.StatusInterrupted || errs.String() != "watershed: interrupted\n" || out.Len() > 0 {
 		t.Errorf("status %d, %q, %q", status, out.String(), errs.String())
 	}
 }

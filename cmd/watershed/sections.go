@@ -5,16 +5,18 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 )
 
-var rootSections = []section{
-	{"Getting started:", []string{"demo", "dev", "run", "produce", "consume"}},
-	{"Jobs and UDFs:", []string{"job", "pipe", "processor"}},
-	{"Queries and tables:", []string{"query", "sql", "watch", "table"}},
-	{"Monitoring and troubleshooting:", []string{"topology", "source", "explain", "audit"}},
-	{"Regions and failover:", []string{"region", "owner", "conflicts", "drill"}},
-	{"Backup and recovery:", []string{"checkpoint", "savepoint", "shard"}},
-	{"Deployment and security:", []string{"init", "node", "mirror", "controller", "upgrade", "cert", "token"}},
+var rootSections = []cli.Section{
+	{Title: "Getting started:", Commands: []string{"demo", "dev", "run", "produce", "consume"}},
+	{Title: "Jobs and UDFs:", Commands: []string{"job", "pipe", "processor"}},
+	{Title: "Queries and tables:", Commands: []string{"query", "sql", "watch", "table"}},
+	{Title: "Monitoring and troubleshooting:", Commands: []string{"topology", "source", "explain", "audit"}},
+	{Title: "Regions and failover:", Commands: []string{"region", "owner", "conflicts", "drill"}},
+	{Title: "Backup and recovery:", Commands: []string{"checkpoint", "savepoint", "shard"}},
+	{Title: "Deployment and security:", Commands: []string{"init", "node", "mirror", "controller", "upgrade", "cert", "token"}},
 }
 
 // helpWidth is the width that the commands' descriptions are written for.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
 )
 
 // TestEveryFormatIsDocumented compares the table in internal/format/DESIGN.md with the versions of this binary.
@@ -30,7 +32,7 @@ func TestEveryFormatIsDocumented(t *testing.T) {
 	}
 	var v struct{ Formats map[string]int }
 	out, stderr, status := watershed(t, "version", "--output", "json")
-	if err := json.Unmarshal(out, &v); err != nil || status != statusOK {
+	if err := json.Unmarshal(out, &v); err != nil || status != cli.StatusOK {
 		t.Fatalf("status %d, %v\n%s%s", status, err, out, stderr)
 	}
 	for name, number := range v.Formats {

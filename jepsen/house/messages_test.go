@@ -8,15 +8,15 @@ import (
 
 // readsMessages has the files that may look into the text of an error, and why nothing else tells them.
 var readsMessages = map[string]string{
-	"cmd/watershed/jobswitch.go":          "older nodes",
-	"cmd/watershed/owner.go":              "it only avoids printing a prefix twice",
-	"internal/objects/errors.go":          "the library of S3",
-	"log/cause.go":                        "older builds and formats record no code for a stopped source",
-	"log/pulsar/bounds.go":                "the library of Pulsar",
-	"log/pulsar/library_producer.go":      "the library of Pulsar",
-	"processor/emit/valkey/connection.go": "the first word of Valkey's errors is their code",
-	"processor/emit/valkey/target.go":     "the first word of Valkey's errors is their code",
-	"processor/encode/json.go":            "the library of Avro",
+	"cmd/watershed/internal/commands/jobcmd/switch.go":  "older nodes",
+	"cmd/watershed/internal/commands/ownercmd/owner.go": "it only avoids printing a prefix twice",
+	"internal/objects/errors.go":                        "the library of S3",
+	"log/cause.go":                                      "older builds and formats record no code for a stopped source",
+	"log/pulsar/bounds.go":                              "the library of Pulsar",
+	"log/pulsar/library_producer.go":                    "the library of Pulsar",
+	"processor/emit/valkey/connection.go":               "the first word of Valkey's errors is their code",
+	"processor/emit/valkey/target.go":                   "the first word of Valkey's errors is their code",
+	"processor/encode/json.go":                          "the library of Avro",
 }
 
 // A message is for people, and may be reworded. Code decides by types, codes and fields.

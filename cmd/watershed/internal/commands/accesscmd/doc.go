@@ -1,0 +1,2 @@
+// Package accesscmd has `cert` and `token`, which issue the credentials of nodes and clients.
+package accesscmd

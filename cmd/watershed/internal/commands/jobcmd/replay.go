@@ -1,0 +1,177 @@
+package jobcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/jobfile"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/replays"
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/rowquery"
+	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// replayFlags are the flags of all commands that begin a replay.
+type replayFlags struct {
+	as, from     string
+	rate         int64
+	abandon, yes bool
+	keepState    bool
+}
+
+func (o *replayFlags) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.as, "as", "", "the `NAME` of the new generation (default the job's, with -v2, -v3 and so on)")
+	f.StringVar(&o.from, "from", "", "windows that begin before this `TIME` get no rows: earliest, RFC 3339, or how long ago (default one retention back)")
+	f.Int64Var(&o.rate, "rate", 0, "read at most `N` records per second in each region (default no limit)")
+	f.BoolVar(&o.abandon, "abandon", false, "if the job already has a different replay, delete that first")
+	f.BoolVar(&o.keepState, "keep-state", false, "if history can be neither copied nor replayed: keep the stored state, and let new columns and filters count from now on")
+	f.BoolVar(&o.yes, "yes", false, "let the replay of a fold call its UDF again for every event")
+}
+
+// request returns the request for a replay, without its job and file.
+func (o *replayFlags) request(cmd *cobra.Command) (in *watershedv1.ReplayRequest, err error) {
+	in = &watershedv1.ReplayRequest{As: o.as, Abandon: o.abandon, RepeatCalls: o.yes, KeepState: o.keepState}
+	if cmd.Flags().Changed("rate") {
+		in.Rate = &o.rate
+		if o.rate < 1 {
+			return nil, cli.Usagef("--rate %d: want at least 1", o.rate)
+		}
+	}
+	if o.from == "earliest" {
+		in.FromMs = new(int64(crdt.MinTime))
+		return in, nil
+	}
+	in.FromMs, err = rowquery.Time("--from", o.from, time.Now())
+	return in, err
+}
+
+// replayJSON is a replay that has begun, or runs already.
+type replayJSON struct {
+	Job      string   `json:"job"`
+	Replay   string   `json:"replay"`
+	Begun    bool     `json:"begun"`
+	From     *string  `json:"from"`             // null if it reads the whole log
+	Copies   bool     `json:"copies,omitempty"` // it begins with the running generation's state
+	Changes  []string `json:"changes"`          // of the job's meaning
+	Missing  []string `json:"missing"`          // regions that could not be reached and will learn of it
+	Warnings []string `json:"warnings"`
+
+	Inputs []inputWay `json:"inputs,omitempty"`
+}
+
+// inputWay is how one input of a changed job gets its state.
+type inputWay struct {
+	Topic  string `json:"topic"`
+	Stage  string `json:"stage,omitempty"`
+	Way    string `json:"way"` // copy, replay, continue or reject
+	Reason string `json:"reason,omitempty"`
+}
+
+func (in inputWay) line() string {
+	if in.Reason == "" {
+		return fmt.Sprintf("  topic %s: %s", in.Topic, in.Way)
+	}
+	return fmt.Sprintf("  topic %s: %s (%s)", in.Topic, in.Way, in.Reason)
+}
+
+func (r replayJSON) tellWays(cmd *cobra.Command) {
+	for _, in := range r.Inputs {
+		cli.Tell(cmd, in.line())
+	}
+}
+
+func newReplayJSON(answer *watershedv1.ReplayResponse, file *sqljob.File) replayJSON {
+	out := replayJSON{
+		Job: answer.GetLineage().GetJob(), Replay: answer.GetGeneration(), Begun: answer.GetBegun(), Copies: answer.GetCopies(),
+		Changes: orEmpty(answer.GetChanges()),
+		Missing: append([]string{}, answer.GetMissing()...), Warnings: orEmpty(answer.GetWarnings()),
+	}
+	for _, in := range answer.GetInputs() {
+		out.Inputs = append(out.Inputs, inputWay{in.GetTopic(), in.GetStage(), in.GetWay(), in.GetReason()})
+	}
+	if g := replays.Of(answer); g != nil && g.StartMs != nil {
+		out.From = output.TimeOrNull(g.GetStartMs())
+	}
+	return out
+}
+
+// from says where the replay begins.
+func (r replayJSON) from() string {
+	switch {
+	case r.Copies:
+		return "a copy of the running state"
+	case r.From == nil:
+		return "the start of the log"
+	}
+	return *r.From
+}
+
+func newJobReplay() *cobra.Command {
+	var o replayFlags
+	var name string
+	var text []byte
+	var written jobfile.Flags
+	var in *watershedv1.ReplayRequest
+	file := &sqljob.File{}
+	cmd := &cobra.Command{
+		Use:   "replay NAME",
+		Short: "Recompute a job from its topics, alongside the running generation",
+		Long: "Start a job's next generation (a version with its own state), with a changed file or the same one. It builds that state\n" +
+			"alongside the running generation, which continues to serve queries and to write to the sinks that both files name. The\n" +
+			"command returns immediately: job show prints the progress, job diff compares the rows, and job switch puts the new\n" +
+			"generation into service. A job has one replay at a time. Requesting the same replay again changes only its rate limit.",
+		Example:           "  watershed job replay surge --job surge.yaml --rate 50000 --endpoint 127.0.0.1:7401",
+		Args:              cli.ExactArgs(1),
+		ValidArgsFunction: cli.CompleteJobs,
+	}
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
+		if in, err = o.request(cmd); err != nil || name == "" {
+			return err
+		}
+		text, err = written.Read("job", name)
+		if err == nil {
+			_, err = jobfile.OpenText(name, text)
+		}
+		return err
+	}
+	o.flags(cmd)
+	written.AddFlags(cmd)
+	cmd.Flags().StringVar(&name, "job", "", "the job's new `FILE`, in YAML or SQL (default the running one)")
+	return cli.Calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) (err error) {
+		if name != "" {
+			nodes := replays.Deployment(ctx, c)
+			anew := sqljob.Deployment{Replay: true, Running: nodes.Running, Accepts: nodes.Accepts}
+			files, err := jobfile.OpenAt(ctx, anew, name, text)
+			if err == nil {
+				file, err = sqljob.Pick(files, args[0])
+			}
+			if err != nil {
+				return fmt.Errorf("replay %s: %w", args[0], err)
+			}
+		}
+		in.Name, in.FileName, in.File = args[0], name, file.Text
+		answer, err := c.ReplayJob(ctx, in)
+		if err != nil {
+			return fmt.Errorf("replay %s: %w", args[0], err)
+		}
+		r := newReplayJSON(answer, file)
+		r.Warnings = append(r.Warnings, file.Warnings...)
+		cli.WarnUnreplicated(cmd, r.Replay, r.Missing)
+		if f != output.Table {
+			return output.Object(cmd.OutOrStdout(), f, r)
+		}
+		r.tellWays(cmd)
+		cli.Warn(cmd, r.Replay, r.Warnings)
+		t := output.NewTable(cmd.OutOrStdout(), "JOB", "REPLAY", "RESULT", "FROM", "NOT YET IN")
+		t.Add(r.Job, r.Replay, map[bool]string{true: "begun", false: "runs already"}[r.Begun], r.from(), cli.Listed(r.Missing))
+		return t.Flush()
+	})
+}

@@ -1,0 +1,83 @@
+package querycmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/rowquery"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// NewWatch returns `watershed watch`.
+func NewWatch() *cobra.Command {
+	var o cli.Connection
+	var filter rowquery.Filter
+	cmd := &cobra.Command{
+		Use:   "watch JOB",
+		Short: "Stream the changes to a job's rows, until interrupted",
+		Long: "Print the rows of a job as they change, until interrupted. If a row changes quickly, not every change is printed. If\n" +
+			"the node fails, another endpoint takes over; changes in between are not printed, and a line on standard error says so.\n" +
+			"A printed row is retracted when `having` hides it, or when its session grows or merges. A row of a table or of a\n" +
+			"downstream stage is retracted when it is deleted. When the job switches to another generation, the watch begins again\n" +
+			"in the same way, with that generation's columns.",
+		Example: "  watershed watch surge --endpoint 127.0.0.1:7401\n" +
+			"  watershed watch surge --key cell=dr5reg --output jsonl",
+		Args:              cli.ExactArgs(1),
+		ValidArgsFunction: cli.CompleteJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			s, err := filter.Selection(args[0])
+			if err != nil {
+				return err
+			}
+			err = o.With(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
+				return watch(ctx, cmd, c, s, f)
+			})
+			if err != nil && cmd.Context().Err() != nil {
+				return nil // a watch normally ends by being interrupted
+			}
+			return err
+		},
+	}
+	filter.Flags(cmd.Flags())
+	o.AddFlags(cmd, 10*time.Second, "how long to wait for the watch to begin")
+	return cmd
+}
+
+func watch(ctx context.Context, cmd *cobra.Command, c *client.Client, s *watershedv1.Selection, f output.Format) error {
+	if f == output.JSON {
+		return cli.Usagef("watch runs until it is interrupted, so it can't print a single JSON value: use --output table or jsonl")
+	}
+	watched, err := c.Watch(ctx, s, func(reason error) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: the watch was cut, changes may be missing: %s\n", cli.OneLine(reason))
+	})
+	if err != nil {
+		return fmt.Errorf("watch %s: %w", s.GetJob(), err)
+	}
+	defer watched.Close()
+	p := output.NewRowPrinter(cmd.OutOrStdout(), f, watched.Columns(), false)
+	if err := p.Flush(); err != nil {
+		return err
+	}
+	for columns := watched.Columns(); watched.Next(); columns = watched.Columns() {
+		if now := watched.Columns(); now != columns && !proto.Equal(now, columns) { // the job has switched
+			p = output.NewRowPrinter(cmd.OutOrStdout(), f, now, false)
+		}
+		if err := p.Add(watched.Row(), 0); err != nil {
+			return err
+		}
+		if watched.More() {
+			continue
+		}
+		if err := p.Flush(); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("watch %s: %w", s.GetJob(), watched.Err())
+}

@@ -1,0 +1,110 @@
+package runcmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/encode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/sqljob"
+)
+
+// printRows prints all rows of a run and returns their number.
+func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, f output.Format) (rows uint64, err error) {
+	printer := jsonPrinter
+	if r.flat != nil {
+		printer = r.flatPrinter
+	} else if f == output.Table || f == output.CSV {
+		printer = columnPrinter
+	}
+	add, end := printer(j, stdout, f)
+	err = r.rows(func(row *job.Row) error {
+		if rows++; rows%1024 == 0 && ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return add(row)
+	})
+	if err == nil {
+		err = end()
+	}
+	if err != nil && !errors.Is(err, bounded.ErrMemory) {
+		err = fmt.Errorf("print rows: %w", err)
+	}
+	return rows, err
+}
+
+// jsonPrinter prints rows as objects: one on each line, or in an array.
+func jsonPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+	w := bufio.NewWriterSize(stdout, 1<<16)
+	begin, between, last := "", "\n", "\n"
+	if f == output.JSON {
+		begin, between, last = "[", ",\n", "]\n"
+	}
+	line, empty := []byte(begin), true
+	add = func(row *job.Row) error {
+		if !empty {
+			line = append(line, between...)
+		}
+		line = j.AppendRow(line, row, false)
+		_, err := w.Write(line)
+		line, empty = line[:0], false
+		return err
+	}
+	return add, func() error {
+		if !empty || f == output.JSON {
+			_, _ = w.Write(append(line, last...)) // Flush returns the error
+		}
+		return w.Flush()
+	}
+}
+
+// flatPrinter prints rows as the records of a pipe, or with the columns that a view declares.
+func (r runResult) flatPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+	p := output.NewValues(stdout, f, lists.Map(r.flat, func(c sqljob.Column) string { return c.Name }))
+	members := lists.Map(r.flat, func(c sqljob.Column) encode.Member { return encode.MemberOf(j.Stage(), c.Member) })
+	values := make([]crdt.Value, len(members))
+	return func(row *job.Row) error {
+		for i, member := range members {
+			values[i] = member(row)
+			if r.flat[i].Date && !values[i].IsNull() {
+				date, _, _ := strings.Cut(values[i].Text(), "T")
+				values[i] = crdt.Text(date)
+			}
+		}
+		return p.Add(values)
+	}, p.Close
+}
+
+// columnPrinter prints rows as a table or as CSV. The row of a fold has one time instead of a window.
+func columnPrinter(j *job.Job, stdout io.Writer, f output.Format) (add func(*job.Row) error, end func() error) {
+	names := []string{"time"}
+	if j.Needs().Queries {
+		names = []string{"window_start", "window_end"}
+	}
+	if slices.ContainsFunc(j.ValueColumns(), func(c job.RowColumn) bool { return j.Needs().Queries && slices.Contains(names, c.Name) }) {
+		names = nil
+	}
+	times := len(names)
+	for _, c := range slices.Concat(j.KeyColumns(), j.ValueColumns()) {
+		names = append(names, c.Name)
+	}
+	p := output.NewValues(stdout, f, names)
+	var values []crdt.Value
+	return func(row *job.Row) error {
+		var bounds [2]crdt.Value
+		if !row.Global() {
+			bounds = [2]crdt.Value{output.Bound(row.Start), output.Bound(row.End)}
+		}
+		values = append(append(append(values[:0], bounds[:times]...), row.KeyValues...), row.Values...)
+		return p.Add(values)
+	}, p.Close
+}

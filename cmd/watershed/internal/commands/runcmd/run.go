@@ -1,0 +1,412 @@
+// Package runcmd has `run`, which computes a job over files, without a deployment.
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/jobfile"
+	"github.com/watershed-db/watershed/cmd/watershed/internal/schemaflags"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/catalog"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/remote"
+	"github.com/watershed-db/watershed/processor/rowquery"
+	"github.com/watershed-db/watershed/processor/sqljob"
+)
+
+// runOptions are the flags of `watershed run`.
+type runOptions struct {
+	job, stage, recordTime, stats string
+	inputs, processors            []string
+	strict, anyOrder, once        bool
+	flushRecords                  int
+	registry                      schemaflags.Registry
+	script                        jobfile.Flags
+	view                          string
+	label                         string // before the messages about one of several jobs
+	bounds                        memoryFlags
+	cli.OutputFlags
+}
+
+// New returns `watershed run`.
+func New() *cobra.Command {
+	var o runOptions
+	cmd := &cobra.Command{
+		Use:   "run --job JOB.yaml --input [REGION/]TOPIC=FILE [--input ...]",
+		Short: "Run a job over files and print its rows",
+		Long: "Run a job over files and print its rows, one JSON object per line, sorted by window end, window start and key. Each\n" +
+			"--input is one partition of its topic, in the order given. gzip and zstd files are decompressed, and - is standard\n" +
+			"input. If any input fails, nothing is printed. If events are missing from the rows, standard error ends with a line\n" +
+			"for each reason, which says what would include them. The rows of a fold are sorted by time and key. For a pipe with\n" +
+			"select it prints the records that the pipe would write. If a SQL file has several jobs, it prints the rows of one\n" +
+			"after the other, with the field $job.",
+		Example: "  watershed run --job zones.yaml --input rides=rides.jsonl --processor zones.py\n" +
+			"  watershed run --job edits.yaml --input edits=wiki-edits.jsonl.gz --stats stats.json\n" +
+			"  watershed run --job rides.yaml --input us-east/rides=east.csv --input eu-west/rides=west.csv",
+		Args: cli.ExactArgs(0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := run(cmd.Context(), &o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return o.bounds.withAdvice(err)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.job, "job", "", "the job file, in YAML or SQL")
+	o.script.AddFlags(cmd)
+	f.StringVar(&o.view, "view", "", "run only the job of this `NAME`, if the file has several")
+	f.StringVar(&o.stage, "stage", "", rowquery.StageUsage)
+	f.StringArrayVar(&o.inputs, "input", nil, "a partition: [REGION/]TOPIC=FILE")
+	f.StringVar(&o.recordTime, "record-time", "",
+		"the Kafka timestamp of all records (RFC 3339), which max_future and max_past refer to, and the value of now(); without it no event is implausible")
+	f.StringArrayVar(&o.processors, "processor", nil, "the UDFs that the job calls: FILE.py, FILE.js, FILE.jar, \"COMMAND ARGUMENT...\", or unix:PATH of a process\n"+
+		"that runs in a debugger; every function is called twice under different conditions, and must return the same result")
+	f.BoolVar(&o.once, "once", false, "call functions once: faster, but does not detect a function that depends on more than its record")
+	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid, or a stage drops a row")
+	f.BoolVar(&o.anyOrder, "any-order", false, "hold back the watermark until the end, so that no event is late")
+	o.bounds.flags(f)
+	o.registry.AddFlags(cmd, true)
+	o.CSV = true
+	o.OutputFlags.AddFlags(cmd)
+	f.Lookup("output").Usage = "how to print: jsonl, one row per line (default); json, one array; table; or csv, where a text that looks like a formula gets an apostrophe"
+	f.StringVar(&o.stats, "stats", "", "write the event counts by outcome to this file, as one JSON object")
+	f.IntVar(&o.flushRecords, "flush-records", 0, "flush to the shard after this many records; does not change the rows")
+	if err := f.MarkHidden("flush-records"); err != nil {
+		panic(err)
+	}
+	return cmd
+}
+
+func run(ctx context.Context, o *runOptions, stdout, stderr io.Writer) error {
+	format, err := output.ParseRowFormat(cmp.Or(o.Output, "jsonl"), stdout)
+	if err != nil {
+		return cli.Usage(err)
+	}
+	cfg, err := o.config()
+	if err != nil {
+		return err
+	}
+	files, err := jobfile.Open(o.job, o.script)
+	if err != nil {
+		return err
+	}
+	for _, w := range files[0].Warnings {
+		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
+	}
+	switch {
+	case len(files) > 1:
+		return o.runViews(ctx, files, cfg, format, stdout, stderr)
+	case o.view != "" && strict.JobName(o.view) != files[0].Job:
+		return cli.Usagef("--view %q: %s has no such view", o.view, o.job)
+	}
+	return o.runFile(ctx, files[0], cfg, format, stdout, stderr)
+}
+
+// runFile runs one job.
+func (o *runOptions) runFile(ctx context.Context, file *sqljob.File, cfg bounded.Config, format output.Format, stdout, stderr io.Writer) error {
+	flat, err := o.setJob(&cfg, file)
+	if err != nil {
+		return err
+	}
+	if err := o.checkStats(); err != nil {
+		return err
+	}
+	restore, err := o.bounds.limit(&cfg)
+	if err != nil {
+		return err
+	}
+	defer restore()
+	catalogs, err := o.registry.Catalogs(regionsOf(cfg.Inputs))
+	if err != nil {
+		return err
+	}
+	defer catalogs.Close()
+	cfg.Catalogs = catalogs.Of
+	start := time.Now()
+	var started remote.Set
+	if len(o.processors) > 0 {
+		p, err := startProcessors(ctx, o.processors, cfg.Job, o.once, stderr)
+		if err != nil {
+			return err
+		}
+		defer p.started.Close()
+		cfg.Functions, started = p, p.started
+	}
+	if err := checkFold(ctx, cfg.Job, started); err != nil {
+		return err
+	}
+	r, err := bounded.New(cfg)
+	if errors.Is(err, bounded.ErrNoFunctions) {
+		return fmt.Errorf("%w; give the UDF's program with --processor FILE.py", err)
+	}
+	if err != nil {
+		return inLanguageOf(cfg.Job, err)
+	}
+	defer r.Close()
+	stats, err := readAll(ctx, r, stderr)
+	if err != nil {
+		return inLanguageOf(cfg.Job, withRegistryAdvice(err))
+	}
+	res, err := resultOf(ctx, r, cfg.Job, started, &stats)
+	if err != nil {
+		return err
+	}
+	res.flat = flat
+	rows, err := printRows(ctx, cfg.Job, res, stdout, format)
+	if err != nil {
+		return err
+	}
+	return o.report(r, res, stats, rows, time.Since(start), stderr)
+}
+
+// inLanguageOf returns an error that advises settings as a job's author writes them.
+func inLanguageOf(j *job.Job, err error) error {
+	if text := j.Plan().SourceMap().Explain(err); text != err.Error() {
+		return errors.New(text)
+	}
+	return err
+}
+
+// report tells what is missing from the rows that were printed, and fails if --strict forbids that.
+func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, rows uint64, took time.Duration, stderr io.Writer) error {
+	left := append(r.LeftOut(), res.left...)
+	for _, w := range append(r.Warnings(), res.warnings...) {
+		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(o.label+w))
+	}
+	for i := range left {
+		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(o.label+describeLeftOut(&left[i], stats.Events)))
+	}
+	if err := o.writeStats(stats, left, rows, took); err != nil {
+		return err
+	}
+	if n := stats.Late + stats.Implausible + stats.Invalid; o.strict && n > 0 {
+		return fmt.Errorf("--strict: %d of %d events are not in the rows, because they are late, invalid or have an implausible timestamp", n, stats.Events)
+	}
+	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); o.strict && i >= 0 {
+		return fmt.Errorf("--strict: %s has dropped rows", left[i].Stage)
+	}
+	if why := r.Lacks(); o.strict && why != "" {
+		return fmt.Errorf("--strict: %s", why)
+	}
+	// In YAML that null is what derive promises, and scripts rely on it.
+	if l, ok := lists.Find(left, func(l bounded.LeftOut) bool { return l.Outcome == bounded.Failed }); o.strict && ok && sqljob.IsSQL(o.job) {
+		return fmt.Errorf("--strict: an expression failed to evaluate in stage %s of the job; correct the SQL or the input, or leave out --strict to accept NULL as its result", l.Stage)
+	}
+	return nil
+}
+
+// describeLeftOut says how many events were left out for one reason, where the first one is, and what would include them.
+func describeLeftOut(l *bounded.LeftOut, events uint64) string {
+	are, them := "are", "them"
+	if l.Events == 1 {
+		are, them = "is", "it"
+	}
+	s := fmt.Sprintf("%d of %d events %s %s and not in the rows: %s: %s", l.Events, events, are, l.Outcome, l.Place(), l.Reason)
+	if l.Outcome == bounded.Failed {
+		s = fmt.Sprintf("warning: an expression fails for %s of %s: %s: %s", describeRows(l), l.Stage, l.Place(), l.Reason)
+	} else if l.Stage != "" {
+		s = fmt.Sprintf("%s leaves out %s: %s: %s", l.Stage, describeRows(l), l.Place(), l.Reason)
+	}
+	if l.Advice != "" {
+		s += fmt.Sprintf("; to include %s: %s", them, l.Advice)
+	}
+	return s
+}
+
+// describeRows says how much a stage has left out for one reason.
+func describeRows(l *bounded.LeftOut) string {
+	switch crowded := l.Outcome == "crowded"; {
+	case crowded && l.Events == 1:
+		return "the rows of a key in a window"
+	case crowded:
+		return fmt.Sprintf("the rows of a key in a window %d times", l.Events)
+	case l.Events == 1:
+		return "1 row"
+	}
+	return fmt.Sprintf("%d rows", l.Events)
+}
+
+func (o *runOptions) config() (bounded.Config, error) {
+	cfg := bounded.Config{RecordTime: log.NoTimestamp, FlushRecords: o.flushRecords, AnyOrder: o.anyOrder}
+	if o.job == "" || len(o.inputs) == 0 {
+		return cfg, cli.Usagef("run needs --job and at least one --input")
+	}
+	for _, s := range o.inputs {
+		in, err := bounded.ParseInput(s)
+		if err != nil {
+			return cfg, cli.Usage(err)
+		}
+		cfg.Inputs = append(cfg.Inputs, in)
+	}
+	if o.recordTime != "" {
+		t, err := time.Parse(time.RFC3339, o.recordTime)
+		if err != nil {
+			return cfg, cli.Usagef("--record-time %q: want a time such as 2015-09-13T00:00:00Z", o.recordTime)
+		}
+		cfg.RecordTime = t.UnixMilli()
+	}
+	return cfg, nil
+}
+
+// setJob gives a run the file's job, or the one that stands for its pipe. It returns the columns to print, if rows are flat.
+func (o *runOptions) setJob(cfg *bounded.Config, file *sqljob.File) (flat []sqljob.Column, err error) {
+	parse := file.ParseEither
+	if o.stage != "" {
+		parse = file.ParseWithAllStages
+	}
+	cfg.Job, err = parse()
+	if err != nil {
+		return nil, err
+	}
+	flat = file.Columns
+	if !cfg.Job.Needs().Shards {
+		cfg.Job = cfg.Job.OverFiles()
+		if cfg.Job == nil {
+			return nil, fmt.Errorf("%s: the job forwards whole records from topic to topic, which `watershed run` does not support: list the output columns under `select`, or run the job with `watershed dev --pipe`", o.job)
+		}
+		flat = lists.Map(cfg.Job.ValueColumns(), func(c job.RowColumn) sqljob.Column { return sqljob.Column{Name: c.Name, Member: c.Name} })
+	}
+	if o.stage != "" {
+		flat = nil
+		cfg.Job, err = stageOf(cfg.Job, o.stage)
+	}
+	if err == nil && o.recordTime == "" && !cfg.Job.Plan().ReadsClock() && (file.OnlyOrder || cfg.Job.Plan().IgnoresTimestamps()) {
+		assumeTimestamp(cfg)
+	}
+	return flat, err
+}
+
+// stageOf returns the stage of a job that --stage names.
+func stageOf(j *job.Job, name string) (*job.Job, error) {
+	var names []string
+	for _, s := range j.Stages() {
+		switch own := s.Stage().Name; own {
+		case name:
+			return s, nil
+		case "":
+		default:
+			names = append(names, own)
+		}
+	}
+	if names == nil {
+		return nil, cli.Usagef("--stage %q: the job has no stages", name)
+	}
+	return nil, cli.Usagef("--stage %q: want one of the job's stages: %s", name, strings.Join(names, ", "))
+}
+
+// assumeTimestamp gives all records one timestamp, since files have none. It is arbitrary, so it makes no event implausible.
+func assumeTimestamp(cfg *bounded.Config) {
+	cfg.RecordTime = 0
+	for _, s := range cfg.Job.Stages() {
+		for i := range s.Inputs {
+			s.Inputs[i].MaxFuture = job.NoMaxFuture
+			s.Inputs[i].MaxPast = job.NoMaxFuture
+		}
+	}
+}
+
+// readAll reads the inputs, and shows progress on a terminal. When ctx is done, it does not wait for a blocked read.
+func readAll(ctx context.Context, r *bounded.Run, stderr io.Writer) (bounded.Stats, error) {
+	type result struct {
+		stats bounded.Stats
+		err   error
+	}
+	done := make(chan result, 1)
+	go func() {
+		stats, err := r.Read(ctx)
+		done <- result{stats, err}
+	}()
+	var tick <-chan time.Time
+	if output.IsTerminal(stderr) {
+		t := time.NewTicker(200 * time.Millisecond)
+		defer t.Stop()
+		tick = t.C
+		defer fmt.Fprint(stderr, "\r\x1b[K")
+	}
+	start := time.Now()
+	for {
+		select {
+		case res := <-done:
+			return res.stats, res.err
+		case <-ctx.Done():
+			return bounded.Stats{}, ctx.Err()
+		case <-tick:
+			n := r.Events()
+			fmt.Fprintf(stderr, "\r%d events, %.0f/s\x1b[K", n, float64(n)/time.Since(start).Seconds())
+		}
+	}
+}
+
+// checkStats fails early if the stats file can't be created.
+func (o *runOptions) checkStats() error {
+	if o.stats == "" {
+		return nil
+	}
+	dir, err := os.Stat(filepath.Dir(o.stats))
+	if err == nil && !dir.IsDir() {
+		err = fs.ErrNotExist
+	}
+	if f, e := os.Stat(o.stats); err == nil && e == nil && f.IsDir() {
+		err = errors.New("the path is a directory, not a file")
+	}
+	if err != nil {
+		return fmt.Errorf("stats file %s: %w", o.stats, err)
+	}
+	return nil
+}
+
+func (o *runOptions) writeStats(s bounded.Stats, left []bounded.LeftOut, rows uint64, took time.Duration) error {
+	if o.stats == "" {
+		return nil
+	}
+	text, err := json.Marshal(struct {
+		Events      uint64  `json:"events"`
+		Filtered    uint64  `json:"filtered"`
+		Late        uint64  `json:"late"`
+		Implausible uint64  `json:"implausible"`
+		Invalid     uint64  `json:"invalid"`
+		Rows        uint64  `json:"rows"`
+		Seconds     float64 `json:"seconds"`
+		// LeftOut lists the reasons why events are late, implausible or invalid.
+		LeftOut []bounded.LeftOut `json:"left_out,omitempty"`
+	}{s.Events, s.Filtered, s.Late, s.Implausible, s.Invalid, rows, took.Seconds(), left})
+	if err == nil {
+		err = os.WriteFile(o.stats, append(text, '\n'), 0o644)
+	}
+	if err != nil {
+		return fmt.Errorf("write stats: %w", err)
+	}
+	return nil
+}
+
+func regionsOf(inputs []bounded.Input) (regions []string) {
+	return lists.Map(inputs, func(in bounded.Input) string { return string(in.Region) })
+}
+
+// withRegistryAdvice adds the flag that helps a run which has failed for lack of a schema.
+func withRegistryAdvice(err error) error {
+	switch {
+	case errors.Is(err, processor.ErrNoCatalog):
+		return fmt.Errorf("%w; give the schema registry's address with --schema-registry URL", err)
+	case errors.Is(err, catalog.ErrUnknown):
+		return fmt.Errorf("%w; if the schema registry will never have a schema with this id, give --invalid-schema-id ID: records with the id are then skipped and counted as invalid", err)
+	}
+	return err
+}

@@ -1,0 +1,2 @@
+// Package schemaflags has the flags that name the schemas and schema registries of Avro and Protobuf records.
+package schemaflags
