@@ -95,10 +95,10 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	clusters := make([]*mirror.Cluster, 0, len(c.Origins)+len(c.Relays)) // origins, then relays
 	logs := make([]regionlog.Log, 0, cap(clusters))
 	for _, o := range c.Origins {
-		clusters, logs = append(clusters, mirror.NewCluster(crdt.RegionID(o.Region))), append(logs, regionlog.Log{o.Kafka, o.Pulsar})
+		clusters, logs = append(clusters, mirror.NewCluster(crdt.RegionID(o.Region))), append(logs, regionlog.Log{Kafka: o.Kafka, Pulsar: o.Pulsar})
 	}
 	for _, r := range c.Relays {
-		clusters, logs = append(clusters, mirror.NewCluster(crdt.RegionID(r.Region))), append(logs, regionlog.Log{r.Kafka, r.Pulsar})
+		clusters, logs = append(clusters, mirror.NewCluster(crdt.RegionID(r.Region))), append(logs, regionlog.Log{Kafka: r.Kafka, Pulsar: r.Pulsar})
 	}
 	mirrors := newMirrors(c, clusters, topics, logger)
 	writers, closeArchives, err := openArchives(ctx, c, topics, logger)
@@ -117,7 +117,7 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 		return err
 	}
 	defer stop()
-	to, err := regionlog.Log{c.Kafka, c.Pulsar}.Dial(ctx, logger)
+	to, err := regionlog.Log{Kafka: c.Kafka, Pulsar: c.Pulsar}.Dial(ctx, logger)
 	if err != nil {
 		return ended(ctx, fmt.Errorf("region %s: %w", c.Region, err))
 	}
