@@ -1,4 +1,5 @@
 # The slow steps of .ci/run. One run takes as many as fit the budget: first those that watch changed files, then others in rotation.
+# The budget shrinks to what the other steps have left of the limit, as they do from empty caches. Both are in seconds.
 #
 #   seconds    an estimate of the step's time on two cores of a 2.0 GHz Xeon, with warm caches; .ci/run prints what it took
 #   packages   runs all tests of these packages, and watches their files
@@ -6,7 +7,8 @@
 #   paths      further files and directories that the step watches
 #
 # A function step_NAME in .ci/run takes the place of packages and e2e. A test fails if a long test belongs to no step.
-budget: 720
+budget: 600
+limit: 1680 # two minutes short of half an hour, for estimates that are too low
 steps:
   - name: nodes
     seconds: 130
@@ -143,7 +145,7 @@ steps:
     e2e: [builds, oldcheckpoint, released, upgrade]
     paths: [internal/format, processor/job/builtins.go, proto/watershed, region/shard, docs/upgrade.md]
 
-  - {name: demo, seconds: 420, paths: [cmd/watershed/internal/demo]}
+  - {name: demo, seconds: 70, paths: [cmd/watershed/internal/demo]}
   - {name: elections, seconds: 60, paths: [failover/election]}
   - {name: spin, seconds: 60, paths: [failover/spin]}
   - {name: arm64, seconds: 60, paths: [crdt, processor/expr/internal/elementary]}
@@ -157,5 +159,3 @@ steps:
   - {name: sdks, seconds: 120, paths: [processor/sdk, processor/conformance, proto/watershed/processor]}
   - {name: client, seconds: 60, paths: [proto/python, proto/watershed/v1]}
   - {name: site, seconds: 40, paths: [docs, mkdocs.yml, .ci/site-requirements.txt]}
-  - {name: race, seconds: 600, paths: [processor/worker, region/emission, region/folding, region/internal/feeding, region/internal/supervisor]}
-  - {name: mutants, seconds: 200, paths: [jepsen/mutants.sh, jepsen/internal/seeded]}

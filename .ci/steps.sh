@@ -2,6 +2,7 @@
 
 source .ci/passed.sh
 use_record steps
+all= # set by --all
 work=$(mktemp -d)
 export WATERSHED_LEFT_OUT=$work/left-out # tests add to this list too; see internal/leftout
 trap '[ -z "${background:-}" ] || kill -- "-$background"; rm -rf "$work"' EXIT
@@ -26,7 +27,7 @@ use_tools() {
 run() {
   for name; do
     say "$name"
-    if [ -n "${resumes:-}" ] && has_passed "$name"; then
+    if [ -n "$all" ] && has_passed "$name"; then
       echo "$name has passed for this commit"
       continue
     fi
@@ -49,6 +50,7 @@ run() {
 
 # ran_whole STEP LEFT_OUT: the step has left no test to another step, or to a machine with more programs.
 ran_whole() {
+  [[ -n $all || $1 != @(lint|race|mutants) ]] || return # these do only what the change asks for
   [ -z "${simulates:-}" ] && [ "${CI_SHORT:-}" != 1 ] && [ ! -s "$2" ] && ! grep -sq "^SKIPPED: step $1:" "$work/skipped"
 }
 
@@ -69,8 +71,8 @@ perform() {
 
 ciplan() { go run ./jepsen/internal/ciplan "$@"; }
 
-# base prints the commit that the change is based on. In a fresh clone of main no ref tells, so the change is its last four hours of commits.
-base() {
+# find_base prints the commit that the change is based on. In a fresh clone of main no ref tells, so the change is its last four hours of commits.
+find_base() {
   local commit
   if [ -n "${CI_BASE:-}" ]; then
     git rev-parse --verify --quiet "$CI_BASE^{commit}" || { echo "CI_BASE: $CI_BASE is not a commit of this clone" >&2 && return 1; }
@@ -81,12 +83,18 @@ base() {
   fi
 }
 
-# choose prints the slow steps for the change. The base seeds the rotation, so a commit that fixes a failure meets the same draw.
-choose() {
-  local commit
-  commit=$(base) || return
-  echo "the change is based on $commit" >&2
-  git diff --name-only --no-renames "$commit" | ciplan choose "$commit"
+# choose SECONDS: prints the slow steps for the change, in a run that has taken so long.
+# The base seeds the rotation, so a commit that fixes a failure meets the same draw.
+choose() { git diff --name-only --no-renames "$base" | ciplan choose "$base" "$1"; }
+
+run_slow_steps() {
+  local slow
+  say "slow steps"
+  if [ -n "$all" ]; then slow=$(ciplan list); else slow=$(choose $SECONDS 2>"$work/plan"); fi || echo "FAILED: ciplan" >>"$work/failed"
+  grep -s . "$work/plan"
+  [ -n "$all" ] || simulates=$(grep -x simulation <<<"$slow") # then no step runs those tests again
+  # shellcheck disable=SC2086 # a list of steps
+  run $slow
 }
 
 # beside NICENESS STEP...: runs steps in the background, in a process group of their own. await prints their output.
@@ -112,37 +120,32 @@ named() {
   known=$({ compgen -A function step_ | cut -c6- && ciplan list; } | sort -u)
   for name; do
     if ! grep -qxF -- "$name" <<<"$known"; then
-      echo "usage: .ci/run [--all | --plan | STEP...], of: $(paste -sd' ' <<<"$known")" >&2
+      echo "usage: .ci/run --plan | [--all] [STEP...], of: $(paste -sd' ' <<<"$known")" >&2
       exit 2
     fi
   done
-  [[ $* =~ ^((format|build|lint|demo|elections|race|site) ?)+$ ]] || use_tools
+  [[ $* =~ ^((format|build|lint|demo|elections|site) ?)+$ ]] || use_tools
   run "$@"
 }
 
 main() {
-  local slow
-  # shellcheck disable=SC2086 # a list of steps
+  if [ "${1:-}" = --all ]; then
+    all=1
+    shift
+  else
+    base=$(find_base) || exit
+    echo "the change is based on $base"
+  fi
   case $* in
+  "") pipeline ;;
   --plan)
-    choose 2>&1 >/dev/null
+    if [ -n "$all" ]; then ciplan list; else choose 0 2>&1 >/dev/null; fi
     exit
-    ;;
-  --all)
-    slow=$(ciplan list) || exit
-    resumes=1
-    pipeline $slow
-    ;;
-  "")
-    slow=$(choose 2>"$work/plan") || { cat "$work/plan" && exit 1; }
-    cat "$work/plan"
-    simulates=$(grep -x simulation <<<"$slow") # then no step runs those tests again
-    pipeline $slow
     ;;
   *) named "$@" ;;
   esac
   say "result, after $SECONDS s"
-  grep -s '^NOT RUN' "$work/plan"
+  grep -hs '^NOT RUN' "$work/mutants" "$work/plan"
   grep -s . "$work/skipped"
   if [ -s "$WATERSHED_LEFT_OUT" ]; then
     sort -u "$WATERSHED_LEFT_OUT" | sed 's/^/LEFT OUT: /'

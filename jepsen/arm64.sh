@@ -5,6 +5,7 @@
 #   arm64.sh [PACKAGE...]   default: ./crdt ./processor ./processor/expr/internal/elementary
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 [ $# -gt 0 ] || set -- ./crdt ./processor ./processor/expr/internal/elementary
 export GOARCH=arm64 CGO_ENABLED=0
 

@@ -5,6 +5,7 @@
 #   jepsen/connectors.sh [FLAG...]     flags of the partition tests, such as --length 20s; by default it plays 4 schedules of 3 minutes
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
 go build -C cmd/watershed-iceberg -o "$bin/"

@@ -18,6 +18,7 @@
 # WATERSHED_BINARY names the build to test, or WATERSHED_BUILD_FLAGS how to make it. Exit status 1 for a violation, 2 if undecided.
 set -uo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 
 bad() {
   echo "histories.sh: $*; see --help" >&2
@@ -57,6 +58,7 @@ done
 if [ -z "${WATERSHED_BINARY:-}" ] && [ -n "${WATERSHED_BUILD_FLAGS:-}" ]; then
   work=$(mktemp -d) && WATERSHED_BINARY=$work/watershed
   trap 'rm -rf "$work"' EXIT
+  [[ $WATERSHED_BUILD_FLAGS != *-race* ]] || export CGO_ENABLED=1
   # shellcheck disable=SC2086 # a list of flags
   go build -o "$WATERSHED_BINARY" $WATERSHED_BUILD_FLAGS ./cmd/watershed || exit 1
 fi

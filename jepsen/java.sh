@@ -4,6 +4,7 @@
 #   jepsen/java.sh [FLAG...]     flags of the partition tests, such as --schedules 3; by default it plays 30
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 target=$PWD/processor/sdk/java/target
 mvn -B -q -f processor/sdk/java test-compile dependency:copy-dependencies -DincludeScope=runtime
 exec go tool jepsen --workload functions,folds --nemesis kill-processor,kill --topology 1x3,2x1w --servers none --schedules 30 \

@@ -5,4 +5,5 @@
 # It needs etcd, Kubernetes' servers, kubectl and helm: see .ci/tools. docs/operations/kubernetes.md says what it shows.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 exec jepsen/leftout.sh go test -count=1 -timeout 30m ./jepsen/e2e -run '^TestTheChart.*' -kubernetes.all "$@"

@@ -14,6 +14,7 @@
 set -euo pipefail
 case ${1:-} in -h | --help) sed -n '2,/^set/s/^# \{0,1\}//p' "$0" && exit ;; esac
 root=$(dirname "$0")/..
+source "$root/.ci/flags.sh"
 [ $# -gt 0 ] || set -- "$root"/jepsen/outages/*.yaml
 bin=$(mktemp -d)
 out=${OUT:-$(mktemp -d)}

@@ -8,5 +8,6 @@
 # Exit status 75 says that all tests passed, but some were left out; the last lines say what is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 WATERSHED_PROCESSOR_FAULTS=${1:-1000} WATERSHED_PIPE_KILLS=${2:-6} WATERSHED_REAL_KAFKA=1 WATERSHED_RECORDED_FAULTS=1 \
   jepsen/leftout.sh go test ./jepsen/e2e -count=1 -timeout 2h -v -run '^(TestTwoRegionsAgreeThoughTheirProcessorsFail|TestAPipeWritesEachRowOnceOnRealKafka|TestSumsFollowATopicThatRealKafkaCompacts|TestRecorded.*)$'

@@ -2,6 +2,7 @@
 # Runs the commands of docs/guides/formats.md against a real schema registry: Apicurio, from Maven. It needs Java 21 or later, Maven and Python.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 version=3.3.3
 home=${WATERSHED_APICURIO:-${XDG_CACHE_HOME:-$HOME/.cache}/watershed/apicurio-$version}
 if [ ! -d "$home" ]; then

@@ -8,6 +8,7 @@
 # docs/operations/partition-tests.md is the manual.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 first=${1:-1} last=${2:-${1:-300}}
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT

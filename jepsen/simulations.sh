@@ -12,6 +12,7 @@
 # Several series can follow each other. docs/operations/partition-tests.md is the manual.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 bin=$(mktemp -d)
 trap 'rm -rf "$bin" "/dev/shm/${bin##*/}"' EXIT
 trap 'exit 2' INT TERM

@@ -13,6 +13,7 @@
 # Exit status 1 for a violation, 2 if undecided.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 
 bad() {
   echo "sinks.sh: $*; see --help" >&2

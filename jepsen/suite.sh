@@ -8,6 +8,7 @@
 # Exit status 75 says that all tests passed, but some were left out; the last lines say what is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 [ -n "${WATERSHED_LEFT_OUT:-}" ] || exec jepsen/leftout.sh jepsen/suite.sh "$@" # .ci/run keeps a list of its own
 case "${1:-}" in
 --quick) exec go test -short -p 4 -parallel 4 ./... ;; # they mostly wait

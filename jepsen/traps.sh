@@ -5,6 +5,7 @@
 #   jepsen/traps.sh [FILE...]   all schedules if none is named; about a quarter of an hour
 set -uo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 [ $# -gt 0 ] || set -- jepsen/traps/*.yaml
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT

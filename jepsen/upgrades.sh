@@ -7,6 +7,7 @@
 #   jepsen/upgrades.sh [FORMAT...]
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source .ci/flags.sh
 case ${1:-} in -h | --help) sed -n '2,/^set/s/^# \{0,1\}//p' jepsen/upgrades.sh && exit ;; esac
 for format in "$@"; do
   grep -qE "^\s$format: " internal/format/format.go || { echo "upgrades.sh: internal/format names no commit for format $format; see --help" >&2 && exit 2; }

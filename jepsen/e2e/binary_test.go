@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -79,7 +80,11 @@ var build = sync.OnceValues(func() (string, error) {
 	}
 	path := filepath.Join(built, "watershed")
 	args := append([]string{"build", "-o", path}, strings.Fields(os.Getenv(flagsEnv))...)
-	out, err := exec.Command("go", append(args, "../../cmd/watershed")...).CombinedOutput()
+	cmd := exec.Command("go", append(args, "../../cmd/watershed")...)
+	if slices.Contains(args, "-race") {
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
+	}
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build watershed: %w\n%s", err, out)
 	}

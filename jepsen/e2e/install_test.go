@@ -15,7 +15,7 @@ const module = "github.com/watershed-db/watershed"
 
 // This test installs the module by its name, as a user does who has no checkout, and runs an example job. The
 // repository stands in for the one on GitHub, and the module cache for the proxy. No package of ours is in the build cache under that
-// version, so they are compiled without optimization.
+// version, so they are compiled without optimization. The libraries are there, with the settings in GOFLAGS.
 func TestGoInstallGivesABinaryThatRunsTheREADMEsJob(t *testing.T) {
 	t.Parallel()
 	long.Test(t, "it builds everything once more")
@@ -39,10 +39,10 @@ func TestGoInstallGivesABinaryThatRunsTheREADMEsJob(t *testing.T) {
 	commit := run(nil, "git", "-C", root, "rev-parse", "HEAD")
 	cache := run(nil, "go", "env", "GOMODCACHE")
 	run([]string{
-		"GOBIN=" + dir, "GOMODCACHE=" + filepath.Join(dir, "modules"), "GOFLAGS=-modcacherw -trimpath",
+		"GOBIN=" + dir, "GOMODCACHE=" + filepath.Join(dir, "modules"), "GOFLAGS=-modcacherw " + os.Getenv("GOFLAGS"),
 		"GOPROXY=file://" + filepath.Join(cache, "cache", "download"), "GONOPROXY=" + module, "GOSUMDB=off", "GOVCS=*:git",
 		"GIT_CONFIG_COUNT=1", fmt.Sprintf("GIT_CONFIG_KEY_0=url.%s.insteadOf", repository), "GIT_CONFIG_VALUE_0=https://" + module,
-	}, "go", "install", "-ldflags=-w", "-gcflags="+module+"/...=-N -l -dwarf=false", module+"/cmd/watershed@"+commit)
+	}, "go", "install", "-trimpath", "-ldflags=-w", "-gcflags="+module+"/...=-N -l -dwarf=false", module+"/cmd/watershed@"+commit)
 
 	examples := filepath.Join(root, "examples", "surge")
 	rows := run(nil, filepath.Join(dir, "watershed"), "run", "--job", filepath.Join(examples, "surge.yaml"),

@@ -2,6 +2,7 @@ package house
 
 import (
 	"path"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -33,9 +34,19 @@ func TestThePagesThatBuildSetTheSameFlagsOnce(t *testing.T) {
 	if !strings.HasPrefix(want, "export ") {
 		t.Errorf("README.md does not export its settings for all commands: %q", want)
 	}
-	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/operations/install.md"} {
-		if got := setting.FindAllString(files[name], -1); len(got) != 1 || got[0] != want {
+	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/operations/install.md", ".ci/flags.sh"} {
+		if got := setting.FindAllString(readFile(t, "../../"+name), -1); len(got) != 1 || strings.TrimSpace(got[0]) != want {
 			t.Errorf("%s builds with %q, want only %q", name, got, want)
+		}
+	}
+}
+
+func TestScriptsBuildWithTheFlagsOfTheREADME(t *testing.T) {
+	builds := regexp.MustCompile(`(?m)^[^#\n]*\bgo (build|install|run|test|tool|vet) `)
+	scripts, _ := filepath.Glob("../../jepsen/*.sh")
+	for _, name := range append(scripts, "../../.ci/run", "../../.ci/lint", "../../.ci/api", "../../.ci/tools") {
+		if text := readFile(t, name); builds.MatchString(text) && !regexp.MustCompile(`(?m)^source .*\.ci/flags\.sh`).MatchString(text) {
+			t.Errorf("%s builds, and does not source .ci/flags.sh", strings.TrimPrefix(name, "../../"))
 		}
 	}
 }

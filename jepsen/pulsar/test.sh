@@ -6,6 +6,7 @@
 #   --sample    only some: the contract of a log, the quickstart, and two regions on Kafka and Pulsar
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+source .ci/flags.sh
 export WATERSHED_REAL_PULSAR=1 WATERSHED_LONG=1
 case "${1:-}" in
 --sample)

@@ -16,6 +16,12 @@ type plan struct {
 	deferred []step // watch changed paths too, but exceed the budget
 }
 
+// after returns the table for a run that has taken some seconds already.
+func (t table) after(seconds int) table {
+	t.Budget = min(t.Budget, t.Limit-seconds)
+	return t
+}
+
 // choose fills the budget. The steps that watch the most changed files come first, and the seed draws the rest.
 // If the affected steps exceed the budget anyway, one step is drawn before them, so that each has its turn among large changes too.
 func (t table) choose(changed []string, seed string) plan {

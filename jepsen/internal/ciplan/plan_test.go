@@ -69,6 +69,26 @@ func TestEveryStepHasItsTurnWithinTheBudget(t *testing.T) {
 	}
 }
 
+func TestSlowStepsGetOnlyWhatIsLeftOfTheLimit(t *testing.T) {
+	table := realTable(t)
+	for spent, want := range map[int]int{0: table.Budget, table.Limit - 100: 100, table.Limit + 100: 0} {
+		most := 0
+		for seed := range 100 {
+			p, seconds := table.after(spent).choose([]string{"log/pulsar/read.go"}, fmt.Sprint(seed)), 0
+			for _, s := range p.steps() {
+				seconds += s.Seconds
+			}
+			most = max(most, seconds)
+			if !slices.Contains(names(slices.Concat(p.selected, p.deferred)), "pulsar") {
+				t.Fatalf("after %d s an affected step is neither run nor reported:\n%v", spent, p)
+			}
+		}
+		if most > want || most < want/2 {
+			t.Errorf("after %d s the steps take up to %d s, want about %d", spent, most, want)
+		}
+	}
+}
+
 func TestEveryLongTestBelongsToAStep(t *testing.T) {
 	table := realTable(t)
 	covered := []string{"jepsen/e2e", "jepsen/e2e/layouts_test.go"} // the latter runs for every change

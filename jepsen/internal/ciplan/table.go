@@ -18,6 +18,7 @@ const tablePath = ".ci/slow.yaml"
 // table is the content of that file, whose first lines explain the fields.
 type table struct {
 	Budget int
+	Limit  int
 	Steps  []step
 }
 

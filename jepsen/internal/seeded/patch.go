@@ -14,6 +14,7 @@ const Switches = "github.com/watershed-db/watershed/internal/mutant"
 
 // Patch is the changes to one file.
 type Patch struct {
+	Folder  string // of its overlay
 	File    string
 	imports []string
 	hunks   []*hunk

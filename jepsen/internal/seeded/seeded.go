@@ -2,9 +2,11 @@
 package seeded
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"strings"
 )
 
@@ -15,6 +17,7 @@ const FileName = "mutants.overlay"
 type Bug struct {
 	Number, Name  string
 	Package, Test string
+	Folder        string // of the overlay that has its switch, which is the only one that the bug needs
 }
 
 // Set is what all overlays of a tree hold.
@@ -41,7 +44,31 @@ func Load(tree fs.FS) (*Set, error) {
 		}
 		return s.read(name, string(text))
 	})
-	return s, err
+	if err != nil {
+		return s, err
+	}
+	return s, s.findSwitches()
+}
+
+var switchCall = regexp.MustCompile(`mutant\.On\("([^"]+)"\)`)
+
+// findSwitches corrects the folder of each bug whose switch is in another overlay than its line `bug`.
+func (s *Set) findSwitches() error {
+	folders := map[string]string{}
+	for _, p := range s.Patches {
+		for _, h := range p.hunks {
+			for _, call := range switchCall.FindAllStringSubmatch(strings.Join(h.lines, "\n"), -1) {
+				if other, ok := folders[call[1]]; ok && other != p.Folder {
+					return fmt.Errorf("%s: %s has a switch in %s too: give one of them another name", h.place, call[1], other)
+				}
+				folders[call[1]] = p.Folder
+			}
+		}
+	}
+	for i, b := range s.Bugs {
+		s.Bugs[i].Folder = cmp.Or(folders[b.Name], b.Folder)
+	}
+	return nil
 }
 
 func (s *Set) read(name, text string) error {
@@ -61,10 +88,10 @@ func (s *Set) read(name, text string) error {
 			open.lines = append(open.lines, line)
 		case words[0] == "bug" && (len(words) == 4 || len(words) == 5):
 			words = append(words, path.Dir(name))
-			s.Bugs = append(s.Bugs, Bug{Number: words[1], Name: words[2], Test: words[3], Package: words[4]})
+			s.Bugs = append(s.Bugs, Bug{Number: words[1], Name: words[2], Test: words[3], Package: words[4], Folder: path.Dir(name)})
 		case words[0] == "file" && len(words) == 2:
 			open = nil
-			patch = &Patch{File: path.Join(path.Dir(name), words[1])}
+			patch = &Patch{Folder: path.Dir(name), File: path.Join(path.Dir(name), words[1])}
 			s.Patches = append(s.Patches, patch)
 		case patch != nil && words[0] == "import" && len(words) == 2:
 			patch.imports = append(patch.imports, words[1])

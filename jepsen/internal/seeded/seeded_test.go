@@ -19,7 +19,7 @@ func TestAChangeAppliesWhereItsLinesStandOnce(t *testing.T) {
 			"p/" + FileName: {Data: []byte("bug 1 slip TestSlip\nfile p.go\n" + change)},
 		}
 		set, err := Load(tree)
-		if err != nil || set.Bugs[0] != (Bug{"1", "slip", "p", "TestSlip"}) {
+		if err != nil || set.Bugs[0] != (Bug{"1", "slip", "p", "TestSlip", "p"}) {
 			t.Fatal(set, err)
 		}
 		got, err := set.Patches[0].Apply(tree)
