@@ -20,7 +20,7 @@ import (
 // one in the table and one there, and the garbage collector looks at neither.
 type Batch struct {
 	schema  *crdt.Schema
-	prefix  string   // begins the keys that Drain returns
+	prefix  string   // begins the keys that Drain returns; it may be set while the batch is empty
 	table   []uint64 // open addressing, a power of two: a slot's hash, and where its head is in words; 0 where free
 	shift   uint8    // a hash's bits above these are its place in the table
 	words   []uint64
@@ -30,8 +30,8 @@ type Batch struct {
 	cells   []wideCell
 	bundles bundles
 	bytes   int
-	kept    int // bytes of the cells that keep a record
-	spare   *spare
+	kept    int    // bytes of the cells that keep a record
+	spare   *spare // its own at first; batches of one schema may be given the same
 }
 
 // A head has the slot's class in its lowest 16 bits, then the length of the key, and in its high half the number of its cell from 1: that is
@@ -49,18 +49,6 @@ const keepsBundle = 1 << 62
 type wideCell struct {
 	*crdt.Cell
 	size int // when it was last measured
-}
-
-// contribution is what one record adds.
-type contribution struct {
-	batch  *Batch
-	slot   crdt.Slot
-	at     crdt.Order
-	values []crdt.Value
-	column int    // the first of values
-	hash   uint32 // of the slot
-	guess  uint32 // where the head of a slot with that hash is, 0 if none is known
-	dated  []byte // see date
 }
 
 // spare are empty cells of one schema, for the next content of any batch that shares them.
@@ -105,23 +93,7 @@ func (b *Batch) anyKey(matches func(key []byte) bool) bool {
 	return false
 }
 
-// Fold adds the record that o counted last.
-func (b *Batch) Fold(o *Operator) {
-	if o.surpassed {
-		return
-	}
-	if o.keeper != nil {
-		var r keptRecord
-		o.kept(&r)
-		r.into(b)
-		return
-	}
-	var c contribution
-	o.contribute(&c, xxh3.Hash(o.slot.Key))
-	b.add(&c)
-}
-
-// add counts a record in a slot.
+// add counts a record in a slot. The contribution must have its hash.
 func (b *Batch) add(c *contribution) {
 	head := int(c.guess)
 	if head == 0 || !b.holds(head, &c.slot) {
@@ -199,8 +171,11 @@ func (b *Batch) record(head int) []byte {
 	return unsafe.Slice(unsafe.SliceData(key), len(key)+b.recordSize(head))[len(key):]
 }
 
-// keep adds a slot that keeps one record, and returns its head.
-func (b *Batch) keep(s crdt.Slot, cell []byte) int {
+// keep adds a slot that keeps one record. It copies the key and the cell.
+func (b *Batch) keep(s crdt.Slot, cell []byte) { b.newKept(s, cell) }
+
+// newKept is keep, and returns the slot's head.
+func (b *Batch) newKept(s crdt.Slot, cell []byte) int {
 	head := b.newSlot(&s, len(cell))
 	b.words[head] |= keepsRecord | uint64(len(cell))<<cellShift
 	b.kept += copy(b.record(head), cell)
@@ -214,7 +189,7 @@ func (b *Batch) keepDistinct(s *crdt.Slot, cell []byte) {
 	if head := int(uint32(b.table[place])); head != 0 && record.AddCopy(b.record(head), cell) {
 		return
 	}
-	b.enter(place, hash, b.keep(*s, cell))
+	b.enter(place, hash, b.newKept(*s, cell))
 }
 
 // bundle adds a record of some time to the slot of a bundle.

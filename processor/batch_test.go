@@ -13,6 +13,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
+var someSource = crdt.Source{Region: "us", Topic: "rides"}
+
 // put adds what one record contributes.
 func (b *Batch) put(s crdt.Slot, at crdt.Order, column int, values []crdt.Value) {
 	c := b.contribution(s, at, column, values)
@@ -43,7 +45,7 @@ func TestABatchDrainsTheCellsThatAMapWouldInSlotOrder(t *testing.T) {
 			for offset := range rapid.Int64Range(0, 60).Draw(t, "records") {
 				s := crdt.Slot{Time: rapid.Int64Range(-2, 3).Draw(t, "time"), Class: rapid.Uint16Range(0, 1).Draw(t, "class"),
 					Key: fmt.Append(nil, rapid.IntRange(0, 12).Draw(t, "key"))}
-				at := crdt.Order{Time: s.Time - 1, Source: &rides, Offset: offset}
+				at := crdt.Order{Time: s.Time - 1, Source: &someSource, Offset: offset}
 				id := fmt.Sprint(s)
 				if cells[id] == nil {
 					cells[id], slots[id] = crdt.NewCell(schema), s
@@ -58,7 +60,7 @@ func TestABatchDrainsTheCellsThatAMapWouldInSlotOrder(t *testing.T) {
 					cells[id].Add(first+i, args[i], at)
 				}
 				if c := b.contribution(s, at, first, args); rapid.Bool().Draw(t, "later") {
-					*later.next() = c
+					*later.next(b) = c
 					later.push()
 				} else {
 					b.add(&c)
@@ -74,4 +76,44 @@ func TestABatchDrainsTheCellsThatAMapWouldInSlotOrder(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestABatchIsUsedAgain: what an earlier content left in a batch's memory is not in the next one.
+func TestABatchIsUsedAgain(t *testing.T) {
+	for _, ops := range [][]crdt.Op{{crdt.OpRecords, crdt.OpSum, crdt.OpLast, crdt.OpDistinct}, {crdt.OpRecords, crdt.OpSum, crdt.OpMax, crdt.OpAvg}} {
+		fill := func(b *Batch, keys int, v crdt.Value) []crdt.Delta {
+			for i := range keys {
+				b.put(crdt.Slot{Time: 10, Key: fmt.Appendf(nil, "k%05d", i)}, crdt.Order{Time: 5, Source: &someSource}, 0, []crdt.Value{v, v, v, v})
+			}
+			return b.Drain()
+		}
+		schema := &crdt.Schema{Ops: ops}
+		again := NewBatch(schema)
+		fill(again, 2*keepSlots, crdt.Float(0.5))
+		for keys := range 3 {
+			keys *= keepSlots
+			if got, want := fill(again, keys+1, crdt.Int(7)), fill(NewBatch(schema), keys+1, crdt.Int(7)); !reflect.DeepEqual(got, want) {
+				t.Errorf("%d keys in a batch that was used differ from those in a new one", keys+1)
+			}
+		}
+	}
+}
+
+func BenchmarkBatch(b *testing.B) {
+	keys := make([][]byte, 1000)
+	for i := range keys {
+		keys[i] = fmt.Appendf(nil, "k%05d", i)
+	}
+	for _, ops := range [][]crdt.Op{{crdt.OpRecords, crdt.OpSum}, {crdt.OpRecords, crdt.OpSum, crdt.OpLast}, {crdt.OpRecords, crdt.OpDistinct}, {crdt.OpLast}} {
+		b.Run(fmt.Sprint(ops), func(b *testing.B) {
+			batch, values := NewBatch(&crdt.Schema{Ops: ops}), slices.Repeat([]crdt.Value{crdt.Float(2.5)}, len(ops))
+			b.ReportAllocs()
+			for b.Loop() {
+				for i := range 4 * len(keys) {
+					batch.put(crdt.Slot{Time: 10, Key: keys[i%len(keys)]}, crdt.Order{Time: 5, Source: &someSource, Offset: int64(i)}, 0, values)
+				}
+				batch.Drain()
+			}
+		})
+	}
 }

@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -210,116 +207,11 @@ func (f *Batcher) Point(source crdt.Source) (crdt.Point, bool) {
 // Size returns about how many bytes of memory the batches take.
 func (f *Batcher) Size() int { return f.bytes }
 
-// Reader takes the records of one source of a feed. It is valid until the source is removed.
-type Reader struct {
-	feed *Batcher
-	fed  *fed
-}
-
-// Reader returns the reader of a source. It fails with ErrNoSource.
-func (f *Batcher) Reader(source crdt.Source) (Reader, error) {
-	i, ok := f.find(source)
-	if !ok {
-		return Reader{}, fmt.Errorf("%w: %s", ErrNoSource, source)
-	}
-	return Reader{f, f.sources[i]}, nil
-}
-
-// Read takes the source's next record: judges it, and folds it for its key's shard unless that has it already. After
-// ErrMismatch, ErrAnswers or ErrOrder the source must be removed: nothing of the record was folded. Records of a source
-// with a function must go through a PreEvaluator.
-func (r Reader) Read(rec *log.Record) (Decision, error) {
-	if rec.Offset < r.fed.cutover {
-		return r.readBeforeCutover(rec)
-	}
-	o := r.fed.op
-	o.evaluateAlone(rec)
-	defer r.feed.foldWaiting()
-	return r.take(rec.Offset, &o.own)
-}
-
-// take judges a record, and leaves what it adds waiting.
-func (r Reader) take(offset int64, l *evaluation) (Decision, error) {
-	s := r.fed
-	v, err := r.settle(offset, l)
-	if err != nil {
-		return v, err
-	}
-	if v.Outcome != crdt.Counted || s.op.surpassed {
-		return v, nil
-	}
-	if l.made == nil {
-		v.Expired = r.fold(offset, true)
-		return v, nil
-	}
-	r.feed.expired.Shards = r.feed.expired.Shards[:0]
-	for i, row := range l.made.rows {
-		s.op.slot.Key, s.op.args, s.op.number, s.op.rank = row.key, row.args, i, row.rank
-		v.Expired = r.fold(offset, i == 0) || v.Expired
-	}
-	return v, nil
-}
-
-// fold leaves what the operator holds waiting for the batch of its key's shard, unless that has it already. It reports whether the shard's horizon
-// has passed it. first says that it is the record's first row.
-func (r Reader) fold(offset int64, first bool) (expired bool) {
-	s, f := r.fed, r.feed
-	if s.op.keeper != nil {
-		return r.keep(offset, first)
-	}
-	hash := xxh3.Hash(s.op.slot.Key)
-	shard := f.shards.OfHash(hash)
-	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
-		return false
-	}
-	c := f.waiting.next()
-	c.batch = f.batches[shard][s.batch]
-	s.op.contribute(c, hash)
-	f.bytes += f.waiting.push()
-	if f.expiries[shard].admits(s.op.expiry()) {
-		return false
-	}
-	f.expire(s, hash, first)
-	return true
-}
-
-// settle judges a record, and checks the step over it where a shard's point may lie within.
-func (r Reader) settle(offset int64, l *evaluation) (Decision, error) {
-	s := r.fed
-	if s.op.point.Offset >= s.high {
-		return s.op.settle(offset, l)
-	}
-	before := s.op.point
-	v, err := s.op.settle(offset, l)
-	if err == nil {
-		if err = s.check(before, s.op.point, r.feed.parked); err != nil {
-			s.op.point = before
-		}
-	}
-	return v, err
-}
-
-// check compares the points that a step skips or reaches with the one that it reaches.
-func (s *fed) check(before, after crdt.Point, parked []bool) error {
-	for i := range s.shards {
-		p := s.shards[i].taken
-		if parked[i] || p.Offset <= before.Offset || p.Offset > after.Offset || p == after {
-			continue
-		}
-		why := ErrMismatch
-		if p.Chain == after.Chain && p.Answers != after.Answers {
-			why = ErrAnswers
-		}
-		return fmt.Errorf("%w: partition %s: shard %d has processed it up to offset %d, but rereading it up to offset %d gave a different checksum or watermark. If the partition was truncated or rewritten, see \"A source is stopped\" in the runbook", why, s.source, i, p.Offset, after.Offset)
-	}
-	return nil
-}
-
 // FoldWaiting folds the records that Take has left to it.
 func (f *Batcher) FoldWaiting() {
 	f.foldWaiting()
 	for _, l := range f.lent {
-		l.lent = false
+		l.release()
 	}
 	f.lent = f.lent[:0]
 }
@@ -338,7 +230,7 @@ func (f *Batcher) Moved(shard int) bool {
 		return false
 	}
 	for _, s := range f.sources {
-		if s.shards[shard].to(s.op.point).Offset > s.shards[shard].from.Offset {
+		if s.shards[shard].to(s.op.Point()).Offset > s.shards[shard].from.Offset {
 			return true
 		}
 	}
@@ -348,7 +240,7 @@ func (f *Batcher) Moved(shard int) bool {
 // Ranges returns how many sources a shard's next Advance would move.
 func (f *Batcher) Ranges(shard int) (n int) {
 	for _, s := range f.sources {
-		if s.op.point.Offset > s.shards[shard].from.Offset {
+		if s.op.offset() > s.shards[shard].from.Offset {
 			n++
 		}
 	}
@@ -368,8 +260,8 @@ func (f *Batcher) Sent(shard int, source crdt.Source) (offset int64, ok bool) {
 func (f *Batcher) Gathered(shard int, matches func(key []byte) bool) (source crdt.Source, offset int64, ok bool) {
 	if f.foldWaiting(); f.batches[shard].anyKey(matches) {
 		for _, s := range f.sources {
-			if s.op.point.Offset > s.shards[shard].from.Offset {
-				return s.source, s.op.point.Offset, true
+			if s.op.offset() > s.shards[shard].from.Offset {
+				return s.source, s.op.offset(), true
 			}
 		}
 	}
@@ -384,7 +276,7 @@ func (f *Batcher) Unsent(source crdt.Source) bool {
 	}
 	s := f.sources[i]
 	for shard := range s.shards {
-		if l := &s.shards[shard]; !f.parked[shard] && l.to(s.op.point).Offset > l.from.Offset {
+		if l := &s.shards[shard]; !f.parked[shard] && l.to(s.op.Point()).Offset > l.from.Offset {
 			return true
 		}
 	}
@@ -402,7 +294,7 @@ func (f *Batcher) Flush(shard int) *crdt.Advance {
 	a.Ranges = slices.Grow(a.Ranges, f.Ranges(shard))
 	for _, s := range f.sources {
 		l := &s.shards[shard]
-		to := l.to(s.op.point)
+		to := l.to(s.op.Point())
 		if to.Offset == l.from.Offset {
 			continue
 		}
@@ -431,14 +323,14 @@ func (f *Batcher) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits
 		if !ok {
 			p = s.shards[shard].from
 		}
-		cur := s.op.point
+		cur := s.op.Point()
 		for i := range s.shards {
 			s.shards[i].taken = s.shards[i].to(cur)
 		}
 		s.shards[shard] = shardPoints{p, p}
 		switch {
 		case p.Offset < cur.Offset:
-			s.op.point = p
+			s.op.setPoint(p)
 			back = append(back, Rewind{s.source, p})
 		case p.Offset == cur.Offset && p != cur:
 			misfits = append(misfits, s.source)
@@ -459,7 +351,7 @@ func (f *Batcher) Remove(source crdt.Source) ([]Rewind, error) {
 	f.sources = slices.Delete(f.sources, i, i+1)
 	least := make(crdt.Frontier)
 	for shard := range f.batches {
-		moved := s.shards[shard].to(s.op.point).Offset > s.shards[shard].from.Offset
+		moved := s.shards[shard].to(s.op.Point()).Offset > s.shards[shard].from.Offset
 		if f.parked[shard] || !moved || f.batches[shard].len() == 0 {
 			continue
 		}

@@ -184,7 +184,7 @@ func (w *world) read(src crdt.Source, n int) {
 
 func (w *world) send(shard int) {
 	if a := w.feed.Flush(shard); a != nil {
-		w.must(a.Validate(w.feed.plan.First().Schema()))
+		w.must(a.Validate(parseJob(w.t, w.file).Plan().First().Schema()))
 		w.net = append(w.net, message{shard, a, w.feed})
 	}
 }

@@ -1,39 +1,13 @@
 package processor
 
 import (
-	"context"
 	"slices"
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
-
-// Functions calls the user functions that jobs' sources name.
-type Functions interface {
-	// Call returns a function's results for records. It is safe for concurrent use. An error about one particular record is
-	// a sheet.Fault.
-	Call(ctx context.Context, p *plan.Process, records *sheet.Sheet) (*sheet.Answer, error)
-}
-
-// made is a user function's result for a record.
-type made struct {
-	rows []madeRow // at least one if the record counts
-	hash crdt.Hash // of the answer
-	// exploded says that no function was asked: the rows are of an array's elements, or of an update that changes a table's primary key.
-	exploded bool
-	// passed says that a verdict replaces an answer.
-	passed bool
-}
-
-// madeRow is what one row counts for.
-type madeRow struct {
-	key  []byte
-	args []crdt.Value
-	rank int // among the function's rows, or the elements of the array
-}
 
 // caller is an evaluator's extra state if its input has a function.
 type caller struct {
@@ -78,22 +52,6 @@ func (a *asked) reset(takes []sheet.Field, records int) {
 	a.evaluations, a.values, a.states = a.evaluations[:0], a.values[:0], a.states[:0]
 }
 
-// SheetFields returns the fields of a function's arguments, and of its output.
-func SheetFields(p *plan.Process) (takes, gives []sheet.Field) {
-	for _, t := range p.Takes {
-		takes = append(takes, sheet.Field{Name: t.Name, Type: sheetTypes[t.Type]})
-	}
-	for _, g := range p.Gives {
-		gives = append(gives, sheet.Field{Name: g.Name, Type: sheetTypes[g.Type]})
-	}
-	return takes, gives
-}
-
-var sheetTypes = [...]sheet.Type{plan.Text: sheet.Text, plan.Integer: sheet.Int, plan.Float: sheet.Float, plan.Boolean: sheet.Bool}
-
-// Passed is the reason given for a record that a verdict has made invalid.
-const Passed = "it ends its processor, so the regions have agreed to pass it over"
-
 // PassOver names the records of the next Evaluate that a verdict has skipped, in ascending order. The function is not called
 // for them.
 func (l *Evaluated) PassOver(numbers []int) { l.passed = numbers }
@@ -106,13 +64,13 @@ func (s *PreEvaluator) wait(to *Evaluated, number int) {
 		return
 	}
 	a := &to.asked
-	for i, v := range s.call.takes {
-		s.call.takes[i] = own(to, v)
+	for i, v := range s.k.call.takes {
+		s.k.call.takes[i] = own(to, v)
 	}
-	a.sheet.Append(s.call.takes)
+	a.sheet.Append(s.k.call.takes)
 	a.evaluations = append(a.evaluations, int32(number))
-	for _, f := range s.input.Process.Record {
-		a.values, a.states = append(a.values, own(to, s.row.Values[f])), append(a.states, s.row.States[f])
+	for _, f := range s.k.input.Process.Record {
+		a.values, a.states = append(a.values, own(to, s.k.row.Values[f])), append(a.states, s.k.row.States[f])
 	}
 }
 
@@ -141,19 +99,19 @@ func (l *Evaluated) Record(i int) int { return int(l.asked.evaluations[i]) }
 // row for which that fails makes its record invalid. The PreEvaluator takes Asked back.
 func (s *PreEvaluator) Answer(to *Evaluated, answer *sheet.Answer) {
 	var scratch []byte
-	kept := len(s.input.Process.Record)
-	gives := len(s.input.Process.Gives)
-	s.call.lists = to.lists
+	kept := len(s.k.input.Process.Record)
+	gives := len(s.k.input.Process.Gives)
+	s.k.call.lists = to.lists
 	for i, number := range to.asked.evaluations {
 		l := &to.evaluations[number]
 		l.made = new(made)
 		l.made.hash, scratch = answer.Hash(i, scratch)
-		copy(s.call.row.Values[gives:], to.asked.values[i*kept:(i+1)*kept])
-		copy(s.call.row.States[gives:], to.asked.states[i*kept:(i+1)*kept])
+		copy(s.k.call.row.Values[gives:], to.asked.values[i*kept:(i+1)*kept])
+		copy(s.k.call.row.States[gives:], to.asked.states[i*kept:(i+1)*kept])
 		l.decision.Outcome, l.decision.Reason = s.answer(to, l.made, answer, i)
-		l.cause, s.cause = s.cause, nil
+		l.cause, s.k.cause = s.k.cause, nil
 	}
-	to.lists, s.call.lists = s.call.lists, nil
+	to.lists, s.k.call.lists = s.k.call.lists, nil
 	s.spare, to.asked = to.asked, asked{}
 }
 
@@ -166,11 +124,11 @@ func (s *PreEvaluator) answer(to *Evaluated, m *made, answer *sheet.Answer, reco
 	if from == end {
 		return crdt.Filtered, ""
 	}
-	k := &s.call.evaluator
+	k := &s.k.call.evaluator
 	m.rows = make([]madeRow, 0, end-from)
 	kept := 0
 	for row := from; row < end; row++ {
-		for i := range s.input.Process.Gives {
+		for i := range s.k.input.Process.Gives {
 			k.row.Values[i], k.row.States[i] = answer.Value(row, i), decode.Present
 		}
 		l := evaluation{key: s.key, args: make([]crdt.Value, k.width())}

@@ -69,26 +69,39 @@ func allBare(programs []*expr.Program) bool {
 	return !slices.ContainsFunc(programs, func(p *expr.Program) bool { _, bare := p.Bare(); return !bare })
 }
 
-// doubtChange says in the evaluator's row what the job may get wrong about the change that it has just read.
-func (k *evaluator) doubtChange(value []byte) {
-	why := cmp.Or(k.doubtTexts(), k.doubtUnits())
-	switch op := k.view.op; {
-	case why != "", k.input.Table:
+// seenChange is a change that a view has just read into a row.
+type seenChange struct {
+	view    *view
+	input   *plan.Input
+	row     *decode.Row
+	patches bool
+}
+
+// doubtChange says in a row what the job may get wrong about the change that was just read into it, if the record has an envelope.
+// in is the job's input, behind whose fields a table's view reads more. patches says that its updates may leave fields out.
+func (v *view) doubtChange(in *plan.Input, row *decode.Row, value []byte, patches bool) {
+	if v.input.Envelope == plan.NoEnvelope {
+		return
+	}
+	c := seenChange{view: v, input: in, row: row, patches: patches}
+	why := cmp.Or(c.doubtTexts(), c.doubtUnits())
+	switch op := c.view.op; {
+	case why != "", c.input.Table:
 	case op == "d":
-		why = k.doubtDelete()
-	case op == "u" && k.view.last.old != nil:
-		why = k.doubtUpdate(k.view.last.old, value)
+		why = c.doubtDelete()
+	case op == "u" && c.view.last.old != nil:
+		why = c.doubtUpdate(c.view.last.old, value)
 	}
 	if why != "" {
-		k.row.Doubt(why)
+		c.row.Doubt(why)
 	}
 }
 
 // doubtUnits finds a time whose number can be read in two ways. Nothing in the record tells which is right.
-func (k *evaluator) doubtUnits() string {
-	for _, f := range k.input.GuessedUnits {
-		if v := k.row.Values[f]; v.Kind() == crdt.KindInt && k.row.States[f] == decode.Present && times.FitsCoarser(v.Int()) {
-			return k.input.Fields[f].Name + " is read as days or milliseconds, and could be microseconds near 1970: " +
+func (c *seenChange) doubtUnits() string {
+	for _, f := range c.input.GuessedUnits {
+		if v := c.row.Values[f]; v.Kind() == crdt.KindInt && c.row.States[f] == decode.Present && times.FitsCoarser(v.Int()) {
+			return c.input.Fields[f].Name + " is read as days or milliseconds, and could be microseconds near 1970: " +
 				"declare it as TIMESTAMP(3), or for microseconds as TIMESTAMP(6) without a coarser time.unit"
 		}
 	}
@@ -96,15 +109,15 @@ func (k *evaluator) doubtUnits() string {
 }
 
 // doubtTexts finds texts that stand for something else.
-func (k *evaluator) doubtTexts() string {
-	for i := range k.input.Fields {
-		switch f, s := &k.input.Fields[i], k.row.Values[i].Text(); {
+func (c *seenChange) doubtTexts() string {
+	for i := range c.input.Fields {
+		switch f, s := &c.input.Fields[i], c.row.Values[i].Text(); {
 		case s == "":
-		case decode.IsPlaceholderText(s) && !(k.patcher != nil && k.view.op == "d"):
+		case decode.IsPlaceholderText(s) && !(c.patches && c.view.op == "d"):
 			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
-		case f.Number && f.Type == plan.Untyped && k.input.Format == recordformat.JSON && likeDecimalBytes(s):
+		case f.Number && f.Type == plan.Untyped && c.input.Format == recordformat.JSON && likeDecimalBytes(s):
 			return f.Name + " is compared as a text, and looks like a decimal in base64: declare it as " +
-				k.input.SourceMap.Either("decimal(s) under columns, with decimals: base64", "DECIMAL(p,s), with decimals = 'base64'")
+				c.input.SourceMap.Either("decimal(s) under columns, with decimals: base64", "DECIMAL(p,s), with decimals = 'base64'")
 		}
 	}
 	return ""
@@ -121,14 +134,14 @@ func likeDecimalBytes(s string) bool {
 }
 
 // doubtDelete finds a delete that seems to have only its primary key.
-func (k *evaluator) doubtDelete() string {
+func (c *seenChange) doubtDelete() string {
 	reads, has := false, false
-	for i, f := range k.input.Fields {
-		null := k.row.Values[i].IsNull()
+	for i, f := range c.input.Fields {
+		null := c.row.Values[i].IsNull()
 		if f.OfBefore() {
 			reads, has = true, has || !null
 		}
-		if null && k.input.Process == nil && slices.Contains(k.input.KeyFields, i) && !f.OfEnvelope() && f.Own == 0 && !f.Item {
+		if null && c.input.Process == nil && slices.Contains(c.input.KeyFields, i) && !f.OfEnvelope() && f.Own == 0 && !f.Item {
 			return partialBefore
 		}
 	}
@@ -138,44 +151,56 @@ func (k *evaluator) doubtDelete() string {
 	return ""
 }
 
-func (k *evaluator) doubtUpdate(old *oldRow, value []byte) string {
+func (c *seenChange) doubtUpdate(old *oldRow, value []byte) string {
 	if old.decoder != nil && old.decoder.Decode(value, old.row) != nil {
 		return ""
 	}
 	has, same := false, true
 	for _, f := range old.named {
-		has = has || k.row.States[f] != decode.Absent
+		has = has || c.row.States[f] != decode.Absent
 	}
 	for _, f := range old.fields {
 		if old.row.States[f.slot] != decode.Absent {
-			has, same = true, same && old.row.Values[f.slot] == k.row.Values[f.field]
+			has, same = true, same && old.row.Values[f.slot] == c.row.Values[f.field]
 		}
 	}
 	switch {
 	case !has && len(old.named)+len(old.fields) > 0:
 		return noBefore
-	case same || k.input.Explode != "":
+	case same || c.input.Explode != "":
 		return ""
 	}
-	was := k.view.was
-	copy(was.Values, k.row.Values)
-	copy(was.States, k.row.States)
+	was := c.view.was
+	copy(was.Values, c.row.Values)
+	copy(was.States, c.row.States)
 	for _, f := range old.fields {
 		if old.row.States[f.slot] != decode.Absent {
 			was.Values[f.field], was.States[f.field] = old.row.Values[f.slot], old.row.States[f.slot]
 		}
 	}
-	k.view.ofRecord.apply(was)
+	c.view.ofRecord.apply(was)
 	differs := func(p *expr.Program) bool {
-		now, _ := p.Eval(k.row.Values) // an error is null here, and the record's outcome tells of it
+		now, _ := p.Eval(c.row.Values) // an error is null here, and the record's outcome tells of it
 		then, _ := p.Eval(was.Values)
-		return now != then && (p != k.input.Where || now.Bool() != then.Bool()) && crdt.Compare(now, then) != 0
+		return now != then && (p != c.input.Where || now.Bool() != then.Bool()) && crdt.Compare(now, then) != 0
 	}
 	switch {
-	case k.input.Where != nil && differs(k.input.Where):
+	case c.input.Where != nil && differs(c.input.Where):
 		return whereMoves
-	case slices.ContainsFunc(k.input.Key, differs):
+	case slices.ContainsFunc(c.input.Key, differs):
 		return keyMoves
 	}
 	return ""
+}
+
+// placeholders returns the columns that have Debezium's placeholder in the value that was read last.
+func (v *view) placeholders(value []byte) (columns []string) {
+	document, _ := decode.OriginalOf(v.last.decoder, value) // without one, the decoded texts still tell
+	row := document.Find(v.last.rowPath...)
+	for name, member := range row.Members() {
+		if row.Part(name.Text(), member).IsPlaceholder() {
+			columns = append(columns, name.Text())
+		}
+	}
+	return columns
 }

@@ -6,100 +6,9 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/encode"
 	"github.com/watershed-db/watershed/processor/job"
 )
-
-// numbered is a registry whose ids count from 1.
-type numbered []*schema.Schema
-
-func (n numbered) Known(id int32) (schema.Registered, bool) {
-	return schema.Registered{Schema: n[id-1]}, true
-}
-
-// trial runs records through a job with one source and one key, as a shard format has it.
-type trial struct {
-	t       *testing.T
-	job     *job.Job
-	op      *Operator
-	schemas numbered
-	cell    *crdt.Cell
-}
-
-func newTrial(t *testing.T, format uint32, source string, schemas ...string) *trial {
-	t.Helper()
-	file := fmt.Appendf(nil, "name: j\nwindow: {global: true}\nsources: [{topic: t, max_future: none, %s}]", source)
-	j, err := job.ParsePinned("job", file, job.BuiltinsAt(format))
-	if err == nil { // nodes have only what the job has pinned
-		j, err = job.ParsePinned("job", file, j.Builtins())
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &trial{t: t, job: j, cell: crdt.NewCell(j.Schema())}
-	for _, text := range schemas {
-		s, err := schema.Parse(j.Inputs[0].Encoding.Format, []schema.File{{Name: "r.proto", Text: text}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.schemas = append(r.schemas, s)
-	}
-	layout := DeclaredLayout(&j.Inputs[0])
-	layout.Writers = r.schemas
-	r.op, err = NewOperator(j.Plan().First(), viewed, layout, crdt.FirstPoint(viewed, 0))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
-}
-
-// take judges a JSON object, written with the schema of an id if that is not 0.
-func (r *trial) take(id int32, object string) Decision {
-	r.t.Helper()
-	value := []byte(object)
-	if id > 0 {
-		s := r.schemas[id-1]
-		convert, err := encode.FromJSON(s, s.Types[0])
-		if err == nil {
-			value, err = convert(schema.AppendHeader(nil, s.Format, id, []int{0}), value)
-		}
-		if err != nil {
-			r.t.Fatal(err)
-		}
-	}
-	at := crdt.Order{Source: &viewed, Offset: r.op.point.Offset}
-	v, err := r.op.Judge(&log.Record{Offset: at.Offset, Value: value})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	rows := []madeRow{{args: r.op.own.args}}
-	if r.op.own.made != nil {
-		rows = r.op.own.made.rows
-	}
-	for i := 0; i < len(rows) && v.Outcome == crdt.Counted; i++ {
-		for a, arg := range rows[i].args {
-			r.cell.Add(a, arg, at)
-		}
-	}
-	return v
-}
-
-func (r *trial) want(results string) {
-	r.t.Helper()
-	var got []string
-	for a := range r.cell.Columns() {
-		got = append(got, string(r.cell.Result(a).AppendJSON(nil)))
-	}
-	if strings.Join(got, " ") != results {
-		r.t.Errorf("%s: got %s, want %s", r.job.File, got, results)
-	}
-}
-
-func avroOf(fields string) string { return `{"type":"record","name":"R","fields":[` + fields + `]}` }
-
-const anyTime = "time: {field: $offset, unit: ms}, "
 
 func TestElementsCountAlthoughNothingReadsThem(t *testing.T) {
 	for format, schemas := range map[string][]string{
@@ -128,12 +37,10 @@ func TestFirstAndLastGoByTheOrderOfElements(t *testing.T) {
 	}
 	r := newTrial(t, 7, anyTime+"format: json, key: [a.k], explode: a, aggregates: {l: last(a.n)}")
 	r.take(0, `{"a":[{"k":1,"n":7},{"k":2,"n":8},{"k":1,"n":6}]}`)
-	if rows := r.op.own.made.rows; !rows[0].args[0].IsNull() || rows[1].args[0] != crdt.Int(8) || rows[2].args[0] != crdt.Int(6) {
+	if rows := r.last.made.rows; !rows[0].args[0].IsNull() || rows[1].args[0] != crdt.Int(8) || rows[2].args[0] != crdt.Int(6) {
 		t.Errorf("each key has a last element of its own: %v", rows)
 	}
 }
-
-const changes = anyTime + "envelope: debezium-with-deletes, "
 
 func TestDebeziumsTextsCompareAsNumbers(t *testing.T) {
 	const source = changes + `format: json, key: [$partition], aggregates: {hi: max(n), lo: min(n), last: last(n), joined: 'last(n + n)', code: max(code),
@@ -225,7 +132,7 @@ func TestARunningJobReadsAsItDid(t *testing.T) {
 	r := newTrial(t, 6, "format: avro, time: {field: t, unit: ms}, key: [$partition], aggregates: {f: max(f)}", timesOf("MicroTimestamp"))
 	v := r.take(1, `{"t":5000,"f":0.1}`)
 	r.want("0.10000000149011612")
-	if hash := fmt.Sprintf("%x", r.op.own.written); v.Time != 5000 || hash != "6635dc02beecf830a809fb48d923230c" {
+	if hash := fmt.Sprintf("%x", r.last.written); v.Time != 5000 || hash != "6635dc02beecf830a809fb48d923230c" {
 		t.Errorf("%+v with the schema %s", v, hash)
 	}
 	flawed := fmt.Sprintf("name: j\nwindow: {global: true}\nschemas: {r.avsc: %q}\nsources: [{topic: t, format: avro, schema: r.avsc, %skey: [a], aggregates: {n: count()}}]",

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"math"
@@ -69,19 +70,25 @@ func newConversion(in *plan.Input, slot int, f plan.Field) conversion {
 	return c
 }
 
+// withWholeKey adds the conversion of a field whose value is a record's whole key. It converts also where the input refuses mistyped values.
+func (all conversions) withWholeKey(in *plan.Input, field int) conversions {
+	c := newConversion(in, field, in.Fields[field])
+	c.mistyped = cmp.Or(c.mistyped, plan.Convert)
+	return append(all, c)
+}
+
+// fill gives each of the fields the same value, converted to its column.
+func (all conversions) fill(row *decode.Row, v crdt.Value) {
+	for i := range all {
+		c := &all[i]
+		converted := c.orNull(c.single(v))
+		row.Values[c.slot], row.States[c.slot] = converted, stateOf(converted)
+	}
+}
+
 // sharesDigits reports whether a field is read plainly, and from its digits too.
 func sharesDigits(in *plan.Input, f plan.Field) bool {
 	return !f.Exact && slices.ContainsFunc(in.Fields, func(other plan.Field) bool { return other.Exact && other.Name == f.Name })
-}
-
-// digitSlots returns the slots of a decoder that must keep the digits of JSON's numbers.
-func digitSlots(in *plan.Input, slotOf func(field int) int) (slots []int) {
-	for i, f := range in.Fields {
-		if (f.Exact || f.Type == plan.Decimal || f.Type == plan.Integer) && slotOf(i) >= 0 {
-			slots = append(slots, slotOf(i))
-		}
-	}
-	return slots
 }
 
 // converter is a decoder with conversions.
@@ -105,6 +112,14 @@ func newConverter(in *plan.Input, layout decode.Layout) (decode.Decoder, error) 
 	return d, err
 }
 
+// unwrap returns the decoder of the format within one that newConverter has returned.
+func unwrap(d decode.Decoder) decode.Decoder {
+	if c, ok := d.(*converter); ok {
+		return c.Decoder
+	}
+	return d
+}
+
 // Decode implements decode.Decoder.
 func (c *converter) Decode(record []byte, row *decode.Row) error {
 	err := c.Decoder.Decode(record, row)
@@ -121,6 +136,7 @@ func (c *converter) Decode(record []byte, row *decode.Row) error {
 // plainKinds has the kind of value that a type takes as it is. The others have none.
 var plainKinds = [plan.Structured + 1]crdt.Kind{plan.Text: crdt.KindText, plan.Integer: crdt.KindInt, plan.Float: crdt.KindFloat, plan.Boolean: crdt.KindBool}
 
+// apply converts the fields of a row in their place.
 func (all conversions) apply(row *decode.Row) {
 	for i := range all {
 		c := &all[i]

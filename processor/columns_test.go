@@ -11,44 +11,6 @@ import (
 
 const oneKey = anyTime + "key: [$partition], "
 
-// taken returns what the aggregates take of a record, or why it is invalid. A decoder learns from its first records, so the record is
-// given several times.
-func (r *trial) taken(id int32, object string) string {
-	r.t.Helper()
-	first := ""
-	for i := range 4 {
-		v := r.take(id, object)
-		got := v.Reason
-		if v.Outcome == crdt.Counted {
-			rows := []madeRow{{args: r.op.own.args}}
-			if r.op.own.made != nil {
-				rows = r.op.own.made.rows
-			}
-			var all []string
-			for _, row := range rows {
-				for _, arg := range row.args {
-					all = append(all, string(arg.AppendJSON(nil)))
-				}
-			}
-			got = strings.Join(all, " ")
-		}
-		if i > 0 && got != first {
-			r.t.Errorf("%s gives %s, and then %s", object, first, got)
-		}
-		first = got
-	}
-	return first
-}
-
-// gives checks what taken returns: all of it, or a part of a reason that is marked with a "!".
-func (r *trial) gives(id int32, object, want string) {
-	r.t.Helper()
-	got := r.taken(id, object)
-	if reason, invalid := strings.CutPrefix(want, "!"); got != want && !(invalid && strings.Contains(got, reason)) {
-		r.t.Errorf("%s\n%s: got %s, want %s", r.job.File, object, got, want)
-	}
-}
-
 func TestAFieldMustHaveTheTypeOfItsColumn(t *testing.T) {
 	for typ, cases := range map[string]map[string]string{
 		"text": {`"a"`: `"a"`, `5`: "!a number (its column is text)", `true`: "!true or false", `{}`: "!an object", `null`: "null"},
@@ -80,7 +42,7 @@ func TestColumnsHoldForRecordsWithSchemas(t *testing.T) {
 	} {
 		r := newTrial(t, 8, source+format, schema)
 		r.gives(1, `{"d":0.25,"n":3,"s":null}`, "0.3 3 null")
-		if kind := r.op.own.args[1].Kind(); kind != crdt.KindFloat {
+		if kind := r.last.args[1].Kind(); kind != crdt.KindFloat {
 			t.Errorf("%s: a float column gives the kind %d", format, kind)
 		}
 		r.gives(1, `{"d":0.25,"n":3,"s":"4"}`, "!a text (its column is int)")

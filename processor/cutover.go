@@ -72,7 +72,7 @@ func (r Reader) readBeforeCutover(rec *log.Record) (v Decision, err error) {
 		}
 	}
 	old := s.predecessor.reader
-	old.fed.op.point = inherit.Point(s.op.point, s.op.input, old.fed.op.input)
+	old.fed.op.setPoint(inherit.Point(s.op.Point(), s.op.Input(), old.fed.op.Input()))
 	if v, err = old.Read(rec); err != nil {
 		return v, err
 	}
@@ -82,11 +82,11 @@ func (r Reader) readBeforeCutover(rec *log.Record) (v Decision, err error) {
 			return v, err
 		}
 	}
-	after := inherit.Point(old.fed.op.point, old.fed.op.input, s.op.input)
-	if err := s.check(s.op.point, after, r.feed.parked); err != nil {
+	after := inherit.Point(old.fed.op.Point(), old.fed.op.Input(), s.op.Input())
+	if err := s.check(s.op.Point(), after, r.feed.parked); err != nil {
 		return v, err
 	}
-	s.op.point = after
+	s.op.setPoint(after)
 	r.feed.expired.Shards = r.feed.expired.Shards[:0]
 	for i, d := range converted {
 		v.Expired = r.keepConverted(rec.Offset, d, i == 0) || v.Expired
@@ -101,7 +101,7 @@ func (r Reader) keepConverted(offset int64, d crdt.Delta, first bool) (expired b
 	expiry := rows.ExpiryOf(f.plan, d.Slot)
 	kept := keptRecord{slot: d.Slot, cell: d.Cell}
 	kept.slot.Key = d.Slot.Key[len(s.stage.Prefix):]
-	if s.op.input.FollowsSweeps && d.Slot.Time == rows.SweepsTime {
+	if s.op.Input().FollowsSweeps && d.Slot.Time == rows.SweepsTime {
 		r.broadcast(offset, &kept)
 		return false
 	}
@@ -114,7 +114,6 @@ func (r Reader) keepConverted(offset int64, d crdt.Delta, first bool) (expired b
 	if f.expiries[shard].admits(expiry) {
 		return false
 	}
-	s.op.slot.Time, s.op.at = d.Slot.Time, expiry
-	f.expire(s, hash, first)
+	f.expire(s, expiry, hash, first)
 	return true
 }

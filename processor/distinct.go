@@ -1,15 +1,9 @@
 package processor
 
-import (
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/record"
-)
+import "github.com/watershed-db/watershed/processor/record"
 
 // The records of an input with Distinct are named as the rows of a stage that groups them would be. So duplicates merge in one slot,
 // and a joined row has the same id with and without that stage.
-
-// anySource stands for the source of such a record, so that all its duplicates have the same cell.
-func anySource(input uint16) crdt.Source { return crdt.Source{Input: input, Region: "a", Topic: "a"} }
 
 // identifyDistinct appends the hash of the record's window and Distinct fields to its key. It returns why the record is invalid, or nothing.
 func (k *evaluator) identifyDistinct(l *evaluation) (reason string) {

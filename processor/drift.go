@@ -160,11 +160,6 @@ func (s *FieldStats) watch(offset int64, l *evaluation) {
 	}
 }
 
-// misfits reports whether the type of a field has cost the record its value, or made it invalid.
-func (l *evaluation) misfits(field int) bool {
-	return l.states[field] == decode.Misfit || (l.states[field] == decode.Unusable && l.decision.Outcome == crdt.Invalid)
-}
-
 const unreadable = "can no longer be read"
 
 func (d *drift) noteInvalid(offset int64, l *evaluation) {

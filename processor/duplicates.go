@@ -1,33 +1,26 @@
 package processor
 
 import (
-	"math"
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
-// duplicates is what an evaluator needs to count a row once although every region's topic has it. DESIGN.md has the two ways.
+// duplicates is what an evaluator needs to count a row once although every region's topic has it. processor/DESIGN.md has the two ways.
 type duplicates struct {
 	address []byte // of the source's topic; nil if the input takes duplicates too
 
-	// Only for an input with UniqueRows:
-	id        []byte // scratch
-	anyRegion []byte // the source that cells name, so that versions are compared by their rank alone
+	id []byte // scratch, for an input with UniqueRows
 }
 
 func newDuplicates(stage *plan.Stage, source crdt.Source, deployment string) (d duplicates) {
 	in := &stage.Inputs[source.Input]
 	if deployment != "" && stage.Plan.SkipsDuplicates(in) {
 		d.address = rowheader.Address(deployment, source.Region, in.Topic)
-	}
-	if in.UniqueRows {
-		d.anyRegion = crdt.AppendSource(nil, crdt.Source{Input: source.Input, Region: "-", Topic: "-"})
 	}
 	return d
 }
@@ -80,13 +73,4 @@ func (d *duplicates) identify(headers []crdt.Header) flatRow {
 	row.named = true
 	record.AppendHash(row.id[:0], d.id)
 	return row
-}
-
-// orderVersions makes a cell that of the last judged flat row. A slot keeps the first of its records, which is then the highest version.
-func (o *Operator) orderVersions(c *record.Cell) {
-	c.Source = o.duplicates.anyRegion
-	c.Offset = math.MaxInt64 - o.flatRow.rank
-	if stage := o.keeper.stage; stage.Window.Kind == keyspace.Global && stage.TTL == 0 {
-		c.Time = 0 // each region's record has its own timestamp, and nothing here depends on the time
-	}
 }

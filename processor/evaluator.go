@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/borrowed"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -15,34 +16,12 @@ import (
 	"github.com/watershed-db/watershed/processor/times"
 )
 
-// evaluation is the result of the stateless work on one record: its hash, event time, key and aggregate arguments. None of that
-// depends on earlier records, so it can be computed in parallel. Operator.settle then does the stateful part in offset order.
-type evaluation struct {
-	hash     crdt.Hash
-	decision Decision       // Counted is provisional: the record may still turn out to be late
-	moves    bool           // its time moves the watermark
-	early    bool           // its timestamp is before that of the input's Startup
-	noted    bool           // its notes have changed how it was read, which its hash does not show
-	states   []decode.State // of its fields; nil where it can't be decoded
-	deletes  bool           // the record is a delete, which may omit fields
-	writer   *writer        // nil without a schema, and for a delete
-	key      []byte
-	args     []crdt.Value // of the aggregates, or the one event; that of count() stays null
-	taken    int          // how many of args were evaluated
-	written  crdt.Hash    // of the schema that it was read with
-	made     *made        // the rows from a UDF or an unnested array; if nil, key and args are the only row
-	remark   *decode.Remark
-	cause    error   // of an invalid record, if there is more to it than its reason
-	version  version // of a table
-	height   uint64  // of an input with a plan.PeakFilter
-	flatRow  flatRow // of an input with UniqueRows
-}
-
 // evaluator decodes the records of one partition and evaluates the job's expressions on them, in any order. It reuses its buffers
 // between records, so each goroutine needs its own.
 type evaluator struct {
 	input    *plan.Input
-	ops      []crdt.Op            // of the input's aggregates
+	declared []plan.Aggregate     // the input's
+	ops      []crdt.Op            // of these
 	takes    []aggregate.Argument // what each of them takes
 	programs []*expr.Program      // of their arguments, nil for count()
 	event    *plan.Event          // what a fold keeps of a record, in place of aggregates; else nil
@@ -50,13 +29,13 @@ type evaluator struct {
 	table    *table               // nil unless the input is one
 	patcher  *patcher             // nil unless its updates may leave fields out
 	peak     *plan.PeakFilter     // nil without
-	writers  map[writerKey]*writer
+	writers  writers
 	decoder  decode.Decoder // nil if there is a view
 	view     *view
+	meant    log.Record // see judgeNoted
 	time     clock
 	first    int64 // earlier events are filtered
 	maxKey   int   // bytes
-	ttl      int64 // of the events that it reads, or 0
 	millis   bool  // times are numbers of milliseconds
 	hasher   crdt.Hasher
 	unhashed bool // see PreEvaluator.SkipHashes
@@ -74,9 +53,9 @@ type evaluator struct {
 	oversized bool   // a key or the kept values have passed their limit; the caller resets it
 
 	textExtremes []*decode.Remark // by aggregate; nil if the input has a UDF
-	money        *moneyWatch      // of the Operator; nil unless a sum may turn out to be of money
 }
 
+// newEvaluator returns the evaluator of a source of a stage. It reads the stage's body once, so no record pays for the choice.
 func newEvaluator(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k evaluator, err error) {
 	if int(source.Input) >= len(stage.Inputs) {
 		return k, fmt.Errorf("internal error: partition %s belongs to input %d, but the job has only %d inputs", source, source.Input, len(stage.Inputs))
@@ -86,14 +65,14 @@ func newEvaluator(stage *plan.Stage, source crdt.Source, layout decode.Layout) (
 		millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
 	switch body := stage.Body.(type) {
 	case *plan.Windows:
-		for _, a := range body.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
+		k.declared = body.Aggregates[in.FirstAggregate:][:in.Aggregates]
+		for _, a := range k.declared {
 			if isComposed(a) {
 				k.addComposed(a)
 				a.Arg = nil
 			}
 			k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
 		}
-		k.money = newMoneyWatch(in, body.Aggregates[in.FirstAggregate:][:in.Aggregates])
 		k.keeper = newKeeper(stage, source, nil)
 	case *plan.Select:
 		k.keeper = newKeeper(stage, source, body)
@@ -101,10 +80,9 @@ func newEvaluator(stage *plan.Stage, source crdt.Source, layout decode.Layout) (
 	case *plan.Fold:
 		k.event = &body.Events[source.Input]
 	}
-	if in.Staged { // a Relay fills its row
+	if in.Staged { // see fields
 		return k, nil
 	}
-	k.ttl = stage.TTL
 	k.duplicates = newDuplicates(stage, source, layout.Deployment)
 	if stage.Keys().Dated {
 		k.maxKey = record.MaxUserKey
@@ -129,16 +107,6 @@ func newEvaluator(stage *plan.Stage, source crdt.Source, layout decode.Layout) (
 	return k, nil
 }
 
-// openDecoder creates the decoder for the input's records, or a view if the value alone is not enough.
-func (k *evaluator) openDecoder(source crdt.Source, layout decode.Layout) (err error) {
-	if needsView(k.input) {
-		k.view, err = newView(k.input, source, layout)
-	} else {
-		k.decoder, err = newConverter(k.input, layout)
-	}
-	return err
-}
-
 // width returns how many values a record gives to its cell.
 func (k *evaluator) width() int {
 	if k.event != nil {
@@ -150,8 +118,20 @@ func (k *evaluator) width() int {
 	return len(k.ops)
 }
 
-// evaluate computes the evaluation of a record into l. The result shares memory with the record and with the evaluator, and is valid
-// until the next call.
+// aggregates returns those of the input. It has none unless its stage has windows.
+func (k *evaluator) aggregates() []plan.Aggregate { return k.declared }
+
+// foldEvent returns what a fold keeps of a record, or nil if the stage is no fold.
+func (k *evaluator) foldEvent() *plan.Event { return k.event }
+
+// Evaluate overwrites l, whose args must have the evaluator's width. The result shares memory with the record and with the evaluator, and
+// is valid until the next call.
+func (k *evaluator) Evaluate(r *log.Record, l *evaluation) {
+	k.lists = borrowed.Release(k.lists)
+	k.evaluate(r, l)
+}
+
+// evaluate is Evaluate, and keeps the lists of earlier records.
 func (k *evaluator) evaluate(r *log.Record, l *evaluation) {
 	l.moves, l.states, l.taken, l.made, l.writer = false, nil, 0, nil, nil
 	l.early = k.input.Startup.Mode == plan.FromTimestamp && r.Timestamp != log.NoTimestamp && r.Timestamp < k.input.Startup.Timestamp
@@ -174,29 +154,6 @@ func (k *evaluator) evaluate(r *log.Record, l *evaluation) {
 func (k *evaluator) because(err error) (reason string) {
 	k.cause = err
 	return k.input.SourceMap.Explain(err)
-}
-
-// TimeError says that the field of the event time is null, or holds no time.
-type TimeError struct {
-	Field string
-	Value crdt.Value
-	Want  string
-}
-
-func (e *TimeError) Error() string {
-	if e.Value.IsNull() {
-		return fmt.Sprintf("the time field %s is null", e.Field)
-	}
-	return fmt.Sprintf("%s %s is no time: want %s, in the years 1 to 9999", e.Field, e.Value.AppendJSON(nil), e.Want)
-}
-
-// judgeAsMeant calls judge, after applying the record's notes if it has any that affect this input.
-func (k *evaluator) judgeAsMeant(r *log.Record, l *evaluation) Decision {
-	l.noted = false
-	if k.view != nil && r.Noted() && k.input.NotesMatter() {
-		return k.judgeNoted(r, l)
-	}
-	return k.judge(r, l)
 }
 
 // judge decodes a record and decides its outcome. The order of the steps matters: a record advances the watermark as soon as it has a
@@ -225,7 +182,7 @@ func (k *evaluator) judge(r *log.Record, l *evaluation) (v Decision) {
 	}
 	v.Time, k.eventAt = et, et
 	if k.view != nil {
-		k.view.times.setEvent(k.row, et)
+		k.view.setEventTime(k.row, et)
 	}
 	v.Reason = k.implausible(et, r.Timestamp)
 	if v.Reason != "" {

@@ -52,15 +52,15 @@ func (f *Batcher) Expire(shard int, horizon int64, sending bool) bool {
 // Expired describes the last record that was taken, if its Decision said Expired. It is valid until the next record.
 func (f *Batcher) Expired() Expired { return f.expired }
 
-// expire notes that the shard of a hash drops a row of the record that is being taken. The count goes by a record's first row: no other choice
-// counts it once, whichever shards have it already.
-func (f *Batcher) expire(s *fed, hash uint64, first bool) {
+// expire notes that the shard of a hash drops a row of the record that is being taken, which expires at a time. The count goes by a record's
+// first row: no other choice counts it once, whichever shards have it already.
+func (f *Batcher) expire(s *fed, time int64, hash uint64, first bool) {
 	shard := f.shards.OfHash(hash)
 	if first {
 		s.expired[shard]++
 		f.expired.Shards = f.expired.Shards[:0]
 	}
-	f.expired.Time, f.expired.Shards = s.op.expiry(), append(f.expired.Shards, Horizon{f.expiries[shard].horizon, hash})
+	f.expired.Time, f.expired.Shards = time, append(f.expired.Shards, Horizon{f.expiries[shard].horizon, hash})
 }
 
 // flushExpiry returns the Expiry of a shard's next Advance, and begins the one after it.

@@ -15,7 +15,6 @@ const maxExploded = 4 << 20
 // explode makes a row of each element of the record's array that passes where. The record has one outcome: if an element
 // has no key or arguments, none counts.
 func (k *evaluator) explode(l *evaluation) (crdt.Outcome, string) {
-	from := k.view.last
 	count, items, unfit := k.elements()
 	if unfit != "" {
 		return crdt.Invalid, unfit
@@ -28,7 +27,7 @@ func (k *evaluator) explode(l *evaluation) (crdt.Outcome, string) {
 		if items != nil {
 			k.row.Values[0] = items[i]
 		} else {
-			k.loadItem(i)
+			k.view.loadItem(k.row, i)
 		}
 		k.rowNumber = len(rows)
 		passes, reason := k.element(&one)
@@ -50,11 +49,7 @@ func (k *evaluator) explode(l *evaluation) (crdt.Outcome, string) {
 			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, limit)
 		}
 	}
-	for f, slot := range from.slots { // a FieldStats is to hear of the fields that any element had
-		if k.input.Fields[f].Item && k.row.States[f] == decode.Absent && from.row.Items.Had(slot) {
-			k.row.States[f] = decode.Present
-		}
-	}
+	k.view.showItems(k.row)
 	if rows == nil {
 		return crdt.Filtered, ""
 	}
@@ -69,7 +64,7 @@ func (k *evaluator) elements() (count int, computed []crdt.Value, reason string)
 	switch {
 	case of != nil:
 	case k.row.States[0] == decode.List:
-		return k.view.last.row.Items.N, nil, ""
+		return k.view.items(), nil, ""
 	case k.row.Values[0].IsNull():
 		return 0, nil, ""
 	default:
@@ -89,19 +84,6 @@ func (k *evaluator) elements() (count int, computed []crdt.Value, reason string)
 		computed = append(computed, item)
 	}
 	return len(computed), computed, ""
-}
-
-// loadItem puts the fields of an element that was decoded into the evaluator's row.
-func (k *evaluator) loadItem(i int) {
-	from := k.view.last
-	from.row.LoadItem(i)
-	for f, slot := range from.slots {
-		if k.input.Fields[f].Item {
-			k.row.Values[f], k.row.States[f] = from.row.Values[slot], from.row.States[slot]
-		}
-	}
-	k.view.times.fill(k.row)
-	k.view.ofItem.apply(k.row)
 }
 
 // element evaluates where, key and arguments of the element in the evaluator's row.

@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -24,7 +25,8 @@ type FieldStats struct {
 	Cause   error  // why the last invalid one was invalid; nil if its reason says all
 
 	input         *plan.Input
-	timed, in1970 uint64 // records with an event time, and those with one that a coarser unit would make plausible
+	takes         []aggregate.Argument // by aggregate
+	timed, in1970 uint64               // records with an event time, and those with one that a coarser unit would make plausible
 	sample        *sample
 	drift         drift
 }
@@ -36,20 +38,13 @@ type Mixed struct {
 	Texts   bool
 }
 
-func newFieldStats(in *plan.Input) *FieldStats {
-	s := &FieldStats{Fields: make([]bool, len(in.Fields)), absent: len(in.Fields), input: in}
+// NewFieldStats returns empty statistics of an input with these aggregates.
+func NewFieldStats(in *plan.Input, aggregates []plan.Aggregate) *FieldStats {
+	s := &FieldStats{Fields: make([]bool, len(in.Fields)), absent: len(in.Fields), input: in, Mixed: make([]Mixed, len(aggregates))}
+	s.takes = lists.Map(aggregates, func(a plan.Aggregate) aggregate.Argument { return a.Op.Spec().Takes })
+	s.extremes = slices.Contains(s.takes, aggregate.Ordered)
 	s.drift.fields = lists.Map(watchedFields(in), func(f watchedField) fieldHistory { return fieldHistory{watchedField: f} })
 	return s
-}
-
-// Observe makes the reader's operator keep a FieldStats from here on, and returns it.
-func (r Reader) Observe() *FieldStats {
-	o := r.fed.op
-	o.fieldStats = newFieldStats(o.input)
-	o.fieldStats.Mixed = make([]Mixed, len(o.ops))
-	o.fieldStats.Whole = o.point.Last == crdt.Hash{}
-	o.fieldStats.extremes = slices.Contains(o.takes, aggregate.Ordered)
-	return o.fieldStats
 }
 
 // CopyFrom makes s know what another FieldStats of the same input does.
@@ -64,8 +59,20 @@ func (s *FieldStats) CopyFrom(other *FieldStats) {
 // Times of 1990 to 2100 lie between these, if their unit is a thousand times coarser than the declared one.
 const from1990, to2100 = 631_152_000, 4_102_444_800
 
-// take notes what a record has shown.
-func (s *FieldStats) take(l *evaluation, takes []aggregate.Argument) {
+// take notes what the record at an offset has shown.
+func (s *FieldStats) take(offset int64, l *evaluation) {
+	s.count(l)
+	s.watch(offset, l)
+}
+
+// TakeFiltered is take and Sample for a record of a Filter, which has no time and no arguments. Only changes of its fields are noticed.
+func (s *FieldStats) TakeFiltered(r *log.Record, l *evaluation) {
+	s.Records++
+	s.watch(r.Offset, l)
+	s.Sample(r)
+}
+
+func (s *FieldStats) count(l *evaluation) {
 	s.Records++
 	if l.decision.Outcome == crdt.Invalid {
 		s.Cause = l.cause
@@ -83,14 +90,14 @@ func (s *FieldStats) take(l *evaluation, takes []aggregate.Argument) {
 		return
 	}
 	for i, v := range l.args[:l.taken] {
-		s.extreme(i, takes[i], v)
+		s.extreme(i, s.takes[i], v)
 	}
 	if l.made == nil {
 		return
 	}
 	for _, row := range l.made.rows {
 		for i, v := range row.args {
-			s.extreme(i, takes[i], v)
+			s.extreme(i, s.takes[i], v)
 		}
 	}
 }

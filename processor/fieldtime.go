@@ -54,9 +54,9 @@ func (t *fieldTimes) fill(row *decode.Row) {
 	}
 }
 
-// setEvent gives the field of the event time its value, if there is one.
-func (t *fieldTimes) setEvent(row *decode.Row, ms int64) {
-	if t.event >= 0 {
+// setEventTime gives the field of the event time its value, if there is one.
+func (v *view) setEventTime(row *decode.Row, ms int64) {
+	if t := &v.times; t.event >= 0 {
 		row.Values[t.event] = t.value(row, t.in.Time.Field, ms)
 	}
 }

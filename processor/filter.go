@@ -13,13 +13,11 @@ import (
 type Filter struct {
 	k evaluator
 	l evaluation
-	// FieldStats has what Watch has noticed.
-	FieldStats *FieldStats
 }
 
 // NewFilter returns the Filter of a source of an input.
 func NewFilter(in *plan.Input, source crdt.Source) (*Filter, error) {
-	f := &Filter{k: evaluator{input: in, row: decode.NewRow(len(in.Fields))}, FieldStats: newFieldStats(in)}
+	f := &Filter{k: evaluator{input: in, row: decode.NewRow(len(in.Fields))}}
 	return f, f.k.openDecoder(source, DeclaredLayout(in))
 }
 
@@ -46,15 +44,13 @@ func (f *Filter) Pass(r *log.Record) (*decode.Row, error) {
 	return f.k.row, nil
 }
 
-// Watch shows the FieldStats the record of the last Pass. invalid is nil, or says why the record is.
-func (f *Filter) Watch(r *log.Record, invalid error) {
+// Result returns what the record of the last Pass has shown. invalid is nil, or says why the record is.
+func (f *Filter) Result(invalid error) *evaluation {
 	f.l.decision = Decision{}
 	if invalid != nil {
 		f.l.decision = Decision{Outcome: crdt.Invalid, Reason: invalid.Error()}
 	}
-	f.FieldStats.Records++
-	f.FieldStats.watch(r.Offset, &f.l)
-	f.FieldStats.Sample(r)
+	return &f.l
 }
 
 // Value evaluates a value of a select over the record that passed last, as a job's row would have it. It is valid as long as the row

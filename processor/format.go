@@ -4,41 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
-	"github.com/watershed-db/watershed/internal/zone"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/times"
 )
-
-// clock reads event times, in the version that the job has pinned.
-type clock interface {
-	Parse(v crdt.Value) (int64, error)
-}
-
-func newClock(t plan.Time) (clock, error) {
-	if t.Reader > 1 {
-		z, err := zone.Load(t.Zone)
-		if err != nil {
-			return nil, err
-		}
-		c, err := times.NewClock(t.Unit, t.Layout, z)
-		if err == nil {
-			c.Integers = t.Integers
-		}
-		return c, err
-	}
-	f, err := times.Format{}, error(nil)
-	switch {
-	case t.Unit != "":
-		f, err = times.UnitTime(t.Unit)
-	case t.Layout != "":
-		f, err = times.LayoutTime(t.Layout, "UTC")
-	}
-	return &f, err
-}
 
 // newDecoder returns the decoder of an input's records, in the version that the job has pinned.
 func newDecoder(in *plan.Input, layout decode.Layout) (decode.Decoder, error) {
@@ -68,6 +38,7 @@ func newCSV(in *plan.Input, layout decode.Layout, names []string) (decode.Decode
 	return d, nil
 }
 
+// newJSON returns the decoder of some paths in a value of JSON.
 func newJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, error) {
 	if whole := in.Reading.Whole; whole != "" {
 		return decode.Verbatim{Slot: slices.IndexFunc(paths, func(p []string) bool { return strings.Join(p, ".") == whole })}, nil
@@ -96,32 +67,26 @@ func newUnframedJSON(in *plan.Input, paths [][]string) (decode.DigitKeeper, erro
 	return decode.NewJSON(paths)
 }
 
-var columnTypes = [plan.Structured + 1]decode.ColumnType{plan.Untyped: decode.Untyped, plan.Text: decode.TextColumn,
-	plan.Integer: decode.IntColumn, plan.Float: decode.FloatColumn, plan.Boolean: decode.BoolColumn,
-	plan.Decimal: decode.Untyped} // its digits are left to a conversion
-
-// DeclaredLayout returns what the job file declares of a CSV input; its columns are nil if it declares none.
-func DeclaredLayout(in *plan.Input) decode.Layout {
-	o := &in.CSV
-	l := decode.Layout{Dialect: decode.Dialect{Separator: o.Separator, Notation: o.Notation(), Nulls: o.Nulls, Escape: o.Escape,
-		Loose: o.Loose, Encoding: o.Encoding}}
-	l.Columns = lists.Map(in.Columns, func(c plan.Column) decode.Column { return decode.Column{Name: c.Name, Type: columnTypes[c.Type]} })
-	return l
-}
-
-// KnownOfFile returns what a file of inputs of one topic is recognized by.
-func KnownOfFile(inputs []*plan.Input) decode.Known {
-	o := &inputs[0].CSV
-	l := DeclaredLayout(inputs[0])
-	k := decode.Known{Columns: l.Columns, Dialect: l.Dialect, Separator: o.Separator != 0, Decimal: o.Decimal != 0, Skip: o.Skip}
-	seen := make(map[string]bool)
-	for _, in := range inputs {
-		for _, f := range in.Fields {
-			if !seen[f.Name] && f.Own == 0 {
-				k.Wanted = append(k.Wanted, f.Name)
-			}
-			seen[f.Name] = true
+// digitSlots returns the slots of a decoder that must keep the digits of JSON's numbers.
+func digitSlots(in *plan.Input, slotOf func(field int) int) (slots []int) {
+	for i, f := range in.Fields {
+		if (f.Exact || f.Type == plan.Decimal || f.Type == plan.Integer) && slotOf(i) >= 0 {
+			slots = append(slots, slotOf(i))
 		}
 	}
-	return k
+	return slots
+}
+
+// payload is the member in which Kafka Connect puts a record beside its schema.
+const payload = "payload"
+
+// newBinary returns the decoder of some paths in a value of Avro or Protobuf.
+func newBinary(in *plan.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
+	e := in.Encoding
+	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First,
+		Noted: layout.Noted, Exact: in.KeepsDecimals, SignedZeros: in.Reading.As.SignedZeros}
+	if schemas.Writer == nil && !e.Confluent {
+		schemas.Writer = e.Type
+	}
+	return decode.NewBinary(schemas, paths)
 }

@@ -1,7 +1,6 @@
 package processor
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -31,9 +30,7 @@ func newKeyFields(in *plan.Input, layout decode.Layout) (*keyFields, error) {
 		switch name := in.Reading.InKey(f.Name); {
 		case name == "":
 		case name == plan.WholeKey:
-			c := newConversion(in, i, f)
-			c.mistyped = cmp.Or(c.mistyped, plan.Convert)
-			k.whole = append(k.whole, c)
+			k.whole = k.whole.withWholeKey(in, i)
 		default:
 			f.Name = name
 			key.Fields = append(key.Fields, f)
@@ -49,20 +46,18 @@ func newKeyFields(in *plan.Input, layout decode.Layout) (*keyFields, error) {
 }
 
 // read puts the fields into a row.
-func (k *keyFields) read(key []byte, to *decode.Row, l *evaluation) error {
+func (k *keyFields) read(key []byte, to *decode.Row, schemas *crdt.Hash) error {
 	if key == nil {
 		return nil
 	}
-	for i := range k.whole {
-		c := &k.whole[i]
+	if k.whole != nil {
 		v, _ := textOf(key)
 		if k.integer {
 			v = bigEndian(key)
 		}
-		v = c.orNull(c.single(v))
-		to.Values[c.slot], to.States[c.slot] = v, stateOf(v)
+		k.whole.fill(to, v)
 	}
-	return k.members.read(key, to, l)
+	return k.members.read(key, to, schemas)
 }
 
 // bigEndian reads a signed integer, as Kafka's serializers write one.
@@ -94,9 +89,9 @@ func headersOf(r *log.Record) crdt.Value {
 }
 
 // complete adds to a row the fields of the record's key, and then its computed time.
-func (v *view) complete(r *log.Record, row *decode.Row, l *evaluation) error {
+func (v *view) complete(r *log.Record, row *decode.Row, schemas *crdt.Hash) error {
 	if v.keys != nil {
-		if err := v.keys.read(r.Key, row, l); err != nil {
+		if err := v.keys.read(r.Key, row, schemas); err != nil {
 			return err
 		}
 		v.times.fill(row)

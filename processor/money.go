@@ -77,15 +77,8 @@ func moneyField(a plan.Aggregate) string {
 	return ""
 }
 
-// doubt looks at a counted record. It returns what to say of it, and the watch for the next one, which is nil at the end.
-func (w *moneyWatch) doubt(l *evaluation) (why string, next *moneyWatch) {
-	args := l.args
-	if l.made != nil {
-		if len(l.made.rows) == 0 {
-			return "", w
-		}
-		args = l.made.rows[0].args
-	}
+// doubt looks at the arguments of a counted record. It returns what to say of it, and the watch for the next one, which is nil at the end.
+func (w *moneyWatch) doubt(args []crdt.Value) (why string, next *moneyWatch) {
 	w.sums = slices.DeleteFunc(w.sums, func(s moneySum) bool {
 		v := args[s.aggregate].Canonical()
 		if v.Kind() != crdt.KindFloat {

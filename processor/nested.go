@@ -11,12 +11,20 @@ import (
 	"github.com/watershed-db/watershed/processor/times"
 )
 
+// valueBytes is what a value counts for against a limit, besides its text.
+const valueBytes = 10
+
 // written finds fields as the record that was decoded last has them.
 type written struct {
 	decoder  decode.Decoder
 	paths    [][]string // by field; nil for one that is not in the value
 	record   []byte
 	document decode.Described // of the record; zero until it is asked for
+}
+
+// reset begins a record that a decoder has read. paths are by field.
+func (w *written) reset(decoder decode.Decoder, paths [][]string, record []byte) {
+	*w = written{decoder: decoder, paths: paths, record: record}
 }
 
 // find returns no document for a field that the record lacks. w may be nil.
@@ -90,6 +98,7 @@ func (c *conversion) isMinusZero(v crdt.Value) bool {
 	return err == nil && d.HasMinus()
 }
 
+// stateOf returns the state of a field that has a value.
 func stateOf(v crdt.Value) decode.State {
 	if v.IsUnusable() {
 		return decode.Unusable

@@ -2,20 +2,9 @@ package processor
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/schema"
-	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor/plan"
-)
-
-// Doubts about records with notes.
-const (
-	notesIgnored = "Pulsar has another schema for the record, a key of bytes, or an empty payload that deletes. This job does not follow that: " +
-		"replay it with format 13 in force"
-	schemaLost = "Pulsar has deleted the schema that the record was written with, so it is read by the job's"
 )
 
 // maxNotedSchemas bounds the schemas that a view keeps parsed.
@@ -23,20 +12,21 @@ const maxNotedSchemas = 64
 
 // notes is what a view knows of the record that it reads, from that record's notes (log.Meant).
 type notes struct {
-	record log.Record   // as it is meant
 	writer *schema.Type // of the value; nil unless a note tells it. The view's decoders point here
 	parsed []notedSchema
 }
 
+// notedSchema is the schema that a note tells.
 type notedSchema struct {
 	text    []byte
 	root    *schema.Type
-	foreign bool // it lays records out otherwise than the job's
-	err     error
+	foreign bool  // it lays records out otherwise than the job's
+	err     error // why it can't be read
 }
 
-// schema returns the schema of a note. It is zero if there is none, or if the input is not Avro.
-func (n *notes) schema(in *plan.Input, text []byte) notedSchema {
+// notedSchema returns the schema of a note. It is zero if there is none, or if the input is not Avro.
+func (v *view) notedSchema(text []byte) notedSchema {
+	n, in := &v.notes, v.input
 	if len(text) == 0 || !in.IsAvro() {
 		return notedSchema{}
 	}
@@ -62,39 +52,5 @@ func (n *notes) schema(in *plan.Input, text []byte) notedSchema {
 	return s
 }
 
-// judgeNoted is judge for a record with notes, of an input that they concern. A job that has not pinned them only raises a doubt.
-func (k *evaluator) judgeNoted(r *log.Record, l *evaluation) Decision {
-	in, n, meant := k.input, &k.view.notes, r.Meant()
-	if meant.Deletes && in.Envelope != plan.NoEnvelope {
-		meant.Value = nil
-	}
-	written := n.schema(in, meant.Schema)
-	otherValue := len(meant.Value) != len(r.Value) || (meant.Value == nil) != (r.Value == nil)
-	differs := written.foreign || otherValue || (in.ReadsRecordKey() && !bytes.Equal(meant.Key, r.Key))
-	if !in.FollowsNotes {
-		v := k.judge(r, l)
-		if differs {
-			k.row.Doubt(notesIgnored)
-		}
-		return v
-	}
-	l.noted = differs
-	if written.err != nil {
-		l.written = crdt.Hash{}
-		return k.undecoded(written.err)
-	}
-	if t := k.table; t != nil && t.keys != nil {
-		keys := cmp.Or(t.framedKeys, t.keys).view
-		keys.notes.writer = keys.notes.schema(keys.input, meant.KeySchema).root // without one, the key is invalid
-		defer func() { keys.notes.writer = nil }()
-	}
-	n.record = *r
-	n.record.Key, n.record.Value = meant.Key, meant.Value
-	n.writer = written.root
-	v := k.judge(&n.record, l)
-	n.record, n.writer = log.Record{}, nil
-	if meant.Schema != nil && len(meant.Schema) == 0 && in.IsAvro() {
-		k.row.Doubt(schemaLost)
-	}
-	return v
-}
+// readBy makes the view read values by a schema. The zero one ends that.
+func (v *view) readBy(s notedSchema) { v.notes.writer = s.root }

@@ -16,6 +16,13 @@ func noted(key, value string, notes ...string) *log.Record {
 	return r
 }
 
+// judge is Operator.Judge, and also returns what was evaluated.
+func judge(o *Operator, r *log.Record) (Decision, *evaluation, error) {
+	l := o.Evaluate(r)
+	v, err := o.settle(r.Offset, l)
+	return v, l, err
+}
+
 func twoLongs(first, second string) string {
 	return fmt.Sprintf(`{"type":"record","name":"R","fields":[{"name":%q,"type":"long"},{"name":%q,"type":"long"}]}`, first, second)
 }
@@ -34,13 +41,13 @@ func TestARecordIsReadByTheSchemaThatItsLogTells(t *testing.T) {
 	} {
 		o := newOperator(t, `{name: j, window: {tumbling: 1s}, schemas: {r.avsc: '`+twoLongs("zone", "fare")+`'},
 			sources: [{topic: rides, format: avro, schema: r.avsc, time: $timestamp, key: [zone], aggregates: {n: sum(fare)}}]}`)
-		o.input.FollowsNotes = o.input.FollowsNotes && test.pinned
-		v, err := o.Judge(noted("", "\x02\x04", log.SchemaNote, test.schema))
-		if err != nil || v.Reason != test.doubt || o.args[0].Int() != test.fare {
-			t.Errorf("%+v: got %+v, %v, %v", test, v, o.args, err)
+		o.Input().FollowsNotes = o.Input().FollowsNotes && test.pinned
+		v, l, err := judge(o, noted("", "\x02\x04", log.SchemaNote, test.schema))
+		if err != nil || v.Reason != test.doubt || l.args[0].Int() != test.fare {
+			t.Errorf("%+v: got %+v, %v, %v", test, v, l.args, err)
 		}
-		if _, err := o.Judge(&log.Record{Offset: 1, Timestamp: 1, Value: []byte{2, 4}}); err != nil || o.args[0].Int() != 2 {
-			t.Errorf("%+v: the next record, without notes, gives %v, %v", test, o.args, err)
+		if _, l, err := judge(o, &log.Record{Offset: 1, Timestamp: 1, Value: []byte{2, 4}}); err != nil || l.args[0].Int() != 2 {
+			t.Errorf("%+v: the next record, without notes, gives %v, %v", test, l.args, err)
 		}
 	}
 }
@@ -53,17 +60,17 @@ func TestATableFollowsTheKeysAndDeletesThatItsLogTells(t *testing.T) {
 		"upsert, format: avro, key: [id]":                     inAvro,
 	} {
 		o := newOperator(t, "{name: t, sources: [{topic: rides, table: true, envelope: "+members+"}], select: {n: n}}")
-		v, err := o.Judge(r)
-		if err != nil || v.Outcome != crdt.Counted || !o.version.deletes || string(o.slot.Key) != string(crdt.Int(7).AppendKey(nil)) {
-			t.Errorf("%s: %+v, %v, the key %q", members, v, err, o.slot.Key)
+		v, l, err := judge(o, r)
+		if err != nil || v.Outcome != crdt.Counted || !l.version.deletes || string(o.Slot().Key) != string(crdt.Int(7).AppendKey(nil)) {
+			t.Errorf("%s: %+v, %v, the key %q", members, v, err, o.Slot().Key)
 		}
 	}
 }
 
 func TestARowThatRunHasPrintedIsAnotherJobsRow(t *testing.T) {
 	o := newOperator(t, "{name: t, sources: [{topic: rides, format: json, table: true, envelope: rows}], select: {z: zone, n: n}}")
-	v, err := o.Judge(&log.Record{Timestamp: log.NoTimestamp, Value: []byte(`{"key":{"zone":"a","n":1},"n":2}`)})
-	if err != nil || v.Outcome != crdt.Counted || o.args[0].Text() != "a" || o.args[1].Int() != 2 {
-		t.Errorf("%+v, %v, %v", v, err, o.args)
+	v, l, err := judge(o, &log.Record{Timestamp: log.NoTimestamp, Value: []byte(`{"key":{"zone":"a","n":1},"n":2}`)})
+	if err != nil || v.Outcome != crdt.Counted || l.args[0].Text() != "a" || l.args[1].Int() != 2 {
+		t.Errorf("%+v, %v, %v", v, err, l.args)
 	}
 }

@@ -2,17 +2,12 @@ package processor
 
 import (
 	"errors"
-	"fmt"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/processor/plan"
 )
 
 const tumblingJob = `
@@ -32,28 +27,6 @@ sources:
 window: {tumbling: 10ms}
 allowed_lateness: 5ms
 `
-
-// failer is what fails a test or a rapid check.
-type failer interface{ Fatal(args ...any) }
-
-func parseJob(t failer, file string) *job.Job {
-	j, err := job.Parse("job.yaml", []byte(file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return j
-}
-
-var rides = crdt.Source{Region: "us", Topic: "rides"}
-
-func newOperator(t testing.TB, file string, columns ...decode.Column) *Operator {
-	t.Helper()
-	o, err := NewOperator(parseJob(t, file).Plan().First(), rides, decode.Layout{Columns: columns}, crdt.FirstPoint(rides, 0))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return o
-}
 
 // step is a record of a scenario and what must become of it.
 type step struct {
@@ -217,7 +190,7 @@ func TestJudgeDoesNotAllocate(t *testing.T) {
 		if v, err := o.Judge(&r); err != nil || v.Outcome != crdt.Counted {
 			t.Fatal(v, err)
 		}
-		b.Fold(o)
+		o.AddTo(b)
 		r.Offset++
 	}); n != 0 {
 		t.Errorf("%v allocations a record", n)
@@ -236,70 +209,7 @@ func BenchmarkJudge(b *testing.B) {
 		if v, err := o.Judge(&r); err != nil || v.Outcome != crdt.Counted {
 			b.Fatal(v, err)
 		}
-		batch.Fold(o)
+		o.AddTo(batch)
 		r.Offset++
-	}
-}
-
-// What was sent is not counted any more, so a feed keeps few cells, however many shards it has, and nothing that they held.
-func TestAFeedKeepsFewEmptyCellsHoweverManyShardsItHas(t *testing.T) {
-	stage := &plan.Stage{Body: &plan.Windows{Aggregates: []plan.Aggregate{{Op: crdt.OpDistinct}}}}
-	f := NewBatcher(plan.New(plan.Plan{Stages: []*plan.Stage{stage}}), crdt.GenerationID{}, "a", 4)
-	for _, b := range slices.Concat(f.batches...) {
-		for i := range keepCells {
-			b.put(crdt.Slot{Key: fmt.Appendf(nil, "k%05d", i)}, crdt.Order{}, 0, []crdt.Value{crdt.Text("a user")})
-		}
-	}
-	for _, b := range slices.Concat(f.batches...) {
-		b.Drain()
-	}
-	kept, empty := 0, crdt.NewCell(f.plan.First().Schema()).Size()
-	for _, b := range slices.Concat(f.batches...) {
-		for _, c := range *b.spare {
-			kept = max(kept, c.Size())
-		}
-		if len(*b.spare) != keepCells || b.spare != f.batches[0][0].spare || kept != empty {
-			t.Fatalf("%d cells of up to %d bytes are kept, want %d of %d for all shards", len(*b.spare), kept, keepCells, empty)
-		}
-	}
-}
-
-// TestABatchIsUsedAgain: what an earlier content left in a batch's memory is not in the next one.
-func TestABatchIsUsedAgain(t *testing.T) {
-	for _, ops := range [][]crdt.Op{{crdt.OpRecords, crdt.OpSum, crdt.OpLast, crdt.OpDistinct}, {crdt.OpRecords, crdt.OpSum, crdt.OpMax, crdt.OpAvg}} {
-		fill := func(b *Batch, keys int, v crdt.Value) []crdt.Delta {
-			for i := range keys {
-				b.put(crdt.Slot{Time: 10, Key: fmt.Appendf(nil, "k%05d", i)}, crdt.Order{Time: 5, Source: &rides}, 0, []crdt.Value{v, v, v, v})
-			}
-			return b.Drain()
-		}
-		schema := &crdt.Schema{Ops: ops}
-		again := NewBatch(schema)
-		fill(again, 2*keepSlots, crdt.Float(0.5))
-		for keys := range 3 {
-			keys *= keepSlots
-			if got, want := fill(again, keys+1, crdt.Int(7)), fill(NewBatch(schema), keys+1, crdt.Int(7)); !reflect.DeepEqual(got, want) {
-				t.Errorf("%d keys in a batch that was used differ from those in a new one", keys+1)
-			}
-		}
-	}
-}
-
-func BenchmarkBatch(b *testing.B) {
-	keys := make([][]byte, 1000)
-	for i := range keys {
-		keys[i] = fmt.Appendf(nil, "k%05d", i)
-	}
-	for _, ops := range [][]crdt.Op{{crdt.OpRecords, crdt.OpSum}, {crdt.OpRecords, crdt.OpSum, crdt.OpLast}, {crdt.OpRecords, crdt.OpDistinct}, {crdt.OpLast}} {
-		b.Run(fmt.Sprint(ops), func(b *testing.B) {
-			batch, values := NewBatch(&crdt.Schema{Ops: ops}), slices.Repeat([]crdt.Value{crdt.Float(2.5)}, len(ops))
-			b.ReportAllocs()
-			for b.Loop() {
-				for i := range 4 * len(keys) {
-					batch.put(crdt.Slot{Time: 10, Key: keys[i%len(keys)]}, crdt.Order{Time: 5, Source: &rides, Offset: int64(i)}, 0, values)
-				}
-				batch.Drain()
-			}
-		})
 	}
 }

@@ -11,11 +11,11 @@ import (
 
 // withKeyMembers adds to the fields that are read of another job's rows the member of the key that each of the input's may mean.
 // In SQL, that job's columns are all alike.
-func withKeyMembers(in *plan.Input, read []plan.Field) (members []oldField, _ []plan.Field) {
+func withKeyMembers(in *plan.Input, read []plan.Field) (members []twinField, _ []plan.Field) {
 	for i, f := range in.Fields {
 		if in.PlainRows && f.Own == 0 && !strings.Contains(f.Name, ".") {
 			f.Name = "key." + f.Name
-			members = append(members, oldField{i, len(read)})
+			members = append(members, twinField{i, len(read)})
 			read = append(read, f)
 		}
 	}

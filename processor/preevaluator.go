@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/prefetch"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/plan"
 )
 
 // PreEvaluator evaluates records before their Reader takes them, on another goroutine and in any order: most of the work on a
@@ -17,7 +18,7 @@ type PreEvaluator struct {
 	// Partitions has the partition of each record of the next Evaluate, where these are of several sources of one input.
 	Partitions []int32
 
-	evaluator
+	k        evaluator
 	decimals *decode.Decimals
 	key      []byte
 	spare    asked // of the last Evaluated that was answered
@@ -33,18 +34,18 @@ type Evaluated struct {
 	decimals    decode.Decimals
 	asked       asked
 	passed      []int // see PassOver
-	lent        bool  // Take has left records to Batcher.FoldWaiting
+	lent        bool  // see lend
 }
 
-// PreEvaluator returns a PreEvaluator for the reader's source.
-func (r Reader) PreEvaluator() (*PreEvaluator, error) {
-	layout, s := r.fed.layout, &PreEvaluator{}
+// newPreEvaluator returns a PreEvaluator for a source of a stage. It leaves the layout's Decimals alone: see Evaluated.addDecimals.
+func newPreEvaluator(stage *plan.Stage, source crdt.Source, layout decode.Layout) (*PreEvaluator, error) {
+	s := new(PreEvaluator)
 	if d := layout.Dialect.Decimals; d != nil {
 		s.decimals = &decode.Decimals{Comma: d.Comma}
 		layout.Dialect.Decimals = s.decimals
 	}
 	var err error
-	s.evaluator, err = newEvaluator(r.fed.stage, r.fed.op.Source(), layout)
+	s.k, err = newEvaluator(stage, source, layout)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +54,7 @@ func (r Reader) PreEvaluator() (*PreEvaluator, error) {
 
 // SkipHashes leaves the records' hashes zero. Points then cannot distinguish histories of a log: use it only for points
 // that are never stored or compared.
-func (s *PreEvaluator) SkipHashes() { s.unhashed = true }
+func (s *PreEvaluator) SkipHashes() { s.k.unhashed = true }
 
 // keepBytes bounds the memory for keys and texts that an Evaluated keeps for the next stretch: large texts are rare.
 const keepBytes = 1 << 20
@@ -66,14 +67,14 @@ func (s *PreEvaluator) Evaluate(records []log.Record, to *Evaluated) {
 	if to.lent {
 		panic("processor: what was taken is written over before it was folded")
 	}
-	args := s.width()
+	args := s.k.width()
 	to.evaluations = slices.Grow(to.evaluations[:0], len(records))[:len(records)]
 	to.args = slices.Grow(to.args[:0], args*len(records))[:args*len(records)]
-	to.bytes, s.lists = emptied(to.bytes), emptied(to.lists)
-	to.states = slices.Grow(to.states[:0], len(s.input.Fields)*len(records))
+	to.bytes, s.k.lists = emptied(to.bytes), emptied(to.lists)
+	to.states = slices.Grow(to.states[:0], len(s.k.input.Fields)*len(records))
 	clear(to.args)
-	if s.call != nil {
-		takes, _ := SheetFields(s.input.Process)
+	if s.k.call != nil {
+		takes, _ := SheetFields(s.k.input.Process)
 		if to.asked.sheet == nil {
 			to.asked, s.spare = s.spare, asked{}
 		}
@@ -87,10 +88,10 @@ func (s *PreEvaluator) Evaluate(records []log.Record, to *Evaluated) {
 		l := &to.evaluations[i]
 		free := to.bytes[len(to.bytes):]
 		l.args, l.key = to.args[i*args:(i+1)*args], free
-		if s.Partitions != nil && s.view != nil {
-			s.view.partition = s.Partitions[i]
+		if s.Partitions != nil && s.k.view != nil {
+			s.k.view.partition = s.Partitions[i]
 		}
-		s.evaluate(&records[i], l)
+		s.k.evaluate(&records[i], l)
 		if len(l.key) <= cap(free) { // it was made in its place
 			to.bytes = to.bytes[:len(to.bytes)+len(l.key)]
 		} else {
@@ -105,11 +106,11 @@ func (s *PreEvaluator) Evaluate(records []log.Record, to *Evaluated) {
 			to.states = append(to.states, l.states...)
 			l.states = to.states[start:]
 		}
-		if s.call != nil && l.decision.Outcome == crdt.Counted {
+		if s.k.call != nil && l.decision.Outcome == crdt.Counted {
 			s.wait(to, i)
 		}
 	}
-	to.lists, s.lists = s.lists, nil
+	to.lists, s.k.lists = s.k.lists, nil
 	if s.decimals != nil {
 		to.decimals = *s.decimals
 		*s.decimals = decode.Decimals{Comma: to.decimals.Comma}
@@ -131,53 +132,18 @@ func keep[T string | []byte](l *Evaluated, s T) []byte {
 	return l.bytes[start:len(l.bytes):len(l.bytes)]
 }
 
-// Take is Read for the record at an offset, which was number i of those a PreEvaluator evaluated, except that it leaves the
-// folding to Batcher.FoldWaiting. from must not change until then. The record must not precede a cutover.
-func (r Reader) Take(offset int64, from *Evaluated, i int) (Decision, error) {
-	if !from.lent {
-		from.lent, r.feed.lent = true, append(r.feed.lent, from)
-	}
-	return r.take(offset, &from.evaluations[i])
+// at returns the result for record number i.
+func (l *Evaluated) at(i int) *evaluation { return &l.evaluations[i] }
+
+// lend notes that a batch still needs the results, so that Evaluate refuses to overwrite them until release. It reports whether that is new.
+func (l *Evaluated) lend() bool {
+	was := l.lent
+	l.lent = true
+	return !was
 }
 
-// ReadAll is a faster Read for the source's next records, and reports their outcomes one by one. After an error, the
-// records that were reported have been folded.
-func (r Reader) ReadAll(records []log.Record, tell func(*log.Record, Decision)) error {
-	s := r.fed
-	if s.preEvaluator == nil {
-		var err error
-		s.preEvaluator, err = r.PreEvaluator()
-		if err != nil {
-			return err
-		}
-	}
-	s.preEvaluator.Evaluate(records, &s.evaluated)
-	r.Heard(&s.evaluated)
-	return r.TakeAll(records, &s.evaluated, 0, tell)
-}
+// release ends a lend.
+func (l *Evaluated) release() { l.lent = false }
 
-// TakeAll is ReadAll for records of which the first was number i of those that a PreEvaluator evaluated.
-func (r Reader) TakeAll(records []log.Record, from *Evaluated, i int, tell func(*log.Record, Decision)) error {
-	defer r.feed.FoldWaiting()
-	for k := range records {
-		var v Decision
-		var err error
-		if records[k].Offset < r.fed.cutover {
-			v, err = r.readBeforeCutover(&records[k])
-		} else {
-			v, err = r.Take(records[k].Offset, from, i+k)
-		}
-		if err != nil {
-			return err
-		}
-		tell(&records[k], v)
-	}
-	return nil
-}
-
-// Heard has the reader's layout hear of the numbers that a PreEvaluator has seen, stretch by stretch in the order of their records.
-func (r Reader) Heard(from *Evaluated) {
-	if d := r.fed.layout.Dialect.Decimals; d != nil {
-		d.Add(&from.decimals)
-	}
-}
+// addDecimals adds to d what the numbers in the records have shown of their notation.
+func (l *Evaluated) addDecimals(d *decode.Decimals) { d.Add(&l.decimals) }

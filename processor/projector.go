@@ -61,7 +61,7 @@ func (p *Projector) give(of *rows.Row, rank int) {
 	} else {
 		copy(row.Values, r.evaluation.args)
 	}
-	for i := 0; i < len(row.Values) && len(r.lists) > 0; i++ { // the next row takes that memory
+	for i := 0; i < len(row.Values) && r.evaluator.madeLists(); i++ { // the next row takes that memory
 		row.Values[i] = row.Values[i].Clone()
 	}
 	plan.Fit(row.Values, p.columns)

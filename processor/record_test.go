@@ -30,8 +30,14 @@ type origin struct {
 	reasons []string // of the records that don't count
 }
 
+// fedReader is a Reader with its Batcher.
+type fedReader struct {
+	Reader
+	feed *Batcher
+}
+
 // readerOf returns a reader of the first input in a region.
-func readerOf(t testing.TB, j *job.Job, region crdt.RegionID, shards int) Reader {
+func readerOf(t testing.TB, j *job.Job, region crdt.RegionID, shards int) fedReader {
 	t.Helper()
 	source, f := crdt.Source{Region: region, Topic: "rides"}, NewBatcher(j.Plan(), crdt.GenerationID{}, region, shards)
 	if _, err := f.Add(source, decode.Layout{}, slices.Repeat([]crdt.Point{crdt.FirstPoint(source, 0)}, shards)); err != nil {
@@ -41,7 +47,7 @@ func readerOf(t testing.TB, j *job.Job, region crdt.RegionID, shards int) Reader
 	if err != nil {
 		t.Fatal(err)
 	}
-	return r
+	return fedReader{r, f}
 }
 
 func logOf(values ...string) (records []log.Record) {
@@ -151,7 +157,7 @@ func TestARecordWhoseRowsWouldNotFitInAnAdvanceIsInvalid(t *testing.T) {
 		t.Fatal(err)
 	}
 	preEvaluator.Answer(&evaluated, answer)
-	if d := evaluated.evaluations[0].decision; d.Outcome != crdt.Invalid || !strings.HasPrefix(d.Reason, "the values that the job keeps of its rows") {
+	if d := evaluated.at(0).decision; d.Outcome != crdt.Invalid || !strings.HasPrefix(d.Reason, "the values that the job keeps of its rows") {
 		t.Errorf("of a function: %s, %q", d.Outcome, d.Reason)
 	}
 }

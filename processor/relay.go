@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/borrowed"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -36,7 +36,10 @@ type Relay struct {
 	// MaxSession is the job's, or 0. Longer sessions are left out: retention may cut them while the next stage has their window.
 	MaxSession int64
 
-	evaluator
+	evaluator evaluator
+	input     *plan.Input
+	peak      *plan.PeakFilter // nil without
+	keeper    *rowKeeper       // nil unless each row gets a slot of its own
 	positioner
 	fields   []relayField
 	window   keyspace.Placer
@@ -78,6 +81,12 @@ type Relay struct {
 	encoded    []byte
 }
 
+// rowKeeper is a Relay's extra state if the rows are kept whole.
+type rowKeeper struct {
+	keys         plan.Keys
+	values, cell []byte // scratch
+}
+
 const (
 	// maxRelayed bounds the bytes of the keys and texts of one row's items: each may repeat a large column of the row.
 	maxRelayed = 32 << 20
@@ -111,10 +120,15 @@ func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int)
 	if err != nil {
 		panic(fmt.Sprintf("processor: a relay to a stage that reads no stage: %v", err))
 	}
-	cells := to.Cells()
-	r := &Relay{evaluator: k, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: from.PassesNamesTo(k.input),
+	cells, in := to.Cells(), &to.Inputs[e.Input]
+	ops := lists.Map(k.aggregates(), func(a plan.Aggregate) crdt.Op { return a.Op })
+	r := &Relay{evaluator: k, input: in, window: cells.Window.Placer(0), inherits: to.Inherits, from: fromShard, named: from.PassesNamesTo(in),
 		added: newBatches(cells.Schema, shards), withdrawn: newBatches(cells.Schema, shards), evaluation: evaluation{args: make([]crdt.Value, k.width())}}
-	r.timed = to.Over() != nil || k.input.ByEventTime
+	if k.keeps() {
+		r.keeper = &rowKeeper{keys: to.Keys()}
+	}
+	r.peak = to.PeakFilterOf(e.Input)
+	r.timed = to.Over() != nil || in.ByEventTime
 	r.meets = len(to.Inputs) > 1 || to.Over() != nil
 	r.positioner = newPositioner(to, e.Input)
 	r.bySource = to.BySource
@@ -123,17 +137,17 @@ func NewRelay(p *plan.Plan, e plan.Edge, fromShard keyspace.ShardID, shards int)
 		r.lag = e.Lag
 	}
 	r.joins = to.Needs().Pairs
-	r.given.column = k.input.FirstAggregate
+	r.given.column = in.FirstAggregate
 	if w := from.Cells().Window; w.Kind == keyspace.Session {
 		r.gap = w.Size
 	}
-	for _, f := range k.input.Fields {
+	for _, f := range in.Fields {
 		r.fields = append(r.fields, relayFieldOf(from, f))
 	}
 	r.holdsKey = to.NamesHoldKeys()
-	r.byItem = from.TellsEventsOf(k.input.Explode) && !slices.Contains(k.ops, crdt.OpCollect) // a list that is collected again keeps its order
-	r.inverse = to.Sorts || !slices.ContainsFunc(k.ops, func(op crdt.Op) bool { return !op.Spec().Subtracts })
-	for i, op := range k.ops {
+	r.byItem = from.TellsEventsOf(in.Explode) && !slices.Contains(ops, crdt.OpCollect) // a list that is collected again keeps its order
+	r.inverse = to.Sorts || !slices.ContainsFunc(ops, func(op crdt.Op) bool { return !op.Spec().Subtracts })
+	for i, op := range ops {
 		spec := op.Spec()
 		r.ordered = r.ordered || spec.Picks != aggregate.NoRecord || spec.Takes.Ranks()
 		if spec.Takes == aggregate.Number && spec.Subtracts && op != crdt.OpQuantile {
@@ -192,14 +206,14 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 		return
 	}
 	r.load(row)
-	if r.peak != nil && r.rowPeak.surpasses(row, height(r.peak, r.row.Values)) {
+	if r.peak != nil && r.rowPeak.surpasses(row, height(r.peak, r.evaluator.fields())) {
 		return
 	}
 	if r.input.Explode == "" {
 		r.relayOne(row, 0, withdraw)
 		return
 	}
-	list, rank := r.row.Values[0], 0
+	list, rank := r.evaluator.fields()[0], 0
 	if list.Kind() != crdt.KindList {
 		if !list.IsNull() {
 			r.leaveOut(row, withdraw, r.input.Explode+" is no list")
@@ -216,9 +230,9 @@ func (r *Relay) relay(row *rows.Row, withdraw bool) {
 		for i, f := range r.fields {
 			switch f.kind {
 			case listItem:
-				r.row.Values[i] = item
+				r.evaluator.fields()[i] = item
 			case listRank:
-				r.row.Values[i] = crdt.Int(int64(rank))
+				r.evaluator.fields()[i] = crdt.Int(int64(rank))
 			}
 		}
 		r.relayOne(row, rank, withdraw)
@@ -245,7 +259,7 @@ func (r *Relay) load(row *rows.Row) {
 	moved := row.Start != r.start || row.End != r.end
 	r.start, r.end = row.Start, row.End
 	for i, f := range r.fields {
-		switch v := &r.row.Values[i]; {
+		switch v := &r.evaluator.fields()[i]; {
 		case f.kind == keyMember:
 			*v = row.KeyValues[f.index]
 		case f.kind == rowValue:
@@ -267,17 +281,15 @@ func boundOf(ms int64) crdt.Value {
 
 // relayOne evaluates the fields. rank is that of their item, from 1, or 0 without explode.
 func (r *Relay) relayOne(row *rows.Row, rank int, withdraw bool) {
-	r.lists = borrowed.Release(r.lists)
-	r.oversized = false
 	if r.input.ByEvent {
 		r.loadEvent(row, rank)
 	}
-	passes, why := r.element(&r.evaluation)
+	passes, why, oversized := r.evaluator.evaluateFields(&r.evaluation)
 	if passes {
 		why = r.weigh()
 	}
 	switch {
-	case why != "" && (passes || r.oversized):
+	case why != "" && (passes || oversized):
 		r.cut(row, withdraw, why)
 		return
 	case why != "":
@@ -315,7 +327,7 @@ func (r *Relay) loadEvent(row *rows.Row, rank int) {
 		r.event = row.Events[0]
 	}
 	if i := slices.Index(r.fields, relayField{kind: eventOrder}); i >= 0 {
-		r.row.Values[i] = crdt.Text(hex.EncodeToString(r.event.AppendTo(make([]byte, 0, rows.EventSize))))
+		r.evaluator.fields()[i] = crdt.Text(hex.EncodeToString(r.event.AppendTo(make([]byte, 0, rows.EventSize))))
 	}
 }
 
@@ -466,15 +478,16 @@ func (r *Relay) gather(into *batches, shard keyspace.ShardID, identity []byte) {
 		if r.keepsDue || (r.input.ByEvent && !r.joins) {
 			cell.Source = crdt.AppendSource(nil, *r.sources.make(identity))
 		}
-		k.cell = cell.AppendTo(k.cell[:0], k.schema)
+		k.cell = cell.AppendTo(k.cell[:0], into.schema)
 		b.keep(c.slot, k.cell)
 	} else {
-		c.at.Source, c.hash = &relayed, hashOf(xxh3.Hash(c.slot.Key), c.slot.Time, c.slot.Class)
+		c.at.Source = &relayed
+		c.setHash(xxh3.Hash(c.slot.Key))
 		if r.ordered {
 			c.at.Source = r.sources.make(identity)
 		}
 		if r.Mirror != nil && r.Mirror.Follows(c.slot.Time) {
-			r.tellMirror(into, b.schema)
+			r.tellMirror(into, into.schema)
 		}
 		if r.sorter != nil {
 			r.sorter.add(b, *c, func(s crdt.Slot) bool { return r.Wants == nil || r.Wants(shard, s) })

@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
@@ -17,30 +15,29 @@ import (
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
-	"github.com/watershed-db/watershed/processor/times"
 )
 
 // table is an evaluator's extra state for an input with `table: true`. Each of its records is a version of one row: its values, or its delete.
 type table struct {
-	join *plan.Join // nil for a single table
+	lookedUp bool // by a temporal join
 	// Where the envelope's own fields lie in the evaluator's row, behind those of the input.
-	oldKey     []oldField // of Debezium: the key's fields before an update
-	ranked     int        // of another job's rows: the first of rowMembers
-	keys       *keyReader // nil if the record's key tells nothing
-	framedKeys *keyReader // of Debezium's tombstones whose keys name a schema; else nil
+	oldKey []twinField // of Debezium: the key's fields before an update
+	ranked int         // of another job's rows: the first of rowMembers
 
-	ownTimes bool   // see plan.HasOwnTimes
-	class    uint16 // of the source's slots
-	dated    int    // of Debezium, if the time is a column: the first of changeTimes; else 0
+	keys tableKeys
 
-	inKey    []oldField // see withKeyMembers
-	scope    string     // keeps the rows and sweeps of a regional job apart from other regions'; else empty
-	life     int64      // with FollowsRebuilds: the incarnation of the topic, in the bits above an epoch; else 0
-	identity []byte     // of another job's row
+	ownTimes bool // see plan.HasOwnTimes
+	dated    int  // of Debezium, if the time is a column: the first of changeTimes; else 0
 
-	region crdt.RegionID // of the source
-	source []byte        // scratch, for a rows.Revision
+	inKey    []twinField // see withKeyMembers
+	scope    string      // keeps the rows and sweeps of a regional job apart from other regions'; else empty
+	life     int64       // with FollowsRebuilds: the incarnation of the topic, in the bits above an epoch; else 0
+	identity []byte      // of another job's row
+
 }
+
+// twinField is a field of the input, and the slot behind the input's fields where another value of it is read.
+type twinField struct{ field, slot int }
 
 // version is what orders a record among the versions of its row: see rows.VersionCell.
 type version struct {
@@ -63,10 +60,7 @@ const oldKeyRank = -1
 
 // openTable makes the evaluator read the versions of a table.
 func (k *evaluator) openTable(body *plan.Select, source crdt.Source, layout decode.Layout) (err error) {
-	t := &table{join: body.Join, region: source.Region, ownTimes: plan.HasOwnTimes(k.input)}
-	if t.ownTimes {
-		t.class = rows.VersionClass(&source)
-	}
+	t := &table{lookedUp: body.Join != nil && body.Join.Kind == plan.Lookup, ownTimes: plan.HasOwnTimes(k.input)}
 	read := *k.input
 	read.Fields, read.Envelope = slices.Clone(read.Fields), plan.NoEnvelope
 	switch k.input.Envelope {
@@ -75,7 +69,7 @@ func (k *evaluator) openTable(body *plan.Select, source crdt.Source, layout deco
 		for _, i := range k.input.FieldsOfKey() {
 			if f := read.Fields[i]; f.Own == 0 && !f.OfEnvelope() {
 				f.Name = plan.EnvelopePrefix + string(plan.Before) + "." + f.Name
-				t.oldKey, read.Fields = append(t.oldKey, oldField{i, len(read.Fields)}), append(read.Fields, f)
+				t.oldKey, read.Fields = append(t.oldKey, twinField{i, len(read.Fields)}), append(read.Fields, f)
 			}
 		}
 		if t.ownTimes && !datesChanges(k.input) {
@@ -100,7 +94,8 @@ func (k *evaluator) openTable(body *plan.Select, source crdt.Source, layout deco
 		t.inKey, read.Fields = withKeyMembers(k.input, read.Fields)
 	}
 	k.table, k.row = t, decode.NewRow(len(read.Fields))
-	if err := t.openKeys(k.input, layout); err != nil {
+	t.keys, err = newTableKeys(k.input, layout)
+	if err != nil {
 		return err
 	}
 	k.view, err = newView(&read, source, layout)
@@ -188,16 +183,12 @@ func (k *evaluator) nulls(p *expr.Program, failure error, l *evaluation) bool {
 	return true
 }
 
-var errTruncate = errors.New("the source table was truncated, but the job does not apply TRUNCATE, so it still has the old rows. To remove them, send a delete event for each, or replay the job from a new topic")
-
 // seeVersion decodes a record into the evaluator's row, and reports whether it deletes its row.
 func (k *evaluator) seeVersion(r *log.Record, l *evaluation) (deletes bool, err error) {
-	in, keys := k.input, k.table.keys
+	in, keys := k.input, &k.table.keys
 	tombstone := !r.Oversized && (r.Value == nil || in.SpelledTombstones && isTombstone(r.Value))
 	if tombstone {
-		l.written, k.view.op = crdt.Hash{}, ""
-		k.view.blank(r, k.row)
-		if err := k.view.complete(r, k.row, l); err != nil {
+		if err := k.view.seeTombstone(r, k.row, &l.written); err != nil {
 			return false, err
 		}
 	} else if err = k.see(r, l); errors.Is(err, errNoRow) && k.view.op == "t" {
@@ -207,23 +198,13 @@ func (k *evaluator) seeVersion(r *log.Record, l *evaluation) (deletes bool, err 
 	}
 	switch {
 	case in.Envelope == plan.Upsert:
-		return tombstone || k.view.op == "d", keys.read(r.Key, k.row, l)
+		return tombstone || k.view.op == "d", keys.read(r.Key, k.row, &l.written)
 	case !tombstone && in.Envelope == plan.JobRows:
 		return k.seeRank(r, l)
 	case !tombstone:
 		return k.view.op == "d", nil
 	}
-	return true, k.table.readTombstone(r.Key, k.row, l)
-}
-
-// blank fills a row for a record without a value.
-func (v *view) blank(r *log.Record, row *decode.Row) {
-	row.Reset()
-	for i := range v.input.Fields {
-		if f := &v.input.Fields[i]; f.Own != 0 {
-			row.Values[i], row.States[i] = v.own(f, r)
-		}
-	}
+	return true, keys.readTombstone(r.Key, k.row, &l.written)
 }
 
 // versionTime returns a version's own time. It is crdt.MinTime for a delete without a usable one, and where the time is that of a log that
@@ -247,7 +228,7 @@ func (k *evaluator) versionTime(r *log.Record, deletes bool) Decision {
 	case why != "":
 		return Decision{Outcome: crdt.Implausible, Time: et, Reason: why}
 	}
-	k.view.times.setEvent(k.row, et)
+	k.view.setEventTime(k.row, et)
 	return Decision{Outcome: crdt.Counted, Time: et}
 }
 
@@ -329,115 +310,4 @@ func (k *evaluator) deleteOldKey(l *evaluation) {
 		moved := madeRow{key: bytes.Clone(l.key), args: lists.Map(l.args, crdt.Value.Clone)}
 		l.made = &made{exploded: true, rows: []madeRow{{key: old.key, rank: oldKeyRank}, moved}}
 	}
-}
-
-// placeVersion takes a counted version. before is the source's watermark before it. Within its source a version is ranked by
-// the greatest time so far and its offset, so none is late, and a clock that steps back undoes no update.
-func (o *Operator) placeVersion(offset int64, l *evaluation, before int64) {
-	o.slot, o.args, o.rank, o.version = crdt.Slot{Time: rows.VersionsTime, Key: l.key}, l.args, 0, l.version
-	if o.input.Envelope == plan.JobRows {
-		return
-	}
-	o.version.major, o.version.minor = max(l.decision.Time, times.Min), offset
-	if o.input.Clock {
-		o.placeTick(l.decision.Time)
-		return
-	}
-	if o.input.VersionsByTime {
-		return
-	}
-	greatest := int64(times.Min)
-	if before != crdt.MinTime {
-		greatest = min(before, times.Max) + o.input.Bound
-	}
-	// A delete's time that is later than all before it is not that of the row which it deletes.
-	fresh := before != crdt.MinTime && o.version.major > greatest && o.input.Envelope == plan.Upsert
-	o.version.major = max(o.version.major, greatest)
-	if fresh || !o.table.ownTimes {
-		o.version.since = o.version.major
-		o.version.logged = false
-	}
-}
-
-// maxTwice bounds the bytes of a version that is kept twice, since both copies must fit in one Advance.
-const maxTwice = 7 << 20
-
-// postponeLarge makes a version that is too large for an override hold only from that one's time. It returns the doubt for that, or "".
-func (o *Operator) postponeLarge() (doubt string) {
-	v := &o.version
-	if !o.table.looksUp() || v.since >= v.major || (v.deletes && !v.filtered) || sizeOf(o.args)+len(v.patch) <= maxTwice {
-		return ""
-	}
-	v.since = v.major
-	return "a row of more than 7 MiB is out of order, so temporal joins find it only from the latest time in its partition"
-}
-
-// looksUp reports whether the table keeps a version for each time.
-func (t *table) looksUp() bool { return t.join != nil && t.join.Kind == plan.Lookup }
-
-// override moves a kept version of a lookup to the greatest time of its source so far, and reports whether that is later than its own.
-// It is kept there too, lest an earlier version of its row with a later time hide it for good.
-func (o *Operator) override(r *keptRecord) bool {
-	if o.table == nil || !o.table.looksUp() || o.version.since >= o.version.major {
-		return false
-	}
-	r.slot.Key = rows.AppendVersionKey(r.slot.Key[:len(o.slot.Key)], o.version.major)
-	r.slot.Class |= rows.Override
-	return true
-}
-
-// nameVersion returns the slot of a version, and the hash that chooses its shard.
-func (o *Operator) nameVersion() (slot crdt.Slot, hash uint64) {
-	k, join, key := o.keeper, o.table.join, o.slot.Key
-	if o.version.sweeps {
-		return crdt.Slot{Time: rows.SweepsTime, Key: key}, 0
-	}
-	var id []byte
-	if o.input.Envelope == plan.JobRows {
-		key, id = key[:len(key)-record.HashSize], key[len(key)-record.HashSize:]
-	}
-	k.key = append(k.key[:0], key...)
-	class := o.table.class
-	if o.table.looksUp() {
-		k.key = rows.AppendVersionKey(k.key, o.version.since)
-		if o.version.logged {
-			class |= rows.Override
-		}
-	} else {
-		k.key = record.Open(k.key)
-		if join != nil {
-			k.key = record.AppendHead(k.key, o.input.Index, 0)
-		}
-		if id == nil {
-			k.key = record.AppendHash(k.key, key)
-		}
-		k.key = record.Close(append(k.key, id...))
-	}
-	if len(key) == 0 {
-		key = k.keys.ShardKey(k.key)
-	}
-	return crdt.Slot{Time: rows.VersionsTime, Key: k.key, Class: class}, xxh3.Hash(key)
-}
-
-// versionCell returns the cell of a version.
-func (o *Operator) versionCell() []byte {
-	k, deletes := o.keeper, o.version.deletes || o.rank == oldKeyRank
-	c := rows.VersionCell(o.version.major, o.version.minor, deletes, k.values[:0])
-	if o.input.FollowsSweeps && !o.version.sweeps {
-		o.version.Mark(&c)
-	}
-	if t := o.table; o.input.RanksRevisions && o.version.revision != (rows.Revision{}) {
-		t.source = o.version.revision.AppendSource(t.source[:0], t.region)
-		c.Source = t.source
-	}
-	if !deletes || (o.version.filtered && o.rank != oldKeyRank) {
-		c.Values, c.Patch = crdt.AppendValues(c.Values, o.args...), o.version.patch
-	}
-	if o.version.marked && o.rank != oldKeyRank && len(c.Patch) == 0 {
-		c.Patch = filteredMark
-	}
-	k.values = c.Values
-	c.Since = o.version.since
-	k.cell = c.AppendTo(k.cell[:0], k.schema)
-	return k.cell
 }

@@ -16,36 +16,55 @@ import (
 
 // keyReader reads the fields of a table's primary key from the key of a record.
 type keyReader struct {
-	evaluator       // of the key's fields; in JSON then of the same within Kafka Connect's payload
-	fields    []int // the input's, in the same order
+	view   *view // of the key's fields; in JSON then of the same within Kafka Connect's payload
+	row    *decode.Row
+	fields []int // the input's, in the same order
 	// twins has by field the one of the same name in the record's value, or -1. It gets the key's value if the value lacks it.
 	twins  []int
 	record log.Record // whose value is the key
-	seen   evaluation
 }
 
-// openKeys gives a table the readers of its records' keys. Debezium's may be in JSON whatever the format of its values is.
-func (t *table) openKeys(in *plan.Input, layout decode.Layout) (err error) {
+// tableKeys reads the primary key of a table's rows from the keys of its records.
+type tableKeys struct {
+	keys       *keyReader // nil if the record's key tells nothing
+	framedKeys *keyReader // of Debezium's tombstones whose keys name a schema; else nil
+}
+
+// newTableKeys returns a table's readers. Debezium's may be in JSON whatever the format of its values is.
+func newTableKeys(in *plan.Input, layout decode.Layout) (t tableKeys, err error) {
 	encoding := in.KeyEncoding()
 	if in.Envelope == plan.Debezium && encoding != nil {
 		t.framedKeys, err = newKeyReader(in, encoding, layout)
 		if err != nil {
-			return err
+			return t, err
 		}
 		encoding = nil
 	}
 	t.keys, err = newKeyReader(in, encoding, layout)
-	return err
+	return t, err
+}
+
+// readBy makes keys be read by the schema of a note, until it is called with nil. A key is invalid if that schema is.
+func (t *tableKeys) readBy(note []byte) {
+	if t.keys != nil {
+		v := cmp.Or(t.framedKeys, t.keys).view
+		v.readBy(v.notedSchema(note))
+	}
+}
+
+// read puts the fields of an upsert's key into a row, and adds the key's schema to schemas.
+func (t *tableKeys) read(key []byte, to *decode.Row, schemas *crdt.Hash) error {
+	return t.keys.read(key, to, schemas)
 }
 
 // readTombstone reads which row a tombstone of Debezium deletes: compaction may have removed the delete before it. If its key does not
 // tell, it fails with errNoRow.
-func (t *table) readTombstone(key []byte, to *decode.Row, l *evaluation) error {
+func (t *tableKeys) readTombstone(key []byte, to *decode.Row, schemas *crdt.Hash) error {
 	keys := t.keys
 	if _, framed := schema.IDOf(key); t.framedKeys != nil && (framed || t.framedKeys.view.notes.writer != nil) {
 		keys = t.framedKeys
 	}
-	switch err := keys.read(key, to, l); {
+	switch err := keys.read(key, to, schemas); {
 	case errors.Is(err, decode.ErrNotLookedUp):
 		return err
 	case err != nil || keys == nil || !keys.complete(to):
@@ -85,27 +104,28 @@ func (kr *keyReader) open(key, of *plan.Input, layout decode.Layout) (err error)
 			key.Fields = append(key.Fields, f)
 		}
 	}
-	kr.input, kr.row = key, decode.NewRow(len(key.Fields))
+	kr.row = decode.NewRow(len(key.Fields))
 	kr.view, err = newView(key, crdt.Source{}, decode.Layout{Writers: layout.Writers})
 	return err
 }
 
 // read puts the fields of a record's key into a row. kr may be nil.
-func (kr *keyReader) read(key []byte, to *decode.Row, l *evaluation) error {
+func (kr *keyReader) read(key []byte, to *decode.Row, schemas *crdt.Hash) error {
 	if kr == nil || key == nil {
 		return nil
 	}
 	kr.record.Value = key
-	err := kr.see(&kr.record, &kr.seen)
-	if kr.input.Encoding != nil {
-		l.written = l.written.Next(kr.seen.written)
+	var own crdt.Hash
+	err := kr.view.see(&kr.record, kr.row, &own)
+	if kr.view.input.Encoding != nil {
+		*schemas = schemas.Next(own)
 	}
 	if err != nil {
 		return keyError(err)
 	}
 	for i, f := range kr.fields {
 		at := i
-		if kr.row.States[i] == decode.Absent && kr.input.Encoding == nil {
+		if kr.row.States[i] == decode.Absent && kr.view.input.Encoding == nil {
 			at += len(kr.fields)
 		}
 		if kr.row.States[at] != decode.Absent {

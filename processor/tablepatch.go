@@ -75,15 +75,7 @@ func (k *evaluator) findPlaceholders(value []byte) {
 	if op := k.view.op; op == "d" || op == "r" || (!k.patcher.nested && !decode.MayHavePlaceholder(value)) {
 		return
 	}
-	from := k.view.last
-	document, _ := decode.OriginalOf(from.decoder, value) // without one, the decoded texts still tell
-	row := document.Find(from.rowPath...)
-	var columns []string
-	for name, member := range row.Members() {
-		if row.Part(name.Text(), member).IsPlaceholder() {
-			columns = append(columns, name.Text())
-		}
-	}
+	columns := k.view.placeholders(value)
 	for i, f := range k.input.Fields {
 		column, _, _ := strings.Cut(f.Name, ".")
 		if slices.Contains(columns, column) || decode.IsPlaceholderText(k.row.Values[i].Text()) {
@@ -160,9 +152,6 @@ func (k *evaluator) keepFiltered(l *evaluation) {
 	}
 	l.version.filtered = k.checkSize(l.args) == "" && k.addPatch(l) == ""
 }
-
-// filteredMark is the header of a version that Where rejects, if it keeps no values.
-var filteredMark = crdt.EmptyPatchHeader()
 
 func (k *evaluator) valueOrNull(p *expr.Program) crdt.Value {
 	v, err := k.value(p)

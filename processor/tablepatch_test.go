@@ -222,7 +222,7 @@ func TestAConditionOverSeveralColumnsIsComputedAgainOrReported(t *testing.T) {
 }
 
 func TestALargeVersionThatIsOutOfOrderIsKeptOnce(t *testing.T) {
-	large := loggedAt(9000, 1, `{"at":1000,"n":"`+strings.Repeat("x", maxTwice+1)+`"}`)
+	large := loggedAt(9000, 1, `{"at":1000,"n":"`+strings.Repeat("x", 7<<20+1)+`"}`)
 	got := lookedUp(t, format.LargeRows, timedUpserts, rowAt(2, 6000, 0), large)
 	if got = strings.ReplaceAll(got, "x", ""); got != `-----""` {
 		t.Errorf("the lookups give %s", got)

@@ -75,12 +75,3 @@ func boundIn(v crdt.Value) (ms int64, ok bool) {
 	t, err := time.Parse(time.RFC3339, v.Text())
 	return t.UnixMilli(), err == nil
 }
-
-// broadcast adds a sweep to the batches of all shards that lack it.
-func (r Reader) broadcast(offset int64, sweep *keptRecord) {
-	for _, shard := range r.feed.shards.IDs() {
-		if offset >= r.fed.shards[shard].taken.Offset && !r.feed.parked[shard] {
-			r.feed.bytes += sweep.into(r.feed.batches[shard][r.fed.batch])
-		}
-	}
-}

@@ -48,7 +48,7 @@ func (k *evaluator) dateVersion(r *log.Record, v *version, own int64, deletes, r
 			doubt = undatedDelete
 		}
 	}
-	if doubt != "" && k.table.looksUp() {
+	if doubt != "" && k.table.lookedUp {
 		k.row.Doubt(doubt)
 	}
 }

@@ -14,13 +14,6 @@ import (
 
 const timedUpserts = "format: json, envelope: upsert, time: {field: at, unit: ms}, key: [id]"
 
-// loggedAt returns a record of row id with the log's timestamp.
-func loggedAt(timestamp int64, id int, value string) log.Record {
-	r := upsert(fmt.Sprintf(`{"id":%d}`, id), value)
-	r.Timestamp = timestamp
-	return r
-}
-
 func rowAt(id, at, n int) log.Record {
 	return loggedAt(9000, id, fmt.Sprintf(`{"at":%d,"n":%d}`, at, n))
 }

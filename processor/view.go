@@ -20,15 +20,16 @@ import (
 // view fills a row where one decoder is not enough: from a record with a schema, from an envelope, from the elements of an array, from what
 // a record has besides its value, or with one member for two fields. Other inputs have none, and pay nothing for it.
 type view struct {
+	partition int32  // of the next record; that of the source at first
+	op        string // of the envelope of the last record
+
 	input *plan.Input
 	// sides are by whether the envelope lies in Kafka Connect's "payload", and by whether the row before a change is read. The first one always
 	// reads a record first, so that no outcome depends on the record before.
-	sides     [2][2]*side
-	last      *side // that has read the record
-	partition int32
-	times     fieldTimes
-	op        string      // of the envelope
-	was       *decode.Row // see doubtUpdate
+	sides [2][2]*side
+	last  *side // that has read the record
+	times fieldTimes
+	was   *decode.Row // see doubtUpdate
 	// The conversions of the record's fields, and those of an element's.
 	ofRecord, ofItem conversions
 	notes            notes
@@ -50,9 +51,6 @@ type side struct {
 	remark struct{ bySlot, byField *decode.Remark }
 }
 
-// payload is the member in which Kafka Connect puts a record beside its schema.
-const payload = "payload"
-
 // wanted gathers the paths that a decoder reads.
 type wanted [][]string
 
@@ -66,34 +64,21 @@ func (w *wanted) slot(path []string) int {
 }
 
 var (
+	// errOversized is returned for a record that its log has not delivered whole.
 	errOversized = fmt.Errorf("the record is too long: more than %d MiB", decode.MaxRecord>>20)
 	// errNoRow is returned for a valid record that holds no row for the job.
 	errNoRow = errors.New("no row")
+	// errTruncate is why a truncate is invalid where rows would have to go.
+	errTruncate = errors.New("the source table was truncated, but the job does not apply TRUNCATE, so it still has the old rows. To remove them, send a delete event for each, or replay the job from a new topic")
 )
 
-// undecoded returns the outcome of a record that produces no row.
-func (k *evaluator) undecoded(err error) Decision {
-	if errors.Is(err, errNoRow) {
-		return Decision{Outcome: crdt.Filtered, Time: crdt.MinTime}
-	}
-	return Decision{Outcome: crdt.Invalid, Time: crdt.MinTime, Reason: k.because(err), flags: flags{unasked: errors.Is(err, decode.ErrNotLookedUp)}}
-}
-
-// settleSchema records in the point which schema a record was read with, so that comparing points detects a node whose
-// registry differs. It fails, deciding nothing, for a record whose schema is unknown.
-func (o *Operator) settleSchema(offset int64, l *evaluation) error {
-	if l.decision.unasked {
-		return fmt.Errorf("%w: %s: offset %d", decode.ErrNotLookedUp, o.source, offset)
-	}
-	o.point.Answered(l.written)
-	return nil
-}
-
+// needsView reports whether one decoder is not enough for an input.
 func needsView(in *plan.Input) bool {
 	return in.Encoding != nil || in.Envelope != plan.NoEnvelope || in.Explode != "" || in.Reading.FromKey != nil ||
 		slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Own != 0 || sharesDigits(in, f) })
 }
 
+// newView returns the view of the records of a source.
 func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
 	v = &view{input: in, partition: source.Partition, was: decode.NewRow(len(in.Fields))}
 	v.ofRecord, v.ofItem = newConversions(in)
@@ -186,16 +171,6 @@ func (s *side) open(in *plan.Input, layout decode.Layout, paths wanted) (err err
 	return nil
 }
 
-func newBinary(in *plan.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
-	e := in.Encoding
-	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First,
-		Noted: layout.Noted, Exact: in.KeepsDecimals, SignedZeros: in.Reading.As.SignedZeros}
-	if schemas.Writer == nil && !e.Confluent {
-		schemas.Writer = e.Type
-	}
-	return decode.NewBinary(schemas, paths)
-}
-
 // remarked returns what the decoder has remarked about the last record, by the job's fields.
 func (s *side) remarked() *decode.Remark {
 	r := s.row.Remark
@@ -213,10 +188,9 @@ func (s *side) remarked() *decode.Remark {
 	return s.remark.byField
 }
 
-// see decodes a record into the evaluator's row, and notes which schema it was read with.
-func (k *evaluator) see(r *log.Record, l *evaluation) error {
-	v := k.view
-	l.written = (crdt.Hash{})
+// see decodes a record into a row, and sets schemas to the hash of those that it was read with.
+func (v *view) see(r *log.Record, row *decode.Row, schemas *crdt.Hash) error {
+	*schemas = crdt.Hash{}
 	if r.Oversized {
 		return errOversized
 	}
@@ -226,51 +200,57 @@ func (k *evaluator) see(r *log.Record, l *evaluation) error {
 	first := v.sides[0][0]
 	err := v.read(first, r.Value)
 	if b, ok := first.decoder.(*decode.Binary); ok {
-		l.written = crdt.Hash(b.Written())
+		*schemas = crdt.Hash(b.Written())
 	}
 	if err == nil && v.input.Unwraps {
 		err = v.takeWrapperOff(r.Value)
 	}
 	if err == nil && v.input.Envelope != plan.NoEnvelope {
 		if err = v.unwrap(r.Value); v.op == "t" && v.input.Undoes {
-			k.row.Doubt(truncated)
+			row.Doubt(truncated)
 		}
 	}
 	if err != nil {
 		return err
 	}
 	for i, slot := range v.last.slots {
-		k.row.Values[i], k.row.States[i] = crdt.Value{}, decode.Absent
+		row.Values[i], row.States[i] = crdt.Value{}, decode.Absent
 		if slot >= 0 {
-			k.row.Values[i], k.row.States[i] = v.last.row.Values[slot], v.last.row.States[slot]
+			row.Values[i], row.States[i] = v.last.row.Values[slot], v.last.row.States[slot]
 		}
-		if f := &v.input.Fields[i]; f.Own != 0 && k.row.States[i] == decode.Absent {
-			k.row.Values[i], k.row.States[i] = v.own(f, r)
+		if f := &v.input.Fields[i]; f.Own != 0 && row.States[i] == decode.Absent {
+			row.Values[i], row.States[i] = v.own(f, r)
 		}
 	}
 	if v.input.KeepsMicros {
-		v.copyMicros(k.row)
+		v.copyMicros(row)
 	}
-	v.times.fill(k.row)
-	v.written = written{decoder: v.last.decoder, paths: v.last.paths, record: r.Value}
-	v.ofRecord.apply(k.row)
-	if err := v.complete(r, k.row, l); err != nil {
+	v.times.fill(row)
+	v.written.reset(v.last.decoder, v.last.paths, r.Value)
+	v.ofRecord.apply(row)
+	if err := v.complete(r, row, schemas); err != nil {
 		return err
 	}
-	k.row.Remark = v.last.remarked()
-	if k.patcher != nil {
-		k.findPlaceholders(r.Value)
-	}
-	if v.input.Envelope != plan.NoEnvelope {
-		k.doubtChange(r.Value)
-	}
+	row.Remark = v.last.remarked()
 	return nil
+}
+
+// seeTombstone is see for a record without a value.
+func (v *view) seeTombstone(r *log.Record, row *decode.Row, schemas *crdt.Hash) error {
+	*schemas, v.op = crdt.Hash{}, ""
+	row.Reset()
+	for i := range v.input.Fields {
+		if f := &v.input.Fields[i]; f.Own != 0 {
+			row.Values[i], row.States[i] = v.own(f, r)
+		}
+	}
+	return v.complete(r, row, schemas)
 }
 
 // tombstone matches a tombstone in JSON: as console consumers print it, and as Connect's converter writes it with schemas enabled.
 var tombstone = regexp.MustCompile(`^\s*(null|\{\s*("schema"\s*:\s*null\s*,\s*"payload"|"payload"\s*:\s*null\s*,\s*"schema")\s*:\s*null\s*\})\s*$`)
 
-// isTombstone looks only at short values, so that the pattern costs a change event nothing.
+// isTombstone reports whether a value spells a tombstone. It looks only at short ones, so that the pattern costs a change event nothing.
 func isTombstone(value []byte) bool { return len(value) <= 48 && tombstone.Match(value) }
 
 func (v *view) read(s *side, value []byte) error {

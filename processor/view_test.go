@@ -10,48 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 )
-
-var viewed = crdt.Source{Region: "east", Topic: "t", Partition: 3}
-
-// viewer returns the operator of a source with these members, which keeps the first value of an expression.
-func viewer(t *testing.T, members, value string, writers schema.Writers) *Operator {
-	t.Helper()
-	j, err := job.Parse("job", fmt.Appendf(nil, "name: j\nwindow: {tumbling: 1s}\nsources: [{topic: t, max_future: none, aggregates: {v: 'first(%s)'}, %s}]", value, members))
-	if err != nil {
-		t.Fatal(err)
-	}
-	layout := DeclaredLayout(&j.Inputs[0])
-	layout.Writers = writers
-	o, err := NewOperator(j.Plan().First(), viewed, layout, crdt.FirstPoint(viewed, 0))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return o
-}
-
-// seen returns the time of a record and the value of each of its rows, or why it has none.
-func seen(t *testing.T, o *Operator, r log.Record) string {
-	t.Helper()
-	r.Offset = o.point.Offset + 10
-	v, err := o.Judge(&r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if v.Outcome != crdt.Counted {
-		return strings.TrimSpace(v.Outcome.String() + " " + v.Reason)
-	}
-	rows := []madeRow{{args: o.own.args}}
-	if o.own.made != nil {
-		rows = o.own.made.rows
-	}
-	out := fmt.Append(nil, v.Time)
-	for _, row := range rows {
-		out = row.args[0].AppendJSON(append(out, ' '))
-	}
-	return string(out)
-}
 
 func TestExpressionsReadARecordsKeyHeadersAndTimestamp(t *testing.T) {
 	headers := []crdt.Header{{Key: "a.b", Value: []byte("old")}, {Key: "a.b", Value: []byte("new")}, {Key: "raw", Value: []byte{0xff}}}
@@ -89,8 +48,8 @@ func TestExplodeMakesARowOfEachArrayElement(t *testing.T) {
 		}
 	}
 	o = viewer(t, "format: json, explode: tags, time: {field: t, unit: ms}, key: [tags]", "tags", nil)
-	if got := seen(t, o, log.Record{Value: []byte(`{"t":1,"tags":["a",null,2]}`)}); got != `1 "a" null 2` || o.point.Answers != (crdt.Hash{}) {
-		t.Errorf("plain elements: %s, %v", got, o.point)
+	if got := seen(t, o, log.Record{Value: []byte(`{"t":1,"tags":["a",null,2]}`)}); got != `1 "a" null 2` || o.Point().Answers != (crdt.Hash{}) {
+		t.Errorf("plain elements: %s, %v", got, o.Point())
 	}
 }
 
@@ -131,11 +90,11 @@ func TestAPointWaitsForARecordsSchemaAndDependsOnIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := viewer(t, "format: avro, time: $timestamp, key: [a]", "a", oneSchema{s})
-		if _, err := o.Judge(&log.Record{Value: []byte{0, 0, 0, 0, 2, 2, 4}}); !errors.Is(err, decode.ErrNotLookedUp) || o.point != crdt.FirstPoint(viewed, 0) {
-			t.Fatalf("an unknown schema: %v, at %v", err, o.point)
+		if _, err := o.Judge(&log.Record{Value: []byte{0, 0, 0, 0, 2, 2, 4}}); !errors.Is(err, decode.ErrNotLookedUp) || o.Point() != crdt.FirstPoint(viewed, 0) {
+			t.Fatalf("an unknown schema: %v, at %v", err, o.Point())
 		}
 		seen(t, o, log.Record{Value: []byte{0, 0, 0, 0, 1, 2, 4}})
-		points = append(points, o.point)
+		points = append(points, o.Point())
 	}
 	if points[0] == points[1] || points[0].Chain != points[1].Chain {
 		t.Errorf("the points are %v", points)

@@ -9,7 +9,7 @@ import (
 // ahead is how many records' time the processor gets to bring one piece of memory.
 const ahead = 8
 
-// waiting holds what the last records contribute to any of a feed's batches. A record needs its place in the table, then its slot, then maybe
+// waiting holds what the last records contribute to any of several batches. A record needs its place in the table, then its slot, then maybe
 // a cell, and these lie anywhere in memory. So each is prefetched while other records are added.
 type waiting struct {
 	ring [4 * ahead]contribution
@@ -19,12 +19,16 @@ type waiting struct {
 
 func (w *waiting) at(i uint) *contribution { return &w.ring[i%uint(len(w.ring))] }
 
-// next returns the contribution to fill before push.
-func (w *waiting) next() *contribution { return w.at(w.came) }
+// next returns the contribution to fill for a batch, before push.
+func (w *waiting) next(to *Batch) *contribution {
+	c := w.at(w.came)
+	c.batch = to
+	return c
+}
 
 // push takes the next contribution, and may add an earlier one. It returns by how many bytes a batch has grown.
 func (w *waiting) push() (grown int) {
-	c := w.next()
+	c := w.at(w.came)
 	prefetch.Bytes(unsafe.Pointer(&c.batch.table[c.hash>>c.batch.shift]), 8)
 	w.came++
 	if w.came-w.guessed > ahead {

@@ -17,7 +17,7 @@ type watchedField struct {
 	member []string // nil for the field itself
 }
 
-// watchedFields leaves out what comes and goes with the kind of a change, and what the record's key may have instead.
+// watchedFields returns those of an input. It leaves out what comes and goes with the kind of a change, and what the record's key may have instead.
 func watchedFields(in *plan.Input) (all []watchedField) {
 	var add func(w watchedField, n *plan.Nested)
 	add = func(w watchedField, n *plan.Nested) {
@@ -48,6 +48,7 @@ type writer struct {
 	defaults bool
 }
 
+// writtenField is what a writer says about one field.
 type writtenField struct {
 	watchedField
 	missing  bool
@@ -84,7 +85,7 @@ func kindOfType(t *schema.Type) string {
 	return "a number"
 }
 
-// maxWriters bounds the schemas that an evaluator or a FieldStats keeps of an input.
+// maxWriters bounds the schemas that are kept of an input.
 const maxWriters = 64
 
 // writerKey is a schema with the side that reads it, which is nil without a view.
@@ -93,26 +94,28 @@ type writerKey struct {
 	side *side
 }
 
-// writer returns that of the record which was decoded last, or nil if it has no schema.
-func (k *evaluator) writer() *writer {
+// writers caches the writers of one input's records. The zero value is empty.
+type writers struct{ known map[writerKey]*writer }
+
+// last returns the writer of the record that a view has read last, or without a view a decoder. It returns nil if that has no schema.
+func (ws *writers) last(in *plan.Input, v *view, decoder decode.Decoder) *writer {
 	var key writerKey
-	decoder := k.decoder
-	if k.view != nil {
-		key.side, decoder = k.view.last, k.view.last.decoder
-	} else if c, ok := decoder.(*converter); ok {
-		decoder = c.Decoder
+	if v != nil {
+		key.side, decoder = v.last, v.last.decoder
+	} else {
+		decoder = unwrap(decoder)
 	}
 	of := decode.WriterOf(decoder)
 	key.t = of.Type
 	if key.t == nil {
 		return nil
 	}
-	if w := k.writers[key]; w != nil {
+	if w := ws.known[key]; w != nil {
 		return w
 	}
 	w := &writer{id: of.Type.Written(), name: of.Type.Name, defaults: of.Reader != nil}
-	w.fields = lists.Map(watchedFields(k.input), func(f watchedField) writtenField {
-		path := k.input.Path(k.input.Fields[f.field], plan.After)
+	w.fields = lists.Map(watchedFields(in), func(f watchedField) writtenField {
+		path := in.Path(in.Fields[f.field], plan.After)
 		if key.side != nil {
 			path = key.side.paths[f.field]
 		}
@@ -120,19 +123,11 @@ func (k *evaluator) writer() *writer {
 		return writtenField{watchedField: f, missing: missing, kind: kindOfType(t)}
 	})
 	for i, f := range w.fields {
-		w.fields[i].replaced = f.missing && slices.ContainsFunc(w.fields, func(o writtenField) bool { return !o.missing && plan.AreAlternatives(k.input, f.field, o.field) })
+		w.fields[i].replaced = f.missing && slices.ContainsFunc(w.fields, func(o writtenField) bool { return !o.missing && plan.AreAlternatives(in, f.field, o.field) })
 	}
-	if k.writers == nil || len(k.writers) == maxWriters {
-		k.writers = map[writerKey]*writer{}
+	if ws.known == nil || len(ws.known) == maxWriters {
+		ws.known = map[writerKey]*writer{}
 	}
-	k.writers[key] = w
+	ws.known[key] = w
 	return w
-}
-
-// showFields tells an evaluation about the fields of the record that was decoded last.
-func (k *evaluator) showFields(l *evaluation, deletes bool) {
-	l.states, l.deletes = k.row.States[:len(k.input.Fields)], deletes
-	if !deletes && (k.input.Connect || k.input.Encoding != nil) {
-		l.writer = k.writer()
-	}
 }

@@ -242,7 +242,7 @@ func (s *shard) take(records ...record) {
 		if s.check(err); d.Outcome != crdt.Counted {
 			s.t.Fatalf("%+v is %v: %s", r, d.Outcome, d.Reason)
 		}
-		b.Fold(o)
+		o.AddTo(b)
 	}
 	s.slots = append(s.slots, b.Drain()...)
 }

@@ -37,6 +37,7 @@ type Maker struct {
 	input  *job.Input
 	source crdt.Source
 	filter *processor.Filter
+	stats  *processor.FieldStats
 	hasher crdt.Hasher
 	takes  []sheet.Field
 	gives  [][]byte // the name of each field that the function or the select gives, as JSON and with its colon
@@ -73,7 +74,7 @@ func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", in.Topic, err)
 	}
-	m := &Maker{job: j, input: in, source: source, filter: filter}
+	m := &Maker{job: j, input: in, source: source, filter: filter, stats: processor.NewFieldStats(in, nil)}
 	if j.Pipe.Select != nil {
 		m.gives = lists.Map(j.Pipe.Gives, func(g job.RowColumn) []byte { return appendName(nil, g.Name) })
 		return m, nil
@@ -84,12 +85,7 @@ func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 }
 
 // FieldStats returns what the Maker has noticed about the fields of its records. A copy reads none, and has no FieldStats.
-func (m *Maker) FieldStats() *processor.FieldStats {
-	if m.filter == nil {
-		return nil
-	}
-	return m.filter.FieldStats
-}
+func (m *Maker) FieldStats() *processor.FieldStats { return m.stats }
 
 // Calls reports whether the pipe has a function.
 func (m *Maker) Calls() bool { return m.job.Sources()[0].Process != nil }
@@ -110,7 +106,7 @@ func (m *Maker) Look(records []log.Record) *Poll {
 		f := &p.decisions[i]
 		var err error
 		f.outcome, f.kept, err = m.look(&records[i], takes)
-		m.filter.Watch(&records[i], err)
+		m.stats.TakeFiltered(&records[i], m.filter.Result(err))
 		if err != nil {
 			f.outcome, f.reason = crdt.Invalid, err.Error()
 		}

@@ -22,7 +22,7 @@ func (m *Maker) selected(at crdt.Point, records []log.Record, send func([]log.Me
 		r := &records[i]
 		m.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
 		outcome, err := m.add(r)
-		m.filter.Watch(r, err)
+		m.stats.TakeFiltered(r, m.filter.Result(err))
 		if err != nil {
 			invalid, why = i, err.Error()
 			m.out = m.appendInvalid(m.out, r, why)

@@ -172,7 +172,7 @@ func (r *rig) bring(region crdt.RegionID, events ...event) {
 	for _, e := range events {
 		_, err := o.Judge(&log.Record{Offset: o.Point().Offset, Timestamp: log.NoTimestamp, Value: fmt.Appendf(nil, `{"ts":%d,"k":%q,"pad":%d}`, e.time, e.key, e.pad)})
 		r.check(err)
-		b.Fold(o)
+		o.AddTo(b)
 	}
 	a := crdt.Advance{Generation: r.id, Origin: region, Ranges: []crdt.Range{{Source: o.Source(), From: from, To: o.Point()}}, Deltas: b.Drain()}
 	r.all = append(r.all, a.Deltas...)
