@@ -62,7 +62,7 @@ steps:
   - name: edits
     seconds: 300
     packages: [jepsen/internal/edits]
-    paths: [processor/inherit, processor/cutover.go, processor/sqljob, region/internal/ways, region/internal/switching, region/peer/copy.go, region/service]
+    paths: [processor/inherit, processor/batcher/cutover.go, processor/sqljob, region/internal/ways, region/internal/switching, region/peer/copy.go, region/service]
 
   - name: e2e-sql
     seconds: 160

@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 )
 
-// input is what both the floor and `watershed run` read: a file as so many partitions.
-type input struct {
+// dataset is what both the floor and `watershed run` read: a file as so many partitions.
+type dataset struct {
 	name, file               string
 	partitions               int
 	layout, jobs, job, topic string
 }
 
-func (in *input) scan(group bool) []string {
+func (in *dataset) scan(group bool) []string {
 	args := []string{"scan", "--layout", in.layout}
 	if group {
 		args = append(args, "--group")
@@ -26,7 +26,7 @@ func (in *input) scan(group bool) []string {
 	return args
 }
 
-func (in *input) run(stats string) []string {
+func (in *dataset) run(stats string) []string {
 	args := []string{"run", "--job", filepath.Join(in.jobs, in.job), "--stats", stats}
 	for range in.partitions {
 		args = append(args, "--input", in.topic+"="+in.file)
@@ -34,7 +34,7 @@ func (in *input) run(stats string) []string {
 	return args
 }
 
-// contender is one of the programs compared over an input.
+// contender is one of the programs compared over a dataset.
 type contender struct {
 	name      string
 	cpu, wall []float64 // seconds, by round
@@ -54,7 +54,7 @@ func compareRuns(ctx context.Context, args []string) error {
 	if *watershed == "" || *rounds < 1 {
 		return fmt.Errorf("--watershed and a positive --rounds are needed")
 	}
-	for _, in := range []input{
+	for _, in := range []dataset{
 		{"wiki edits, gzip", *wiki, 1, "wiki", *jobs, "wiki.yaml", "edits"},
 		{"wiki edits, unpacked, as 20 partitions", *wikiPlain, 20, "wiki", *jobs, "wiki.yaml", "edits"},
 		{"rides, JSON", *ridesJSON, 1, "rides", *jobs, "rides.yaml", "rides"},
@@ -70,7 +70,7 @@ func compareRuns(ctx context.Context, args []string) error {
 	return nil
 }
 
-func compare(ctx context.Context, watershed string, in input, rounds int) error {
+func compare(ctx context.Context, watershed string, in dataset, rounds int) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err

@@ -15,15 +15,17 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
+	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
 // way is the way of a record without Kafka and Raft: a worker's feed, and the replicas of its shards, all in one process. What else runs
 // on a machine hardly changes its processor time.
 type way struct {
-	feed     *processor.Batcher
+	feed     *batcher.Batcher
 	source   crdt.Source
 	replicas [][]*shard.Machine // by shard
 	index    uint64
@@ -103,7 +105,7 @@ func spent(who int) time.Duration {
 func (w *way) open(j *job.Job, text []byte, dir string, shards, replicas int) error {
 	fatal := func(err error) { panic(err) }
 	id, first := crdt.GenerationID{1}, crdt.FirstPoint(w.source, 0)
-	w.feed = processor.NewBatcher(j.Plan(), id, "a", shards)
+	w.feed = batcher.New(j.Plan(), id, "a", shards)
 	points := make([]crdt.Point, shards)
 	for s := range shards {
 		points[s] = first
@@ -126,7 +128,7 @@ func (w *way) open(j *job.Job, text []byte, dir string, shards, replicas int) er
 		w.replicas = append(w.replicas, all)
 	}
 	w.index = 3
-	_, err := w.feed.Add(w.source, processor.DeclaredLayout(&j.Sources()[0]), points)
+	_, err := w.feed.Add(w.source, input.DeclaredLayout(&j.Sources()[0]), points)
 	return err
 }
 
@@ -148,7 +150,7 @@ func (w *way) take(values [][]byte) error {
 		if len(records) < cap(records) && i+1 < len(values) {
 			continue
 		}
-		if err := r.ReadAll(records, func(*log.Record, processor.Decision) {}); err != nil {
+		if err := r.ReadAll(records, func(*log.Record, outcome.Decision) {}); err != nil {
 			return err
 		}
 		records = records[:0]

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -91,13 +91,13 @@ func (c *memoryConsumer) Close() {}
 type handWorker struct {
 	*feed
 	log     *memoryLog
-	cells   *processor.Batcher
+	cells   *batcher.Batcher
 	sources []crdt.Source // the log, for each input of the job
 }
 
 func newHandWorker(c *cluster, id []byte, m *memoryLog) *handWorker {
 	w := &handWorker{feed: c.feed(id, 0), log: m}
-	w.cells = processor.NewBatcher(m.job, w.id, w.source.Region, 2)
+	w.cells = batcher.New(m.job, w.id, w.source.Region, 2)
 	for input := range m.job.Sources() {
 		source := w.source
 		source.Input = uint16(input)

@@ -60,16 +60,30 @@ var may = map[string][]string{
 	"log/internal/logtest": {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"internal/sinks", "processor/inherit", "processor/rowheader", "processor/sourcemap", "processor/rows", "processor/record", "processor/times", "processor/decimal", "processor/expr", "internal/recordformat", "processor/plan", "internal/schema", "crdt", "crdt/wire", "keyspace", "log", "processor/decode", "processor/sheet", "internal/zone", "internal/strict"},
+	// From records to cells, from the bottom, as in processor/DESIGN.md.
+	"processor":                     {"crdt", "internal/schema", "log", "processor/plan", "processor/sheet"},
+	"processor/outcome":             {"crdt", "log", "processor/expr"},
+	"processor/money":               {"crdt", "processor/expr", "processor/plan"},
+	"processor/input":               {"crdt", "internal/zone", "processor/plan", "processor/times", "internal/recordformat", "processor/decode"},
+	"processor/internal/column":     {"crdt", "internal/recordformat", "processor/decimal", "processor/decode", "processor/input", "processor/plan", "processor/sourcemap", "processor/expr", "processor/times"},
+	"processor/internal/view":       {"crdt", "internal/recordformat", "processor/decode", "processor/expr", "processor/input", "processor/plan", "processor/times", "log", "processor/internal/column", "internal/schema"},
+	"processor/internal/evaluator":  {"crdt", "processor/decode", "processor/outcome", "processor/sheet", "processor/expr", "processor/plan", "log", "processor/internal/column", "processor/internal/view", "processor/record", "internal/recordformat", "processor/rowheader", "keyspace", "processor/input", "processor/times", "processor", "processor/rows", "internal/sinks"},
+	"processor/internal/fieldstats": {"crdt", "processor/decode", "processor/internal/evaluator", "processor/internal/view", "processor/outcome", "processor/plan", "log", "internal/strict", "processor/input"},
+	"processor/batch":               {"crdt", "processor/record"},
+	"processor/operator":            {"crdt", "processor/batch", "processor/internal/evaluator", "processor/plan", "internal/zone", "keyspace", "log", "processor/decode", "processor/internal/fieldstats", "processor/money", "processor/outcome", "processor/record", "internal/schema", "processor/rows", "processor/times"},
+	"processor/batcher":             {"crdt", "keyspace", "processor/batch", "processor/decode", "processor/internal/evaluator", "processor/operator", "processor/plan", "log", "processor/inherit", "processor/input", "processor/outcome", "processor/rows", "processor/internal/fieldstats"},
+	"processor/relay":               {"crdt", "keyspace", "processor/batch", "processor/internal/evaluator", "processor/rows", "processor/plan", "processor/record", "processor/decode", "processor/times", "crdt/wire"},
+	"processor/internal/enginetest": {"crdt", "log", "processor/batcher", "processor/decode", "processor/internal/evaluator", "processor/sheet", "processor/job", "processor/operator", "internal/schema", "keyspace", "processor/encode", "processor/input", "processor/outcome", "processor/rows"},
+
 	"processor/fold":    {"processor/rows", "processor/plan", "crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
 	"processor/job":     {"processor/sourcemap", "processor/times", "processor/rows", "processor/plan", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema", "crdt", "keyspace", "internal/zone", "internal/strict"},
 	"processor/decode":  {"internal/recordformat", "processor/decimal", "internal/strict", "processor/times", "internal/schema", "crdt"},
 	"processor/times":   {"crdt"},
 	"internal/zone":     {},
-	"processor/pipe":    {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
-	"processor/bounded": {"processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
-	"processor/worker":  {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
+	"processor/pipe":    {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet", "processor/internal/evaluator", "processor/internal/fieldstats"},
+	"processor/bounded": {"processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay"},
+	"processor/worker":  {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet", "processor/batcher", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/outcome", "processor/input"},
 	"processor/emit":    {"processor/deadletter", "processor/rowheader", "crdt/wire", "processor/rows", "processor/plan", "processor/record", "processor/times", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 
 	"internal/schema":   {},
@@ -92,7 +106,7 @@ var may = map[string][]string{
 	"region/folding":                {"processor/meter", "processor/plan", "region/internal/supervisor", "internal/sinks", "region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard"},
 	"region/internal/layout":        {"internal/sinks", "processor/emit", "processor/job", "processor/plan", "processor/sourcemap", "processor/sqljob"},
 	"region/internal/sharing":       {"processor/plan", "internal/sinks", "crdt", "keyspace", "processor/job", "region/internal/state/registry", "region/shard"},
-	"region/internal/feeding":       {"processor/meter", "processor/rows", "region/internal/supervisor", "processor/plan", "crdt", "keyspace", "processor", "processor/job", "region/internal/backlog", "region/internal/beat", "region/internal/stall", "region/internal/state/outbox", "region/shard"},
+	"region/internal/feeding":       {"processor/meter", "processor/rows", "region/internal/supervisor", "processor/plan", "crdt", "keyspace", "processor/job", "region/internal/backlog", "region/internal/beat", "region/internal/stall", "region/internal/state/outbox", "region/shard", "processor/relay"},
 	"region/internal/supervisor":    {},
 	"region/internal/repair":        {"crdt", "crdt/wire", "internal/sinks", "keyspace", "processor/emit", "processor/job"},
 	"region/internal/border":        {"proto"},
@@ -122,9 +136,9 @@ var may = map[string][]string{
 	"region/internal/registrar": {"crdt", "failover/ownedtable", "failover/election", "region/group", "region/owner", "region/shard",
 		"region/internal/state/registry", "region/internal/state/registrylog"},
 	"region/internal/totals": {"crdt", "processor/rows"},
-	"region/shard": {"processor/inherit", "processor/meter", "region/internal/totals", "processor", "processor/record", "processor/plan", "processor/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
+	"region/shard": {"processor/inherit", "processor/meter", "region/internal/totals", "processor/record", "processor/plan", "processor/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
 		"region/internal/state/foldlog", "region/internal/state/ownedlog", "region/internal/state/outbox", "region/internal/state/registry", "region/internal/state/registrylog",
-		"region/internal/state/tables", "region/internal/state/members", "region/internal/state/seals", "region/internal/state/verdict"},
+		"region/internal/state/tables", "region/internal/state/members", "region/internal/state/seals", "region/internal/state/verdict", "processor/relay"},
 	"region/internal/state/members":  {"crdt", "crdt/wire", "keyspace", "region/internal/state/registry"},
 	"region/internal/state/seals":    {"crdt", "crdt/wire", "keyspace", "region/internal/state/registry"},
 	"region/internal/state/verdict":  {"crdt", "region/internal/state/registry"},
@@ -138,7 +152,7 @@ var may = map[string][]string{
 	"region/peer/peertest":           {"processor/plan", "crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/internal/state/registry", "region/router", "region/shard"},
 	"region/metrics": {"internal/compression", "crdt", "failover/election", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard",
 		"region/internal/state/tables", "region/group", "region/internal/demand"},
-	"region/trace":    {"crdt", "internal/redial", "log", "processor"},
+	"region/trace":    {"crdt", "internal/redial", "log", "processor/outcome"},
 	"region/upkeep":   {"processor/plan", "crdt", "crdt/table", "region/peer", "region/internal/state/outbox", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/emission": {"processor/meter", "region/internal/state/registry", "processor/rows", "region/internal/repair", "region/internal/supervisor", "internal/sinks", "processor/plan", "region/internal/backlog", "region/internal/beat", "region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},
 	"region/coordinator": {"region/internal/overload", "processor/inherit", "internal/sinks", "region/internal/switching", "internal/strict", "region/internal/sharing", "processor/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
@@ -225,7 +239,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/dev":      {"cmd/watershed/internal/replays", "proto/client", "processor/sqljob", "processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},
 	"cmd/watershed/internal/setup":    {"crdt", "internal/sinks", "internal/objects", "internal/secure", "internal/strict", "region/access", "region/config"},
 	"cmd/watershed/internal/consume":  {"crdt", "processor/output", "internal/schema", "log", "processor/catalog", "processor/decode"},
-	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor", "processor/decode", "processor/job", "processor/sql"},
+	"cmd/watershed/internal/draft":    {"crdt", "internal/strict", "processor/times", "log", "processor/decode", "processor/job", "processor/sql", "processor/money"},
 	"cmd/watershed/internal/rowdiff":  {"processor/output", "crdt", "processor/apivalue", "keyspace", "processor/job", "proto", "proto/client"},
 	"processor/sqljob":                {"internal/sinks", "processor/expr", "processor/sql/translation", "crdt", "processor/sql/bind", "processor/sql/dialect", "processor/sql/meaning", "internal/recordformat", "internal/zone", "processor/sourcemap", "processor/sql", "processor/sql/scalar", "internal/strict", "processor/job", "processor/plan"},
 	"processor/sql/dialect":           {"processor/sql/translation", "processor/sql/bind", "internal/sinks", "internal/recordformat", "internal/strict", "internal/zone", "processor/sql", "processor/sql/meaning", "processor/sql/scalar"},
@@ -331,7 +345,7 @@ var may = map[string][]string{
 	"examples/processors": {"processor/sdk/go"},
 	"jepsen/nexmark":      {},
 	"bench/peers":         {"jepsen/nexmark", "jepsen/child", "jepsen/flink"},
-	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey"},
+	"bench":               {"jepsen/nexmark", "bench/peers", "internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen/kafka", "jepsen/port", "jepsen/postgres", "jepsen/s3", "jepsen/valkey", "processor/batcher", "processor/input", "processor/outcome"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
@@ -494,7 +508,9 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestPurePackagesReadNoClock(t *testing.T) {
-	pure := []string{"processor/guarantee", "region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "processor", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
+	pure := []string{"processor/guarantee", "region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "processor",
+		"processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
+		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

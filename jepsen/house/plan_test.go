@@ -30,12 +30,12 @@ func TestPlansKnowNoYAML(t *testing.T) {
 
 // dispatches lists the files that may look at the type of a body, each with what it chooses.
 var dispatches = map[string]string{
-	"processor/worker/feeder.go": "what reads the sources",
-	"processor/evaluator.go":     "what a record gives to its cell",
-	"processor/rows/join.go":     "the kind of a join",
-	"processor/rows/seam.go":     "the slices of a join",
-	"processor/jobview/stage.go": "the words for a stage",
-	"processor/rows/json.go":     "the form of a row",
+	"processor/worker/feeder.go":                "what reads the sources",
+	"processor/internal/evaluator/evaluator.go": "what a record gives to its cell",
+	"processor/rows/join.go":                    "the kind of a join",
+	"processor/rows/seam.go":                    "the slices of a join",
+	"processor/jobview/stage.go":                "the words for a stage",
+	"processor/rows/json.go":                    "the form of a row",
 }
 
 func TestCodeAsksWhatABodyNeedsAndNotItsKind(t *testing.T) {
@@ -73,6 +73,7 @@ func selects(x ast.Expr, names ...string) bool {
 // jobHolders are the places that may hold a job.Job: what parses files or serves users' programs, and what runs outside of a node.
 var jobHolders = []string{
 	"processor/job/", "processor/sqljob/", "processor/bounded/", "processor/fold/public.go", "processor/emit/emittest/",
+	"processor/internal/enginetest/",
 }
 
 func TestANodeHoldsPlansAndNoJobs(t *testing.T) {

@@ -14,8 +14,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
+	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 const benchJob = `name: rides
@@ -88,11 +90,11 @@ func (w *world) fill() {
 func readAsAJob(b *testing.B, from log.Readable) (took time.Duration, points [benchPartitions]crdt.Point) {
 	j, err := job.Parse("rides", []byte(benchJob))
 	must(b, err)
-	feed := processor.NewBatcher(j.Plan(), crdt.GenerationID{}, "east", 1)
+	feed := batcher.New(j.Plan(), crdt.GenerationID{}, "east", 1)
 	source := func(i int32) crdt.Source { return crdt.Source{Region: "east", Topic: "rides", Partition: i} }
 	var positions []log.Position
 	for i := range int32(benchPartitions) {
-		_, err := feed.Add(source(i), processor.DeclaredLayout(&j.Inputs[0]), []crdt.Point{crdt.FirstPoint(source(i), 0)})
+		_, err := feed.Add(source(i), input.DeclaredLayout(&j.Inputs[0]), []crdt.Point{crdt.FirstPoint(source(i), 0)})
 		must(b, err)
 		positions = append(positions, log.Position{Partition: log.Partition{Topic: "rides", Index: i}})
 	}
@@ -107,7 +109,7 @@ func readAsAJob(b *testing.B, from log.Readable) (took time.Duration, points [be
 		for _, batch := range batches {
 			reader, err := feed.Reader(source(batch.Index))
 			must(b, errors.Join(err, batch.Err))
-			must(b, reader.ReadAll(batch.Records, func(_ *log.Record, d processor.Decision) {
+			must(b, reader.ReadAll(batch.Records, func(_ *log.Record, d outcome.Decision) {
 				if counted++; d.Outcome != crdt.Counted {
 					b.Fatal(d)
 				}

@@ -10,17 +10,17 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/times"
 )
 
 // advice says what would include the record that was left out last, if its cause shows that.
-func (a *diagnostics) advice(v processor.Decision, record []byte) string {
+func (a *diagnostics) advice(v outcome.Decision, record []byte) string {
 	switch {
-	case v.Reason == processor.TooEarly:
+	case v.Reason == outcome.TooEarly:
 		return "a longer max_past, or a --record-time nearer to the events"
 	case v.Outcome == crdt.Implausible:
 		return a.say("max_future: none") + ", or a --record-time that is not before the events"
@@ -33,7 +33,7 @@ func (a *diagnostics) advice(v processor.Decision, record []byte) string {
 	csv := a.input.Format == job.CSV
 	cast := a.input.SourceMap.Either("float(x)", "CAST(x AS DOUBLE)") + ", where the text spells a number"
 	switch e := a.fieldStats.Cause.(type) {
-	case *processor.TimeError:
+	case *outcome.TimeError:
 		return a.timeAdvice(e)
 	case *expr.ArgumentError:
 		if csv && e.Value.Kind() == crdt.KindRaw {
@@ -109,7 +109,7 @@ var layouts = []string{"02/01/2006", "01/02/2006", "2/1/2006", "1/2/2006", "02.0
 var clocks = []string{"", " 15:04", " 15:04:05", "T15:04:05", " 3:04 PM", " 3:04:05 PM", ", 15:04", ", 3:04 PM", " 15:04:05 -0700", ", 3:04:05 PM"}
 
 // timeAdvice names the layouts or units that can read a value.
-func (a *diagnostics) timeAdvice(e *processor.TimeError) string {
+func (a *diagnostics) timeAdvice(e *outcome.TimeError) string {
 	if e.Value.IsNull() && e.Field == "$timestamp" {
 		return "--record-time: a file's records have no timestamp"
 	}

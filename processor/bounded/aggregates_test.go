@@ -30,9 +30,9 @@ func rowsOfOrders(t *testing.T, source, rest string) (string, Stats) {
 	}
 	cfg := config(t, records)
 	cfg.Job = parse(t, fmt.Sprintf("{name: a, sources: [{topic: rides, format: json, time: {field: ts, unit: ms}, out_of_orderness: 1m, %s}], %s}", source, rest))
-	rows, stats := outcome(t, cfg)
+	rows, stats := resultOf(t, cfg)
 	for _, cfg.FlushRecords = range []int{1, 2, 4} {
-		if got, _ := outcome(t, cfg); got != rows {
+		if got, _ := resultOf(t, cfg); got != rows {
 			t.Errorf("%s: batches of %d give %s, and one batch %s", source, cfg.FlushRecords, got, rows)
 		}
 	}
@@ -111,7 +111,7 @@ func TestRankingsGoByTheOrderOfAFunctionsRows(t *testing.T) {
 	cfg := config(t, [][]byte{[]byte(`{"ts":1,"who":"ann"}`), []byte(`{"ts":5,"who":"bob"}`)})
 	cfg.Functions, cfg.Job = twice{}, parse(t, `{name: a, window: {global: true}, sources: [{topic: rides, format: json, time: {field: ts, unit: ms},
 		process: {call: numbers.twice, version: 1, takes: {ts: int}, gives: {n: int}}, aggregates: {a: 'collect(row(who, n), 3)', b: 'argmax(who, n)'}}]}`)
-	if got, _ := outcome(t, cfg); !strings.Contains(got, `"a":[["ann",1],["ann",0],["bob",5]],"b":5,`) {
+	if got, _ := resultOf(t, cfg); !strings.Contains(got, `"a":[["ann",1],["ann",0],["bob",5]],"b":5,`) {
 		t.Errorf("the row is %s", got)
 	}
 }

@@ -5,7 +5,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
+	"github.com/watershed-db/watershed/processor/input"
 	plans "github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -19,8 +20,8 @@ func (r *Run) readClock() error {
 			continue
 		}
 		source := crdt.Source{Input: uint16(i), Region: DefaultRegion, Topic: plans.ClockTopic}
-		feed := processor.NewBatcher(r.cfg.Job.Plan(), crdt.GenerationID{}, source.Region, 1)
-		if _, err := feed.Add(source, processor.DeclaredLayout(&r.sources[i]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
+		feed := batcher.New(r.cfg.Job.Plan(), crdt.GenerationID{}, source.Region, 1)
+		if _, err := feed.Add(source, input.DeclaredLayout(&r.sources[i]), []crdt.Point{crdt.FirstPoint(source, 0)}); err != nil {
 			return err
 		}
 		tick := log.Record{Key: []byte(source.Region), Value: plans.Tick(r.cfg.RecordTime), Timestamp: r.cfg.RecordTime}

@@ -65,7 +65,7 @@ func TestDecimalsAreExactFromTheRecordToTheRow(t *testing.T) {
 	cfg := config(t, files...)
 	cfg.Job = parse(t, ordersJob)
 	for _, cfg.FlushRecords = range []int{0, 1, 7, 100} {
-		out, stats := outcome(t, cfg)
+		out, stats := resultOf(t, cfg)
 		if got := strings.Split(strings.TrimSpace(out), "\n"); !slices.EqualFunc(got, want, strings.Contains) || stats.Invalid != 2 {
 			t.Fatalf("batches of %d: %d invalid, and the rows\n%s\nwant\n%s", cfg.FlushRecords, stats.Invalid, out, strings.Join(want, "\n"))
 		}

@@ -10,8 +10,9 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/fieldstats"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 // LeftOut counts events that are missing from the rows for one reason. Filtered events don't count: the job asks for that.
@@ -56,13 +57,13 @@ type diagnostics struct {
 	input      *job.Input
 	file       string
 	left       []*LeftOut
-	fieldStats *processor.FieldStats
+	fieldStats *fieldstats.Stats
 	counts     struct{ timed uint64 }
 	latest     int64 // event time
 	behind     int64 // how far the latest late event is behind the latest event before it
 	mixed      []string
 	doubts     []doubtCount
-	nulled     bool     // see processor.Decision
+	nulled     bool     // see outcome.Decision
 	last       struct { // what was left out last, and the index of its reason in left: consecutive events often share one
 		outcome crdt.Outcome
 		reason  string
@@ -70,12 +71,12 @@ type diagnostics struct {
 	}
 }
 
-func newDiagnostics(in *job.Input, name string, fieldStats *processor.FieldStats) *diagnostics {
+func newDiagnostics(in *job.Input, name string, fieldStats *fieldstats.Stats) *diagnostics {
 	return &diagnostics{input: in, file: name, fieldStats: fieldStats, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
 }
 
 // take records the decision about a record. It calls lines only when it reports the place.
-func (a *diagnostics) take(rec *log.Record, v processor.Decision, lines func() file.Lines) {
+func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() file.Lines) {
 	if v.Time != crdt.MinTime {
 		a.counts.timed++
 		if v.Outcome == crdt.Late {

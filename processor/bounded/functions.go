@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -22,7 +23,7 @@ func checkFunctions(cfg *Config) error {
 }
 
 // evaluate looks at the chunk's records for one reader, and asks the function of its source.
-func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *partitionFolder, reader int, s *processor.PreEvaluator) error {
+func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *partitionFolder, reader int, s *evaluator.PreEvaluator) error {
 	if err := t.lookUp(ctx, &t.run.sources[t.part.sources[reader].Input], l.records); err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func TestTheTimeFieldIsATimeBehindAFunctionToo(t *testing.T) {
 	cfg := config(t, [][]byte{[]byte(`{"ts":7000,"n":2}`)})
 	cfg.Job = parse(t, strings.NewReplacer("topic: numbers", "topic: rides", "[half]", "{half: half, s: second(ts)}").Replace(evenJob))
 	cfg.Functions = even{deadly: -1}
-	if rows, _ := outcome(t, cfg); !strings.Contains(rows, `{"half":1,"s":7}`) {
+	if rows, _ := resultOf(t, cfg); !strings.Contains(rows, `{"half":1,"s":7}`) {
 		t.Error(rows)
 	}
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/bounded/internal/spill"
 	"github.com/watershed-db/watershed/processor/job"
 	plans "github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/relay"
 )
 
 // graph takes the rows of each stage to those that read it, one stage after the other.
@@ -121,8 +121,8 @@ func (g *graph) relay(ctx context.Context, number int, slots job.Stream) error {
 	return drain()
 }
 
-func (g *graph) newRelay(e plans.Edge) *processor.Relay {
-	relay := processor.NewRelay(g.plan, e, 0, 1)
+func (g *graph) newRelay(e plans.Edge) *relay.Relay {
+	relay := relay.New(g.plan, e, 0, 1)
 	relay.MaxSession = g.plan.MaxSession
 	relay.OnlyAdds()
 	relay.LeftOut = func(row *job.Row, why string) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
 )
 
 // chunk is a stretch of a file's records.
@@ -18,9 +18,9 @@ type chunk struct {
 	number    int // in its file
 	records   []log.Record
 	lines     []file.Lines
-	bytes     []byte                // of the records
-	evaluated []processor.Evaluated // by reader
-	err       error                 // why the records can't be looked at, or the file's error after them
+	bytes     []byte              // of the records
+	evaluated []evaluator.Results // by reader
+	err       error               // why the records can't be looked at, or the file's error after them
 }
 
 // chunkSize bounds a chunk.
@@ -133,7 +133,7 @@ var errEnd = errors.New("end of the input file")
 
 // work is one goroutine of the pool.
 func (c *readerPool) work(ctx context.Context) {
-	var preEvaluators []*processor.PreEvaluator
+	var preEvaluators []*evaluator.PreEvaluator
 	for l := c.next(ctx, true); l != nil; l = c.next(ctx, false) {
 		var err error
 		if preEvaluators == nil {
@@ -150,7 +150,7 @@ func (c *readerPool) work(ctx context.Context) {
 }
 
 // pre-evaluators returns a PreEvaluator for each reader.
-func (c *readerPool) preEvaluators() (all []*processor.PreEvaluator, err error) {
+func (c *readerPool) preEvaluators() (all []*evaluator.PreEvaluator, err error) {
 	for _, r := range c.readers {
 		s, err := r.PreEvaluator()
 		if err != nil {
@@ -167,7 +167,7 @@ func (c *readerPool) preEvaluators() (all []*processor.PreEvaluator, err error) 
 // next reads a chunk, and returns nil when there is no more to do. A goroutine's first call adds its share of chunks.
 func (c *readerPool) next(ctx context.Context, first bool) (l *chunk) {
 	for i := 0; first && i < chunksEach; i++ {
-		c.free <- &chunk{evaluated: make([]processor.Evaluated, len(c.readers))}
+		c.free <- &chunk{evaluated: make([]evaluator.Results, len(c.readers))}
 	}
 	select {
 	case l = <-c.free:

@@ -20,7 +20,10 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/input"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/job"
 	plans "github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -87,7 +90,7 @@ func openWithin(in Input, sources []*job.Input, window int) (File, error) {
 	o := new(openFile)
 	options := file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord, MaxWindow: window}
 	if sources[0].Format == job.CSV {
-		known := processor.KnownOfFile(sources)
+		known := input.KnownOfFile(sources)
 		var err error
 		options.Encoding, err = decode.Encoding(known.Dialect.Encoding)
 		if err != nil {
@@ -325,7 +328,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 			err = e
 		}
 	}()
-	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: processor.NewBatcher(r.cfg.Job.Plan(), crdt.GenerationID{}, p.Region, 1)}
+	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: batcher.New(r.cfg.Job.Plan(), crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
 		if err := t.add(source, shape); err != nil {
@@ -353,8 +356,8 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 type partitionFolder struct {
 	run     *Run
 	part    *part
-	feed    *processor.Batcher
-	readers []processor.Reader
+	feed    *batcher.Batcher
+	readers []batcher.Reader
 	writer  *schema.Type // of all records, if their file specifies it
 	pending int          // records since the last flush
 }
@@ -364,7 +367,7 @@ func (t *partitionFolder) add(source crdt.Source, shape *decode.Shape) error {
 	layout := decode.Layout{Writer: t.writer, Writers: t.run.cfg.Catalogs.Of(source.Region)}
 	if shape != nil {
 		var err error
-		if layout, err = shape.As(processor.DeclaredLayout(in).Columns); err != nil {
+		if layout, err = shape.As(input.DeclaredLayout(in).Columns); err != nil {
 			return err
 		}
 	}
@@ -381,7 +384,7 @@ func (t *partitionFolder) add(source crdt.Source, shape *decode.Shape) error {
 }
 
 // take folds records, and flushes as often as the bounds require. looked holds the records' decoded fields for each reader.
-func (t *partitionFolder) take(records []log.Record, lines []file.Lines, evaluated []processor.Evaluated) error {
+func (t *partitionFolder) take(records []log.Record, lines []file.Lines, evaluated []evaluator.Results) error {
 	cfg := &t.run.cfg
 	for i := range records {
 		rec := &records[i]

@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -97,7 +97,7 @@ func rideLines(n, seed int) [][]byte {
 	return out
 }
 
-func outcome(t testing.TB, cfg Config) (string, Stats) {
+func resultOf(t testing.TB, cfg Config) (string, Stats) {
 	t.Helper()
 	r, err := New(cfg)
 	if err != nil {
@@ -136,14 +136,14 @@ func config(t testing.TB, parts ...[][]byte) Config {
 // The rows depend only on the job and the files, not on the batch size or on the order in which goroutines run.
 func TestBatchesDoNotShow(t *testing.T) {
 	cfg := config(t, rideLines(900, 1), rideLines(400, 2), rideLines(10, 3), nil)
-	want, stats := outcome(t, cfg)
+	want, stats := resultOf(t, cfg)
 	if stats.Events != 2*1310 || !strings.Contains(want, `"last_fare"`) {
 		t.Fatalf("%+v, %s", stats, want)
 	}
 	for _, c := range []Config{{FlushRecords: 1}, {FlushRecords: 7}, {FlushRecords: 10_000}, {FlushBytes: 1}, {FlushBytes: 5000}} {
 		cfg.FlushRecords, cfg.FlushBytes = c.FlushRecords, c.FlushBytes
 		for range 2 {
-			if got, s := outcome(t, cfg); got != want || s != stats {
+			if got, s := resultOf(t, cfg); got != want || s != stats {
 				t.Errorf("batches of %d records, %d bytes: other rows or counts", c.FlushRecords, c.FlushBytes)
 			}
 		}
@@ -204,7 +204,7 @@ window: {global: true}
 	}
 	for header, want := range map[string]error{"at,n": nil, "n,at": nil, "x,at,n": nil, "at,x": decode.ErrColumns, "at,\"n": decode.ErrMalformed} {
 		cfg.Open = func(_ Input, in []*job.Input) (File, error) {
-			shape, err := decode.Recognize([]byte(header), processor.KnownOfFile(in))
+			shape, err := decode.Recognize([]byte(header), input.KnownOfFile(in))
 			if err != nil {
 				return nil, fmt.Errorf("f.csv: %w", err)
 			}
@@ -263,7 +263,7 @@ func BenchmarkRun(b *testing.B) {
 	start := cpu(b)
 	n := 0
 	for b.Loop() {
-		outcome(b, cfg)
+		resultOf(b, cfg)
 		n++
 	}
 	b.ReportMetric(float64(cpu(b)-start)/float64(n*len(parts)), "cpu-ns/record")

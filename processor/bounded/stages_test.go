@@ -119,7 +119,7 @@ func TestEveryStageOfALookupAndItsRankingHasItsRowsAtAnyBatchSize(t *testing.T) 
 				t.Errorf("stage %d, configuration %d:\n got %s\nwant %s", stage, i, got, want)
 			}
 			change(&cfg)
-			if rows, _ := outcome(t, cfg); i == 0 {
+			if rows, _ := resultOf(t, cfg); i == 0 {
 				first = rows
 			} else if rows != first {
 				t.Errorf("stage %d, configuration %d:\n%s\nand at first:\n%s", stage, i, rows, first)

@@ -15,10 +15,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batch"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/operator"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -208,7 +209,7 @@ type shard struct {
 	t         *testing.T
 	job       *plan.Plan
 	sdk       *sdk
-	operators []*processor.Operator
+	operators []*operator.Operator
 	slots     []crdt.Delta
 	done      fold.Progress
 	held      map[string][]byte
@@ -220,7 +221,7 @@ func newShard(t *testing.T, rng *rand.Rand) *shard {
 	s := &shard{t: t, job: testJob(t), sdk: &sdk{rng: rng}, done: fold.Start(), held: map[string][]byte{}}
 	for p := range int32(3) {
 		source := crdt.Source{Region: "here", Topic: "in", Partition: p}
-		o, err := processor.NewOperator(s.job.First(), source, decode.Layout{}, crdt.FirstPoint(source, 0))
+		o, err := operator.New(s.job.First(), source, decode.Layout{}, crdt.FirstPoint(source, 0))
 		s.check(err)
 		s.operators = append(s.operators, o)
 	}
@@ -235,7 +236,7 @@ func (s *shard) check(err error) {
 }
 
 func (s *shard) take(records ...record) {
-	b := processor.NewBatch(s.job.First().Schema())
+	b := batch.New(s.job.First().Schema())
 	for _, r := range records {
 		o := s.operators[r.partition]
 		d, err := o.Judge(&log.Record{Offset: r.offset, Timestamp: log.NoTimestamp, Value: fmt.Appendf(nil, `{"ts":%d,"k":%q,"n":%d}`, r.time, r.key, r.n)})

@@ -12,9 +12,11 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/inherit"
+	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -141,19 +143,19 @@ func (s state) readTo(t *testing.T, p *plan.Plan, end int64) state {
 
 func (s state) readFrom(t *testing.T, p *plan.Plan, recordAt func(topic string, offset int64) log.Record, end int64) state {
 	t.Helper()
-	batcher, after := processor.NewBatcher(p, crdt.GenerationID{}, "a", 1), state{slices.Clone(s.cells), crdt.Frontier{}}
+	batcher, after := batcher.New(p, crdt.GenerationID{}, "a", 1), state{slices.Clone(s.cells), crdt.Frontier{}}
 	for _, in := range p.Sources() {
 		source := crdt.Source{Input: uint16(in.Index), Region: "a", Topic: in.Topic}
 		at, ok := s.points[source]
 		if !ok {
 			at = crdt.FirstPoint(source, 0)
 		}
-		_, err := batcher.Add(source, processor.DeclaredLayout(&in), []crdt.Point{at})
+		_, err := batcher.Add(source, input.DeclaredLayout(&in), []crdt.Point{at})
 		check(t, err)
 		reader, err := batcher.Reader(source)
 		check(t, err)
 		for offset := at.Offset; offset < end; offset++ {
-			check(t, reader.ReadAll([]log.Record{recordAt(in.Topic, offset)}, func(*log.Record, processor.Decision) {}))
+			check(t, reader.ReadAll([]log.Record{recordAt(in.Topic, offset)}, func(*log.Record, outcome.Decision) {}))
 		}
 		after.points[source], _ = batcher.Point(source)
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
+	"github.com/watershed-db/watershed/processor/internal/fieldstats"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rowheader"
@@ -36,8 +38,8 @@ type Maker struct {
 	job    *plan.Plan
 	input  *job.Input
 	source crdt.Source
-	filter *processor.Filter
-	stats  *processor.FieldStats
+	filter *evaluator.Filter
+	stats  *fieldstats.Stats
 	hasher crdt.Hasher
 	takes  []sheet.Field
 	gives  [][]byte // the name of each field that the function or the select gives, as JSON and with its colon
@@ -70,11 +72,11 @@ func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 		return &Maker{job: j, source: source}, nil
 	}
 	in := &j.Sources()[0]
-	filter, err := processor.NewFilter(in, source)
+	filter, err := evaluator.NewFilter(in, source)
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", in.Topic, err)
 	}
-	m := &Maker{job: j, input: in, source: source, filter: filter, stats: processor.NewFieldStats(in, nil)}
+	m := &Maker{job: j, input: in, source: source, filter: filter, stats: fieldstats.New(in, nil)}
 	if j.Pipe.Select != nil {
 		m.gives = lists.Map(j.Pipe.Gives, func(g job.RowColumn) []byte { return appendName(nil, g.Name) })
 		return m, nil
@@ -84,8 +86,8 @@ func NewMaker(j *plan.Plan, source crdt.Source) (*Maker, error) {
 	return m, nil
 }
 
-// FieldStats returns what the Maker has noticed about the fields of its records. A copy reads none, and has no FieldStats.
-func (m *Maker) FieldStats() *processor.FieldStats { return m.stats }
+// FieldStats returns what the Maker has noticed about the fields of its records. A copy reads none, and has none.
+func (m *Maker) FieldStats() *fieldstats.Stats { return m.stats }
 
 // Calls reports whether the pipe has a function.
 func (m *Maker) Calls() bool { return m.job.Sources()[0].Process != nil }

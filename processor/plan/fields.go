@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/processor/expr"
 )
 
-// FieldsPin is the version of all that this file describes. processor/testdata/fields1 freezes how version 1 reads nested values.
+// FieldsPin is the version of all that this file describes. processor/internal/column/testdata/fields1 freezes how version 1 reads nested values.
 const FieldsPin = "fields"
 
 // ItemField names the element of the list that Reading.Items gives.

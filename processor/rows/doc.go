@@ -69,7 +69,7 @@
 //  1. Declare it in processor/plan/select.go. Add its parameters to Select.describe, and its name to Stage.Kind in graph.go.
 //  2. Parse it in processor/job/join.go, and give it a window in impliedWindow (stagewindow.go). Translate SQL in processor/sqljob/join.go.
 //  3. Pin it, so that older builds do not run it: in Select.pin, and with a row in processor/job/builtins.go that names a new format.
-//  4. If it needs its records in another order, name their slots in Operator.kept (processor/record.go) and Relay.place (processor/relay.go).
+//  4. If it needs its records in another order, name their slots in Operator.Kept (processor/operator) and Relay.place (processor/relay).
 //  5. Check windowsOf in region/internal/state/outbox/joins.go. It must return all windows whose rows a changed slot can affect.
 //  6. If a record's partners are a range of times, add passes to passesOf and lanes to [NewJoinReader]. These serve both Rows and Changes.
 //     Otherwise write two methods, as rangeJoin has: one for all rows of a key, which JoinReader.join calls, and one for their changes,

@@ -29,7 +29,7 @@ import (
 //	+(c, 10)     none
 //	-(a, 30)     -[a, b]  +[b, c]
 //
-// Path of a change: sorter.add (processor/sorter.go) makes the item's slot. Maker.Rows then reads the key in both states. leading.add merges
+// Path of a change: sorter.add (processor/relay/sorter.go) makes the item's slot. Maker.Rows then reads the key in both states. leading.add merges
 // slots until it has enough, and skipColumn jumps over the others. single.close makes the row (rows.go).
 
 // leading makes the rows of a stage with sorted slots. Of each aggregate it reads those that lead, or their counter, and skips the others.

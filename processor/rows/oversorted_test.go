@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -51,7 +51,7 @@ func newLeaderboard(t *testing.T, order, values string) *leaderboard {
 }
 
 func (l *leaderboard) slots() [][]crdt.Delta {
-	relay := processor.NewRelay(l.plan, l.stage.Edges[0], 0, 1)
+	relay := relay.New(l.plan, l.stage.Edges[0], 0, 1)
 	for id, s := range l.scores {
 		row := rows.Row{Start: crdt.MinTime, End: crdt.MaxTime, Time: crdt.MaxTime - 1, Key: crdt.Int(id).AppendKey(nil),
 			KeyValues: []crdt.Value{crdt.Int(1), crdt.Int(id)}, Values: []crdt.Value{crdt.Null(), crdt.Int(s.v)}}

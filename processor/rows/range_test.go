@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -42,7 +42,7 @@ func (f fedRows) clone() fedRows { return fedRows{maps.Clone(f[0]), maps.Clone(f
 // slots returns what the rows give a join, with an origin for each input.
 func (f fedRows) slots(stage *plan.Stage) (origins [][]crdt.Delta) {
 	for input, e := range stage.Edges {
-		relay := processor.NewRelay(stage.Plan, e, 0, 1)
+		relay := relay.New(stage.Plan, e, 0, 1)
 		for id, r := range f[input] {
 			relay.Add(&rows.Row{Start: crdt.MinTime, End: crdt.MaxTime, Key: record.AppendName(nil, fmt.Append(nil, id)), Values: []crdt.Value{r.k, r.x, r.y, r.v}})
 		}
@@ -200,7 +200,7 @@ func TestARowWhoseRangeFailsIsReportedAndHasNoPartner(t *testing.T) {
 	if got := allRows(t, stage, f.slots(stage)); len(got) != 2 {
 		t.Errorf("the rows are %v", got)
 	}
-	relay, reported := processor.NewRelay(stage.Plan, stage.Edges[0], 0, 1), ""
+	relay, reported := relay.New(stage.Plan, stage.Edges[0], 0, 1), ""
 	relay.LeftOut = func(_ *rows.Row, why string) { reported = why }
 	relay.Add(&rows.Row{Values: slices.Repeat([]crdt.Value{crdt.Int(0)}, 4)})
 	if !strings.Contains(reported, "zero") {

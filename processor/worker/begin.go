@@ -11,12 +11,12 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 )
 
 // begin asks the shards for their points and creates the feed.
 func (t *task) begin(ctx context.Context, list []Source) error {
-	t.feed = processor.NewRangeBatcher(t.f.job, t.f.id, t.f.origin, t.f.shards)
+	t.feed = batcher.NewForRange(t.f.job, t.f.id, t.f.origin, t.f.shards)
 	byShard, err := t.points(ctx)
 	if err != nil {
 		return err

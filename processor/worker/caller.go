@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -39,7 +40,7 @@ type caller struct {
 	functions    processor.Functions // nil: none
 	process      *job.Process        // nil if only schemas are asked for
 	schemas      *schemas            // nil if records name none
-	preEvaluator *processor.PreEvaluator
+	preEvaluator *evaluator.PreEvaluator
 	passed       map[log.Partition][]int64 // offsets of records that it is not asked about
 	logger       hclog.Logger
 	metrics      *Metrics
@@ -105,7 +106,7 @@ func (a *caller) awaitResume(ctx context.Context) bool {
 
 // prepare looks at the records of a poll, and asks until the function has answered. It fails when ctx ends, or with a suspect. Without a function it
 // only looks up their schemas, and returns nil.
-func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*processor.Evaluated, error) {
+func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*evaluator.Results, error) {
 	if err := a.lookUp(ctx, batches); err != nil {
 		return nil, err
 	}
@@ -113,7 +114,7 @@ func (a *caller) prepare(ctx context.Context, batches []log.Batch) (*processor.E
 }
 
 // ask is prepare for records whose schemas are known.
-func (a *caller) ask(ctx context.Context, batches []log.Batch) (*processor.Evaluated, error) {
+func (a *caller) ask(ctx context.Context, batches []log.Batch) (*evaluator.Results, error) {
 	if a.process == nil || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -123,7 +124,7 @@ func (a *caller) ask(ctx context.Context, batches []log.Batch) (*processor.Evalu
 		records = append(records, b.Records...)
 		a.preEvaluator.Partitions = append(a.preEvaluator.Partitions, slices.Repeat([]int32{b.Index}, len(b.Records))...)
 	}
-	evaluated := new(processor.Evaluated)
+	evaluated := new(evaluator.Results)
 	evaluated.PassOver(passedIn(batches, a.passed))
 	a.preEvaluator.Evaluate(records, evaluated)
 	asked := evaluated.Asked()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 )
 
 // lateJob takes records in any order, and writes expired and invalid ones to one topic.
@@ -153,8 +153,8 @@ func TestARecordOfSeveralRowsExpiresOnce(t *testing.T) {
 
 func TestTheCursorOfExpiredRecordsDecodesBackAndStaysShort(t *testing.T) {
 	record := func(shard int, offset, time, horizon int64) *sideRecord {
-		row := processor.Horizon{Time: horizon, Hash: uint64(shard) << 54}
-		return &sideRecord{offset: offset, expired: processor.Expired{Time: time, Shards: []processor.Horizon{row}}, shards: 1024, originalShards: 1024}
+		row := batcher.Horizon{Time: horizon, Hash: uint64(shard) << 54}
+		return &sideRecord{offset: offset, expired: batcher.Expired{Time: time, Shards: []batcher.Horizon{row}}, shards: 1024, originalShards: 1024}
 	}
 	c, back := expiredCursor{}, expiredCursor{}
 	c.add(record(0, 9, 10, 10))
@@ -185,7 +185,7 @@ func TestTheCursorOfExpiredRecordsDecodesBackAndStaysShort(t *testing.T) {
 
 func TestAShardsExpiredRecordsCountForItsKeysAtAnyParallelism(t *testing.T) {
 	record := func(quarter uint64, shards int) *sideRecord {
-		return &sideRecord{expired: processor.Expired{Shards: []processor.Horizon{{Hash: quarter << 62}}}, shards: shards, originalShards: 2}
+		return &sideRecord{expired: batcher.Expired{Shards: []batcher.Horizon{{Hash: quarter << 62}}}, shards: shards, originalShards: 2}
 	}
 	c := expiredCursor{}
 	c.add(record(3, 2))

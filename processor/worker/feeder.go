@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/fieldstats"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -58,7 +58,7 @@ type feeder struct {
 		suspended  map[uint16]suspension // by input
 		expired    map[crdt.Source]expiry
 		omitted    map[omissionKind]Omission
-		fieldStats map[crdt.Source]*processor.FieldStats
+		fieldStats map[crdt.Source]*fieldstats.Stats
 		changes    map[crdt.Source]map[string]noticedChange // by What
 		answered   map[key]int64                            // see Report
 
@@ -109,7 +109,7 @@ func newFeeder(w *Worker, j *plan.Plan, a Assigned) *feeder {
 	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
-	f.mu.fieldStats = make(map[crdt.Source]*processor.FieldStats)
+	f.mu.fieldStats = make(map[crdt.Source]*fieldstats.Stats)
 	f.mu.changes = make(map[crdt.Source]map[string]noticedChange)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]sourceProgress), make(map[crdt.Source]bool), make(map[crdt.Source]error)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream

@@ -5,8 +5,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 // bareFeeder returns a feeder whose worker reaches nothing.
@@ -30,7 +30,7 @@ func TestSideOutputsThatFallBehindHoldUpReading(t *testing.T) {
 		if task.full() {
 			t.Fatalf("full with %d bytes aside", task.side.bytes.Load())
 		}
-		task.side.add(task.feed, crdt.Source{Topic: "events"}, &record, processor.Decision{Outcome: crdt.Invalid})
+		task.side.add(task.feed, crdt.Source{Topic: "events"}, &record, outcome.Decision{Outcome: crdt.Invalid})
 	}
 	if !task.full() {
 		t.Fatalf("not full with %d bytes aside", task.side.bytes.Load())

@@ -4,18 +4,18 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/fieldstats"
 )
 
 // FieldStats is what a worker has noticed in the records of a source, since it got that source. It is zero until one could be read.
 type FieldStats struct {
 	Records    uint64
 	Whole      bool // they are all that the source has had
-	Suspicions []processor.Suspicion
+	Suspicions []fieldstats.Suspicion
 }
 
-// observe makes the new FieldStats of a main task or a pipe go on from what earlier tasks have seen, and returns it.
-func (f *feeder) observe(s crdt.Source, fieldStats *processor.FieldStats) *processor.FieldStats {
+// observe makes the new statistics of a main task or a pipe go on from what earlier tasks have seen, and returns it.
+func (f *feeder) observe(s crdt.Source, fieldStats *fieldstats.Stats) *fieldstats.Stats {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if earlier := f.mu.fieldStats[s]; earlier != nil {
@@ -24,15 +24,15 @@ func (f *feeder) observe(s crdt.Source, fieldStats *processor.FieldStats) *proce
 	return fieldStats
 }
 
-// keepFieldStats copies a task's FieldStats for the reports. It may be nil.
-func (f *feeder) keepFieldStats(s crdt.Source, fieldStats *processor.FieldStats) {
+// keepFieldStats copies a task's statistics for the reports. They may be nil.
+func (f *feeder) keepFieldStats(s crdt.Source, fieldStats *fieldstats.Stats) {
 	if fieldStats == nil {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.mu.fieldStats[s] == nil {
-		f.mu.fieldStats[s] = new(processor.FieldStats)
+		f.mu.fieldStats[s] = new(fieldstats.Stats)
 	}
 	f.mu.fieldStats[s].CopyFrom(fieldStats)
 }

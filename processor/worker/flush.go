@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/stack"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/meter"
 )
 
@@ -152,7 +152,7 @@ func (t *task) replied(r reply) error {
 		t.f.w.metrics.refused.Inc()
 		for _, s := range r.misfits {
 			if t.callers[int(s.Input)] != nil { // another worker's function may have answered differently; the next task compares
-				t.f.suspendForAnswers(s.Input, processor.ErrAnswers)
+				t.f.suspendForAnswers(s.Input, batcher.ErrAnswers)
 				continue
 			}
 			t.f.stopSource(s, errors.New("the job stops reading this partition, because a shard has already processed different records at the same offsets: check whether the topic was truncated or recreated, and see \"A source is stopped\" in the runbook"))

@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/loan"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/meter"
 )
 
@@ -18,8 +18,8 @@ type fetched struct {
 	input     int
 	batches   []log.Batch
 	ack       chan struct{}
-	evaluated *processor.Evaluated // by the caller of an input with a function, else nil
-	next      int                  // the number in looked of the next record
+	evaluated *evaluator.Results // by the caller of an input with a function, else nil
+	next      int                // the number in looked of the next record
 }
 
 func recordsIn(batches []log.Batch) (n int) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 // maxOmissionReason bounds the bytes of an Omission's reason.
@@ -51,7 +51,7 @@ func (f *feeder) placeLocked(input uint16, doubt string) (oldest int) {
 // of each record.
 type lastOmitted [crdt.Outcomes]struct {
 	offset int64
-	processor.Decision
+	outcome.Decision
 }
 
 // report passes the records that were left out to the feeder.

@@ -13,6 +13,8 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -64,7 +66,7 @@ type Rereading struct {
 // or if the log, the function or the schema registry gives no answer for a while.
 func (r Rereading) Run(ctx context.Context, from crdt.Point, stops []int64, take func(crdt.Point, []crdt.Delta) error) error {
 	s, in := r.Source, &r.Job.Sources()[r.Source.Input]
-	x := &rereader{feed: processor.NewBatcher(r.Job, crdt.GenerationID{}, s.Region, 1), source: s, stops: stops, take: take}
+	x := &rereader{feed: batcher.New(r.Job, crdt.GenerationID{}, s.Region, 1), source: s, stops: stops, take: take}
 	_, err := x.feed.Add(s, layoutOf(r.Deployment, r.Job, s, r.Catalogs), []crdt.Point{from})
 	if err != nil {
 		return err
@@ -104,8 +106,8 @@ func (r Rereading) Run(ctx context.Context, from crdt.Point, stops []int64, take
 
 // rereader is a Rereading that runs.
 type rereader struct {
-	feed   *processor.Batcher
-	reader processor.Reader
+	feed   *batcher.Batcher
+	reader batcher.Reader
 	calls  *caller
 	source crdt.Source
 	stops  []int64 // that lie ahead
@@ -125,7 +127,7 @@ func (x *rereader) read(ctx context.Context, b log.Batch) error {
 		}
 		b.Records, rest = rest[:n], rest[n:]
 		evaluated, err := x.calls.prepare(ctx, []log.Batch{b})
-		if ignore := func(*log.Record, processor.Decision) {}; err == nil && evaluated == nil {
+		if ignore := func(*log.Record, outcome.Decision) {}; err == nil && evaluated == nil {
 			err = x.reader.ReadAll(b.Records, ignore)
 		} else if err == nil {
 			err = x.reader.TakeAll(b.Records, evaluated, 0, ignore)

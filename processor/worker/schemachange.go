@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/fieldstats"
 )
 
 // changeLingers is how long a change that a writer's schema has proved is reported after its last record. So it shows also while only some
 // of a topic's producers have it.
 const changeLingers = 15 * time.Minute
 
-// noticedChange is a processor.SchemaChange that a feeder knows of.
+// noticedChange is a fieldstats.SchemaChange that a feeder knows of.
 type noticedChange struct {
 	last     int64     // the offset of its last record,
 	at       time.Time // and when that was noticed
@@ -21,7 +21,7 @@ type noticedChange struct {
 }
 
 // reportChangesLocked replaces the changes of a source, and returns those to warn of. It logs and counts them too.
-func (f *feeder) reportChangesLocked(s crdt.Source, changes []processor.SchemaChange, now time.Time) (warnings []processor.Suspicion) {
+func (f *feeder) reportChangesLocked(s crdt.Source, changes []fieldstats.SchemaChange, now time.Time) (warnings []fieldstats.Suspicion) {
 	before := f.mu.changes[s]
 	if len(before)+len(changes) == 0 {
 		return nil
@@ -37,7 +37,7 @@ func (f *feeder) reportChangesLocked(s crdt.Source, changes []processor.SchemaCh
 			continue
 		}
 		hint := strings.ToValidUTF8(c.Explain(fmt.Sprintf("%s offset %d", s, c.First)), "?")
-		warnings = append(warnings, processor.Suspicion{What: c.What, Hint: hint, Proved: true})
+		warnings = append(warnings, fieldstats.Suspicion{What: c.What, Hint: hint, Proved: true})
 		if !before[c.What].reported && f.omissions.Due(c.What) {
 			f.logger.Warn("the schema of a source has changed", "change", c.What+hint)
 		}

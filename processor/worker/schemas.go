@@ -13,7 +13,9 @@ import (
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/input"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 )
@@ -35,7 +37,7 @@ func schemasOf(in *job.Input, origin crdt.RegionID, catalogs processor.Catalogs)
 }
 
 func layoutOf(deployment string, j *plan.Plan, s crdt.Source, catalogs processor.Catalogs) decode.Layout {
-	l := processor.DeclaredLayout(&j.Sources()[s.Input])
+	l := input.DeclaredLayout(&j.Sources()[s.Input])
 	l.Deployment = deployment
 	l.Writers = catalogs.Of(s.Region)
 	return l
@@ -149,13 +151,13 @@ func (a *caller) waitsForSchema() (done func()) {
 	return waiting.Dec
 }
 
-// suspendForAnswers suspends an input for a processor.ErrAnswers. It names the schema registry, if the input asks that.
+// suspendForAnswers suspends an input for a batcher.ErrAnswers. It names the schema registry, if the input asks that.
 func (f *feeder) suspendForAnswers(input uint16, err error) {
 	const other = "its schema registry returns different schemas than when a shard applied the same records: compare schema_registries of all nodes"
 	why := err.Error()
 	switch in := &f.job.Sources()[input]; {
 	case in.Process == nil:
-		why = strings.Replace(why, processor.ErrAnswers.Error(), other, 1)
+		why = strings.Replace(why, batcher.ErrAnswers.Error(), other, 1)
 	case in.NeedsRegistry():
 		why += "; or " + other
 	}

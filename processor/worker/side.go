@@ -14,9 +14,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/deadletter"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/rowheader"
 )
 
@@ -72,7 +73,7 @@ func (s *side) start(f *feeder) {
 const expired = "expired: its windows are gone, as time went on while its source was silent or its region away"
 
 // why returns the reason that accompanies a record to its side output.
-func why(in *job.Input, v processor.Decision) string {
+func why(in *job.Input, v outcome.Decision) string {
 	switch {
 	case v.Expired:
 		return expired
@@ -87,7 +88,7 @@ func why(in *job.Input, v processor.Decision) string {
 }
 
 // add keeps a copy of a record that is in no row, if the job has a side output for it.
-func (s *side) add(feed *processor.Batcher, src crdt.Source, rec *log.Record, v processor.Decision) {
+func (s *side) add(feed *batcher.Batcher, src crdt.Source, rec *log.Record, v outcome.Decision) {
 	if v.Outcome == crdt.Counted && !v.Expired {
 		return
 	}
@@ -96,7 +97,7 @@ func (s *side) add(feed *processor.Batcher, src crdt.Source, rec *log.Record, v 
 	if v.Expired {
 		topic = j.SideOutputs.Late
 	}
-	unasked := topic == "" && j.Sources()[src.Input].LargeRows && processor.TooLarge(rec, v)
+	unasked := topic == "" && j.Sources()[src.Input].LargeRows && outcome.TooLarge(rec, v)
 	if unasked {
 		topic = deadletter.Topic
 	}

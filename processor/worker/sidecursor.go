@@ -11,7 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 )
 
 // sideCursor says which records of a source are in their side outputs. It is committed with them.
@@ -51,7 +51,7 @@ type expiredCursor map[int][]expiredUpTo // by sideRecord.shardName
 const maxShards = 1 << 16
 
 // shardName identifies a row's shard among those of all generations that share a cursor. The Original's go by their index.
-func (m *sideRecord) shardName(row processor.Horizon) int {
+func (m *sideRecord) shardName(row batcher.Horizon) int {
 	index := int(keyspace.ShardOfHash(row.Hash, m.shards))
 	if m.shards == m.originalShards {
 		return index
@@ -60,7 +60,7 @@ func (m *sideRecord) shardName(row processor.Horizon) int {
 }
 
 // isOn reports whether a row of the record belongs to the shard of a name.
-func (m *sideRecord) isOn(name int, row processor.Horizon) bool {
+func (m *sideRecord) isOn(name int, row batcher.Horizon) bool {
 	shards := cmp.Or(name/maxShards, m.originalShards)
 	return name%maxShards == int(keyspace.ShardOfHash(row.Hash, shards))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/deadletter"
 )
 
@@ -20,7 +20,7 @@ type sideRecord struct {
 	log.Message
 	stream  sideStream
 	offset  int64 // in the source
-	expired processor.Expired
+	expired batcher.Expired
 	unasked bool // it is too large, and its job has no side output for it
 	// An expired record has the parallelism of its generation, and of the Original.
 	shards, originalShards int

@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -36,7 +36,7 @@ func (s *suspect) Error() string {
 }
 
 // suspectOf returns the record of a poll that an error is about, or nil.
-func suspectOf(err error, evaluated *processor.Evaluated, batches []log.Batch) *suspect {
+func suspectOf(err error, evaluated *evaluator.Results, batches []log.Batch) *suspect {
 	fault, ok := errors.AsType[*sheet.Fault](err)
 	if !ok {
 		return nil

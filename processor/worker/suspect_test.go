@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -55,7 +55,7 @@ func TestARecordWaitsForItsVerdict(t *testing.T) {
 		return b.everywhereAt(50) && b.counted() == 2*99 && b.reported(func(r Report) bool { return r.Suspect == nil })
 	})
 	aside := b.committed("broken", 0)
-	if end.Passed != 1 || end.Counts[crdt.Invalid] != 1 || len(aside) != 1 || !strings.Contains(string(aside[0].Headers[0].Value), processor.Passed) {
+	if end.Passed != 1 || end.Counts[crdt.Invalid] != 1 || len(aside) != 1 || !strings.Contains(string(aside[0].Headers[0].Value), outcome.Passed) {
 		t.Errorf("the point is %+v, and %d records are aside", end, len(aside))
 	}
 	j, err := job.LoadJob("job", []byte(askingJob))

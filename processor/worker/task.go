@@ -12,9 +12,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/flush"
+	"github.com/watershed-db/watershed/processor/internal/fieldstats"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 var (
@@ -37,7 +39,7 @@ type task struct {
 	logger    hclog.Logger
 	meters    inputMeters
 
-	feed        *processor.Batcher
+	feed        *batcher.Batcher
 	sources     []*source
 	inputs      map[key]*source
 	waiting     []crdt.Source // left out for now: another region is ahead in them
@@ -86,15 +88,15 @@ type key struct {
 // source is what the task knows of one source.
 type source struct {
 	Source
-	reader      processor.Reader
-	fieldStats  *processor.FieldStats // nil in a catch-up task
-	furthest    crdt.Point            // of any shard, when the task began
-	open        bool                  // its log is being read
-	openError   string                // why its log can't be opened
-	readError   string                // why its log could not be read on, until records come again
-	lacksSchema string                // the same, for a record with an unknown schema id
-	watch       int64                 // the last milestone that its watermark has passed
-	skips       bool                  // it has dropped records beyond its stop, so that the other sources of its reader can reach theirs
+	reader      batcher.Reader
+	fieldStats  *fieldstats.Stats // nil in a catch-up task
+	furthest    crdt.Point        // of any shard, when the task began
+	open        bool              // its log is being read
+	openError   string            // why its log can't be opened
+	readError   string            // why its log could not be read on, until records come again
+	lacksSchema string            // the same, for a record with an unknown schema id
+	watch       int64             // the last milestone that its watermark has passed
+	skips       bool              // it has dropped records beyond its stop, so that the other sources of its reader can reach theirs
 	idleDetector
 	state activity // as of task.judged
 }
@@ -371,7 +373,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	defer t.f.w.metrics.count(&counts)
 	var last lastOmitted
 	defer last.report(t.f, s.ID)
-	done := func(r *log.Record, v processor.Decision) {
+	done := func(r *log.Record, v outcome.Decision) {
 		counts[v.Outcome]++
 		if v.Reason != "" && t.only < 0 {
 			if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered {
@@ -401,7 +403,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		f.next += len(records)
 	}
 	switch {
-	case errors.Is(err, processor.ErrAnswers):
+	case errors.Is(err, batcher.ErrAnswers):
 		t.f.suspendForAnswers(s.ID.Input, err)
 		return errRestart
 	case err != nil:

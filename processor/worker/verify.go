@@ -12,6 +12,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
+	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/plan"
 )
 
@@ -40,7 +42,7 @@ func VerifyMark(ctx context.Context, from log.Readable, s crdt.Source, start, to
 // waits while the function does not answer. passed are the offsets of the records that verdicts have passed over.
 func VerifyMarkAndAnswers(ctx context.Context, deployment string, from log.Readable, j *plan.Plan, functions processor.Functions, catalogs processor.Catalogs,
 	s crdt.Source, passed []int64, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
-	feed := processor.NewBatcher(j, crdt.GenerationID{}, s.Region, 1)
+	feed := batcher.New(j, crdt.GenerationID{}, s.Region, 1)
 	first := crdt.Point{Offset: start.Offset, Watermark: crdt.MinTime, Chain: start.Chain, Answers: start.Answers}
 	if _, err := feed.Add(s, layoutOf(deployment, j, s, catalogs), []crdt.Point{first}); err != nil {
 		return false, err
@@ -69,7 +71,7 @@ func VerifyMarkAndAnswers(ctx context.Context, deployment string, from log.Reada
 		}
 		next := 0
 		for _, b := range batches {
-			if ignore := func(*log.Record, processor.Decision) {}; evaluated == nil {
+			if ignore := func(*log.Record, outcome.Decision) {}; evaluated == nil {
 				err = reader.ReadAll(b.Records, ignore)
 			} else {
 				err = reader.TakeAll(b.Records, evaluated, next, ignore)

@@ -3,7 +3,7 @@
 //
 // A worker runs one feeder per generation and origin. A feeder runs a main task over all shards, or several that divide its sources
 // if one core is too few. A shard that takes no writes gets a task of its own, which catches it up when it is back, so that no shard
-// holds up a source. A task is one goroutine that owns a processor.Batcher; the goroutines around it read inputs and wait for shards.
+// holds up a source. A task is one goroutine that owns a batcher.Batcher; the goroutines around it read inputs and wait for shards.
 // Whenever a shard refuses, an assignment changes or a log does not fit, the task drops what it holds and begins again at the
 // shards' points. There is only this one way to resume, and it is used often.
 package worker

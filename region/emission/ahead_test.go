@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -115,7 +115,7 @@ func TestABacklogBelowTheCursorRepeatsNoAppendedRow(t *testing.T) {
 		b.must(newWorker(t, b.id, b.j, "a")(9000, 0, 0, 1))
 		b.wantValues("of a first record", "1")
 
-		feed := processor.NewBatcher(b.j.Plan(), b.id, "b", 1)
+		feed := batcher.New(b.j.Plan(), b.id, "b", 1)
 		s := sourcesOf(b.j, "b")[0]
 		if _, err := feed.Add(s.Source, decode.Layout{}, []crdt.Point{s.Point}); err != nil {
 			t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
@@ -42,7 +42,7 @@ func sourcesOf(j *job.Job, region crdt.RegionID) []crdt.SourcePoint {
 
 // newWorker returns what makes the Advance for the next record of a region's topic.
 func newWorker(t *testing.T, id crdt.GenerationID, j *job.Job, region crdt.RegionID) func(time int64, side, k, v int) *shard.Advance {
-	feed, offset := processor.NewBatcher(j.Plan(), id, region, 1), int64(-1)
+	feed, offset := batcher.New(j.Plan(), id, region, 1), int64(-1)
 	for _, s := range sourcesOf(j, region) {
 		if _, err := feed.Add(s.Source, decode.Layout{}, []crdt.Point{s.Point}); err != nil {
 			t.Fatal(err)

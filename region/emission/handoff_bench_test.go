@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -222,7 +222,7 @@ func (b *rescaleBench) feed(w *rescaleWriter) {
 	defer snap.Close()
 	g = snap.Generation(g.ID).For(outlet)
 	feed := snap.NewFeed(g)
-	relay := processor.NewRelay(g.Plan, g.Edge(1), feed.From, g.Shards.Count)
+	relay := relay.New(g.Plan, g.Edge(1), feed.From, g.Shards.Count)
 	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
 		b.t.Fatal(err)
 	}

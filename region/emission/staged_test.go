@@ -12,9 +12,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -83,7 +83,7 @@ func (m *machine) feed(id crdt.GenerationID) bool {
 	}
 	defer snap.Close()
 	g = snap.Generation(id).For(outlet)
-	relay, feed := processor.NewRelay(g.Plan, g.Edge(1), 0, 1), snap.NewFeed(g)
+	relay, feed := relay.New(g.Plan, g.Edge(1), 0, 1), snap.NewFeed(g)
 	if err := snap.Rows(g.StageView, outbox.SpanOf(crdt.MinTime, plan.To), func(row *job.Row) error { relay.Add(row); return nil }); err != nil {
 		m.t.Fatal(err)
 	}

@@ -20,11 +20,12 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batch"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/operator"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
@@ -94,7 +95,7 @@ type rig struct {
 	store     *keyspace.Store
 	id        crdt.GenerationID
 	job       *plan.Plan
-	operators map[crdt.RegionID]*processor.Operator
+	operators map[crdt.RegionID]*operator.Operator
 	all       []crdt.Delta
 	function  chain
 	asked     atomic.Int64 // for what is confirmed
@@ -116,7 +117,7 @@ func newRig(t *testing.T) *rig {
 func newRigOf(t *testing.T, file string) *rig {
 	t.Helper()
 	fatal := func(err error) { t.Errorf("fatal: %v", err) }
-	r := &rig{t: t, id: registry.GenerationOf(1, 1), operators: map[crdt.RegionID]*processor.Operator{}}
+	r := &rig{t: t, id: registry.GenerationOf(1, 1), operators: map[crdt.RegionID]*operator.Operator{}}
 	r.why.Store("")
 	cache := keyspace.NewCache(256 << 20) // long keys overflow the default, and each miss is slow under the race detector
 	t.Cleanup(cache.Release)
@@ -133,7 +134,7 @@ func newRigOf(t *testing.T, file string) *rig {
 	for _, region := range []crdt.RegionID{"a", "b"} {
 		s := crdt.Source{Region: region, Topic: "events"}
 		r.must(&shard.AddSources{Generation: r.id, Origin: region, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
-		r.operators[region], err = processor.NewOperator(r.job.First(), s, decode.Layout{}, crdt.FirstPoint(s, 0))
+		r.operators[region], err = operator.New(r.job.First(), s, decode.Layout{}, crdt.FirstPoint(s, 0))
 		r.check(err)
 	}
 	return r
@@ -167,7 +168,7 @@ type event struct {
 
 // bring has a region's source bring events. Its watermark is the latest of their times.
 func (r *rig) bring(region crdt.RegionID, events ...event) {
-	o, b := r.operators[region], processor.NewBatch(r.job.First().Schema())
+	o, b := r.operators[region], batch.New(r.job.First().Schema())
 	from := o.Point().Mark()
 	for _, e := range events {
 		_, err := o.Judge(&log.Record{Offset: o.Point().Offset, Timestamp: log.NoTimestamp, Value: fmt.Appendf(nil, `{"ts":%d,"k":%q,"pad":%d}`, e.time, e.key, e.pad)})

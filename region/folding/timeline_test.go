@@ -15,10 +15,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/operator"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -35,7 +35,7 @@ type pair struct {
 
 type generation struct {
 	id        crdt.GenerationID
-	operators map[crdt.RegionID]*processor.Operator
+	operators map[crdt.RegionID]*operator.Operator
 	sink      sink // its rows and its cursor
 	down      atomic.Bool
 	why       atomic.Value
@@ -55,7 +55,7 @@ func newPair(t *testing.T) *pair {
 		first := crdt.FirstPoint(o.Source(), 0)
 		p.must(&shard.AddSources{Generation: next.id, Origin: region, Sources: []crdt.SourcePoint{{Source: o.Source(), Point: first}}})
 		var err error
-		next.operators[region], err = processor.NewOperator(p.job.First(), o.Source(), decode.Layout{}, first)
+		next.operators[region], err = operator.New(p.job.First(), o.Source(), decode.Layout{}, first)
 		p.check(err)
 	}
 	for i := range p.of {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/record"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
@@ -25,9 +25,9 @@ func (g *StageView) Source() *StageView {
 	return source
 }
 
-func (s *Snapshot) projector(g *StageView) *processor.Projector {
+func (s *Snapshot) projector(g *StageView) *relay.Projector {
 	source := g.Source()
-	return processor.NewProjector(g.Spec,
+	return relay.NewProjector(g.Spec,
 		func(row *rows.Row, why string) { s.NoteLeftOut(source, row.Key, row.End, errors.New(why)) },
 		func(row *rows.Row) { s.NoteCaveat(source, rows.RowCut, row.End) })
 }

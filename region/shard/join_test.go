@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
@@ -30,7 +30,7 @@ type joinRig struct {
 	job     *plan.Plan
 	id      crdt.GenerationID
 	index   uint64
-	feeds   [4]*processor.Batcher // by log: a's l and r, then b's
+	feeds   [4]*batcher.Batcher // by log: a's l and r, then b's
 	offsets [4]int64
 	fed     map[joinWindow][]string // what the feeder has passed on
 }
@@ -74,7 +74,7 @@ func joinRigOf(tb testing.TB, m *Machine, at uint32, file []byte) *joinRig {
 	for i := range r.feeds {
 		s := joinSource(i)
 		sources = append(sources, crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, 0)})
-		r.feeds[i] = processor.NewBatcher(j, r.id, s.Region, 1)
+		r.feeds[i] = batcher.New(j, r.id, s.Region, 1)
 		_, err := r.feeds[i].Add(s, decode.Layout{}, []crdt.Point{sources[i].Point})
 		r.must(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -33,7 +33,7 @@ func TestASweepVoidsAnotherOriginsRowsInEveryPartOfASplit(t *testing.T) {
 	}
 	commands := []Command{&Raise{Format: Format}, &AddGeneration{ID: id, Name: j.Name, Meaning: j.Meaning(), File: j.File, Pinned: job.BuiltinsOf(j)}}
 	for origin, values := range records {
-		source, feed := crdt.Source{Region: origin, Topic: "rows"}, processor.NewBatcher(j, id, origin, 1)
+		source, feed := crdt.Source{Region: origin, Topic: "rows"}, batcher.New(j, id, origin, 1)
 		first, err := feed.Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)})
 		check(err)
 		reader, err := feed.Reader(source)

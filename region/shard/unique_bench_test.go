@@ -11,9 +11,10 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 // BenchmarkRecordSlots takes records through a worker's feed to three replicas with stores on disk, and reads all rows from one. It leaves
@@ -78,7 +79,7 @@ func replicate(b *testing.B, file string, records []log.Record) {
 		}
 	}
 	id, source := crdt.GenerationID{1}, topicSource("a", 0)
-	first, feed := crdt.FirstPoint(source, 0), processor.NewBatcher(j, id, "a", 1)
+	first, feed := crdt.FirstPoint(source, 0), batcher.New(j, id, "a", 1)
 	apply(&Raise{Format: format.Repair})
 	apply(&AddGeneration{ID: id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	apply(&AddSources{Generation: id, Origin: "a", Sources: []crdt.SourcePoint{{Source: source, Point: first}}})
@@ -88,7 +89,7 @@ func replicate(b *testing.B, file string, records []log.Record) {
 	must(err)
 	for batch := range slices.Chunk(records, 16<<10) {
 		for part := range slices.Chunk(batch, 64) {
-			must(reader.ReadAll(part, func(*log.Record, processor.Decision) {}))
+			must(reader.ReadAll(part, func(*log.Record, outcome.Decision) {}))
 		}
 		apply(&Advance{Advance: *feed.Flush(0)})
 	}

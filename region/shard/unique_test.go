@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -25,7 +25,7 @@ type workedShard struct {
 	t     *testing.T
 	m     *Machine
 	id    crdt.GenerationID
-	feeds map[crdt.RegionID]*processor.Batcher
+	feeds map[crdt.RegionID]*batcher.Batcher
 }
 
 func topicSource(region crdt.RegionID, input int) crdt.Source {
@@ -35,14 +35,14 @@ func topicSource(region crdt.RegionID, input int) crdt.Source {
 func newWorkedShard(t *testing.T, file string) *workedShard {
 	cfg := twoRegions()
 	cfg.Shards = 2
-	w := &workedShard{t: t, m: openMachine(t, cfg, vfs.NewMem()), id: registry.GenerationOf(1, 1), feeds: map[crdt.RegionID]*processor.Batcher{}}
+	w := &workedShard{t: t, m: openMachine(t, cfg, vfs.NewMem()), id: registry.GenerationOf(1, 1), feeds: map[crdt.RegionID]*batcher.Batcher{}}
 	t.Cleanup(func() { closeMachine(t, w.m) })
 	j, err := job.LoadJob("test", []byte(file))
 	w.must(err)
 	w.apply(&Raise{Format: format.Newest})
 	w.apply(&AddGeneration{ID: w.id, Name: j.Name, File: []byte(file), Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)})
 	for _, region := range cfg.Regions {
-		w.feeds[region] = processor.NewBatcher(j, w.id, region, cfg.Shards)
+		w.feeds[region] = batcher.New(j, w.id, region, cfg.Shards)
 		add := &AddSources{Generation: w.id, Origin: region}
 		for input := range j.Sources() {
 			s := topicSource(region, input)

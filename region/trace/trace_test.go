@@ -18,7 +18,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 var source = crdt.Source{Region: "a", Topic: "events"}
@@ -67,9 +67,9 @@ func TestARecordThatIsReadAgainHasOneSpan(t *testing.T) {
 	tracer, judged := newTracer(t, "http://127.0.0.1:1", 1), 0
 	records := []log.Record{{Offset: 7}, {Offset: 9}}
 	for range 2 {
-		done := tracer.Reading(crdt.GenerationID{}, "job", source, records, func(*log.Record, processor.Decision) { judged++ })
+		done := tracer.Reading(crdt.GenerationID{}, "job", source, records, func(*log.Record, outcome.Decision) { judged++ })
 		for i := range records {
-			done(&records[i], processor.Decision{})
+			done(&records[i], outcome.Decision{})
 		}
 	}
 	if names := tracer.queued(); judged != 4 || len(names) != 2 {

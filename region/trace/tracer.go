@@ -14,7 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/outcome"
 )
 
 const (
@@ -51,8 +51,8 @@ type waiting struct {
 
 // Reading returns the function that a worker calls with each of some records and its outcome. Unless one of them is traced,
 // that is done itself, so untraced records have no per-record cost.
-func (t *Tracer) Reading(g crdt.GenerationID, job string, s crdt.Source, records []log.Record, done func(*log.Record, processor.Decision),
-) func(*log.Record, processor.Decision) {
+func (t *Tracer) Reading(g crdt.GenerationID, job string, s crdt.Source, records []log.Record, done func(*log.Record, outcome.Decision),
+) func(*log.Record, outcome.Decision) {
 	if len(records) == 0 {
 		return done
 	}
@@ -62,7 +62,7 @@ func (t *Tracer) Reading(g crdt.GenerationID, job string, s crdt.Source, records
 		return done
 	}
 	began := time.Now()
-	return func(r *log.Record, d processor.Decision) {
+	return func(r *log.Record, d outcome.Decision) {
 		done(r, d)
 		if _, is := slices.BinarySearch(traced, r.Offset); is && t.first(sourceOf{g, s}, r.Offset) {
 			t.add(readSpan(sample.trace(r.Offset), job, s, r, d, began))
@@ -93,7 +93,7 @@ func commitPlace(region crdt.RegionID, shard uint32) string {
 }
 
 // readSpan includes nothing of the record's key or value: traces go to people who may not read those.
-func readSpan(id traceID, job string, s crdt.Source, r *log.Record, d processor.Decision, began time.Time) *tracepb.Span {
+func readSpan(id traceID, job string, s crdt.Source, r *log.Record, d outcome.Decision, began time.Time) *tracepb.Span {
 	span := newSpan(id, "read", readPlace, "", began,
 		text("messaging.system", "kafka"), text("messaging.destination.name", s.Topic),
 		text("messaging.destination.partition.id", fmt.Sprint(s.Partition)), number("messaging.kafka.offset", r.Offset),

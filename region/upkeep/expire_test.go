@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -25,7 +25,7 @@ type expiring struct {
 	*peertest.World
 	t     *testing.T
 	job   *peertest.Job
-	feeds map[string]*processor.Batcher
+	feeds map[string]*batcher.Batcher
 }
 
 func newExpiring(t *testing.T, file string) *expiring {
@@ -33,7 +33,7 @@ func newExpiring(t *testing.T, file string) *expiring {
 }
 
 func expiringIn(t *testing.T, w *peertest.World, file string) *expiring {
-	x := &expiring{w, t, peertest.NewJob(t, 1, []byte(file)), map[string]*processor.Batcher{}}
+	x := &expiring{w, t, peertest.NewJob(t, 1, []byte(file)), map[string]*batcher.Batcher{}}
 	p, err := job.LoadJob("count", []byte(file))
 	x.must(err)
 	x.job.Add.Pinned = job.BuiltinsOf(p)
@@ -44,7 +44,7 @@ func expiringIn(t *testing.T, w *peertest.World, file string) *expiring {
 		name := string(r.Name)
 		r.Must(x.job.Add, x.job.Sources(name, 1))
 		source := peertest.Source(name, 0)
-		x.feeds[name] = processor.NewBatcher(p, x.job.ID, r.Name, 1)
+		x.feeds[name] = batcher.New(p, x.job.ID, r.Name, 1)
 		_, err := x.feeds[name].Add(source, decode.Layout{}, []crdt.Point{crdt.FirstPoint(source, 0)})
 		x.must(err)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // partCache keeps what each row gives to the parts that keep getting stale, so that their slots are replaced without reading the rows.
-// It is the processor.Mirror of a feeder's relays.
+// It is the relay.Mirror of a feeder's relays.
 type partCache struct {
 	table   *cache.Table[int64, part] // by slot time
 	at      shard.FeedCursor          // whose rows the parts have; zero while they change
@@ -151,10 +151,10 @@ func (p *part) slotOf(row *cachedRow, slot crdt.Slot) *cachedSlot {
 	return row.classes[i]
 }
 
-// Follows implements processor.Mirror.
+// Follows implements relay.Mirror.
 func (c *partCache) Follows(time int64) bool { return c.held[time] != nil }
 
-// Note implements processor.Mirror.
+// Note implements relay.Mirror.
 func (c *partCache) Note(slot crdt.Slot, cell []byte, sign int) {
 	p := c.held[slot.Time]
 	key, _, _ := keyspace.CutPart(slot.Key)

@@ -16,9 +16,11 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -61,7 +63,7 @@ type region struct {
 	restarts      int
 	views, totals memory
 	reads         memory
-	worker        *processor.Batcher
+	worker        *batcher.Batcher
 	logs          map[string][]log.Record // by topic
 	offsets       map[crdt.Source]int64
 	clock         time.Time
@@ -112,7 +114,7 @@ func (r *region) start(name, file string, lacks ...string) *region {
 		return slices.Contains(lacks, p.Name)
 	}))
 	r.must(err)
-	r.worker, r.feeders = processor.NewBatcher(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
+	r.worker, r.feeders = batcher.New(r.job.Plan(), r.id, "a", shards), make([][]*feeder, shards)
 	var sources []crdt.SourcePoint
 	for input := range r.job.Sources() {
 		s := r.source(input)
@@ -224,7 +226,7 @@ func (r *region) write(input int, time int64, key, value string) {
 }
 
 // offer is write for a record that may be invalid.
-func (r *region) offer(input int, time int64, key, value string) processor.Decision {
+func (r *region) offer(input int, time int64, key, value string) outcome.Decision {
 	r.t.Helper()
 	s := r.source(input)
 	reader, err := r.worker.Reader(s)
@@ -369,7 +371,7 @@ func (r *region) due(edge int) slots {
 	whole := r.generation(0)
 	all, shards := slots{}, keyspace.Shards(len(r.machines))
 	for _, from := range shards {
-		relay := processor.NewRelay(whole.Plan, whole.Edge(edge), from, len(shards))
+		relay := relay.New(whole.Plan, whole.Edge(edge), from, len(shards))
 		r.view(from, whole.Edge(edge).From, func(snap *shard.Snapshot, g *shard.StageView) error {
 			relay.MaxSession = g.Plan.MaxSession
 			return snap.Rows(g, fedSpan(g, edge), func(row *job.Row) error {

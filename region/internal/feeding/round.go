@@ -15,9 +15,9 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/stack"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -57,7 +57,7 @@ type round struct {
 
 	// Of the shards that are being brought there: those that need the same rows.
 	group []keyspace.ShardID
-	relay *processor.Relay
+	relay *relay.Relay
 	stale [][]span // by shard: what has to be replaced
 
 	sending sync.WaitGroup
@@ -156,8 +156,8 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 	return r.finish(changes, r.skipsEmpty && compared)
 }
 
-func (r *round) newRelay() *processor.Relay {
-	relay := processor.NewRelay(r.g.Plan, r.g.Edge(r.edge), r.feed.From, len(r.targets))
+func (r *round) newRelay() *relay.Relay {
+	relay := relay.New(r.g.Plan, r.g.Edge(r.edge), r.feed.From, len(r.targets))
 	relay.MaxSession = r.g.Plan.MaxSession
 	relay.LeftOut = func(row *job.Row, why string) { r.snap.NoteLeftOut(r.g.StageView, row.Key, row.End, errors.New(why)) }
 	relay.Cut = func(row *job.Row) { r.snap.NoteCaveat(r.g.StageView, rows.RowCut, row.End) }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -65,7 +65,7 @@ func (r *region) rowsIn(stage int) (list []string) {
 
 // rowsOfCells returns the rows that a stage would have with one plain cell for each key.
 func (r *region) rowsOfCells(stage int) (list []string) {
-	relay := processor.NewRelay(r.job.Plan(), r.job.Plan().Edges()[stage-1], 0, 1)
+	relay := relay.New(r.job.Plan(), r.job.Plan().Edges()[stage-1], 0, 1)
 	relay.OnlyAdds()
 	for _, id := range keyspace.Shards(len(r.machines)) {
 		r.view(id, stage-1, func(snap *shard.Snapshot, g *shard.StageView) error {

@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/batcher"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -37,7 +37,7 @@ type leader struct {
 	store  *keyspace.Store
 	id     crdt.GenerationID
 	job    *job.Job
-	worker *processor.Batcher
+	worker *batcher.Batcher
 	events int
 	offset int64
 	rows   atomic.Int64 // that sinks and the watch have got
@@ -78,7 +78,7 @@ func (l *leader) open() {
 }
 
 func (l *leader) addJob() {
-	l.worker = processor.NewBatcher(l.job.Plan(), l.id, "a", 1)
+	l.worker = batcher.New(l.job.Plan(), l.id, "a", 1)
 	var sources []crdt.SourcePoint
 	for input := range l.job.Sources() {
 		s := l.source(input)

@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/money"
 )
 
 // maxMoneyPlaces is the most places that an amount of money has. One with more was computed in floats.
 const maxMoneyPlaces = 8
 
 func (p profile) namedLikeMoney() bool {
-	return processor.NamesMoney(p.name()) || p.namedLike([]string{"total"})
+	return money.IsName(p.name()) || p.namedLike([]string{"total"})
 }
 
 // moneyPlaces returns the places of a decimal that holds all of the field's amounts, or 0 if it has no money with fractions.

@@ -1,0 +1,211 @@
+package batcher
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/batch"
+	"github.com/watershed-db/watershed/processor/internal/evaluator"
+	"github.com/watershed-db/watershed/processor/internal/fieldstats"
+	"github.com/watershed-db/watershed/processor/outcome"
+)
+
+// Reader takes the records of one source of a feed. It is valid until the source is removed.
+type Reader struct {
+	feed *Batcher
+	fed  *fed
+}
+
+// Reader returns the reader of a source. It fails with ErrNoSource.
+func (f *Batcher) Reader(source crdt.Source) (Reader, error) {
+	i, ok := f.find(source)
+	if !ok {
+		return Reader{}, fmt.Errorf("%w: %s", ErrNoSource, source)
+	}
+	return Reader{f, f.sources[i]}, nil
+}
+
+// Observe makes the reader's operator keep a fieldstats.Stats from here on, and returns it.
+func (r Reader) Observe() *fieldstats.Stats { return r.fed.op.Observe() }
+
+// PreEvaluator returns a PreEvaluator for the reader's source.
+func (r Reader) PreEvaluator() (*evaluator.PreEvaluator, error) {
+	return evaluator.NewPreEvaluator(r.fed.stage, r.fed.op.Source(), r.fed.layout)
+}
+
+// Read takes the source's next record: judges it, and folds it for its key's shard unless that has it already. After
+// ErrMismatch, ErrAnswers or ErrOrder the source must be removed: nothing of the record was folded. Records of a source
+// with a function must go through a PreEvaluator.
+func (r Reader) Read(rec *log.Record) (outcome.Decision, error) {
+	if rec.Offset < r.fed.cutover {
+		return r.readBeforeCutover(rec)
+	}
+	l := r.fed.op.Evaluate(rec)
+	defer r.feed.foldWaiting()
+	return r.take(rec.Offset, l)
+}
+
+// Take is Read for the record at an offset, which was number i of those a PreEvaluator evaluated, except that it leaves the
+// folding to Batcher.FoldWaiting. from must not change until then. The record must not precede a cutover.
+func (r Reader) Take(offset int64, from *evaluator.Results, i int) (outcome.Decision, error) {
+	if from.Lend() {
+		r.feed.lent = append(r.feed.lent, from)
+	}
+	return r.take(offset, from.At(i))
+}
+
+// ReadAll is a faster Read for the source's next records, and reports their outcomes one by one. After an error, the
+// records that were reported have been folded.
+func (r Reader) ReadAll(records []log.Record, tell func(*log.Record, outcome.Decision)) error {
+	s := r.fed
+	if s.preEvaluator == nil {
+		var err error
+		s.preEvaluator, err = r.PreEvaluator()
+		if err != nil {
+			return err
+		}
+	}
+	s.preEvaluator.Evaluate(records, &s.evaluated)
+	r.Heard(&s.evaluated)
+	return r.TakeAll(records, &s.evaluated, 0, tell)
+}
+
+// TakeAll is ReadAll for records of which the first was number i of those that a PreEvaluator evaluated.
+func (r Reader) TakeAll(records []log.Record, from *evaluator.Results, i int, tell func(*log.Record, outcome.Decision)) error {
+	defer r.feed.FoldWaiting()
+	for k := range records {
+		var v outcome.Decision
+		var err error
+		if records[k].Offset < r.fed.cutover {
+			v, err = r.readBeforeCutover(&records[k])
+		} else {
+			v, err = r.Take(records[k].Offset, from, i+k)
+		}
+		if err != nil {
+			return err
+		}
+		tell(&records[k], v)
+	}
+	return nil
+}
+
+// Heard has the reader's layout hear of the numbers that a PreEvaluator has seen, stretch by stretch in the order of their records.
+func (r Reader) Heard(from *evaluator.Results) {
+	if d := r.fed.layout.Dialect.Decimals; d != nil {
+		from.AddDecimals(d)
+	}
+}
+
+// take judges a record, and leaves what it adds waiting.
+func (r Reader) take(offset int64, l *evaluator.Result) (outcome.Decision, error) {
+	s := r.fed
+	v, err := r.settle(offset, l)
+	if err != nil {
+		return v, err
+	}
+	if v.Outcome != crdt.Counted || s.op.Surpassed() {
+		return v, nil
+	}
+	if l.Made == nil {
+		v.Expired = r.fold(offset, true)
+		return v, nil
+	}
+	r.feed.expired.Shards = r.feed.expired.Shards[:0]
+	for i := range l.Made.Rows {
+		s.op.ChooseRow(i, &l.Made.Rows[i])
+		v.Expired = r.fold(offset, i == 0) || v.Expired
+	}
+	return v, nil
+}
+
+// fold leaves what the operator holds waiting for the batch of its key's shard, unless that has it already. It reports whether the shard's horizon
+// has passed it. first says that it is the record's first row.
+func (r Reader) fold(offset int64, first bool) (expired bool) {
+	s, f := r.fed, r.feed
+	if s.op.Keeps() {
+		return r.keep(offset, first)
+	}
+	hash := s.op.KeyHash()
+	shard := f.shards.OfHash(hash)
+	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
+		return false
+	}
+	s.op.Contribute(f.waiting.Next(f.batches[shard][s.batch]), hash)
+	f.bytes += f.waiting.Push()
+	if f.expiries[shard].admits(s.op.Expiry()) {
+		return false
+	}
+	f.expire(s, s.op.Expiry(), hash, first)
+	return true
+}
+
+// keep is fold for a record that is kept whole. It does not wait: its slot is new, or one of the last.
+func (r Reader) keep(offset int64, first bool) (expired bool) {
+	s, f := r.fed, r.feed
+	var kept batch.Record
+	s.op.Kept(&kept)
+	if s.op.Sweeps() {
+		r.broadcast(offset, &kept)
+		return false
+	}
+	shard := f.shards.OfHash(kept.KeyHash)
+	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
+		return false
+	}
+	expiry := s.op.Expiry()
+	if horizon := f.expiries[shard].horizon; expiry <= horizon && s.stage.Plan.NeverExpires() {
+		kept.Slot.Time = s.stage.Plan.CarriedTo(horizon)
+		expiry = kept.Slot.Time
+	}
+	f.bytes += kept.Into(f.batches[shard][s.batch])
+	if s.op.Override(&kept) {
+		f.bytes += kept.Into(f.batches[shard][s.batch])
+	}
+	if f.expiries[shard].admits(expiry) {
+		return false
+	}
+	f.expire(s, s.op.Expiry(), kept.KeyHash, first)
+	return true
+}
+
+// broadcast adds a sweep to the batches of all shards that lack it.
+func (r Reader) broadcast(offset int64, sweep *batch.Record) {
+	for _, shard := range r.feed.shards.IDs() {
+		if offset >= r.fed.shards[shard].taken.Offset && !r.feed.parked[shard] {
+			r.feed.bytes += sweep.Into(r.feed.batches[shard][r.fed.batch])
+		}
+	}
+}
+
+// settle judges a record, and checks the step over it where a shard's point may lie within.
+func (r Reader) settle(offset int64, l *evaluator.Result) (outcome.Decision, error) {
+	s := r.fed
+	if s.op.Offset() >= s.high {
+		return s.op.Settle(offset, l)
+	}
+	before := s.op.Point()
+	v, err := s.op.Settle(offset, l)
+	if err == nil {
+		if err = s.check(before, s.op.Point(), r.feed.parked); err != nil {
+			s.op.SetPoint(before)
+		}
+	}
+	return v, err
+}
+
+// check compares the points that a step skips or reaches with the one that it reaches.
+func (s *fed) check(before, after crdt.Point, parked []bool) error {
+	for i := range s.shards {
+		p := s.shards[i].taken
+		if parked[i] || p.Offset <= before.Offset || p.Offset > after.Offset || p == after {
+			continue
+		}
+		why := ErrMismatch
+		if p.Chain == after.Chain && p.Answers != after.Answers {
+			why = ErrAnswers
+		}
+		return fmt.Errorf("%w: partition %s: shard %d has processed it up to offset %d, but rereading it up to offset %d gave a different checksum or watermark. If the partition was truncated or rewritten, see \"A source is stopped\" in the runbook", why, s.source, i, p.Offset, after.Offset)
+	}
+	return nil
+}

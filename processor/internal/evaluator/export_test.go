@@ -1,0 +1,7 @@
+package evaluator
+
+// The doubts that tests expect.
+const (
+	NotesIgnored = notesIgnored
+	SchemaLost   = schemaLost
+)

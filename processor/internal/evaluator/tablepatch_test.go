@@ -1,0 +1,262 @@
+package evaluator_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/schema"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/internal/enginetest"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/outcome"
+	"github.com/watershed-db/watershed/processor/rows"
+)
+
+const toast = `"__debezium_unavailable_value"`
+
+// updates returns changes of row 1, each with some more members.
+func updates(members ...string) (all []log.Record) {
+	for i, m := range members {
+		all = append(all, change("u", 1000*(i+1), "null", `{"id":1,`+m+`}`))
+	}
+	return all
+}
+
+func TestAnUnchangedValueStaysInEveryType(t *testing.T) {
+	const binary = `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`
+	numbers := strings.ReplaceAll(fmt.Sprint([]byte(strings.Trim(toast, `"`))), " ", ", ")
+	for _, c := range []struct{ column, value, placeholder string }{
+		{"text", `"a"`, toast},
+		{"text", `"YQ=="`, binary},
+		{"text", `"61"`, fmt.Sprintf(`"%x"`, strings.Trim(toast, `"`))},
+		{"text", `"{}"`, fmt.Sprintf("%q", "{"+toast+":"+toast+"}")},
+		{`"decimal(4,1)"`, `1.5`, toast},
+		{"{array: text}", `["a","b"]`, "[" + toast + "]"},
+		{"{array: text}", `["YQ=="]`, "[" + binary + "]"},
+		{"{array: text}", `["a"]`, `["b68a35a7-17ad-35b3-af2a-ae46edb4545a"]`},
+		{"{array: int}", `[95,95]`, numbers},
+		{"{array: float}", `[0.5]`, strings.ReplaceAll(numbers, ",", ".0,")},
+		{"{map: text}", `{"a":"b"}`, "{" + toast + ":" + toast + "}"},
+	} {
+		v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, debeziumTable+"format: json, not_null: [n], columns: {n: "+c.column+"}")}
+		v.Read("a", updates(`"n":`+c.value, `"n":`+c.placeholder, `"n":`+c.placeholder)...).Want("1=" + c.value)
+	}
+	v := &enginetest.Versions{T: t, Job: enginetest.ParseJob(t, "{name: t, sources: [{topic: t, table: true, format: json, envelope: upsert, key: [id]}], select: {n: n.color}}")}
+	v.Read("a", enginetest.Upsert(`{"id":1}`, `{"n":{"color":"red"}}`), enginetest.Upsert(`{"id":1}`, `{"n":{`+toast+":"+toast+"}}")).Want(`1="red"`)
+}
+
+// avroChanges returns the schema of changes whose rows have an id and some more fields.
+func avroChanges(fields string) string {
+	return enginetest.AvroOf(`{"name":"op","type":"string"},{"name":"after","type":["null",{"type":"record","name":"V","fields":[{"name":"id","type":"long"},` + fields + `]}]},` +
+		`{"name":"source","type":{"type":"record","name":"S","fields":[{"name":"ts_ms","type":"long"}]}}`)
+}
+
+func protobufChanges(fields string) string {
+	return `syntax = "proto3"; message E { V before = 1; V after = 2; S source = 3; string op = 4; } message S { int64 ts_ms = 1; } message V { int64 id = 1; ` + fields + ` }`
+}
+
+func TestAValueStaysIfItIsUnchangedOrItsColumnIsGoneFromTheSchema(t *testing.T) {
+	for f, schemas := range map[schema.Format][]string{
+		schema.Avro:     {avroChanges(`{"name":"n","type":["null","string"],"default":null}`), avroChanges(`{"name":"m","type":"string"}`)},
+		schema.Protobuf: {protobufChanges("optional string n = 2;"), protobufChanges("string m = 3;")},
+	} {
+		own := "schema: r.avsc"
+		if f == schema.Protobuf {
+			own = "schema: r.proto, message: E"
+		}
+		for _, reader := range []string{"}]", fmt.Sprintf(", framing: confluent, %s}], schemas: {%s: '%s'}", own, strings.Trim(strings.Fields(own)[1], ","), schemas[0])} {
+			v := &enginetest.Versions{T: t, Job: enginetest.ParseJob(t, `{name: t, select: {n: 'n ?? "none"'}, sources: [{topic: t, table: true, `+debeziumTable+"format: "+f.String()+reader+"}")}
+			v.Register(f, schemas...)
+			row := func(id int32, after string) log.Record {
+				return log.Record{Value: v.Written(id, changeOf("u", 1, "null", after)), Timestamp: log.NoTimestamp}
+			}
+			v.Read("a", row(2, `{"id":1,"m":"older"}`), row(1, `{"id":2,"n":"a"}`), row(1, `{"id":2,"n":`+toast+`}`), row(2, `{"id":2,"m":"renamed"}`),
+				row(1, `{"id":3,"n":"a"}`), row(1, `{"id":3,"n":null}`)).Want(`1="none" 2="a" 3="none"`)
+		}
+	}
+}
+
+func TestAnUnchangedValueThatTheJobNeverHadIsNullAndReported(t *testing.T) {
+	deleted := slices.Insert(updates(`"n":"a"`, `"n":`+toast), 1, change("d", 1500, `{"id":1}`, "null"))
+	for _, records := range [][]log.Record{updates(`"n":` + toast), deleted} {
+		v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, debeziumTable+"format: json")}
+		v.Read("a", records...).Want("1=null")
+		span, told := job.Everything(), false
+		span.Caveat = func(c rows.Caveat, _ int64) { told = c == rows.UnknownValue }
+		v.Rewind()
+		if v.Check(v.Job.Rows(span, v, func(*job.Row) error { return nil })); !told {
+			t.Error("the row has no caveat")
+		}
+	}
+	v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, debeziumTable+"format: json")}
+	v.Read("a", change("c", 1, "null", `{"id":2,"n":`+toast+`}`)).Want("2=null", "counted a new row has Debezium's placeholder")
+}
+
+// twinLogs returns random changes of two rows in two regions: with all values, and with placeholders for the unchanged ones.
+func twinLogs(r *rand.Rand, changes int) (whole, patched [2][]log.Record) {
+	held := map[int][2]string{}
+	for i := range changes {
+		id, region, time := r.IntN(2), r.IntN(2), 500*i+1
+		values, exists := held[id]
+		sent, op := [2]string{toast, toast}, "u"
+		for c := range values {
+			if !exists || r.IntN(6+10*c) == 0 {
+				values[c] = []string{`"a"`, `"bb"`, `"ccc"`, "null"}[r.IntN(4)]
+				sent[c] = values[c]
+			}
+		}
+		if held[id] = values; r.IntN(40) == 0 {
+			op = "d"
+			delete(held, id)
+		}
+		k := r.IntN(3)
+		of := func(v [2]string) log.Record {
+			return change(op, time, fmt.Sprintf(`{"id":%d}`, id), fmt.Sprintf(`{"id":%d,"k":%d,"x":%s,"y":%s}`, id, k, v[0], v[1]))
+		}
+		whole[region], patched[region] = append(whole[region], of(values)), append(patched[region], of(sent))
+	}
+	return whole, patched
+}
+
+// rowsOver returns the rows after a horizon of a job whose last input is a table with these logs, and how many versions it needs for them.
+func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (got []string, kept int) {
+	stage := j.First().Stage()
+	var origins []*enginetest.Versions
+	for i, region := range []crdt.RegionID{"a", "b"} {
+		v := &enginetest.Versions{T: t, Job: j}
+		if stage.Join() != nil {
+			var events []log.Record
+			for second := range 40 {
+				events = append(events, enginetest.Upsert("", fmt.Sprintf(`{"id":%d,"ts":%d}`, i, second)))
+			}
+			v.Read(region, events...).Input = 1
+		}
+		v.Read(region, logs[i]...).Rewind()
+		left := &enginetest.Versions{T: t, Job: j}
+		for c := rows.Trimmed(stage.Plan, horizon, v); c.Next(); {
+			left.Deltas = append(left.Deltas, crdt.Delta{Slot: c.Slot(), Cell: c.Cell()})
+			if c.Slot().Time == rows.VersionsTime {
+				kept++
+			}
+		}
+		origins = append(origins, left)
+	}
+	span := job.Everything()
+	span.Horizon = horizon
+	each := func(r *job.Row) error {
+		got = append(got, string(crdt.ListOf(r.Values...).AppendJSON(nil)))
+		return nil
+	}
+	if a, b := origins[0], origins[1]; stage.Join() == nil {
+		a.Check(j.Rows(span, rows.MergeStreams(a, b), each))
+	} else {
+		a.Check(rows.NewJoinReader(stage, func() ([]rows.Cursor, error) { return []rows.Cursor{new(*a), new(*b)}, nil }).Rows(span, each))
+	}
+	return got, kept
+}
+
+func TestPlaceholdersGiveTheRowsThatWholeUpdatesGive(t *testing.T) {
+	const events = "{as: e, topic: e, format: json, time: {field: ts, unit: s}, key: [id]}"
+	for _, where := range []string{"", ", where: k > 0", `, where: 'k > 1 || x != "a"'`, `, where: '!(x == "a" || k == 1 && y != "bb")'`} {
+		table := "topic: t, table: true, " + debeziumTable + "format: json" + where
+		for name, file := range map[string]string{
+			"select": `select: {x: 'upper(x ?? "-")', both: "concat(k, y)"}, sources: [{` + table + "}]",
+			"join":   "join: {type: left}, window: {global: true}, select: {x: r.x, y: r.y}, sources: [" + events + ", {as: r, " + table + "}]",
+			"lookup": "join: {type: left, lookup: r}, retention: 1h, select: {at: e.ts, x: r.x, y: r.y}, sources: [" + events + ", {as: r, " + table + "}]",
+		} {
+			j, horizons := enginetest.ParseJob(t, "{name: t, "+file+"}"), []int64{crdt.MinTime}
+			if name == "lookup" {
+				horizons = append(horizons, 10_000, 38_000)
+			}
+			for seed := range uint64(10) {
+				whole, patched := twinLogs(rand.New(rand.NewPCG(seed, 0)), 70)
+				for _, horizon := range horizons {
+					want, needed := rowsOver(t, j, whole, horizon)
+					const donors = 2 * 2 * 2 // regions, rows, columns
+					if got, kept := rowsOver(t, j, patched, horizon); !slices.Equal(got, want) || kept > needed+donors {
+						t.Fatalf("%s%s, seed %d, horizon %d: %d versions give\n%s\nand %d whole ones\n%s", name, where, seed, horizon, kept, got, needed, want)
+					}
+				}
+			}
+		}
+	}
+}
+
+func filteredTable(t *testing.T, where, values string) *enginetest.Versions {
+	const file = "{name: t, select: {%s}, sources: [{topic: t, table: true, %s format: json, where: '%s'}]}"
+	return &enginetest.Versions{T: t, Job: enginetest.ParseJob(t, fmt.Sprintf(file, values, debeziumTable, where))}
+}
+
+func TestAFieldThatOnlyTheFilterReadsIsNotStored(t *testing.T) {
+	for _, where := range []string{`x != "secret-b"`, `n > 0 && !(x == "secret-b")`, `x != y`} {
+		for x, want := range map[string]string{"secret-a": "1=2", "secret-b": "1=-"} {
+			v := filteredTable(t, where, "n: n")
+			v.Read("a", updates(`"n":1,"y":"secret-b","x":"`+x+`"`, `"n":2,"y":"secret-b","x":`+toast)...).Want(want)
+			for _, d := range v.Deltas {
+				if strings.Contains(string(d.Cell), "secret") {
+					t.Errorf("where %s stores %q", where, d.Cell)
+				}
+			}
+			crossing := v.Job.First().Stage().Plan.Crossing()[0]
+			if !strings.Contains(crossing, "; n as single values;") || !strings.Contains(crossing, "also of the rows that are filtered out") {
+				t.Errorf("where %s: %s", where, crossing)
+			}
+		}
+	}
+}
+
+func TestAConditionOverSeveralColumnsIsComputedAgainOrReported(t *testing.T) {
+	for values, stored := range map[string]bool{"n: n, x: x": true, "n: n": false} {
+		v := filteredTable(t, "len(x) > n", values)
+		v.Read("a", updates(`"n":1,"x":"abc"`, `"n":5,"x":`+toast)...).Rewind()
+		span, told, stays := job.Everything(), false, false
+		span.Caveat = func(c rows.Caveat, _ int64) { told = c == rows.UnknownValue }
+		v.Check(v.Job.Rows(span, v, func(*job.Row) error { stays = true; return nil }))
+		if stays == stored || told == stored {
+			t.Errorf("select %s: the row stays: %v; with a caveat: %v", values, stays, told)
+		}
+	}
+}
+
+func TestALargeVersionThatIsOutOfOrderIsKeptOnce(t *testing.T) {
+	large := enginetest.LoggedAt(9000, 1, `{"at":1000,"n":"`+strings.Repeat("x", 7<<20+1)+`"}`)
+	got := lookedUp(t, format.LargeRows, timedUpserts, rowAt(2, 6000, 0), large)
+	if got = strings.ReplaceAll(got, "x", ""); got != `-----""` {
+		t.Errorf("the lookups give %s", got)
+	}
+}
+
+func TestOnlyAJobThatHasPinnedThemTakesLargeRows(t *testing.T) {
+	const file = `{name: t, sources: [{topic: t, format: json, time: {field: ts, unit: s}, columns: {list: {array: text}}}], select: {n: '%s'}}`
+	for _, value := range []string{"s", "row(s, ts)", `s + "!"`, "concat(s, ts)", `replace(s, "y", "zz")`, "list", "to_json(list)"} {
+		for _, c := range []struct {
+			format uint32
+			size   int
+			want   crdt.Outcome
+		}{{format.LargeRows - 1, 1 << 20, crdt.Invalid}, {format.LargeRows, 10<<20 - 100, crdt.Counted}, {format.LargeRows, 10 << 20, crdt.Invalid}} {
+			j, err := job.ParsePinned("t", fmt.Appendf(nil, file, value), job.BuiltinsAt(c.format))
+			if err == nil {
+				j, err = job.ParsePinned("t", fmt.Appendf(nil, file, value), j.Builtins())
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			text := `{"ts":1,"s":"y%s"}`
+			if strings.Contains(value, "list") {
+				text = `{"ts":1,"list":["y%s"]}`
+			}
+			v := &enginetest.Versions{T: t, Job: j}
+			told, deltas := v.Fold("a", []log.Record{enginetest.Upsert("", fmt.Sprintf(text, strings.Repeat("x", c.size)))}, 1)
+			if counted := len(deltas) == 1 && len(deltas[0].Cell) > c.size; counted != (c.want == crdt.Counted) {
+				t.Errorf("%s of %d bytes at format %d: %d slots, %q", value, c.size, c.format, len(deltas), told)
+			} else if !counted && c.format == format.LargeRows && !outcome.TooLarge(new(log.Record), outcome.Decision{Outcome: c.want, Reason: told[0]}) {
+				t.Errorf("%s: the reason %q is not taken for too large", value, told[0])
+			}
+		}
+	}
+}

@@ -1,0 +1,10 @@
+package view
+
+// The doubts that tests expect.
+const (
+	KeyMoves      = keyMoves
+	NoBefore      = noBefore
+	PartialBefore = partialBefore
+	Truncated     = truncated
+	WhereMoves    = whereMoves
+)
