@@ -3,11 +3,11 @@ package keyspace
 import (
 	"context"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/pace"
 )
 
 // mergeCredit is how much unused time a budget keeps, so that a few merges follow each other without a pause.
@@ -24,13 +24,12 @@ const (
 // MergeBudget is what the stores of a process may spend on merging files: one merge at a time, at a bounded rate, and only
 // with disk space to spare. It is safe for concurrent use.
 type MergeBudget struct {
-	rate   float64
-	spare  func() int64
-	turn   chan struct{} // held during a merge and the pause after it
-	earned time.Time     // when all merges so far are paid for; guarded by turn
+	rate  float64
+	spare func() int64
+	turn  chan struct{} // held during a merge and the pause after it
 
-	mu    sync.Mutex
-	paced time.Time // when the writes so far would end at the pace of backlogShare
+	merged  pace.Bucket // pays for merges at the rate
+	written pace.Bucket // pays for writes at a backlogShare-th of it
 
 	merges, bytes, postponed atomic.Uint64
 }
@@ -52,16 +51,13 @@ func (b *MergeBudget) Postponed() uint64 { return b.postponed.Load() }
 // noteWrite counts bytes that a store has taken in.
 func (b *MergeBudget) noteWrite(now time.Time, bytes int64) {
 	takes := time.Duration(float64(max(bytes, 0)) * backlogShare / b.rate * float64(time.Second))
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.paced = now.Add(min(max(b.paced.Sub(now), 0)+takes, backlogLead+backlogTail))
+	b.written.Pay(now, takes, 0)
+	b.written.CapDebt(now, backlogLead+backlogTail)
 }
 
 // inBacklog reports whether the stores are written so fast that merges would take CPU time from their jobs.
 func (b *MergeBudget) inBacklog(now time.Time) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.paced.Sub(now) > backlogLead
+	return b.written.Debt(now) > backlogLead
 }
 
 // rewrite calls merge and counts it, if the disk has room for so many bytes. The old files go only after the new ones are whole, and a
@@ -87,10 +83,8 @@ func (b *MergeBudget) spend(ctx context.Context, merge func() (bytes int64)) err
 		return ctx.Err()
 	}
 	defer func() { <-b.turn }()
-	if earliest := time.Now().Add(-mergeCredit); b.earned.Before(earliest) {
-		b.earned = earliest
-	}
-	b.earned = b.earned.Add(time.Duration(float64(merge()) / b.rate * float64(time.Second)))
-	clock.Sleep(ctx, time.Until(b.earned))
+	began := time.Now() // the time that the merge takes earns its bytes too
+	wait := b.merged.Pay(began, time.Duration(float64(merge())/b.rate*float64(time.Second)), mergeCredit)
+	clock.Sleep(ctx, wait-time.Since(began))
 	return nil
 }

@@ -316,7 +316,7 @@ func TestColdFilesWaitForABacklogUntilTheyAreTooMany(t *testing.T) {
 	s := aged(t, ingesting(t, vfs.NewMem()), plenty)
 	defer func() { check(t, s.Close()) }()
 	pass := func() uint64 {
-		s.opts.Merges.paced = time.Now().Add(time.Hour)
+		s.opts.Merges.written.Pay(time.Now(), time.Hour, 0)
 		check(t, s.mergePass(t.Context(), s.waitsForBacklog))
 		return s.opts.Merges.Bytes()
 	}

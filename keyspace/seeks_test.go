@@ -177,8 +177,9 @@ func TestSeeksThatReadEachBlockOncePayForNoMerge(t *testing.T) {
 func TestSeeksPayMoreForAMergeInABacklog(t *testing.T) {
 	s := newScattered(t, nil)
 	s.opts.Merges = NewMergeBudget(math.Inf(1), plenty)
-	for merges, paced := range []time.Time{time.Now().Add(time.Hour), {}} {
-		s.opts.Merges.paced = paced
+	s.opts.Merges.written.Pay(time.Now(), time.Hour, 0)
+	for merges, debt := range []time.Duration{time.Hour, 0} {
+		s.opts.Merges.written.CapDebt(time.Now(), debt)
 		s.seek(t, randomKeys(300))
 		check(t, s.mergeSought(t.Context()))
 		if n := s.opts.Merges.Merges(); n != uint64(merges) {

@@ -60,7 +60,7 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 	})
 	stream := s3.New(client.Options(), func(c *s3.Options) { c.HTTPClient = streamClient })
 	return &S3{
-		o: o, client: client, stream: stream, credentials: credentials, pace: pace{rate: o.Rate},
+		o: o, client: client, stream: stream, credentials: credentials, throttle: throttle{rate: o.Rate},
 		idle: []func(){callClient.CloseIdleConnections, streamClient.CloseIdleConnections},
 	}, nil
 }

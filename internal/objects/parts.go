@@ -70,7 +70,7 @@ func (s *S3) beginParts(ctx context.Context, bucket, whole *string) (*s3.CreateM
 
 func (s *S3) uploadPart(ctx context.Context, begun *s3.CreateMultipartUploadOutput, piece []byte, number int32) (
 	p types.CompletedPart, err error) {
-	if err := s.pace.wait(ctx, len(piece)); err != nil {
+	if err := s.throttle.wait(ctx, len(piece)); err != nil {
 		return p, err
 	}
 	ctx, cancel := s.within(ctx)

@@ -58,7 +58,7 @@ type S3 struct {
 	stream      *s3.Client
 	credentials *aws.CredentialsCache
 	idle        []func() // close idle connections
-	pace        pace
+	throttle    throttle
 }
 
 var _ Store = (*S3)(nil)
@@ -159,7 +159,7 @@ func (s *S3) checksum() types.ChecksumAlgorithm {
 }
 
 func (s *S3) put(ctx context.Context, key string, body []byte, condition func(*s3.PutObjectInput)) (Tag, error) {
-	if err := s.pace.wait(ctx, len(body)); err != nil {
+	if err := s.throttle.wait(ctx, len(body)); err != nil {
 		return "", err
 	}
 	ctx, cancel := s.within(ctx)

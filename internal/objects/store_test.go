@@ -310,7 +310,7 @@ func FuzzParseLocation(f *testing.F) {
 }
 
 func TestPaceSpreadsBytes(t *testing.T) {
-	p := pace{rate: 1000}
+	p := throttle{rate: 1000}
 	now := time.Unix(1, 0)
 	for i, want := range []time.Duration{0, time.Second, 3 * time.Second} {
 		if got := p.reserve(now, []int{1000, 2000, 1}[i]); got != want {
@@ -321,7 +321,7 @@ func TestPaceSpreadsBytes(t *testing.T) {
 		t.Errorf("after a rest: %s", got)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	slow := pace{rate: 1}
+	slow := throttle{rate: 1}
 	if err := slow.wait(ctx, 1000); err != nil {
 		t.Fatal(err)
 	}

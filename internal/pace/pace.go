@@ -1,4 +1,4 @@
-// Package pace keeps reads within a share of a node's cores.
+// Package pace limits rates. It has the token bucket for all of them, and keeps reads within a Share of a node's cores.
 //
 // Go's scheduler has no priorities, so Raft and ingestion wait behind every goroutine that can run. A reader therefore
 // works for a short slice, pays for it, and sleeps until the share has earned that time. It holds nothing while it works,
@@ -7,7 +7,6 @@ package pace
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,10 +27,7 @@ const (
 type Share struct {
 	cores  float64
 	waited atomic.Int64
-
-	mu sync.Mutex
-	// earned is the time at which the share has earned all that was paid. It only rises.
-	earned time.Time
+	bucket Bucket
 }
 
 // NewShare returns a share of that many cores, which may be a fraction.
@@ -40,20 +36,9 @@ func NewShare(cores float64) *Share { return &Share{cores: cores} }
 // Waited returns how long readers were told to sleep, in all.
 func (s *Share) Waited() time.Duration { return time.Duration(s.waited.Load()) }
 
-// pay takes work from the share, and returns how long its reader must sleep.
-func (s *Share) pay(now time.Time, work time.Duration) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if earliest := now.Add(-credit); s.earned.Before(earliest) {
-		s.earned = earliest
-	}
-	s.earned = s.earned.Add(time.Duration(float64(work) / s.cores))
-	return s.earned.Sub(now)
-}
-
 // Spend pays for work, and sleeps until the share has earned it, or ctx ends.
 func (s *Share) Spend(ctx context.Context, work time.Duration) error {
-	if wait := s.pay(time.Now(), work); wait > 0 {
+	if wait := s.bucket.Pay(time.Now(), time.Duration(float64(work)/s.cores), credit); wait > 0 {
 		s.waited.Add(int64(wait))
 		clock.Sleep(ctx, wait)
 	}

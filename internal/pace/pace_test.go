@@ -42,7 +42,7 @@ func TestAnyNumberOfReadersGetTheShareAndEachItsPart(t *testing.T) {
 func TestAShortReadPassesTheQueueAndALongOneEndsWithItsClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		share := NewShare(1)
-		share.pay(time.Now(), time.Hour)
+		share.bucket.Pay(time.Now(), time.Hour, 0)
 		ctx, cancel := context.WithTimeout(With(t.Context(), share), time.Minute)
 		defer cancel()
 		m := NewMeter(ctx)

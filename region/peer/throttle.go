@@ -4,6 +4,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/pace"
 )
 
 // throttleSlice is how much of a throttle's time one read may use, and how much of it may be saved up.
@@ -11,9 +13,9 @@ const throttleSlice = 50 * time.Millisecond
 
 // throttle limits the bytes that some connections read together. TCP then slows their senders down. It is safe for concurrent use.
 type throttle struct {
-	mu   sync.Mutex
-	rate int64     // bytes a second; 0 for no limit
-	paid time.Time // when the bytes read so far are paid for
+	mu     sync.Mutex
+	rate   int64 // bytes a second; 0 for no limit
+	bucket pace.Bucket
 }
 
 func (t *throttle) set(rate int64) {
@@ -39,11 +41,7 @@ func (t *throttle) pay(now time.Time, n int) time.Duration {
 	if t.rate == 0 {
 		return 0
 	}
-	if earliest := now.Add(-throttleSlice); t.paid.Before(earliest) {
-		t.paid = earliest
-	}
-	t.paid = t.paid.Add(time.Duration(n) * time.Second / time.Duration(t.rate))
-	return t.paid.Sub(now)
+	return t.bucket.Pay(now, time.Duration(n)*time.Second/time.Duration(t.rate), throttleSlice)
 }
 
 // bulkConn is a connection for bulk data. Any byte on it is a sign of life, since it carries no heartbeats.

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/flush"
 	"github.com/watershed-db/watershed/processor/job"
@@ -45,28 +46,11 @@ const (
 
 // broadcasts hold the broadcasts of this node's replicas. Each change is read once, however many watch it.
 type broadcasts struct {
-	mu   sync.Mutex
-	of   map[broadcastKey]*broadcast
-	pace pacer
-}
-
-// pacer spreads the sending to watchers over time, for all broadcasts of a node. Feeds get turns in the order in which they ask, so
-// a broadcast with thousands of watchers delays another by one turn only.
-type pacer struct {
-	mu   sync.Mutex
-	next time.Time // when all turns given so far end
-}
-
-// take assigns a turn of length d, and returns how long to wait until it begins.
-func (p *pacer) take(d time.Duration, now time.Time) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if earliest := now.Add(-atOnce); p.next.Before(earliest) {
-		p.next = earliest
-	}
-	begins := p.next
-	p.next = p.next.Add(d)
-	return max(begins.Sub(now), 0)
+	mu sync.Mutex
+	of map[broadcastKey]*broadcast
+	// pace spreads the sending to watchers over time. Broadcasts get turns in the order in which they ask, so one with thousands of
+	// watchers delays another by one turn only.
+	pace pace.Bucket
 }
 
 type broadcastKey struct {
@@ -138,7 +122,7 @@ type broadcast struct {
 	slots      plan.Keys
 	wake       chan struct{}   // holds one value
 	stop       func()          // ends the goroutine, and waits for it
-	pace       *pacer          // shared by all broadcasts
+	pace       *pace.Bucket    // shared by all broadcasts
 	queued     *budget.Account // for the rows that it tells; the Server's, since they may outlive the broadcast
 	held       *budget.Account // for mu.keyBytes
 
@@ -444,7 +428,7 @@ func (f *broadcast) tell(ctx context.Context, t *changes) {
 		for _, w := range a.of {
 			for have < a.each() {
 				d := min(turn, need)
-				if wait := f.pace.take(d, time.Now()); wait > 0 {
+				if wait := f.pace.Reserve(time.Now(), d, atOnce); wait > 0 {
 					if !clock.Sleep(ctx, wait) {
 						return
 					}

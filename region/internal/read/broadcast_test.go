@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -30,7 +31,7 @@ func watcher(keys ...string) *watch {
 }
 
 func testBroadcast(ws ...*watch) *broadcast {
-	f := &broadcast{pace: &pacer{}, spec: new(plan.Stage)}
+	f := &broadcast{pace: new(pace.Bucket), spec: new(plan.Stage)}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
 	for _, w := range ws {
