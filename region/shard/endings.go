@@ -29,8 +29,7 @@ type endings struct {
 
 // calendar lists the cells that would end a session in (from, to], unless a later one continues it. It may list more.
 type calendar struct {
-	since    uint64          // it holds for snapshots from this index on
-	copies   []keyspace.Copy // that have these copies
+	since    uint64 // it holds for snapshots from this index on
 	from, to int64
 	stored   []ending // at since, by end
 	late     []ending // what commands have added behind the watermark since. Other records end their sessions after to
@@ -46,14 +45,16 @@ func newEndings(st *State) *endings {
 	return &endings{applied: st.Index, of: map[stageID]*calendar{}}
 }
 
-// note takes a command's change, before any snapshot has it.
-func (e *endings) note(before *State, index uint64, change *Change) {
+// note takes a command and its change, before any snapshot has it.
+func (e *endings) note(v *invalidation, change *Change) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.applied = index
+	e.applied = v.after.Index
 	maps.DeleteFunc(e.of, func(id stageID, c *calendar) bool {
-		g := before.Generation(id.generation)
-		return g == nil || (g.ID == change.Generation && !c.follow(g.Stage(id.number), index, change))
+		if stale := v.of(id); stale.replaced || stale.hidden {
+			return true
+		}
+		return id.generation == change.Generation && !c.follow(v.before.Generation(id.generation).Stage(id.number), e.applied, change)
 	})
 }
 
@@ -81,16 +82,16 @@ func (s *Snapshot) endingKeys(g *StageView, span job.Span) (keys [][]byte, ok bo
 	if !usable {
 		return nil, false, nil
 	}
-	if keys, ok = e.keys(c, s, g, span); ok {
+	if keys, ok = e.keys(c, s, span); ok {
 		return keys, true, nil
 	}
-	next := calendar{since: s.Index, copies: g.copies(), from: span.From, to: g.Spec.Window.LastCell(span.To) - 1}
+	next := calendar{since: s.Index, from: span.From, to: g.Spec.Window.LastCell(span.To) - 1}
 	walked, err := next.fill(s, g)
 	if err != nil {
 		return nil, false, fmt.Errorf("find the session windows of job %s that end next: %w", g.Name, err)
 	}
 	e.renew(c, next, walked)
-	keys, ok = e.keys(c, s, g, span)
+	keys, ok = e.keys(c, s, span)
 	return keys, ok, nil
 }
 
@@ -107,11 +108,10 @@ func (e *endings) calendarOf(s *Snapshot, g *StageView) (*calendar, bool) {
 }
 
 // keys is endingKeys, if the calendar covers the span.
-func (e *endings) keys(c *calendar, s *Snapshot, g *StageView, span job.Span) (keys [][]byte, ok bool) {
+func (e *endings) keys(c *calendar, s *Snapshot, span job.Span) (keys [][]byte, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	same := slices.Equal(c.copies, g.copies())
-	if !same || s.Index < c.since || span.From < c.from || span.To > c.to {
+	if s.Index < c.since || span.From < c.from || span.To > c.to {
 		return nil, false
 	}
 	after := func(t int64) int { return sort.Search(len(c.stored), func(i int) bool { return c.stored[i].end > t }) }

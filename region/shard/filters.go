@@ -3,7 +3,6 @@ package shard
 import (
 	"sync"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -17,27 +16,19 @@ type joinFilters struct {
 	of      map[stageID]*rows.Filters // nil once closed
 }
 
-// touched is the slots that a command changes in one stage.
-type touched struct {
-	stage  stageID
-	deltas []crdt.Delta
-	all    bool // any row may have changed
-}
-
-// note takes a command's change, before any snapshot has it.
-func (f *joinFilters) note(after *State, change *Change) {
+// note takes a command, before any snapshot has it. A filter may pass more keys than there are, so hidden slots do it no harm.
+func (f *joinFilters) note(v *invalidation) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.applied = after.Index
+	f.applied = v.after.Index
 	for id, filters := range f.of {
-		if after.Generation(id.generation) == nil || change.Out == PeerInstall {
+		if v.of(id).replaced {
 			filters.Close()
 			delete(f.of, id)
+			continue
 		}
-	}
-	for _, t := range change.touched {
-		if filters := f.of[t.stage]; filters != nil {
-			filters.Note(after.Index, t.deltas)
+		for deltas := range v.changes(id) {
+			filters.Note(f.applied, deltas)
 		}
 	}
 }

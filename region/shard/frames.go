@@ -1,10 +1,8 @@
 package shard
 
 import (
-	"slices"
 	"sync"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget"
 	"github.com/watershed-db/watershed/processor/rows"
 )
@@ -38,19 +36,16 @@ func (f *frameCaches) get(g *StageView) *rows.FrameCache {
 	return f.of[id]
 }
 
-// note takes what a command does, before any snapshot has it.
-func (f *frameCaches) note(after *State, w *Writes, change *Change) {
+// note takes a command, before any snapshot has it.
+func (f *frameCaches) note(v *invalidation) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.applied = after.Index
+	f.applied = v.after.Index
 	for id, frames := range f.of {
-		// A horizon drops only the slots that no remaining window reads.
-		dropsCopy := func(d Drop) bool { return d.Generation == id.generation && (d.All || d.UpTo == crdt.MaxTime) }
-		valid := after.Generation(id.generation) != nil && !slices.ContainsFunc(w.Drops, dropsCopy)
-		for _, t := range change.touched {
-			if valid && t.stage == id.stageID {
-				valid = !t.all && frames.Note(after.Index, t.deltas)
-			}
+		stale := v.of(id.stageID)
+		valid := !stale.replaced && !stale.rewound
+		for deltas := range v.changes(id.stageID) {
+			valid = valid && frames.Note(f.applied, deltas)
 		}
 		if !valid {
 			frames.Close()

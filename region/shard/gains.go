@@ -3,7 +3,6 @@ package shard
 import (
 	"bytes"
 	"errors"
-	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
@@ -14,38 +13,19 @@ import (
 
 // noteTotals tells the cache of totals what a command does. The store does not have the command yet. It goes by the writes, so that no
 // kind of command can change a slot unnoticed.
-func (m *Machine) noteTotals(before, after *State, stored storeReader, w *Writes) {
-	for _, name := range m.totals.Begin(after.Index) {
-		was := before.Generation(name.Generation).Stage(name.Number)
-		g := after.Generation(name.Generation).Stage(name.Number)
-		if was == nil || g == nil {
+func (m *Machine) noteTotals(v *invalidation, stored storeReader) {
+	for _, name := range m.totals.Begin(v.after.Index) {
+		g := v.after.Generation(name.Generation).Stage(name.Number)
+		if stale := v.of(stageID{name.Generation, name.Number}); g == nil || stale.replaced || stale.hidden {
 			m.totals.Forget(name)
 			continue
 		}
 		n := gainNoter{cache: m.totals, g: g, copies: g.copies(), stored: stored}
-		cut := w.cutOf(n.copies)
-		m.totals.Follow(name, g.Partial, cut)
-		if cut == crdt.MaxTime || !slices.Equal(was.copies(), n.copies) || n.noteAll(w) != nil { // a reader will meet that error
+		m.totals.Follow(name, g.Partial, v.cut(n.copies))
+		if n.noteAll(v.writes) != nil { // a reader will meet that error
 			m.totals.Forget(name)
 		}
 	}
-}
-
-// cutOf returns the latest slot time that the writes drop in any of some copies, or crdt.MinTime.
-func (w *Writes) cutOf(copies []keyspace.Copy) int64 {
-	cut := int64(crdt.MinTime)
-	for _, d := range w.Drops {
-		for _, c := range copies {
-			switch {
-			case d.Generation != c.Generation:
-			case d.All:
-				return crdt.MaxTime
-			case d.Origin == c.Origin && d.Copy == c.Number:
-				cut = max(cut, d.UpTo)
-			}
-		}
-	}
-	return cut
 }
 
 // gainNoter turns a command's writes into what they add to the totals of a stage. It opens the store when it first has to look for repeats.

@@ -177,12 +177,13 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	}
 	stored := storedRows{store: m.o.Store, state: st, totals: m.totals, sets: m.sets}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)
-	m.noteTotals(st, next, &stored, &w)
+	stale := newInvalidation(st, next, &w, &change)
+	m.noteTotals(&stale, &stored)
 	if stored.close(); stored.err != nil {
 		return Result{}, Change{}, stored.err
 	}
 	defer w.recycle()
-	m.sets.note(&w)
+	m.sets.note(&stale)
 	batch := &w.buffers.batch
 	batch.Index, batch.Chain, batch.LendsCells = index, next.Chain, w.fill(raw)
 	w.into(batch)
@@ -193,7 +194,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 		return Result{}, Change{}, err
 	}
 	for _, t := range m.mu.taps {
-		if err := t.note(st, &change); err != nil {
+		if err := t.note(&stale); err != nil {
 			return Result{}, Change{}, err
 		}
 	}
@@ -202,9 +203,9 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	}
 	m.chains.put(index, next.Chain)
 	m.peerLog.put(PeerEntry{index, change.Out, change.Actor, change.Tip})
-	m.endings.note(st, index, &change)
-	m.filters.note(next, &change)
-	m.frames.note(next, &w, &change)
+	m.endings.note(&stale, &change)
+	m.filters.note(&stale)
+	m.frames.note(&stale)
 	if res.Code == Applied {
 		m.arrivals.note(st, next, c, m.o.Now)
 	}

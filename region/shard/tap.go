@@ -77,15 +77,17 @@ func (m *Machine) missTaps() (err error) {
 	return err
 }
 
-// note takes a command's change, before the store has it. m.mu is held.
-func (t *Tap) note(st *State, change *Change) (err error) {
-	for _, x := range change.touched {
-		g := st.Generation(t.generation).First()
-		if t.missed || g == nil || x.stage != (stageID{t.generation, 0}) {
-			continue
-		}
-		if t.marks.Add(g.Spec, x.deltas, t.shown); x.all || t.marks.Size() > tapBytes {
+// note takes a command, before the store has it. m.mu is held.
+func (t *Tap) note(v *invalidation) (err error) {
+	g, id := v.before.Generation(t.generation), stageID{t.generation, 0}
+	if !t.missed && g != nil {
+		if v.of(id).rewound {
 			return t.miss()
+		}
+		for deltas := range v.changes(id) {
+			if t.marks.Add(g.Plan.First(), deltas, t.shown); t.marks.Size() > tapBytes {
+				return t.miss()
+			}
 		}
 	}
 	if t.before == nil && t.marks.Size() > 0 {

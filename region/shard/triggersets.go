@@ -57,15 +57,14 @@ func (c *triggerSets) close() {
 	}
 }
 
-// note follows a command. It goes by the writes, so that no kind of command can change a slot unnoticed.
-func (c *triggerSets) note(w *Writes) {
-	if c == nil || len(w.Drops)+len(w.Replaces)+len(w.Adds) == 0 || c.of.Len() == 0 {
+// note takes a command. It goes by the writes, so that no kind of command can change a slot unnoticed.
+func (c *triggerSets) note(v *invalidation) {
+	w := v.writes
+	if c == nil || len(v.replaced)+len(w.Replaces)+len(w.Adds) == 0 || c.of.Len() == 0 {
 		return
 	}
-	for _, d := range w.Drops {
-		if d.All || d.UpTo == crdt.MaxTime {
-			c.of.DeleteFunc(func(name globalSlot, _ *slotSum) bool { return name.generation == d.Generation })
-		}
+	if len(v.replaced) > 0 {
+		c.of.DeleteFunc(func(name globalSlot, _ *slotSum) bool { return slices.Contains(v.replaced, name.generation) })
 	}
 	for _, r := range w.Replaces {
 		for _, d := range r.Deltas {

@@ -163,7 +163,8 @@ func TestCachedSetsChangeNoCommandInManyHistories(t *testing.T) {
 func TestADeletedSlotLosesItsCachedSets(t *testing.T) {
 	c, id := newTriggerSets(nil), crdt.GenerationID{1}
 	c.of.Put(globalSlot{generation: id, key: "k"}, new(slotSum), 0)
-	c.note(&Writes{Replaces: []Replace{{Generation: id, Deltas: []crdt.Delta{{Slot: crdt.Slot{Time: crdt.MaxTime, Key: []byte("k")}}}}}})
+	deleted := []crdt.Delta{{Slot: crdt.Slot{Time: crdt.MaxTime, Key: []byte("k")}}}
+	c.note(&invalidation{writes: &Writes{Replaces: []Replace{{Generation: id, Deltas: deleted}}}})
 	if c.of.Len() != 0 {
 		t.Error("the entry outlives its slot")
 	}
