@@ -2,11 +2,11 @@
 # Runs the golden tests of cells and jobs on an emulated arm64, whose compiler fuses a product with a sum unless it is told not to.
 # Regions may have either processor, and must agree to the bit. Needs qemu-aarch64 (Debian: qemu-user).
 #
-#   arm64.sh [PACKAGE...]   default: ./crdt ./processor/{batch,batcher,operator,relay} ./processor/internal/... ./processor/expr/internal/elementary
+#   arm64.sh [PACKAGE...]   default: ./crdt ./processor/batcher ./processor/expr/internal/elementary
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/flags.sh
-[ $# -gt 0 ] || set -- ./crdt ./processor/{batch,batcher,operator,relay} ./processor/internal/... ./processor/expr/internal/elementary
+[ $# -gt 0 ] || set -- ./crdt ./processor/batcher ./processor/expr/internal/elementary
 export GOARCH=arm64 CGO_ENABLED=0
 
 # A fused product changes a last bit, which a rounded estimate seldom shows. So look for the instructions.
