@@ -300,7 +300,7 @@ func (k *Evaluator) eventTime() (int64, error) {
 	case k.row.States[f] == decode.Unusable:
 		err = fmt.Errorf("the time field %s holds %s", k.input.Fields[f].Name, k.row.Values[f].Text())
 	default:
-		err = &outcome.TimeError{k.input.Fields[f].Name, v.Clone(), k.input.Time.Form()}
+		err = &outcome.TimeError{Field: k.input.Fields[f].Name, Value: v.Clone(), Want: k.input.Time.Form()}
 	}
 	return ms, err
 }
