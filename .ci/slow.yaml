@@ -16,11 +16,11 @@ steps:
     paths: [region/service, region/workflow, region/access, region/internal/read]
   - name: shards
     seconds: 80
-    packages: [region/shard, region/group, region/group/internal/store, region/internal/state/verdict, keyspace, crdt]
+    packages: [region/shard, region/group, region/group/internal/store, region/internal/state/verdict, keyspace, crdt, internal/long]
     paths: [region/group, region/internal/state, region/replica]
   - name: exchange
     seconds: 70
-    packages: [region/peer, failover/ownedtable, log/mirror, log/archive]
+    packages: [region/peer, failover/election, failover/ownedtable, log/mirror, log/archive]
   - name: emission
     seconds: 140
     packages: [region/emission, region/folding, region/internal/feeding, processor/emit/files, processor/emit/postgres, processor/emit/valkey]

@@ -13,10 +13,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // TestEveryAggregateKeepsTheContract checks each law for each row of ops. What an aggregate computes is for its own tests.
 func TestEveryAggregateKeepsTheContract(t *testing.T) {
+	long.FewerChecks(t)
 	laws := []struct {
 		name  string
 		check func(*testing.T, Op)

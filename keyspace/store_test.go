@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/crashfs"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -449,6 +450,7 @@ func (m *storeModel) actions() map[string]func(*rapid.T) {
 
 // Whatever is done to a store, it holds what its commands say, once.
 func TestAStoreHoldsWhatItsCommandsSayExactlyOnce(t *testing.T) {
+	long.FewerChecks(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		size := rapid.SampledFrom([]int64{2 << 10, 1 << 20}).Draw(rt, "table bytes")
 		m := &storeModel{tb: t, tableBytes: size, fs: crashfs.New()}

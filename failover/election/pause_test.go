@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // This test holds the machine, with its default settings and a tick of 100 ms, to how long a shard may be without an owner:
@@ -13,7 +15,7 @@ func TestFlipsAndTakeoversEndWithinTheirTimeBounds(t *testing.T) {
 	for _, shape := range [][]Role{{Data, Data, Data}, {Data, Data, Witness}} {
 		for _, trip := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 150 * time.Millisecond} {
 			var flips, takeovers []time.Duration
-			for seed := range uint64(200) {
+			for seed := range long.Rounds(uint64(200)) {
 				flips = append(flips, pause(t, seed, shape, trip, func(w *world, owner *simNode) {
 					if out := w.order(owner, Flip{2}); out.Refused != nil {
 						t.Fatalf("seed %d: %v", seed, out.Refused)
@@ -25,13 +27,14 @@ func TestFlipsAndTakeoversEndWithinTheirTimeBounds(t *testing.T) {
 			}
 			slices.Sort(flips)
 			slices.Sort(takeovers)
+			p50, p99 := len(flips)/2, len(flips)*99/100-1
 			t.Logf("%d regions and %d witnesses, round trip %v: flip p50 %v, p99 %v; takeover p50 %v, p99 %v", count(NewConfig(shape...), 7,
-				Member.copies), 3-count(NewConfig(shape...), 7, Member.copies), trip, flips[100], flips[197], takeovers[100], takeovers[197])
-			if limit := 2*trip + 200*time.Millisecond; flips[197] > limit {
-				t.Errorf("%v: 99 of 100 flips take up to %v, more than %v", trip, flips[197], limit)
+				Member.copies), 3-count(NewConfig(shape...), 7, Member.copies), trip, flips[p50], flips[p99], takeovers[p50], takeovers[p99])
+			if limit := 2*trip + 200*time.Millisecond; flips[p99] > limit {
+				t.Errorf("%v: 99 of 100 flips take up to %v, more than %v", trip, flips[p99], limit)
 			}
-			if takeovers[197] > 3*time.Second {
-				t.Errorf("%v: 99 of 100 takeovers take up to %v", trip, takeovers[197])
+			if takeovers[p99] > 3*time.Second {
+				t.Errorf("%v: 99 of 100 takeovers take up to %v", trip, takeovers[p99])
 			}
 		}
 	}

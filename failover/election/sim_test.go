@@ -22,12 +22,13 @@ var (
 	simTrace = flag.Bool("sim.trace", false, "print every event of TestNoTwoRegionsServeAtOnceUnderSimulatedFaults; for one seed")
 )
 
-// defaultSeeds is a sample, or what a seeded bug is searched in: the rarest are seen in one of some ten thousand schedules.
+// defaultSeeds is a sample of what the step `elections` of CI plays, or what a seeded bug is searched in:
+// the rarest are seen in one of some ten thousand schedules.
 func defaultSeeds() string {
 	if os.Getenv("WATERSHED_MUTANT") != "" {
 		return "0:100000"
 	}
-	return "0:8000"
+	return "0:1000"
 }
 
 // This test plays schedules of two to five regions, each from a seed: messages lost, repeated and late, cuts, clocks

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -271,7 +272,7 @@ func TestOnlyASinkThatAsksGetsTheRowsOfOpenWindows(t *testing.T) {
 func TestEachFinalRowIsAppendedOnceThroughSimulatedFaults(t *testing.T) {
 	for name, body := range appendOnlyJobs {
 		t.Run(name, func(t *testing.T) {
-			for seed := range 2 * *simSeeds {
+			for seed := range long.Rounds(2 * *simSeeds) {
 				var lacks []string
 				if seed%4 >= 2 {
 					lacks = []string{"computed_select"}
@@ -286,7 +287,7 @@ func TestEachFinalRowIsAppendedOnceThroughSimulatedFaults(t *testing.T) {
 func TestTheLastVersionOfEachFinalRowIsRightThroughSimulatedFaults(t *testing.T) {
 	for name, body := range appendOnlyJobs {
 		t.Run(name, func(t *testing.T) {
-			for seed := range *simSeeds {
+			for seed := range long.Rounds(*simSeeds) {
 				sink := []string{"partition_by: key", "early: true"}[seed/2%2]
 				if !strings.Contains(body, "select") {
 					sink += ", " + upsertSink

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/region/internal/beat"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -137,7 +138,7 @@ func TestASinkThatAwaitsASiblingIsNotEager(t *testing.T) {
 // Commits fail before and after they take effect, and leaders die at any step. Sums only grow, so a repeat shows.
 func TestAnEagerSinkGetsEachVersionOnceThroughSimulatedFaults(t *testing.T) {
 	const staged = `stages: {s: {` + runningSum + `}}, sources: [{stage: s, key: [k], aggregates: {n: sum(n)}}], window: {global: true, every: change}`
-	for seed := range 4 * *simSeeds {
+	for seed := range long.Rounds(4 * *simSeeds) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		b := newSteadyBench(t, []string{runningSum, staged}[seed%2], format.EagerSinks)
 		b.failsNext = func() bool { return random.IntN(12) == 0 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -158,7 +159,7 @@ func TestNoUpsertRepeatsThroughSimulatedFaults(t *testing.T) {
 		"stages":   `stages: {s: {` + summing + `, window: {tumbling: 20ms}}}, sources: [{stage: s, aggregates: {n: min(n)}}], window: {tumbling: 60ms}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range *simSeeds {
+			for seed := range long.Rounds(*simSeeds) {
 				u := newUpsertTopic(t, body, upsertSink+", early: true")
 				u.play(day{seed: seed, idles: seed%2 == 1, restarts: true}, func() { u.checkUpserts(seed) })
 				last := map[string]job.Row{}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
 	"github.com/watershed-db/watershed/internal/cache"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/totals"
@@ -217,10 +219,12 @@ func TestIncrementalRowsEqualRecomputedOnes(t *testing.T) {
 		"{session: 25ms}, allowed_lateness: 300ms",
 		"{session: 12ms}, allowed_lateness: 300ms",
 	} {
-		for name, source := range incrementalSources {
+		names := slices.Sorted(maps.Keys(incrementalSources))
+		for n := range long.Rounds(len(names)) {
+			name := names[(i+n)%len(names)]
 			for seed := range *histories {
 				t.Run(fmt.Sprintf("%d/%s/%d", i, name, seed), func(t *testing.T) {
-					w := newIncrementalShard(t, window, source, []int64{1 << 20, 48 << 10}[(i+seed)%2])
+					w := newIncrementalShard(t, window, incrementalSources[name], []int64{1 << 20, 48 << 10}[(i+seed)%2])
 					keeps := w.window.Kind == keyspace.Session || rows.NewMaker(w.m.State().Generation(w.id).First().Spec).KeepsTotals()
 					w.random = rand.New(rand.NewPCG(uint64(seed), uint64(i)))
 					if w.play(); (w.pool.Stats().Hits > 0) != keeps {
