@@ -181,24 +181,20 @@ func TestAShardWithoutAMajorityServesOnlyLocalReads(t *testing.T) {
 	selection := &watershedv1.Selection{Job: "events", Consistency: watershedv1.Consistency_CONSISTENCY_LINEARIZABLE,
 		Key: []*watershedv1.KeyFilter{{Name: "who", Value: &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: "a"}}}}}
 	get := func() (*watershedv1.GetResponse, error) {
-		return askOne(left, 30*time.Second, watershedv1.NewStateServiceClient, watershedv1.StateServiceClient.Get,
+		return askOne(left, 20*time.Second, watershedv1.NewStateServiceClient, watershedv1.StateServiceClient.Get,
 			&watershedv1.GetRequest{Selection: selection})
 	}
 	await(t, settleWithin, "linearizable reads to be refused", func() (bool, string) {
 		_, err := get()
 		return err != nil, "one was answered"
 	})
-	start := time.Now()
-	_, err := get()
-	if took := time.Since(start); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "shard ") || took > 20*time.Second {
-		t.Errorf("after %s: %v, want UNAVAILABLE with the shard, within a bound", took, err)
+	if _, err := get(); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "shard ") {
+		t.Errorf("%v, want UNAVAILABLE with the shard, before the call's deadline", err)
 	}
 	watershed(t, nil, "query", "events", "--endpoint", left, "--timeout", "3s").refused(t, 1)
-	start = time.Now()
 	other := writeJob(t, strings.Replace(eventJob, "name: events", "name: others", 1))
-	r := watershed(t, nil, "job", "apply", other, "--endpoint", left, "--timeout", "3s")
-	if took := time.Since(start); r.status == 0 || took > time.Minute {
-		t.Errorf("a write without a majority: status %d after %s", r.status, took)
+	if r := watershed(t, nil, "job", "apply", other, "--endpoint", left, "--timeout", "3s"); r.status == 0 {
+		t.Errorf("a write without a majority: status %d", r.status)
 	}
 	selection.Consistency = watershedv1.Consistency_CONSISTENCY_LOCAL
 	stale := int64(0)

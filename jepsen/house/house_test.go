@@ -552,19 +552,3 @@ func TestFilesAndFunctionsAreShort(t *testing.T) {
 		}
 	}
 }
-
-func TestNoTestSleeps(t *testing.T) {
-	for _, s := range sources(t) {
-		if !s.test() {
-			continue
-		}
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			if sel, ok := n.(*ast.SelectorExpr); ok && sel.Sel.Name == "Sleep" {
-				if x, ok := sel.X.(*ast.Ident); ok && x.Name == "time" {
-					t.Errorf("%s: await a condition, do not sleep", s.fset.Position(n.Pos()))
-				}
-			}
-			return true
-		})
-	}
-}

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func launch(cfg *Config) (*child, error) {
 	c.cmd.Dir, c.cmd.Env = cfg.Folder, append(cfg.Env[:len(cfg.Env):len(cfg.Env)], "WATERSHED_SOCKET="+c.socket)
 	c.cmd.Stdout, c.cmd.Stderr = c.output, c.output
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	c.cmd.WaitDelay = time.Second // for descendants that keep its output open
+	c.cmd.WaitDelay = cmp.Or(cfg.waitDelay, time.Second) // for descendants that keep its output open
 	c.input, err = c.cmd.StdinPipe()
 	if err == nil {
 		err = c.cmd.Start()

@@ -44,6 +44,8 @@ type Config struct {
 	// Ended is called with the reason why a process ended, if it will be restarted: "start" if it never served, else
 	// "deadline" or "exit". It may be nil.
 	Ended func(cause string)
+
+	waitDelay time.Duration // replaces the second that a process gets to end; tests set it
 }
 
 // Usual is the environment that processors get on every node, so that functions answer alike.

@@ -182,19 +182,24 @@ func TestNothingOutlivesAProcessor(t *testing.T) {
 	}
 }
 
-// TestCloseDoesNotWait: a process that is told to end needs no second to say why it ends.
+// TestCloseDoesNotWait: a process that is told to end gets no time to say why it ends.
 func TestCloseDoesNotWait(t *testing.T) {
-	for range 5 { // one of them has to be fast, however busy the machine is
-		p := start(t, Config{})
+	for range 5 { // it may have ended before anybody waits
+		p := start(t, Config{waitDelay: time.Hour})
 		if _, err := p.Call(t.Context(), act(t), records(1, nil)); err != nil {
 			t.Fatal(err)
 		}
-		began := time.Now()
-		if p.Close(); time.Since(began) < time.Second {
-			return
+		closed := make(chan struct{})
+		go func() {
+			p.Close()
+			close(closed)
+		}()
+		select {
+		case <-closed:
+		case <-time.After(time.Minute):
+			t.Fatal("Close waits for the process to end by itself")
 		}
 	}
-	t.Error("each time it took a second or more")
 }
 
 func TestOutputIsBounded(t *testing.T) {

@@ -78,6 +78,9 @@ type Config struct {
 	TransportTimeout time.Duration
 	// ProposeTimeout bounds Propose, Linearizable and a check of leadership where their context does not (default 10 s).
 	ProposeTimeout time.Duration
+	// LeaderWait is how long a call waits while no leader is known (default 200 ms): long enough to transfer leadership, or to elect a
+	// member that knows that the leader is gone. Then the answer names the leader, and the caller need not ask one node after the other.
+	LeaderWait time.Duration
 	// StallTimeout is how long one call of the log and stable stores may take before the node gives up its leaderships, until
 	// the call returns (default 1 s).
 	StallTimeout time.Duration
@@ -124,6 +127,7 @@ func (c Config) withDefaults() Config {
 	or(&c.CommitTimeout, time.Second)
 	or(&c.TransportTimeout, 5*time.Second)
 	or(&c.ProposeTimeout, 10*time.Second)
+	or(&c.LeaderWait, 200*time.Millisecond)
 	or(&c.StoreTimeout, 10*time.Second)
 	or(&c.StallTimeout, min(c.StoreTimeout, time.Second))
 	or(&c.SnapshotEntries, 8<<10)

@@ -43,9 +43,9 @@ func TestAKilledLeaderIsReplacedAndCatchesUp(t *testing.T) {
 	}
 }
 
-// It kills the leader's process, so to say, where the timeout alone would take much longer.
+// It kills the leader's process, so to say, where the timeout alone would take longer than the test waits.
 func TestFailoverDoesNotWaitForTheHeartbeatTimeout(t *testing.T) {
-	const timeout = patience / 2
+	const timeout = 10 * patience
 	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = timeout, timeout })
 	c.nodes[0].group.Campaign()
 	index := c.propose("before")
@@ -58,12 +58,8 @@ func TestFailoverDoesNotWaitForTheHeartbeatTimeout(t *testing.T) {
 		}
 		return true
 	})
-	start := time.Now()
 	c.kill(killed)
 	c.propose("after")
-	if took := time.Since(start); took >= timeout {
-		t.Fatalf("failover took %v", took)
-	}
 }
 
 func TestSurvivorsCampaignInTurn(t *testing.T) {

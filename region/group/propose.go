@@ -44,7 +44,7 @@ func (g *Group) propose(ctx context.Context, command []byte, submit func(context
 	for from := time.Now(); ; {
 		g.awaitLeader(ctx, from)
 		index, result, err = submit(ctx, command).Wait(ctx)
-		if !leaderUndecided(err) || time.Since(from) > leaderWait || ctx.Err() != nil {
+		if !leaderUndecided(err) || time.Since(from) > g.host.cfg.LeaderWait || ctx.Err() != nil {
 			return index, result, err
 		}
 		g.pauseUntil(ctx, g.leaderships.known(), leaderRetryPause)

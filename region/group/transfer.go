@@ -86,7 +86,7 @@ func (g *Group) caughtUpFirst(up, down []Member) []Member {
 // command can wait there.
 func (g *Group) transferringTo() (transferee Member, ok bool) {
 	h := g.transport.LastTransfer()
-	if h == nil || time.Since(h.At) > leaderWait || h.Term != g.raft.CurrentTerm() || g.raft.State() != raft.Leader {
+	if h == nil || time.Since(h.At) > g.host.cfg.LeaderWait || h.Term != g.raft.CurrentTerm() || g.raft.State() != raft.Leader {
 		return Member{}, false
 	}
 	return g.host.member(string(h.To), ""), true
@@ -107,24 +107,17 @@ func refuseTransfer(rpc raft.RPC, state raft.RaftState) bool {
 	return true
 }
 
-const (
-	// leaderWait is how long a call waits while no leader is known: long enough to transfer leadership, or to elect a
-	// member that knows that the leader is gone. Then the answer names the leader, and the caller need not ask one node
-	// after the other.
-	leaderWait = 200 * time.Millisecond
-	// leaderRetryPause is how long a command waits if it arrived during a leadership change and the node hears nothing of the
-	// outcome.
-	leaderRetryPause = 10 * time.Millisecond
-)
+// leaderRetryPause is how long a command waits if it arrived during a leadership change and the node hears nothing of the outcome.
+const leaderRetryPause = 10 * time.Millisecond
 
 // errTransferring says that this node is transferring its leadership. Nothing was proposed.
 var errTransferring = errors.New("a Raft leadership transfer is in progress: try again")
 
-// awaitLeader returns when a leader is known, or when there was none for leaderWait after a time.
+// awaitLeader returns when a leader is known, or when there was none for LeaderWait after a time.
 func (g *Group) awaitLeader(ctx context.Context, from time.Time) {
 	for g.raft.State() != raft.Leader {
 		known := g.leaderships.known()
-		if g.Leader().ID != "" || g.host.Stalled() || !g.pauseUntil(ctx, known, leaderWait-time.Since(from)) {
+		if g.Leader().ID != "" || g.host.Stalled() || !g.pauseUntil(ctx, known, g.host.cfg.LeaderWait-time.Since(from)) {
 			return
 		}
 	}

@@ -104,21 +104,40 @@ func TestATransfereeThatHasCaughtUpComesFirst(t *testing.T) {
 	})
 }
 
-// Where nobody leads for long, a call ends anyway, and says so.
-func TestACallWithoutALeaderEnds(t *testing.T) {
-	c := newCluster(t, 3, nil)
+// leaderless returns a cluster of which one node is left, which knows of no leader.
+func leaderless(t *testing.T, adjust func(*Config)) (*cluster, *Group) {
+	c := newCluster(t, 3, adjust)
 	leader := c.leader()
 	last := c.nodes[(leader+1)%3].group
 	c.kill((leader + 2) % 3)
 	c.kill(leader)
 	c.await("that nobody leads", func() bool { return last.Leader().ID == "" })
-	start := time.Now()
+	return c, last
+}
+
+// Where nobody leads for long, a call ends anyway, and says so.
+func TestACallWithoutALeaderEnds(t *testing.T) {
+	_, last := leaderless(t, nil)
 	_, _, err := last.Propose(context.Background(), []byte("x"))
 	if !errors.Is(err, ErrNotLeader) || errors.Is(err, ErrIndefinite) {
 		t.Errorf("without a leader: %v", err)
 	}
-	if took := time.Since(start); took < leaderWait/2 {
-		t.Errorf("it waited for %v only", took)
+}
+
+func TestACallWithoutALeaderWaitsForOne(t *testing.T) {
+	c, last := leaderless(t, func(cfg *Config) { cfg.LeaderWait, cfg.ProposeTimeout = patience, patience })
+	ended := make(chan error)
+	go func() {
+		_, _, err := last.Propose(context.Background(), []byte("x"))
+		ended <- err
+	}()
+	for i, n := range c.nodes {
+		if n == nil {
+			c.start(i)
+		}
+	}
+	if err := <-ended; leaderUndecided(err) {
+		t.Errorf("it has ended before there was a leader: %v", err)
 	}
 }
 

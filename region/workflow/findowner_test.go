@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -19,19 +20,21 @@ import (
 func near(string) time.Duration { return 0 }
 
 func TestTheFirstTryInADistantRegionHasTimeForItsRoundTrips(t *testing.T) {
-	distant := func(string) time.Duration { return time.Hour }
-	err := SeekOwner(t.Context(), "a", func(uint64) bool { return false }, distant, func(ctx context.Context, region string) error {
-		if region == "a" {
-			return OwnerStatus(&owner.NotOwnerError{Owner: "b", Epoch: election.EpochOf(3, 2)})
+	synctest.Test(t, func(t *testing.T) {
+		distant := func(string) time.Duration { return time.Hour }
+		err := SeekOwner(t.Context(), "a", func(uint64) bool { return false }, distant, func(ctx context.Context, region string) error {
+			if region == "a" {
+				return OwnerStatus(&owner.NotOwnerError{Owner: "b", Epoch: election.EpochOf(3, 2)})
+			}
+			if deadline, _ := ctx.Deadline(); time.Until(deadline) <= seekWithin {
+				t.Errorf("the try has %v", time.Until(deadline))
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
 		}
-		if deadline, _ := ctx.Deadline(); time.Until(deadline) <= seekWithin {
-			t.Errorf("the try has %v", time.Until(deadline))
-		}
-		return nil
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 // A call follows the word of each region until one that owns the shard takes it, over the moment when none does.

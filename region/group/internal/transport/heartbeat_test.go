@@ -4,26 +4,29 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
 func TestHeartbeatsGoOutTogether(t *testing.T) {
-	const timeout, lease = 1200 * time.Millisecond, 600 * time.Millisecond
-	groups := []*heartbeat{newHeartbeat(timeout, lease), newHeartbeat(timeout, lease)}
-	every := groups[0].every
-	var waiting sync.WaitGroup
-	began := time.Now()
-	next := began.Truncate(every).Add(every)
-	for i := range 10 {
-		waiting.Go(func() {
-			if err := groups[i%2].await(nil, 1); err != nil || time.Now().Before(next) {
-				t.Errorf("a heartbeat goes out %v before the others: %v", time.Until(next), err)
-			}
-		})
-	}
-	waiting.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		const timeout, lease = 1200 * time.Millisecond, 600 * time.Millisecond
+		groups := []*heartbeat{newHeartbeat(timeout, lease), newHeartbeat(timeout, lease)}
+		every := groups[0].every
+		var waiting sync.WaitGroup
+		began := time.Now()
+		next := began.Truncate(every).Add(every)
+		for i := range 10 {
+			waiting.Go(func() {
+				if err := groups[i%2].await(nil, 1); err != nil || time.Now().Before(next) {
+					t.Errorf("a heartbeat goes out %v before the others: %v", time.Until(next), err)
+				}
+			})
+		}
+		waiting.Wait()
+	})
 }
 
 func TestHurriedHeartbeatsGoOutAtOnce(t *testing.T) {

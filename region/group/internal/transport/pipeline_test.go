@@ -2,6 +2,7 @@ package transport
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -103,21 +104,20 @@ func TestARepeatIsSentOnlyAfterAConnectionHasEnded(t *testing.T) {
 
 // In a transfer of leadership, Raft repeats its last message without a pause until the follower has answered.
 func TestRepeatsWaitWhileAMessageHasNoAnswer(t *testing.T) {
-	a, _, address := testTransports(t)
-	p, err := a.AppendEntriesPipeline("b", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
-	const repeats = 5
-	began := time.Now()
-	for range 1 + repeats {
-		args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 9, PrevLogTerm: 1}
-		if _, err := p.AppendEntries(args, new(raft.AppendEntriesResponse)); err != nil {
-			t.Fatal(err)
+	a, _, _ := testTransports(t)
+	synctest.Test(t, func(t *testing.T) {
+		p := &pipeline{transport: a, sent: sentState{9, 0, a.ended()}, onTrunk: make(chan struct{}, 1)}
+		p.onTrunk <- struct{}{}
+		const repeats = 5
+		began := time.Now()
+		for range repeats {
+			args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 9, PrevLogTerm: 1}
+			if _, err := p.AppendEntries(args, new(raft.AppendEntriesResponse)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if took := time.Since(began); took < (repeats-1)*repeatWithin {
-		t.Errorf("%d repeats took %v", repeats, took)
-	}
+		if took := time.Since(began); took != (repeats-1)*repeatWithin {
+			t.Errorf("%d repeats took %v", repeats, took)
+		}
+	})
 }
