@@ -32,8 +32,6 @@ func TestPlansKnowNoYAML(t *testing.T) {
 var dispatches = map[string]string{
 	"processor/worker/feeder.go":                "what reads the sources",
 	"processor/internal/evaluator/evaluator.go": "what a record gives to its cell",
-	"processor/rows/join.go":                    "the kind of a join",
-	"processor/rows/seam.go":                    "the slices of a join",
 	"processor/jobview/stage.go":                "the words for a stage",
 	"processor/rows/json.go":                    "the form of a row",
 }

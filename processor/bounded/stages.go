@@ -38,7 +38,7 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 	return stage.Rows(span, r.watch(ctx, from), emit)
 }
 
-// pairsOf is rowsOf for a join, which jumps among its slots.
+// pairsOf is rowsOf for a join or OVER, which jump among their slots.
 func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from job.Stream, emit func(*job.Row) error) error {
 	span.LeftOut = func(key []byte, end int64, why error) {
 		l := LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}
@@ -57,7 +57,11 @@ func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from j
 	if err != nil {
 		return err
 	}
-	return rows.NewJoinReader(stage.Stage(), cursors).Rows(span, r.watch(ctx, nil).rows(emit))
+	emit = r.watch(ctx, nil).rows(emit)
+	if stage.Stage().Over() != nil {
+		return rows.NewOverReader(stage.Stage(), cursors, nil).Rows(span, emit)
+	}
+	return rows.NewJoinReader(stage.Stage(), cursors, nil).Rows(span, emit)
 }
 
 // leaveOut counts a row that one stage leaves out. The key and the window are those of the stage that it comes from.

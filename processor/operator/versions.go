@@ -137,7 +137,7 @@ func (o *Operator) versionCell() []byte {
 	k, deletes := o.namer, o.version.Deletes || o.rank == evaluator.OldKeyRank
 	c := rows.VersionCell(o.version.Major, o.version.Minor, deletes, k.values[:0])
 	if o.input.FollowsSweeps && !o.version.Sweeps {
-		o.version.Mark(&c)
+		o.version.Tag(&c)
 	}
 	if t := o.table; o.input.RanksRevisions && o.version.Revision != (rows.Revision{}) {
 		t.source = o.version.Revision.AppendSource(t.source[:0], o.source.Region)

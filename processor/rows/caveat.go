@@ -19,6 +19,9 @@ const (
 	StoredCaveats = SlowJoin
 )
 
+// CrowdedAdvice says what would give the rows that a join has cut.
+const CrowdedAdvice = "a replay of the job with format 18 in force, which has no such limit"
+
 var caveatTexts = [CaveatKinds]string{
 	ListCut: "a ranking or a collect is cut at 1 MiB (a long ranking of rows at 16), and may lack its last places: keep fewer places, or smaller values of each",
 	TopKCut: "a topk, exact percentile, mode or distinct list is cut off, and is null, because it has more than 4 MiB of different values: " +
@@ -39,8 +42,8 @@ func (c Caveat) String() string { return caveatTexts[c] }
 // Cuts reports whether a limit is the cause.
 func (c Caveat) Cuts() bool { return c < BeforeTable }
 
-// note tells the span's Caveat, if it has one.
-func (s *Span) note(c Caveat, end int64) {
+// Note tells the span's Caveat, if it has one.
+func (s *Span) Note(c Caveat, end int64) {
 	if s.Caveat != nil {
 		s.Caveat(c, end)
 	}

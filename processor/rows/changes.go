@@ -13,8 +13,8 @@ import (
 //  2. The shard stores the slot. If the slot belongs to a window whose rows were already passed on, the stage's outbox stores a mark for
 //     it (Step.Touch in region/internal/state/outbox). Any other window needs no mark: Rows reads it whole when its turn comes.
 //  3. The shard's leader reads the marks as ChangeMarks, and calls Snapshot.Changes (region/shard/changes.go) with the earlier state.
-//  4. For a join or OVER, that calls JoinReader.Changes, which computes only the rows that the marked slots can affect. For other stages it
-//     computes the rows of the marked keys twice: it withdraws those of the earlier state, and adds those of the present one.
+//  4. For a join or OVER, that calls Changes of a join.Reader or an over.Reader, which computes only the rows that the marked slots can affect.
+//     For other stages it computes the rows of the marked keys twice: it withdraws those of the earlier state, and adds those of the present one.
 //  5. The rows go to the functions of a Changes. For a later stage these call a relay.Relay, in which equal versions cancel out.
 //     If that stage is the last and is not stored, Corrections (corrections.go) turns the rows into updates and retractions for sinks.
 //
@@ -24,6 +24,23 @@ import (
 //
 // A join learns the earlier state in one of two ways (Past). An input that only grows needs no second copy: a record is new if its offset
 // is beyond the Prefix. Any other input is read in both states, slot by slot, and only if the key has a mark for that input.
+// A join has one Scanner for both states, whose records say at which Moment they exist. OVER has one for each, and walks them side by side.
+
+// Reader makes the rows of a stage that seeks among stored records: it is a join.Reader or an over.Reader. Its errors are final.
+type Reader interface {
+	// UpTo hides the records beyond a prefix, in the inputs that only grow. nil hides none.
+	UpTo(*Prefix)
+	// Share lets the reader keep its filters for others. They may be nil. Its Store is the view at an applied index.
+	Share(f *Filters, index uint64)
+	// Rows calls emit for every row of a span, by window end and by the key of the inputs. emit must not keep the row. An error of emit ends
+	// the walk, and is returned as it is.
+	Rows(span Span, emit func(*Row) error) error
+	// RowsOf is Rows for some sorted keys of the inputs.
+	RowsOf(keys [][]byte, span Span, emit func(*Row) error) error
+	// Changes tells how the rows of a span differ from those of an earlier state. The marks must name all that has changed of their keys in
+	// their windows, and be sorted by key. The reader serves nothing else afterwards.
+	Changes(past Past, marks []ChangeMark, span Span, to Changes) error
+}
 
 // ChangeMark names a key whose rows may have changed.
 type ChangeMark struct {
@@ -69,44 +86,45 @@ func (p *Prefix) Add(input int, s crdt.Source, offset int64) {
 }
 
 // end returns the first offset that the prefix lacks of the log of a record.
-func (p *Prefix) end(input int, of *kept) int64 {
-	return p.next[input][string(record.Log(of.name))]
+func (p *Prefix) end(input int, of *Kept) int64 {
+	return p.next[input][string(record.Log(of.Name))]
 }
 
-// moment is one of the two states that are compared.
-type moment uint8
+// Moment is one of the two states that are compared.
+type Moment uint8
 
+// The moments.
 const (
-	always moment = iota // both
-	before
-	after
+	Always Moment = iota // both
+	Before
+	After
 )
 
-// at returns a record as it is at a moment, or nil if it does not exist then.
-func (k *kept) at(m moment) *kept {
+// At returns a record as it is at a moment, or nil if it does not exist then.
+func (k *Kept) At(m Moment) *Kept {
 	switch {
-	case k.only == always || k.only == m:
+	case k.Only == Always || k.Only == m:
 		return k
-	case m == before:
-		return k.was
+	case m == Before:
+		return k.Was
 	}
 	return nil
 }
 
-// appendAt appends the records that exist at a moment.
-func appendAt(list, run []kept, m moment) []kept {
+// AppendAt appends the records that exist at a moment.
+func AppendAt(list, run []Kept, m Moment) []Kept {
 	for i := range run {
-		if k := run[i].at(m); k != nil {
+		if k := run[i].At(m); k != nil {
 			list = append(list, *k)
 		}
 	}
 	return list
 }
 
-// appendChanged appends the records that differ between both moments.
-func appendChanged(list, run []kept) []kept {
+// AppendChanged appends the records that differ between both moments.
+func AppendChanged(list, run []Kept) []Kept {
 	for i := range run {
-		if run[i].only != always {
+		if run[i].Only != Always {
 			list = append(list, run[i])
 		}
 	}

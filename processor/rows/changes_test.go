@@ -110,8 +110,15 @@ func following(held map[string]joinRow) rows.Changes {
 	}
 }
 
+func anyReader(stage *plan.Stage, store rows.Store) rows.Reader {
+	if stage.Over() != nil {
+		return rows.NewOverReader(stage, store, nil)
+	}
+	return rows.NewJoinReader(stage, store, nil)
+}
+
 func allRows(t *testing.T, stage *plan.Stage, origins [][]crdt.Delta) map[string]joinRow {
-	reader, _ := readerOf(stage, origins, crdt.MinTime)
+	reader := anyReader(stage, storeOf(origins, new(int)))
 	return joinRows(t, func(emit func(*rows.Row) error) error { return reader.Rows(rows.Everything(), emit) })
 }
 
@@ -157,7 +164,7 @@ func TestChangesTakeTheRowsOfAJoinFromOneStateToAnother(t *testing.T) {
 func costOf(t *testing.T, stage *plan.Stage, earlier []arrival, more ...arrival) (withdrawn, added, moves int) {
 	t.Helper()
 	was, is := deltasOf(stage, earlier), deltasOf(stage, slices.Concat(earlier, more))
-	err := rows.NewJoinReader(stage, storeOf(is, &moves)).Changes(rows.Past{Prefix: prefixOf(len(earlier)), Store: storeOf(was, &moves)},
+	err := rows.NewJoinReader(stage, storeOf(is, &moves), nil).Changes(rows.Past{Prefix: prefixOf(len(earlier)), Store: storeOf(was, &moves)},
 		marksOf(stage, was, is), rows.Everything(), rows.Changes{
 			Withdraw: func(*rows.Row) error { withdrawn++; return nil },
 			Add:      func(*rows.Row) error { added++; return nil },
@@ -209,7 +216,7 @@ func TestALongReachInShortSlicesCostsAsMuchAsAShortOne(t *testing.T) {
 		stage := joinOf(t, fmt.Sprintf("join: {between: [0s, %ds], every: 1s}", reach))
 		origins, filters, pairs := deltasOf(stage, arrivals), rows.NewFilters(stage, 1, nil), 0
 		for from := int64(0); from < 1_010_000; from += 10_000 { // as a feeder's rounds do
-			reader := rows.NewJoinReader(stage, storeOf(origins, &moves[i]))
+			reader := rows.NewJoinReader(stage, storeOf(origins, &moves[i]), nil)
 			reader.Share(filters, 1)
 			if err := reader.Rows(rows.Span{From: from, To: from + 10_000}, func(*rows.Row) error { pairs++; return nil }); err != nil {
 				t.Fatal(err)

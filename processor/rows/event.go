@@ -39,15 +39,15 @@ func (m *Maker) eventAt(at crdt.Order) Event {
 	return Event{at.Time, at.Offset}
 }
 
-// stamp is the time and the offset of a record.
-type stamp struct{ time, offset int64 }
+// Stamp is the time and the offset of a record.
+type Stamp struct{ Time, Offset int64 }
 
 // stampOf returns that of the record or version in a cell of a first stage.
-func stampOf(c *record.Cell) stamp {
+func stampOf(c *record.Cell) Stamp {
 	if c.IsVersion() {
-		return stamp{c.Since, ^c.Offset >> 1}
+		return Stamp{c.Since, ^c.Offset >> 1}
 	}
-	return stamp{c.Time, c.Offset}
+	return Stamp{c.Time, c.Offset}
 }
 
 // eventsOf returns the events of the records that a cell's first aggregate has picked.
@@ -64,21 +64,7 @@ func (k *walk) eventsOf(cell *crdt.Cell) []Event {
 func (b *selection) tellEvent(c *record.Cell) error {
 	own := stampOf(c)
 	source, err := crdt.DecodeSource(c.Source)
-	b.event[0] = b.eventAt(crdt.Order{Time: own.time, Offset: own.offset, Source: &source})
+	b.event[0] = b.eventAt(crdt.Order{Time: own.Time, Offset: own.Offset, Source: &source})
 	b.row.Events = b.event[:]
 	return err
-}
-
-// tellEvent gives the next row the event of its records, if the stage tells events. second may be nil. Beside an event, a table's row
-// does not count.
-func (r *JoinReader) tellEvent(first, second *kept) {
-	switch {
-	case r.row.Events == nil:
-	case second == nil || r.tables == [2]bool{false, true}:
-		r.row.Events[0] = Event{first.stamp.time, first.stamp.offset}
-	case r.tables == [2]bool{true, false}:
-		r.row.Events[0] = Event{second.stamp.time, second.stamp.offset}
-	default:
-		r.row.Events[0] = Event{first.stamp.time, first.stamp.offset, second.stamp.time, second.stamp.offset}
-	}
 }

@@ -18,7 +18,7 @@ import (
 const (
 	// filterWords bounds the filters of one reach together, at 4 MiB.
 	filterWords = 1 << 19
-	// A filter has a word for so many keys while there is room. With more than fullWord it would pass nearly all.
+	// A filter has a word for so many keys while there is room. With more than fullWord it would admit nearly all.
 	keysInWord, fullWord = 2, 32
 	// fewLanes is the most lanes in which a key is simply sought.
 	fewLanes = 4
@@ -26,7 +26,7 @@ const (
 	keysPerSeek, firstWalk = 8, 64
 )
 
-// filter is a Bloom filter of the keys of a slice. Without words it passes every key. It is safe for concurrent use.
+// filter is a Bloom filter of the keys of a slice. Without words it admits every key. It is safe for concurrent use.
 type filter struct{ words []atomic.Uint64 }
 
 func (f *filter) bytes() int {
@@ -41,7 +41,7 @@ func (f *filter) place(hash uint64) (*atomic.Uint64, uint64) {
 	return &f.words[(hash>>32)*uint64(len(f.words))>>32], 1<<(hash&63) | 1<<(hash>>6&63) | 1<<(hash>>12&63) | 1<<(hash>>18&63)
 }
 
-func (f *filter) passes(hash uint64) bool {
+func (f *filter) admits(hash uint64) bool {
 	if len(f.words) == 0 {
 		return true
 	}
@@ -54,8 +54,8 @@ func (f *filter) add(hash uint64) {
 	word.Or(mask)
 }
 
-// hashOfKey has a seed, since the keys of a shard share the first bits of their usual hash.
-func hashOfKey(key []byte) uint64 { return xxh3.HashSeed(key, 1) }
+// HashOfKey is for filters and caches. It has a seed, since the keys of a shard share the first bits of their usual hash.
+func HashOfKey(key []byte) uint64 { return xxh3.HashSeed(key, 1) }
 
 // Filters knows which keys the recent slices of an interval join may have, so that a key is not sought in each slice of a long reach.
 // Readers fill it. It is no part of the state, and safe for concurrent use.
@@ -75,7 +75,7 @@ type sliceKeys struct {
 	filter *filter        // nil until a reader has made it
 	since  uint64         // it holds for views from this index on; without a filter, that of the last change
 	room   int            // for keys that come late
-	wanted int            // bytes that were refused for its filter, which then passes every key
+	wanted int            // bytes that were refused for its filter, which then admits every key
 	seeks  *atomic.Uint64 // of all readers, while it has no filter; may be nil
 }
 
@@ -116,7 +116,7 @@ func (f *Filters) Note(index uint64, deltas []crdt.Delta) {
 		if s.filter == nil || s.room == 0 {
 			f.memory.Shrink(s.filter.bytes())
 			f.set(slot.Time, sliceKeys{since: index, seeks: s.seeks})
-		} else if hash := hashOfKey(f.keys.UserKey(slot.Key)); !s.filter.passes(hash) {
+		} else if hash := HashOfKey(f.keys.UserKey(slot.Key)); !s.filter.admits(hash) {
 			s.filter.add(hash)
 			s.room--
 			f.set(slot.Time, s)
@@ -144,7 +144,7 @@ func (f *Filters) get(time int64, index uint64) *filter {
 	s := f.slices[time]
 	if s.wanted > 0 && f.memory.Grow(s.wanted) { // there is memory again
 		f.memory.Shrink(s.wanted)
-		s = sliceKeys{since: f.latest} // a filter that passes every key has noted no change
+		s = sliceKeys{since: f.latest} // a filter that admits every key has noted no change
 		f.set(time, s)
 	}
 	if s.since <= index {
@@ -180,7 +180,7 @@ func (f *Filters) put(time int64, index uint64, made *filter) {
 	if f.closed || s.filter != nil || s.since > index {
 		return
 	}
-	if !f.memory.Grow(made.bytes()) { // one that passes every key spares later readers the walk
+	if !f.memory.Grow(made.bytes()) { // one that admits every key spares later readers the walk
 		s.wanted = made.bytes()
 		made = new(filter)
 	}
@@ -189,7 +189,7 @@ func (f *Filters) put(time int64, index uint64, made *filter) {
 	f.set(time, s)
 }
 
-// sieve has the filters of a reader's lanes.
+// sieve has the filters of a Scanner's lanes.
 type sieve struct {
 	shared *Filters // may be nil
 	index  uint64   // of the reader's view
@@ -203,27 +203,27 @@ type laneFilter struct {
 	seeks *atomic.Uint64 // while it has no filter
 }
 
-// Share lets the reader keep its filters for others. Its Store is the view at an applied index.
-func (r *JoinReader) Share(f *Filters, index uint64) { r.sieve.shared, r.sieve.index = f, index }
+// Share lets the Scanner keep its filters for others. Its Store is the view at an applied index.
+func (in *Scanner) Share(f *Filters, index uint64) { in.sieve.shared, in.sieve.index = f, index }
 
 // nextLane returns the first lane from one on that may have records of the present key, or one that begins after a time.
-func (r *JoinReader) nextLane(lane, input int, to int64) int {
-	n := len(r.lanes)
-	if n <= fewLanes || r.comparesStores(input) {
+func (in *Scanner) nextLane(lane, input int, to int64) int {
+	n := len(in.lanes)
+	if n <= fewLanes || in.comparesStores(input) {
 		return lane
 	}
-	if r.sieve.ring == nil {
-		r.sieve.ring = make([]laneFilter, n)
+	if in.sieve.ring == nil {
+		in.sieve.ring = make([]laneFilter, n)
 	}
-	every, hash := r.body.Window.Every, hashOfKey(r.key)
-	time := r.laneTime(lane)
+	every, hash := in.body.Window.Every, HashOfKey(in.Key)
+	time := in.laneTime(lane)
 	at := (int(time/every%int64(n)) + n) % n
-	for start := r.laneStart(lane); lane < n && start <= to; lane++ {
-		held := &r.sieve.ring[at]
+	for start := in.LaneStart(lane); lane < n && start <= to; lane++ {
+		held := &in.sieve.ring[at]
 		if held.time != time || *held == (laneFilter{}) {
-			*held = r.sieve.laneAt(time)
+			*held = in.sieve.laneAt(time)
 		}
-		if r.mayHave(lane, held, hash) {
+		if in.mayHave(lane, held, hash) {
 			break
 		}
 		time += every
@@ -236,33 +236,33 @@ func (r *JoinReader) nextLane(lane, input int, to int64) int {
 }
 
 // mayHave reports whether a lane may have the key with a hash. It makes the lane's filter when that is due.
-func (r *JoinReader) mayHave(lane int, held *laneFilter, hash uint64) bool {
+func (in *Scanner) mayHave(lane int, held *laneFilter, hash uint64) bool {
 	if held.filter == nil {
-		if keys := r.keysToWalk(lane, held); keys > 0 {
-			held.filter = r.makeFilter(held.time, keys)
+		if keys := in.keysToWalk(lane, held); keys > 0 {
+			held.filter = in.makeFilter(held.time, keys)
 		}
 		if held.filter == nil {
 			return true
 		}
-		if r.sieve.shared != nil && r.err == nil {
-			r.sieve.shared.put(held.time, r.sieve.index, held.filter)
+		if in.sieve.shared != nil && in.Err == nil {
+			in.sieve.shared.put(held.time, in.sieve.index, held.filter)
 		}
 	}
-	return held.passes(hash)
+	return held.admits(hash)
 }
 
 // keysToWalk counts a seek in a lane without a filter, and returns how many keys a walk for its filter may take now.
 //
 // Lanes that share cursors get their filters at once. For others, seeks have to pay first: a walk is tried whenever their number has
 // quadrupled. So neither a query for one key, nor a slice that changes too fast for its filter to be kept, costs a walk each time.
-func (r *JoinReader) keysToWalk(lane int, held *laneFilter) int {
-	if len(r.lanes) > maxSeekers {
+func (in *Scanner) keysToWalk(lane int, held *laneFilter) int {
+	if len(in.lanes) > maxSeekers {
 		return math.MaxInt
 	}
-	if lane == len(r.lanes)-1 { // most keys are sought because this lane has them
+	if lane == len(in.lanes)-1 { // most keys are sought because this lane has them
 		return 0
 	}
-	if s := r.seekers[lane]; s != nil && s.low.Time == held.time && (s.least == nil || s.least.at.Time > held.time) {
+	if s := in.seekers[lane]; s != nil && s.low.Time == held.time && (s.least == nil || s.least.at.Time > held.time) {
 		return 0 // the cursor is past the slice and stays there, as where keys ascend with time
 	}
 	seeks := held.seeks.Add(1)
@@ -284,11 +284,11 @@ func (s *sieve) laneAt(time int64) laneFilter {
 }
 
 // makeFilter walks over the keys of a slice. It returns nil if there are more than limit.
-func (r *JoinReader) makeFilter(time int64, limit int) *filter {
-	most := max(filterWords/len(r.lanes), 1)
-	hashes := r.sieve.hashes[:0]
-	for r.sought = r.sought[:0]; ; {
-		s := r.move(&r.seekers[filterSeeker], time, r.sought)
+func (in *Scanner) makeFilter(time int64, limit int) *filter {
+	most := max(filterWords/len(in.lanes), 1)
+	hashes := in.sieve.hashes[:0]
+	for in.sought = in.sought[:0]; ; {
+		s := in.move(&in.seekers[filterSeeker], time, in.sought)
 		if s == nil || s.least.at.Time != time {
 			break
 		}
@@ -299,10 +299,10 @@ func (r *JoinReader) makeFilter(time int64, limit int) *filter {
 			return nil
 		}
 		key, _ := record.Cut(s.least.at.Key)
-		hashes = append(hashes, hashOfKey(key))
-		r.sought = record.AppendEnd(append(r.sought[:0], key...))
+		hashes = append(hashes, HashOfKey(key))
+		in.sought = record.AppendEnd(append(in.sought[:0], key...))
 	}
-	r.sieve.hashes = hashes
+	in.sieve.hashes = hashes
 	f := &filter{make([]atomic.Uint64, min(1+len(hashes)/keysInWord, most))}
 	for _, hash := range hashes {
 		f.add(hash)

@@ -21,7 +21,7 @@ func TestAFilterThatFoundNoMemoryIsMadeAgainFromAPresentView(t *testing.T) {
 	f := &Filters{most: 8, slices: map[int64]sliceKeys{}, memory: budget.In(memory)}
 	made := &filter{make([]atomic.Uint64, 4)}
 	f.put(10, 1, made)
-	if !f.get(10, 1).passes(7) {
+	if !f.get(10, 1).admits(7) {
 		t.Fatal("the filter is kept without memory")
 	}
 	f.Note(2, nil)

@@ -17,80 +17,98 @@ const root = 1000
 // ErrCrowded is why such a key's rows are left out.
 var ErrCrowded = errors.New("the join key has more than a million matches in the window, which is the limit, so that key's rows are left out of the join's result")
 
-// CrowdedAdvice says what would give them.
-const CrowdedAdvice = "a replay of the job with format 18 in force, which has no such limit"
+// cutsKey reports whether the present key has no rows in the present window because of MaxPairs, and tells of that.
+func (j *legJoin) cutsKey() bool {
+	if !j.bounded || j.lopsided() || !j.crowded() {
+		return false
+	}
+	j.out.LeaveOut(ErrCrowded)
+	j.in.Span.Note(PairsCut, j.in.End)
+	return true
+}
+
+// changeCrowded reports whether the present key is cut at either moment. No row is then at both, and it has told all rows of each.
+func (j *legJoin) changeCrowded(k kind) bool {
+	if !j.bounded || j.lopsided() || (!j.crowdedAt(Before) && !j.crowdedAt(After)) {
+		return false
+	}
+	j.joinAt(Before, k)
+	j.joinAt(After, k)
+	return true
+}
 
 // lopsided reports whether the present key is exempt from MaxPairs. It looks first at an input that has to be read anyway.
-func (r *JoinReader) lopsided() bool {
-	few := func(input int) bool { return r.scan(input, -far, far).count(root) <= root }
+func (j *legJoin) lopsided() bool {
+	few := func(input int) bool { return j.in.Scan(input, -Far, Far).Count(root) <= root }
 	first := 0
-	if r.marked[0].some() && !r.marked[1].some() {
+	if j.in.Marked[0] && !j.in.Marked[1] {
 		first = 1
 	}
-	return r.body.Join.Lopsided && (few(first) || few(1-first))
+	return j.join.Lopsided && (few(first) || few(1-first))
 }
 
 // crowded reports whether the present key has more than MaxPairs in the present window. An interval join also counts the pairs that `on`
 // rejects while a record looks back over its reach for any partner: no single window bounds those. A semi or anti join counts no others.
-func (r *JoinReader) crowded() bool {
+func (j *legJoin) crowded() bool {
 	switch {
-	case r.null:
+	case j.null:
 		return false
-	case r.body.Join.Kind == plan.InWindow && !r.body.Join.Type.Filters():
-		firsts, seconds := r.scan(0, -far, far), r.scan(1, -far, far)
-		n := firsts.count(root)
+	case j.join.Kind == plan.InWindow && !j.join.Type.Filters():
+		firsts, seconds := j.in.Scan(0, -Far, Far), j.in.Scan(1, -Far, Far)
+		n := firsts.Count(root)
 		if n == 0 {
 			return false
 		}
-		m := seconds.count(MaxPairs / n)
+		m := seconds.Count(MaxPairs / n)
 		if n > root && m > 0 && m <= MaxPairs/n {
-			n = firsts.count(MaxPairs / m)
+			n = firsts.Count(MaxPairs / m)
 		}
 		return m > MaxPairs/n
 	}
 	pairs := 0
-	for i := range r.passes {
-		if p := &r.passes[i]; p.Pairs || r.body.Join.On != nil {
-			pairs += r.tries(p, MaxPairs-pairs)
+	for i := range j.legs {
+		if l := &j.legs[i]; l.Pairs || j.join.On != nil {
+			pairs += j.tries(l, MaxPairs-pairs)
 		}
 	}
 	return pairs > MaxPairs
 }
 
-// tries returns how many pairs a pass makes or rejects, or some number above limit.
-func (r *JoinReader) tries(p *pass, limit int) (n int) {
-	own := r.own(p)
-	for run := own.next(); len(run) > 0 && n <= limit; run = own.next() {
-		if p.Pairs {
-			r.meet(p, run, r.scan, func(_ int, partners []kept) bool {
+// tries returns how many pairs a leg makes or rejects, or some number above limit.
+func (j *legJoin) tries(l *leg, limit int) (n int) {
+	own := j.own(l)
+	for run := own.Next(); len(run) > 0 && n <= limit; run = own.Next() {
+		if l.Pairs {
+			j.meet(l, run, j.in.Scan, func(_ int, partners []Kept) bool {
 				n += len(partners)
 				return n <= limit
 			})
 		} else {
-			n += r.search(p, run, limit-n)
+			n += j.search(l, run, limit-n)
 		}
 	}
 	return n
 }
 
-func (r *JoinReader) crowdedAt(m moment) bool {
-	r.moment = m
-	crowded := !r.lopsided() && r.crowded()
-	r.moment = always
+func (j *legJoin) crowdedAt(m Moment) bool {
+	j.in.Moment = m
+	crowded := !j.lopsided() && j.crowded()
+	j.in.Moment = Always
 	return crowded
 }
 
 // joinAt tells all rows that the present key has at a moment, and none of which it has at the other.
-func (r *JoinReader) joinAt(m moment) {
-	r.tell(m)
-	emit := r.emit
-	r.emit = func(row *Row) error {
+func (j *legJoin) joinAt(m Moment, k kind) {
+	j.tell(m)
+	emit := j.out.Emit
+	j.out.Emit = func(row *Row) error {
 		if err := emit(row); err != nil {
 			return err
 		}
-		return r.to.Settle()
+		return j.to.Settle()
 	}
-	r.moment = m
-	r.join()
-	r.moment = always
+	j.in.Moment = m
+	j.beginKey()
+	k.all()
+	j.in.Moment = Always
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/processor/plan"
-	"github.com/watershed-db/watershed/processor/record"
 )
 
 // fewKeys bounds the keys that are read from a guide for one window. No guide is asked before the window has had as many, so one that
@@ -13,9 +12,8 @@ const fewKeys = 32
 
 // guide has the slots of one input alone. A key that it lacks has no row.
 type guide struct {
-	input  int
-	store  Store
-	seeker *seeker
+	input int
+	keys  Guide
 
 	windows map[int64]*guidedWindow // by their ends; only Changes, which goes key by key, returns to a window
 }
@@ -30,24 +28,24 @@ type guidedWindow struct {
 // Guide tells the reader of a Store with all slots of one fed input, and no others. Where those have few keys, as the maxima of windows
 // do, Rows and Changes of an inner or semi join jump over the other keys.
 func (r *JoinReader) Guide(input int, store Store) {
-	if j := r.body.Join; r.over == nil && j.Kind != plan.Lookup && (j.Type == plan.Inner || j.Type == plan.Semi) {
-		r.guides = append(r.guides, guide{input: input, store: fedStore(store, r.stage.Keys()), windows: map[int64]*guidedWindow{}})
+	if r.join.Kind != plan.Lookup && (r.join.Type == plan.Inner || r.join.Type == plan.Semi) {
+		r.guides = append(r.guides, guide{input: input, keys: r.in.NewGuide(store), windows: map[int64]*guidedWindow{}})
 	}
 }
 
 // joinGuided makes the rest of the present window's rows if a guide has few keys, and reports whether one has.
 func (r *JoinReader) joinGuided() bool {
 	for i := range r.guides {
-		keys, few := r.keysOf(&r.guides[i])
+		keys, few := r.in.KeysOf(&r.guides[i].keys, fewKeys)
 		if !few {
 			continue
 		}
 		for _, key := range keys {
-			if key < string(r.after) {
+			if key < string(r.in.LeastKey) {
 				continue
 			}
-			r.after = append(r.after[:0], key...)
-			if !r.nextKey() {
+			r.in.LeastKey = append(r.in.LeastKey[:0], key...)
+			if !r.in.NextKey() {
 				break
 			}
 			r.joinKey()
@@ -61,41 +59,21 @@ func (r *JoinReader) joinGuided() bool {
 func (r *JoinReader) guideLacksKey() bool {
 	for i := range r.guides {
 		g := &r.guides[i]
-		if r.marked[g.input].some() {
+		if r.in.Marked[g.input] {
 			continue
 		}
-		w := g.windows[r.end]
+		w := g.windows[r.in.End]
 		if w == nil {
 			w = new(guidedWindow)
-			g.windows[r.end] = w
+			g.windows[r.in.End] = w
 		}
 		w.visits++
 		if w.visits == fewKeys {
-			w.keys, w.few = r.keysOf(g)
+			w.keys, w.few = r.in.KeysOf(&g.keys, fewKeys)
 		}
-		if w.few && !slices.Contains(w.keys, string(r.key)) {
+		if w.few && !slices.Contains(w.keys, string(r.in.Key)) {
 			return true
 		}
 	}
 	return false
-}
-
-// keysOf returns the sorted keys that a guide has in the lanes of the present window, if they are few. Some may be repeated.
-func (r *JoinReader) keysOf(g *guide) (keys []string, few bool) {
-	if g.seeker == nil && !r.openSeeker(&g.seeker, g.store) {
-		return nil, false
-	}
-	time, last := r.laneTime(0), r.laneTime(len(r.lanes)-1)
-	for r.sought = r.sought[:0]; len(keys) <= fewKeys; {
-		s := r.move(&g.seeker, time, r.sought)
-		if s == nil || s.least.at.Time > last {
-			slices.Sort(keys)
-			return keys, true
-		}
-		key, _ := record.Cut(s.least.at.Key)
-		keys = append(keys, string(key))
-		time = s.least.at.Time
-		r.sought = record.AppendEnd(append(r.sought[:0], key...))
-	}
-	return nil, false
 }

@@ -18,8 +18,8 @@ func guidedMoves(t *testing.T, join string, guiding, others []arrival) (moves [2
 	read := func(r *rows.JoinReader) func(func(*rows.Row) error) error {
 		return func(emit func(*rows.Row) error) error { return r.Rows(rows.Everything(), emit) }
 	}
-	plain := rows.NewJoinReader(stage, storeOf(origins, &moves[0]))
-	guided := rows.NewJoinReader(stage, storeOf(origins, &moves[1]))
+	plain := rows.NewJoinReader(stage, storeOf(origins, &moves[0]), nil)
+	guided := rows.NewJoinReader(stage, storeOf(origins, &moves[1]), nil)
 	guided.Guide(guiding[0].input, storeOf(deltasOf(stage, guiding), &moves[1]))
 	if got, want := joinRows(t, read(guided)), joinRows(t, read(plain)); len(want) == 0 || !maps.Equal(got, want) {
 		t.Errorf("%s: a guide gives %d rows, which differ from the %d without it", join, len(got), len(want))
@@ -64,7 +64,7 @@ func guidedChanges(t *testing.T, join string, guiding, others []arrival) (moves 
 	stage := joinOf(t, join, 1-input)
 	was, is := deltasOf(stage, slices.Concat(others[:half], guiding[:len(guiding)-1])), deltasOf(stage, slices.Concat(others, guiding[1:]))
 	for i := range moves {
-		r, held := rows.NewJoinReader(stage, storeOf(is, &moves[i])), allRows(t, stage, was)
+		r, held := rows.NewJoinReader(stage, storeOf(is, &moves[i]), nil), allRows(t, stage, was)
 		if i == 1 {
 			r.Guide(input, storeOf(deltasOf(stage, guiding[1:]), &moves[i]))
 		}

@@ -39,35 +39,32 @@ func (r *JoinReader) InOrder(room int, memory budget.Memory) {
 }
 
 // skips reports whether nobody wants the row whose key was just made, and is not closed yet.
-func (r *JoinReader) skips() bool {
-	s := &r.sorter
-	if r.wanted == nil && len(s.from)+len(s.to) == 0 {
+func (j *pairer) skips() bool {
+	s := &j.sorter
+	if j.wanted == nil && len(s.from)+len(s.to) == 0 {
 		return false
 	}
-	key := record.Close(r.row.Key)
-	return bytes.Compare(key, s.from) < 0 || (len(s.to) > 0 && bytes.Compare(key, s.to) >= 0) || (r.wanted != nil && !r.wanted(key))
+	key := record.Close(j.out.Row.Key)
+	return bytes.Compare(key, s.from) < 0 || (len(s.to) > 0 && bytes.Compare(key, s.to) >= 0) || (j.wanted != nil && !j.wanted(key))
 }
 
-// joinKey is join, in order if that is wanted.
-func (r *JoinReader) joinKey() {
-	s, emit := &r.sorter, r.emit
-	if s.room == 0 {
-		r.join()
-		return
-	}
-	r.emit = s.hold
-	for more := true; more && r.err == nil; more = len(s.from) > 0 {
-		r.join()
+// joinInOrder is joinKey for sorted rows. It makes the rows of the key again in each pass, and keeps those that fit.
+func (r *JoinReader) joinInOrder() {
+	s, emit := &r.sorter, r.out.Emit
+	r.out.Emit = s.hold
+	for more := true; more && r.in.Err == nil; more = len(s.from) > 0 {
+		r.beginKey()
+		r.kind.all()
 		s.sort()
-		for i := 0; i < len(s.held) && r.err == nil; i++ {
-			if r.restore(s.held[i]); r.err == nil {
-				r.err = emit(&r.row)
+		for i := 0; i < len(s.held) && r.in.Err == nil; i++ {
+			if r.restore(s.held[i]); r.in.Err == nil {
+				r.in.Err = emit(&r.out.Row)
 			}
 		}
 		s.held, s.bytes = s.held[:0], s.bytes[:0]
 		s.from, s.to = s.to, s.from[:0]
 	}
-	r.emit = emit
+	r.out.Emit = emit
 	s.memory.Release()
 }
 
@@ -105,12 +102,12 @@ func (s *sorter) shrink() {
 
 // restore makes a held row the reader's.
 func (r *JoinReader) restore(h heldRow) {
-	row, s := &r.row, &r.sorter
+	row, s := &r.out.Row, &r.sorter
 	row.Key = append(row.Key[:0], s.keyOf(h)...)
 	row.Time, row.Due = h.time, h.due
 	_, name := record.Cut(row.Key)
-	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.texts.keep(name))
+	row.KeyValues[len(row.KeyValues)-1] = record.Text(r.out.Keep(name))
 	var err error
-	row.Values, err = crdt.DecodeValues(row.Values[:0], r.texts.keep(s.bytes[h.values:h.end]))
-	r.fail(err)
+	row.Values, err = crdt.DecodeValues(row.Values[:0], r.out.Keep(s.bytes[h.values:h.end]))
+	r.in.Fail(err)
 }

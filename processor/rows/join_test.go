@@ -115,13 +115,14 @@ func (c counted) SeekGE(s crdt.Slot) bool { *c.moves++; return c.Cursor.SeekGE(s
 // readerOf returns a reader of the slots that a horizon leaves, and the number of its cursors' moves.
 func readerOf(stage *plan.Stage, origins [][]crdt.Delta, horizon int64) (*rows.JoinReader, *int) {
 	moves := new(int)
-	return rows.NewJoinReader(stage, func() (cursors []rows.Cursor, _ error) {
+	store := func() (cursors []rows.Cursor, _ error) {
 		for _, deltas := range origins {
 			gone, _ := slices.BinarySearchFunc(deltas, crdt.Slot{Time: horizon + 1}, func(d crdt.Delta, s crdt.Slot) int { return crdt.CompareSlots(d.Slot, s) })
 			cursors = append(cursors, counted{rows.NewSorted(deltas[gone:]), moves})
 		}
 		return cursors, nil
-	}), moves
+	}
+	return rows.NewJoinReader(stage, store, nil), moves
 }
 
 // joinRow is what the oracle knows of a row.
@@ -313,7 +314,7 @@ func tally(t *testing.T, members string, span rows.Span, arrivals ...[]arrival) 
 func tallyOf(t *testing.T, stage *plan.Stage, span rows.Span, arrivals ...[]arrival) (byKey map[int64]int, leftOut []string, moves int) {
 	t.Helper()
 	byKey = map[int64]int{}
-	reader, moved := readerOf(stage, deltasOf(stage, slices.Concat(arrivals...)), crdt.MinTime)
+	reader := anyReader(stage, storeOf(deltasOf(stage, slices.Concat(arrivals...)), &moves))
 	span.LeftOut = func(key []byte, end int64, why error) {
 		k, _, _ := crdt.CutKey(key)
 		leftOut = append(leftOut, fmt.Sprintf("%d at %d: %v", k.Int(), end, why))
@@ -321,7 +322,7 @@ func tallyOf(t *testing.T, stage *plan.Stage, span rows.Span, arrivals ...[]arri
 	if err := reader.Rows(span, func(r *rows.Row) error { byKey[r.KeyValues[0].Int()]++; return nil }); err != nil {
 		t.Fatal(err)
 	}
-	return byKey, leftOut, *moved
+	return byKey, leftOut, moves
 }
 
 func TestAHotKeyWithFewPairsIsReadAFewTimes(t *testing.T) {
@@ -399,7 +400,7 @@ func TestTheCursorsOfAnInnerJoinOnlyMoveForwards(t *testing.T) {
 		deltas, n := deltasOf(stage, arrivals)[0], 0
 		reader := rows.NewJoinReader(stage, func() ([]rows.Cursor, error) {
 			return []rows.Cursor{&forwards{Cursor: rows.NewSorted(deltas), t: t}}, nil
-		})
+		}, nil)
 		if err := reader.Rows(rows.Everything(), func(*rows.Row) error { n++; return nil }); err != nil || n == 0 {
 			t.Errorf("%s: %d rows, %v", members, n, err)
 		}
@@ -424,7 +425,7 @@ func TestAnAntiJoinTellsOfAConditionThatFails(t *testing.T) {
 
 func TestAJoinEndsWithTheErrorOfItsStoreOrOfEmit(t *testing.T) {
 	stage, broken := joinOf(t, "join: {between: [0s, 5s]}"), errors.New("broken")
-	reader := rows.NewJoinReader(stage, func() ([]rows.Cursor, error) { return nil, broken })
+	reader := rows.NewJoinReader(stage, func() ([]rows.Cursor, error) { return nil, broken }, nil)
 	if err := reader.Rows(rows.Everything(), nil); !errors.Is(err, broken) {
 		t.Errorf("of the store: %v", err)
 	}

@@ -1,8 +1,6 @@
 package rows
 
 import (
-	"bytes"
-	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -14,7 +12,7 @@ import (
 //
 // Inputs: a stream of events, and a table whose primary key is the join key.
 //
-// State: events are stored as in an equi-join (join.go). The table has a slot for each version of a row. Its slot time is VersionsTime, and
+// State: events are stored as in an equi-join (equi.go). The table has a slot for each version of a row. Its slot time is VersionsTime, and
 // its key is the primary key and then the version's time, newest first (AppendVersionKey). So one seek finds the version as of a time.
 //
 // Invariant: an event has at most one partner, the version of its key that holds at the event's time. It has none if that is a delete, or does
@@ -28,104 +26,67 @@ import (
 //	+version n=2 from 3 s       -(4 s, 1)  +(4 s, 2)
 //	+event at 2 s               +(2 s, 1)
 //
-// Path of a change, in lookupchanges.go: a changed event goes from changeKey (joinchanges.go) to changeLookups. A new version has one mark for
-// all windows from its time on. It goes from Changes to changeVersions, which finds the windows with events of the key, and on to
-// lookUpUnchanged. Both paths end in lookUpTwice. That calls versionAsOf in both states, and giveLookup for the old row and the new one.
-// A lookup has no passes: lookUp makes all rows of a key.
+// Path of a change, in lookupchanges.go: a changed event goes from changeKey (reader.go) to lookupJoin.change. A new version has one mark for
+// all windows from its time on. It goes from Reader.Changes to changeVersions, which finds the windows with events of the key, and on to
+// lookUpUnchanged. Both paths end in lookUpTwice. That calls asOf in both states, and giveLookup for the old row and the new one.
 
-// tableReader is the part of a JoinReader that reads the versions of tables.
-type tableReader struct {
-	patchers [2]Patcher // by input
-	// Of a lookup.
-	versions  *seeker
-	version   Version
-	current   *record.Cell // nil if the row has no version yet
-	gaps      openGaps
-	shortcuts map[string]shortcut // by gaps and key
+// lookupJoin scans only the events, and seeks the version of each.
+type lookupJoin struct {
+	*pairer
+	events    int            // the input that has them
+	versions  *VersionReader // of the present state
+	past      *VersionReader // of the earlier one; nil until Changes needs it
+	unchanged []Kept
 }
 
-// lookUp makes the rows of a lookup for the present key and window. It takes the records of a page from the last to the first, since
-// versions come newest first: one seek serves all records that see the same version.
-func (r *JoinReader) lookUp() {
-	table := r.body.Join.Table
-	from, to := r.namedTimes()
-	own := r.scanNamed(1-table, from, to)
-	for run := own.next(); len(run) > 0; run = own.next() {
-		since := int64(crdt.MaxTime) // the time of r.current
+func newLookupJoin(p *pairer) *lookupJoin {
+	p.timed = true
+	return &lookupJoin{pairer: p, events: 1 - p.join.Table, versions: NewVersionReader(&p.in)}
+}
+
+// all takes the records of a page from the last to the first, since versions come newest first: one seek serves all records that see the
+// same version.
+func (j *lookupJoin) all() {
+	from, to := j.namedTimes()
+	own := j.scanNamed(j.events, from, to)
+	for run := own.Next(); len(run) > 0; run = own.Next() {
+		since := int64(crdt.MaxTime) // the time of the current version
 		for i := range slices.Backward(run) {
-			if run[i].time < since {
-				since = r.versionAsOf(run[i].time)
+			if run[i].Time < since {
+				since = j.asOf(j.versions, run[i].Time)
 			}
-			r.giveLookup(&run[i], r.current)
+			j.giveLookup(&run[i], j.versions.Current)
 		}
 	}
+}
+
+// asOf is that of a VersionReader for the present key. One with a null has no version.
+func (j *lookupJoin) asOf(v *VersionReader, time int64) (since int64) {
+	if j.null {
+		v.Current = nil
+		return crdt.MinTime
+	}
+	return v.AsOf(j.in.Key, time)
 }
 
 // giveLookup makes the row of a record with a version, which may be nil.
-func (r *JoinReader) giveLookup(k *kept, version *record.Cell) {
-	input := 1 - r.body.Join.Table
-	copy(r.side(input), k.values)
-	rule := pairing.RuleOf(r.body.Join.Type, 0)
-	switch met := r.meetsVersion(version); {
+func (j *lookupJoin) giveLookup(k *Kept, version *record.Cell) {
+	copy(j.side(j.events), k.Values)
+	rule := pairing.RuleOf(j.join.Type, 0)
+	switch met := j.meetsVersion(version); {
 	case met && rule.Pairs:
-		r.row.Key = append(r.openKey(), k.name...) // a correction then replaces the row
-		r.give(k, nil)
+		j.out.Row.Key = append(j.out.OpenKey(), k.Name...) // a correction then replaces the row
+		j.give(k, nil)
 	case rule.Single(met):
-		r.alone(input, k)
+		j.alone(j.events, k)
 	}
-}
-
-// versionAsOf sets r.current to the present key's row as of a time, and returns the time of its newest slot; crdt.MinTime if there is none.
-func (r *JoinReader) versionAsOf(time int64) int64 {
-	r.version.Reset()
-	r.current = nil
-	if r.null {
-		return crdt.MinTime
-	}
-	s := r.seekVersion(time)
-	if s == nil {
-		if r.logTimed && r.seekVersion(crdt.MaxTime) != nil {
-			r.span.note(BeforeTable, r.end)
-		}
-		return crdt.MinTime
-	}
-	_, time, err := CutVersionKey(s.least.at.Key[len(r.key):])
-	r.fail(err)
-	// The walk ends with the first time that is a version's own. r.sought follows it.
-	slots, based := within{seeker: s, time: VersionsTime, prefix: r.sought[:len(r.key)+record.InputSize]}, false
-	for slots.Next() && (!based || bytes.Equal(slots.Slot().Key, r.sought)) {
-		slot := slots.Slot()
-		r.fail(r.version.Merge(slot.Class, slots.Cell()))
-		based = based || slot.Class&Override == 0
-		copy(r.sought, slot.Key)
-	}
-	r.current = r.version.Cell()
-	if r.current != nil && !Deletes(r.current) {
-		r.fillFromOlder(&slots)
-		r.fail(r.patchers[r.body.Join.Table].resolveIn(&r.span, r.end, r.current))
-	}
-	s.passed(r.sought)
-	r.fail(slots.Err())
-	return time
-}
-
-// seekVersion moves to the present key's newest slot at or before a time. It returns nil if there is none.
-func (r *JoinReader) seekVersion(time int64) *seeker {
-	r.sought = AppendVersionKey(append(r.sought[:0], r.key...), time)
-	s := r.move(&r.versions, VersionsTime, r.sought)
-	if s == nil || len(s.least.at.Key) != len(r.sought) || !bytes.HasPrefix(s.least.at.Key, r.key) {
-		return nil
-	}
-	return s
 }
 
 // meetsVersion puts the version into the pair, and reports whether the row exists and `on` is true of the pair.
-func (r *JoinReader) meetsVersion(version *record.Cell) bool {
+func (j *lookupJoin) meetsVersion(version *record.Cell) bool {
 	if version == nil || Deletes(version) {
 		return false
 	}
-	side := r.side(r.body.Join.Table)
-	values, err := version.AppendValues(side[:0:len(side)])
-	r.fail(cmp.Or(err, checkKept(len(values), len(side))))
-	return r.meets()
+	j.in.Fail(DecodeKept(j.side(j.join.Table), version))
+	return j.meets()
 }

@@ -8,16 +8,17 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// changeLookups tells the rows of the changed records of the present key and window.
-func (r *JoinReader) changeLookups() {
-	for run := range r.changed(1-r.body.Join.Table, -far, far) {
-		r.lookUpTwice(run)
+// change tells the rows of the changed events.
+func (j *lookupJoin) change() {
+	j.marked.read()
+	for run := range j.marked.runs(j.events, -Far, Far) {
+		j.lookUpTwice(run)
 	}
 }
 
 // changeVersions tells what new versions do to the rows of the records that have not changed. It steps through the marks and the keys of
 // each window in turns, so a window costs as much as the fewer of them.
-func (r *JoinReader) changeVersions(marks []ChangeMark) {
+func (j *lookupJoin) changeVersions(marks []ChangeMark) {
 	if len(marks) == 0 {
 		return
 	}
@@ -26,71 +27,71 @@ func (r *JoinReader) changeVersions(marks []ChangeMark) {
 		first = min(first, m.End)
 		last = max(last, m.Last)
 	}
-	input := 1 - r.body.Join.Table
-	r.marked[input].any = true
-	for r.end = max(first-1, r.span.From, r.span.Horizon); r.nextWindow(marks[0].Key) && r.end <= last; {
+	j.marked.scanWhole(j.events)
+	for j.in.BeginAfter(first - 1); j.in.NextWindow(marks[0].Key) && j.in.End <= last; {
 		for left := marks; len(left) > 0; {
-			r.after = append(r.after[:0], left[0].Key...)
-			if !r.nextKey() {
+			j.in.LeastKey = append(j.in.LeastKey[:0], left[0].Key...)
+			if !j.in.NextKey() {
 				break
 			}
-			i, found := slices.BinarySearchFunc(left, r.key, func(m ChangeMark, key []byte) int { return bytes.Compare(m.Key, key) })
+			i, found := slices.BinarySearchFunc(left, j.in.Key, func(m ChangeMark, key []byte) int { return bytes.Compare(m.Key, key) })
 			if left = left[i:]; !found {
 				continue
 			}
-			if left[0].End <= r.end {
-				r.lookUpUnchanged(input)
+			if left[0].End <= j.in.End {
+				j.lookUpUnchanged()
 			}
 			left = left[1:]
 		}
 	}
 }
 
-func (r *JoinReader) lookUpUnchanged(input int) {
-	r.visit++
-	r.readKey()
-	own := r.scan(input, -far, far)
-	for run := own.next(); len(run) > 0; run = own.next() {
-		r.touched = appendAt(r.touched[:0], run, always)
-		r.lookUpTwice(r.touched)
+func (j *lookupJoin) lookUpUnchanged() {
+	j.beginKey()
+	own := j.in.Scan(j.events, -Far, Far)
+	for run := own.Next(); len(run) > 0; run = own.Next() {
+		j.unchanged = AppendAt(j.unchanged[:0], run, Always)
+		j.lookUpTwice(j.unchanged)
 	}
 }
 
 // lookUpTwice tells the rows of some records at both moments, unless neither a record nor its version has changed.
-func (r *JoinReader) lookUpTwice(run []kept) {
+func (j *lookupJoin) lookUpTwice(run []Kept) {
 	since, pastSince := int64(crdt.MaxTime), int64(crdt.MaxTime) // the times of the two readers' versions
 	for i := range slices.Backward(run) {
 		k := &run[i]
-		if k.time < since {
-			since = r.versionAsOf(k.time)
+		if k.Time < since {
+			since = j.asOf(j.versions, k.Time)
 		}
-		r.tell(before)
-		switch old := k.at(before); {
+		j.tell(Before)
+		switch old := k.At(Before); {
 		case old == nil:
-		case r.past == nil:
-			r.doubt(old)
+		case j.in.Past == nil:
+			j.withdrawUnknown(old)
 		default:
-			if k.time < pastSince {
-				pastSince = r.pastVersionAsOf(k.time)
+			if k.Time < pastSince {
+				pastSince = j.pastAsOf(k.Time)
 			}
-			if k.only == always && sameVersions(r.past.current, r.current) {
+			if k.Only == Always && sameVersions(j.past.Current, j.versions.Current) {
 				continue
 			}
-			r.giveLookup(old, r.past.current)
+			j.giveLookup(old, j.past.Current)
 		}
-		if k.at(after) != nil {
-			r.tell(after)
-			r.giveLookup(k, r.current)
+		if k.At(After) != nil {
+			j.tell(After)
+			j.giveLookup(k, j.versions.Current)
 		}
-		r.settle()
+		j.settle()
 	}
 }
 
-func (r *JoinReader) pastVersionAsOf(time int64) int64 {
-	r.past.key = append(r.past.key[:0], r.key...)
-	r.past.null = r.null
-	since := r.past.versionAsOf(time)
-	r.fail(r.past.err)
+// pastAsOf is asOf in the earlier state, which must be known.
+func (j *lookupJoin) pastAsOf(time int64) (since int64) {
+	if j.past == nil {
+		j.past = NewVersionReader(j.in.Past)
+	}
+	since = j.asOf(j.past, time)
+	j.in.Fail(j.in.Past.Err)
 	return since
 }
 
@@ -101,13 +102,13 @@ func sameVersions(a, b *record.Cell) bool {
 	return Deletes(a) == Deletes(b) && bytes.Equal(a.Values, b.Values)
 }
 
-// doubt withdraws whatever row a record may have had.
-func (r *JoinReader) doubt(of *kept) {
-	if r.err != nil {
+// withdrawUnknown withdraws whatever row a record may have had.
+func (j *lookupJoin) withdrawUnknown(of *Kept) {
+	if j.in.Err != nil {
 		return
 	}
-	r.row.Key = append(r.openKey(), of.name...)
-	r.row.Hidden = true
-	r.handOn(of, nil)
-	r.row.Hidden = false
+	j.out.Row.Key = append(j.out.OpenKey(), of.Name...)
+	j.out.Row.Hidden = true
+	j.handOn(of, nil)
+	j.out.Row.Hidden = false
 }

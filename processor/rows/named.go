@@ -18,14 +18,14 @@ func (r *JoinReader) Only(keys [][]byte) {
 
 // namedTimes returns the least and the greatest time in the names of the present key's wanted rows. A name has the time of its record,
 // or of the first one of its pair. So a few rows of a busy key are found without reading its other records.
-func (r *JoinReader) namedTimes() (from, to int64) {
-	if r.named == nil || r.bounded { // MaxPairs counts all rows
-		return -far, far
+func (j *pairer) namedTimes() (from, to int64) {
+	if j.named == nil || j.bounded { // MaxPairs counts all rows
+		return -Far, Far
 	}
-	from, to = far, -far
-	prefix := r.openKey()
-	first, _ := slices.BinarySearchFunc(r.named, prefix, bytes.Compare)
-	for _, key := range r.named[first:] {
+	from, to = Far, -Far
+	prefix := j.out.OpenKey()
+	first, _ := slices.BinarySearchFunc(j.named, prefix, bytes.Compare)
+	for _, key := range j.named[first:] {
 		if !bytes.HasPrefix(key, prefix) {
 			break
 		}
@@ -35,10 +35,10 @@ func (r *JoinReader) namedTimes() (from, to int64) {
 	return from, to
 }
 
-// scanNamed is scan for a range that namedTimes has narrowed. A whole page would reach far beyond it.
-func (r *JoinReader) scanNamed(input int, from, to int64) scan {
-	if r.named == nil {
-		return r.scan(input, from, to)
+// scanNamed is Scan for a range that namedTimes has narrowed. A whole page would reach far beyond it.
+func (j *pairer) scanNamed(input int, from, to int64) Scan {
+	if j.named == nil {
+		return j.in.Scan(input, from, to)
 	}
-	return r.probe(input, from, to)
+	return j.in.Probe(input, from, to)
 }

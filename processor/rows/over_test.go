@@ -27,6 +27,10 @@ func overOf(t testing.TB, over string, unique bool) *plan.Stage {
 	return j.First().Stage()
 }
 
+func readerOfOver(stage *plan.Stage, origins [][]crdt.Delta) *rows.OverReader {
+	return rows.NewOverReader(stage, storeOf(origins, new(int)), nil)
+}
+
 // anyOver returns the members of a stage with two random frames. They take v % 7 of the records whose v is no multiple of 5.
 func anyOver(rng *rand.Rand) string {
 	byTime := rng.IntN(3) == 0
@@ -155,9 +159,9 @@ func TestChangesTakeTheRowsOfFramesFromStateToState(t *testing.T) {
 			is := deltasOf(stage, arrivals[:has])
 			marks := marksOf(stage, was, is)
 			marks[0].Any = rng.IntN(9) == 0
-			reader, _ := readerOf(stage, is, crdt.MinTime)
+			reader := readerOfOver(stage, is)
 			if !unique { // the store is ahead
-				reader, _ = readerOf(stage, deltasOf(stage, arrivals), crdt.MinTime)
+				reader = readerOfOver(stage, deltasOf(stage, arrivals))
 				reader.UpTo(prefixOf(has))
 			}
 			past := rows.Past{Prefix: prefixOf(had), Store: storeOf(was, new(int))}
@@ -194,7 +198,7 @@ func TestARecordCostsNeitherItsFramesNorItsKey(t *testing.T) {
 		change := func(had int, is [][]crdt.Delta, marks []rows.ChangeMark) {
 			withdrawn, moves = 0, 0
 			to := rows.Changes{Withdraw: func(*rows.Row) error { withdrawn++; return nil }, Add: func(*rows.Row) error { return nil }, Settle: func() error { return nil }}
-			reader := rows.NewJoinReader(stage, storeOf(is, &moves))
+			reader := rows.NewOverReader(stage, storeOf(is, &moves), nil)
 			reader.CacheFrames(frames, uint64(had))
 			if err := reader.Changes(rows.Past{Prefix: prefixOf(had)}, marks, rows.Everything(), to); err != nil {
 				t.Fatal(err)

@@ -39,7 +39,7 @@ func (s *subtotal) add(n *sortedRow) {
 	}
 	for i, t := range s.totals {
 		if t != nil {
-			t.Add(n.args[i], n.time, n.tie)
+			t.Add(n.args[i], n.Time, n.tie)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (b blocks) push(next block, rows int64) blocks {
 // refresh returns valid blocks of the present key. It reads the rows for which the cached ones, which it consumes, have no subtotal.
 func (w *sortedWalk) refresh(cached blocks) blocks {
 	if cached == nil {
-		cached = blocks{{from: -far, to: far}}
+		cached = blocks{{from: -Far, to: Far}}
 	}
 	fresh := make(blocks, 0, len(cached)+1)
 	rows := func() int64 { return int64(max(blockRows, max(len(cached), len(fresh))/blocksPerRow)) }
@@ -120,8 +120,8 @@ func (w *sortedWalk) refresh(cached blocks) blocks {
 			b.subtotal = newSubtotal(w.Over)
 			for n := range w.between(b.from, b.to) {
 				if n.tie == 0 && b.rows >= rows() {
-					fresh = append(fresh, block{b.from, n.time, b.subtotal})
-					b.from, b.subtotal = n.time, newSubtotal(w.Over)
+					fresh = append(fresh, block{b.from, n.Time, b.subtotal})
+					b.from, b.subtotal = n.Time, newSubtotal(w.Over)
 				}
 				b.add(n)
 			}

@@ -34,7 +34,7 @@ func (f *overFeeder) round(t *testing.T, arrivals []arrival) int {
 	f.frames.Note(index, slices.Concat(deltasOf(f.stage, fresh)...))
 
 	was, is := deltasOf(f.stage, arrivals[:f.had]), deltasOf(f.stage, arrivals)
-	reader, _ := readerOf(f.stage, is, crdt.MinTime)
+	reader := readerOfOver(f.stage, is)
 	reader.CacheFrames(f.frames, index)
 	past := rows.Past{Prefix: prefixOf(f.had), Store: storeOf(was, new(int))}
 	marks, latest := marksOf(f.stage, was, is), slices.Max(lists.Map(arrivals, func(a arrival) int64 { return a.time }))

@@ -71,7 +71,7 @@ func (c *FrameCache) Note(index uint64, deltas []crdt.Delta) bool {
 	var bundle record.Bundle
 	for i := range deltas {
 		key, name := record.Cut(c.keys.WithoutPart(deltas[i].Slot.Key))
-		change := frameChange{index: index, hash: hashOfKey(key)}
+		change := frameChange{index: index, hash: HashOfKey(key)}
 		_, change.time = record.Head(name)
 		if c.bundles {
 			change.time = bundle.Earliest(change.time, deltas[i].Cell)
@@ -108,11 +108,11 @@ func (c *FrameCache) moveTo(view uint64) bool {
 	return true
 }
 
-// passedSince returns about how many records from a time on a key's frames have. It may be wrong, and serves only to estimate costs.
-func (c *FrameCache) passedSince(key []byte, time int64) int {
+// countSince returns about how many records from a time on a key's frames have. It may be wrong, and serves only to estimate costs.
+func (c *FrameCache) countSince(key []byte, time int64) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.entries.Peek(hashOfKey(key))
+	e := c.entries.Peek(HashOfKey(key))
 	if e == nil || e.frames == nil {
 		return 0
 	}
@@ -124,7 +124,7 @@ func (c *FrameCache) passedSince(key []byte, time int64) int {
 func (c *FrameCache) take(view uint64, key []byte) (frames *keyFrames) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e := c.entries.Get(hashOfKey(key)); e != nil && view == c.view && e.key == string(key) {
+	if e := c.entries.Get(HashOfKey(key)); e != nil && view == c.view && e.key == string(key) {
 		frames, e.frames = e.frames, nil
 	}
 	return frames
@@ -138,10 +138,10 @@ func (c *FrameCache) put(view uint64, key []byte, frames *keyFrames) bool {
 		return false
 	}
 	if frames == nil {
-		c.entries.Delete(hashOfKey(key))
+		c.entries.Delete(HashOfKey(key))
 		return false
 	}
-	return c.entries.Put(hashOfKey(key), &cachedFrames{key: string(key), frames: frames}, len(key)+frames.size())
+	return c.entries.Put(HashOfKey(key), &cachedFrames{key: string(key), frames: frames}, len(key)+frames.size())
 }
 
 // takeBlocks is take for a sorted plan.Over. c may be nil.
@@ -151,9 +151,9 @@ func (c *FrameCache) takeBlocks(view uint64, key []byte) (b blocks) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e := c.entries.Get(hashOfKey(key)); e != nil && view == c.view && e.key == string(key) {
+	if e := c.entries.Get(HashOfKey(key)); e != nil && view == c.view && e.key == string(key) {
 		b = e.blocks
-		c.entries.Delete(hashOfKey(key))
+		c.entries.Delete(HashOfKey(key))
 	}
 	return b
 }
@@ -167,14 +167,6 @@ func (c *FrameCache) putBlocks(view uint64, key []byte, b blocks) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed && view == c.view {
-		c.entries.Put(hashOfKey(key), &cachedFrames{key: string(key), blocks: b}, size)
-	}
-}
-
-// CacheFrames gives the reader of a plan.Over a cache, which may be nil. Its Store is the view at an applied index, and UpTo must
-// hide nothing of that.
-func (r *JoinReader) CacheFrames(c *FrameCache, view uint64) {
-	if c != nil && r.seam == nil && c.moveTo(view) {
-		r.over.cache, r.over.view = c, view
+		c.entries.Put(HashOfKey(key), &cachedFrames{key: string(key), blocks: b}, size)
 	}
 }

@@ -34,7 +34,7 @@ func TestCachedFramesGiveTheRowsOfRecomputation(t *testing.T) {
 			is := deltasOf(stage, arrivals[:has])
 			marks, want := marksOf(stage, was, is), allRows(t, stage, is)
 			noteMarks(frames, uint64(has), marks)
-			reader, _ := readerOf(stage, is, crdt.MinTime)
+			reader := readerOfOver(stage, is)
 			if rng.IntN(6) > 0 { // else the cache misses a round
 				reader.CacheFrames(frames, uint64(has))
 			}

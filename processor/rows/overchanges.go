@@ -9,72 +9,36 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// overChanges compares the rows of a plan.Over in two states, with a walk through each.
-type overChanges struct {
-	before, after *overWalk
+// timeChanges compares the rows of a plan.Over in two states, with a walk through each.
+type timeChanges struct {
+	before, after *timeWalk
 	to            Changes
+	prefix        *Prefix // nil, unless it tells the earlier state
 	// changed has the bundle times whose records differ, in order. Those that the walks have reached are taken off.
 	changed []int64
 	moved   []*Row // of the present time, whose old versions may be yet to come
 }
 
-// changeFrames is Changes for a plan.Over.
-func (r *JoinReader) changeFrames(past Past, marks []ChangeMark, to Changes) error {
-	if r.over.past == nil {
-		store := past.Store
-		if r.grows[0] || store == nil {
-			store = r.store
-		}
-		r.over.past = NewJoinReader(r.stage, store)
-	}
-	old, w := r.over.past, &r.body.Window
-	if r.grows[0] {
-		old.UpTo(past.Prefix)
-		old.Share(r.sieve.shared, r.sieve.index)
-	}
-	old.emit = to.Withdraw
-	r.emit = to.Add
-	c := overChanges{before: old.over, after: r.over, to: to}
-	for i := range marks {
-		m := &marks[i]
-		for end := max(m.End-1, r.span.From, r.span.Horizon); end < m.Last && w.NextEnd(end) <= r.span.To && c.err() == nil; end = r.end {
-			for _, reader := range [...]*JoinReader{old, r} {
-				reader.key = append(reader.key[:0], m.Key...)
-				reader.readKey()
-				reader.enter(w.NextEnd(end))
-				reader.visit++
-			}
-			if r.over.Sorted() {
-				sorted := sortedChanges{before: old.over.byPosition, after: r.over.byPosition, to: to}
-				sorted.compare(m)
-			} else {
-				c.compare(m)
-			}
-		}
-	}
-	return c.err()
-}
-
-func (c *overChanges) err() error { return cmp.Or(c.before.r.err, c.after.r.err) }
+func (c *timeChanges) err() error { return cmp.Or(c.before.in.Err, c.after.in.Err) }
 
 // compare compares the rows of the present window whose frames may have a changed slot.
-func (c *overChanges) compare(m *ChangeMark) {
+func (c *timeChanges) compare(m *ChangeMark) {
 	w := c.after
-	from := max(w.r.start, -far)
+	from := max(w.in.Start, -Far)
 	c.changed = nil
 	if m.Any || len(m.Slots) == 0 {
-		c.compareFrom(from, -far)
+		c.compareFrom(from, -Far)
 		return
 	}
 	c.changed = lists.Map(m.Slots, func(slot crdt.Slot) int64 {
-		_, time := headOf(slot)
+		_, time := HeadOf(slot)
 		return record.BundleTime(time)
 	})
 	first := c.firstChange(m.Slots)
 	if w.Ahead == 0 || c.compareRecent(first) {
 		from = max(from, first)
 	}
-	for len(c.changed) > 0 && from < far {
+	for len(c.changed) > 0 && from < Far {
 		from = max(from, w.stepBack(from, c.changed[0], w.Ahead))
 		if w.running { // all later rows change
 			c.changed = nil
@@ -85,11 +49,11 @@ func (c *overChanges) compare(m *ChangeMark) {
 
 // compareFrom starts both walks for the rows from a time on, and returns what walk does. The states have the same records before
 // the time common, so one walk serves both up to there.
-func (c *overChanges) compareFrom(from, common int64) (done int64) {
+func (c *timeChanges) compareFrom(from, common int64) (done int64) {
 	w := c.after
 	had := c.before.hasRows(from)
 	if !had && !w.hasRows(from) {
-		return far
+		return Far
 	}
 	if !had {
 		common = from
@@ -115,9 +79,9 @@ func (c *overChanges) compareFrom(from, common int64) (done int64) {
 
 // walk compares the rows from two records on, until it has passed a change and all frames that have it. It returns the time before which
 // all are compared.
-func (c *overChanges) walk(old, now *neighbour) (done int64) {
+func (c *timeChanges) walk(old, now *neighbour) (done int64) {
 	w := c.after
-	same, passed := int64(far), 0 // records are unchanged from that time on, and that many of them are compared
+	same, passed := int64(Far), 0 // records are unchanged from that time on, and that many of them are compared
 	for (old != nil || now != nil) && c.err() == nil {
 		time := min(timeOf(old), timeOf(now))
 		for ; len(c.changed) > 0 && c.changed[0] <= time; c.changed = c.changed[1:] {
@@ -135,52 +99,52 @@ func (c *overChanges) walk(old, now *neighbour) (done int64) {
 		}
 		c.settle()
 	}
-	return far
+	return Far
 }
 
 // settle follows the rows of one time. A record's order may have changed, but never its time.
-func (c *overChanges) settle() {
+func (c *timeChanges) settle() {
 	if c.err() == nil {
-		c.after.r.err = c.to.settleWith(c.moved)
+		c.after.in.Err = settleWith(&c.to, c.moved)
 	}
 	c.moved = c.moved[:0]
 }
 
 // settleWith adds the rows that were held back, and settles.
-func (c *Changes) settleWith(held []*Row) error {
+func settleWith(to *Changes, held []*Row) error {
 	for _, row := range held {
-		if err := c.Add(row); err != nil {
+		if err := to.Add(row); err != nil {
 			return err
 		}
 	}
-	return c.Settle()
+	return to.Settle()
 }
 
 // hold keeps a row for settle.
-func (c *overChanges) hold(row *Row) error {
+func (c *timeChanges) hold(row *Row) error {
 	c.moved = append(c.moved, row.Clone())
 	return nil
 }
 
 func timeOf(n *neighbour) int64 {
 	if n == nil {
-		return far
+		return Far
 	}
-	return n.time
+	return n.Time
 }
 
 // step passes the earlier of two records, or both if they are one, and returns the next two. One may be nil.
-func (c *overChanges) step(old, now *neighbour) (_, _ *neighbour) {
+func (c *timeChanges) step(old, now *neighbour) (_, _ *neighbour) {
 	switch {
 	case now == nil || (old != nil && compareNeighbours(old, now) < 0):
 		c.before.give(old)
 		return c.before.next(), now
 	case old == nil || compareNeighbours(old, now) > 0:
-		if timeOf(old) == now.time {
-			c.after.r.emit = c.hold
+		if timeOf(old) == now.Time {
+			c.after.out.Emit = c.hold
 		}
 		c.after.give(now)
-		c.after.r.emit = c.to.Add
+		c.after.out.Emit = c.to.Add
 		return old, c.after.next()
 	}
 	c.compareRow(old, now)
@@ -188,15 +152,15 @@ func (c *overChanges) step(old, now *neighbour) (_, _ *neighbour) {
 }
 
 // compareRow gives both versions of a record's row, if they may differ.
-func (c *overChanges) compareRow(old, now *neighbour) {
-	if c.before.load(old) != nil || c.after.load(now) != nil || old.stamp != now.stamp || !slices.Equal(c.before.r.pair, c.after.r.pair) ||
-		(c.after.r.timing.tellsDue && c.before.due(old.due) != c.after.due(now.due)) {
+func (c *timeChanges) compareRow(old, now *neighbour) {
+	if c.before.load(old) != nil || c.after.load(now) != nil || old.Stamp != now.Stamp || !slices.Equal(c.before.out.Fields, c.after.out.Fields) ||
+		(c.after.out.TellsDue && c.before.due(old.Due) != c.after.due(now.Due)) {
 		c.before.give(old)
 		c.after.give(now)
 	}
 }
 
 // frameBefore returns a time at or before all bounds of the frames of the records from a time on, apart from the unbounded ones.
-func (w *overWalk) frameBefore(time int64) int64 {
-	return min(time-w.Reach, w.stepBack(-far, record.BundleTime(time), w.Back))
+func (w *timeWalk) frameBefore(time int64) int64 {
+	return min(time-w.Reach, w.stepBack(-Far, record.BundleTime(time), w.Back))
 }

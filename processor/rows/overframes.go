@@ -11,7 +11,7 @@ import (
 const (
 	// Frames can be rewound by rewindRows records, or a quarter of their length, or rewindTime ms, but not by more than maxRewindRows.
 	rewindRows, rewindTime, maxRewindRows = 32, 8000, 1 << 15
-	// releaseRows is how many records pass between two looks at what the frames can release.
+	// releaseRows is how many records come between two looks at what the frames can release.
 	releaseRows = 8
 	// snapshotRows is the least number of records between two snapshots.
 	snapshotRows = 128
@@ -77,16 +77,16 @@ func (k *keyFrames) clone() *keyFrames {
 
 // placeOf stands for a record of a time, which may be -far.
 func placeOf(time, row int64) frame.Value {
-	return frame.Value{Micros: 1000 * max(time, -far/256), Row: row}
+	return frame.Value{Micros: 1000 * max(time, -Far/256), Row: row}
 }
 
-// pass notes that a walk leaves a record behind.
-func (k *keyFrames) pass(time int64) {
+// leave notes that a walk leaves a record behind.
+func (k *keyFrames) leave(time int64) {
 	k.times = append(k.times, time)
 	k.row++
 }
 
-// release frees what the frames would need only to be rewound very far. It follows pass.
+// release frees what the frames would need only to be rewound very far. It follows leave.
 func (k *keyFrames) release() {
 	keep := rewindRows
 	for _, f := range k.frames {

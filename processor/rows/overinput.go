@@ -11,37 +11,56 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 )
 
-// errLongFrame is why a row is left out whose frame passes frame.MaxBytes.
+// errLongFrame is why a row is left out whose frame exceeds frame.MaxBytes.
 var errLongFrame = errors.New("the OVER window's frame exceeds 32 MiB: shorten it, or pre-aggregate short windows in an earlier stage")
 
-// overInput reads the records of a JoinReader's present key for a plan.Over, whether they go by time or by position.
+// overInput is what both walks work with, whether they go by time or by position: the records of the present key, and the row being made.
 type overInput struct {
 	*plan.Over
 	plan.Extent
-	r       *JoinReader
-	columns []plan.RowColumn // of the frames' results
-	grain   int64            // a slot's records lie between two multiples of this time, which is a power of two
-	stride  int64            // the first step of stepBack; a multiple of the grain
-	cache   *FrameCache      // may be nil
-	view    uint64           // the index by which the cache knows the reader's Store
-	values  []crdt.Value     // yet to be allocated
-	counted page
+	in  Scanner
+	out Output // its Fields are the results of the frames, and then the values of the record
+
+	likeTable bool             // as in plan.Stage
+	columns   []plan.RowColumn // of the frames' results
+	grain     int64            // a slot's records lie between two multiples of this time, which is a power of two
+	stride    int64            // the first step of stepBack; a multiple of the grain
+	cache     *FrameCache      // may be nil
+	view      uint64           // the index by which the cache knows the Store
+	values    []crdt.Value     // yet to be allocated
 }
 
-func newOverInput(r *JoinReader, over *plan.Over) *overInput {
-	in := &overInput{Over: over, Extent: over.Extent(), r: r, grain: record.BundleTimes}
+func newOverInput(stage *plan.Stage, store Store, seam *plan.Seam) *overInput {
+	over := stage.Over()
+	w := &overInput{Over: over, Extent: over.Extent(), in: NewScanner(stage, store), likeTable: stage.LikeTable(0), grain: record.BundleTimes}
+	w.in.Onward = true
+	if stage.Join().Kind == plan.Interval {
+		w.in.ReadSlices([]int64{0}, seam) // a row is in the slice of its record
+	}
+	w.out = NewOutput(&w.in, len(over.Frames)+len(stage.Selection().Kept[0]))
 	if over.Sorted() {
-		in.grain = 1
+		w.grain = 1
 	}
 	for i := range over.Frames {
-		in.columns = append(in.columns, over.Frames[i].Column())
+		w.columns = append(w.columns, over.Frames[i].Column())
 	}
-	return in
+	return w
+}
+
+// handOn emits a row that has its key and its values. No row waits beyond the end of its window.
+func (w *overInput) handOn(time, due int64, at Stamp) {
+	if w.out.Row.Events != nil {
+		w.out.Row.Events[0] = Event{at.Time, at.Offset}
+	}
+	if w.out.TellsDue {
+		w.out.Row.Due = min(due, w.in.End)
+	}
+	w.out.HandOn(time)
 }
 
 // neighbour is a record with what the frames take of it.
 type neighbour struct {
-	kept
+	Kept
 	micros  int64
 	order   crdt.Value
 	args    []crdt.Value // by frame
@@ -60,14 +79,14 @@ func (w *overInput) allocate(n int) []crdt.Value {
 
 // take copies a record out of its page, and evaluates what the frames take of it. What fails is null. It also returns what
 // the expressions are over.
-func (w *overInput) take(k *kept) (neighbour, []crdt.Value) {
-	r, frames := w.r, len(w.Frames)
-	all := w.allocate(len(r.pair))
-	n := neighbour{kept: *k, micros: 1000 * k.time, args: all[:frames]}
-	n.name = r.texts.keep(k.name)
-	n.values = all[frames:]
-	for i, v := range k.values {
-		n.values[i] = r.texts.own(v)
+func (w *overInput) take(k *Kept) (neighbour, []crdt.Value) {
+	frames := len(w.Frames)
+	all := w.allocate(len(w.out.Fields))
+	n := neighbour{Kept: *k, micros: 1000 * k.Time, args: all[:frames]}
+	n.Name = w.out.Keep(k.Name)
+	n.Values = all[frames:]
+	for i, v := range k.Values {
+		n.Values[i] = w.out.Own(v)
 	}
 	if micros := n.eval(w.Micros, all); micros.Kind() == crdt.KindInt {
 		n.micros += (micros.Int()%1000 + 1000) % 1000
@@ -116,39 +135,41 @@ func (n *neighbour) argument(f *plan.Frame, fields []crdt.Value) crdt.Value {
 	return v
 }
 
-// tooLong returns why a row is left out whose frame passes frame.MaxBytes.
+// tooLong returns why a row is left out whose frame exceeds frame.MaxBytes.
 func (w *overInput) tooLong(i int) error {
-	w.r.span.note(RowCut, w.r.end)
+	w.in.Span.Note(RowCut, w.in.End)
 	return fmt.Errorf("over.values.%s: %w", w.Frames[i].Name, errLongFrame)
 }
 
 func (w *overInput) loadResult(i int, f interface{ Result() (crdt.Value, bool) }) {
-	r := w.r
 	var cut bool
-	r.pair[i], cut = f.Result()
-	if cut && r.pair[i].IsNull() {
-		r.span.note(TopKCut, r.end)
+	w.out.Fields[i], cut = f.Result()
+	if cut && w.out.Fields[i].IsNull() {
+		w.in.Span.Note(TopKCut, w.in.End)
 	} else if cut {
-		r.span.note(ListCut, r.end)
+		w.in.Span.Note(ListCut, w.in.End)
 	}
 }
 
 // hasRows reports whether the present key has a record in the present window, from a time on.
 func (w *overInput) hasRows(from int64) bool {
-	return w.r.scan(0, from, min(w.r.end, far)-1).count(0) > 0
+	return w.in.Scan(0, from, min(w.in.End, Far)-1).Count(0) > 0
 }
 
 // stepBack returns a multiple of the grain from which on the present key has at least n records before another one, or all since the earliest.
 // Cursors only walk forwards, so it gallops back and then bisects, until it has not many more than n.
 func (w *overInput) stepBack(earliest, to int64, n int) int64 {
-	if n == 0 || to <= earliest || !w.seek(-far) {
+	if n == 0 || to <= earliest {
 		return to
 	}
-	_, first := headOf(w.r.within.Slot())
+	first, found := w.in.FirstTime()
+	if !found {
+		return to
+	}
 	enough, tooFew := min(max(first, earliest)&-w.grain, to), to
-	for step := max(w.stride, w.grain); tooFew-enough > w.grain; step = min(8*step, far/8) {
+	for step := max(w.stride, w.grain); tooFew-enough > w.grain; step = min(8*step, Far/8) {
 		time := max(tooFew-step, (enough+(tooFew-enough)/2)&-w.grain)
-		switch count := w.count(time, to, 2*n+8); {
+		switch count := w.in.CountSlots(time, to, 2*n+8); {
 		case count < n:
 			tooFew = time
 		case count < 2*n+8:
@@ -158,24 +179,4 @@ func (w *overInput) stepBack(earliest, to int64, n int) int64 {
 		}
 	}
 	return enough
-}
-
-// seek begins a walk over the present key's slots in the global window, from a time on. It reports whether there is one.
-func (w *overInput) seek(time int64) bool {
-	r := w.r
-	r.sought = record.AppendSeek(append(r.sought[:0], r.key...), 0, time)
-	return r.open(markedSeeker, crdt.Slot{Time: crdt.MaxTime, Key: r.sought}, len(r.key)+record.InputSize)
-}
-
-// count returns how many records the present key has between two multiples of the grain, or some number from limit on.
-func (w *overInput) count(from, to int64, limit int) (n int) {
-	for more := w.seek(from); more && n < limit; {
-		if _, time := headOf(w.r.within.Slot()); time >= to {
-			break
-		}
-		w.counted.reset()
-		more = w.r.takeNext(&w.counted, 0)
-		n += len(w.r.dateByOffsets(0, w.counted.records))
-	}
-	return n
 }

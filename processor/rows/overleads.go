@@ -13,8 +13,8 @@ import (
 const (
 	// farLead is the least offset of a lead whose rows are worth caching.
 	farLead = 8
-	// A passedRow takes about passedRowBytes, and passedValueBytes for each value, besides its texts.
-	passedRowBytes, passedValueBytes = 256, 40
+	// A row that is held takes about rowBytes, and valueBytes for each value, besides its texts.
+	rowBytes, valueBytes = 256, 40
 )
 
 // lead is a frame of one later record.
@@ -40,8 +40,8 @@ func leadsOf(over *plan.Over) (leads []lead) {
 	return leads
 }
 
-// passedRow is a record that a walk has left behind. Later records change only the results of its leads.
-type passedRow struct {
+// recentRow is a record that a walk has left behind. Later records change only the results of its leads.
+type recentRow struct {
 	neighbour
 	results []crdt.Value // by frame
 	bytes   int
@@ -50,13 +50,13 @@ type passedRow struct {
 // recentRows has the last records that a walk has passed, without a gap. So a new record finds the few rows whose leads reach it, and
 // the rows in between are not read.
 type recentRows struct {
-	rows  []passedRow
+	rows  []recentRow
 	bytes int
 }
 
 // keep drops all rows but those in [from, to).
 func (r *recentRows) keep(from, to int) {
-	for _, gone := range [...][]passedRow{r.rows[:from], r.rows[to:]} {
+	for _, gone := range [...][]recentRow{r.rows[:from], r.rows[to:]} {
 		for i := range gone {
 			r.bytes -= gone[i].bytes
 		}
@@ -68,29 +68,29 @@ func (r *recentRows) keep(from, to int) {
 // rewind drops the rows from a time on.
 func (r *recentRows) rewind(time int64) {
 	stay := len(r.rows)
-	for stay > 0 && r.rows[stay-1].time >= time {
+	for stay > 0 && r.rows[stay-1].Time >= time {
 		stay--
 	}
 	r.keep(0, stay)
 }
 
 // remember adds a copy of the present record to the recent rows. They reach as far back as the leads of a walk that is rewound.
-func (w *overWalk) remember() {
+func (w *timeWalk) remember() {
 	n, recent := &w.read[0], &w.recent
-	if n.time < w.floor { // its frames are incomplete
+	if n.Time < w.floor { // its frames are incomplete
 		*recent = recentRows{}
 		return
 	}
-	row := passedRow{bytes: passedRowBytes + len(n.name)}
+	row := recentRow{bytes: rowBytes + len(n.Name)}
 	row.failure = w.load(n)
-	values := slices.Concat(n.args, w.r.pair)
+	values := slices.Concat(n.args, w.out.Fields)
 	for i, v := range values {
 		values[i] = v.Clone()
-		row.bytes += passedValueBytes + len(v.Text())
+		row.bytes += valueBytes + len(v.Text())
 	}
 	frames := len(w.Frames)
 	row.args, row.results = values[:frames], values[frames:2*frames]
-	row.kept = kept{time: n.time, due: n.due, stamp: n.stamp, name: bytes.Clone(n.name), values: values[2*frames:]}
+	row.Kept = Kept{Time: n.Time, Due: n.Due, Stamp: n.Stamp, Name: bytes.Clone(n.Name), Values: values[2*frames:]}
 
 	recent.keep(max(len(recent.rows)-len(w.times)-w.Ahead, 0), len(recent.rows))
 	recent.rows = append(recent.rows, row)
@@ -98,13 +98,13 @@ func (w *overWalk) remember() {
 }
 
 // remembersEnough reports whether the recent rows have all whose leads may reach the present record.
-func (w *overWalk) remembersEnough() bool {
+func (w *timeWalk) remembersEnough() bool {
 	rows := len(w.recent.rows)
-	return rows >= w.Ahead || int64(rows) == w.row && w.count(-far, w.began, 1) == 0
+	return rows >= w.Ahead || int64(rows) == w.row && w.in.CountSlots(-Far, w.began, 1) == 0
 }
 
 // following returns the record that is some rows after the one whose row is being made, or nil.
-func (w *overWalk) following(rows int) *neighbour {
+func (w *timeWalk) following(rows int) *neighbour {
 	switch rows -= w.behind; {
 	case rows < 0:
 		return &w.recent.rows[len(w.recent.rows)+rows].neighbour
@@ -114,23 +114,23 @@ func (w *overWalk) following(rows int) *neighbour {
 	return nil
 }
 
-// loadRecent puts the frames' results for one of the recent rows into the reader's pair.
-func (w *overWalk) loadRecent() {
-	copy(w.r.pair, w.recent.rows[len(w.recent.rows)-w.behind].results)
+// loadRecent puts the frames' results for one of the recent rows into the Output's Fields.
+func (w *timeWalk) loadRecent() {
+	copy(w.out.Fields, w.recent.rows[len(w.recent.rows)-w.behind].results)
 	for _, l := range w.leads {
 		l.frame.Reset()
 		if n := w.following(l.offset); n != nil {
-			l.frame.Push(frame.Value{Value: n.args[l.index], Micros: 1000 * n.time, Row: int64(l.offset)})
+			l.frame.Push(frame.Value{Value: n.args[l.index], Micros: 1000 * n.Time, Row: int64(l.offset)})
 		}
 		l.frame.Slide(frame.Value{})
 		w.loadResult(l.index, l.frame)
 	}
-	plan.Fit(w.r.pair, w.columns)
+	plan.Fit(w.out.Fields, w.columns)
 }
 
 // compareRecent compares the rows before a time, up to which both states have the same records. It reports false, and does nothing,
 // unless those rows are cached.
-func (c *overChanges) compareRecent(common int64) bool {
+func (c *timeChanges) compareRecent(common int64) bool {
 	old, w := c.before, c.after
 	if w.leads == nil || !w.resume(common, common) {
 		return false
@@ -154,7 +154,7 @@ func (c *overChanges) compareRecent(common int64) bool {
 }
 
 // reachingRows returns how far behind the walks those recent rows are whose leads reach a record that either walk has yet to pass.
-func (c *overChanges) reachingRows() []int {
+func (c *timeChanges) reachingRows() []int {
 	w, reaching := c.after, map[int]bool{}
 	for ahead := 0; ahead < w.Ahead && (w.following(ahead) != nil || c.before.following(ahead) != nil); ahead++ {
 		for _, l := range w.leads {

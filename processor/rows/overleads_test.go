@@ -36,7 +36,7 @@ func TestCachedLeadsGiveTheRowsOfRecomputation(t *testing.T) {
 			is := deltasOf(stage, arrivals[:has])
 			marks := marksOf(stage, was, is)
 			noteMarks(frames, uint64(has), marks)
-			reader, _ := readerOf(stage, is, crdt.MinTime)
+			reader := readerOfOver(stage, is)
 			want := joinRows(t, func(emit func(*rows.Row) error) error { return reader.Rows(rows.Everything(), withDue(emit)) })
 			if rng.IntN(6) > 0 { // else the cache misses a round
 				reader.CacheFrames(frames, uint64(has))
@@ -62,7 +62,7 @@ func TestALateRecordCorrectsNoRowFromIncompleteFrames(t *testing.T) {
 			is := deltasOf(stage, arrivals[:has])
 			marks := marksOf(stage, deltasOf(stage, arrivals[:has-1]), is)
 			noteMarks(frames, uint64(has), marks)
-			reader, _ := readerOf(stage, is, crdt.MinTime)
+			reader := readerOfOver(stage, is)
 			reader.CacheFrames(frames, uint64(has))
 			err := reader.Changes(rows.Past{Prefix: prefixOf(has - 1)}, marks, rows.Everything(), following(held))
 			if err != nil || !maps.Equal(held, allRows(t, stage, is)) {

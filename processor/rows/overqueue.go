@@ -23,21 +23,21 @@ type sortedRow struct {
 }
 
 func (n *sortedRow) size() int {
-	return int(unsafe.Sizeof(*n)) + len(n.name) + sizeOfValues(n.values) + sizeOfValues(n.args) + sizeOfValues(n.keys)
+	return int(unsafe.Sizeof(*n)) + len(n.Name) + SizeOfValues(n.Values) + SizeOfValues(n.args) + SizeOfValues(n.keys)
 }
 
 // sortedQueue reads the rows of the present key in a range of positions, and numbers them from 0 in the order of a sorted plan.Over.
 type sortedQueue struct {
 	*overInput
-	records scan
-	unread  []kept // of the scan's last run
+	records Scan
+	unread  []Kept // of the scan's last run
 	held    []sortedRow
 	first   int64 // the number of the first of them
 }
 
 // open starts again with the positions in [from, to).
 func (q *sortedQueue) open(from, to int64) {
-	*q = sortedQueue{overInput: q.overInput, records: q.r.probe(0, from, to-1), held: q.held[:0]}
+	*q = sortedQueue{overInput: q.overInput, records: q.in.Probe(0, from, to-1), held: q.held[:0]}
 }
 
 // at returns the row of a number, which is valid until the next open. It returns nil at the end and after an error.
@@ -48,7 +48,7 @@ func (q *sortedQueue) at(row int64) *sortedRow {
 		}
 		q.readPosition()
 	}
-	if q.r.err != nil {
+	if q.in.Err != nil {
 		return nil
 	}
 	return &q.held[row-q.first]
@@ -72,7 +72,7 @@ func (q *sortedQueue) between(from, to int64) iter.Seq[*sortedRow] {
 
 func (q *sortedQueue) more() bool {
 	if len(q.unread) == 0 {
-		q.unread = q.records.next()
+		q.unread = q.records.Next()
 	}
 	return len(q.unread) > 0
 }
@@ -80,7 +80,7 @@ func (q *sortedQueue) more() bool {
 // readPosition adds all rows of the next position, since they are stored in the order of their names.
 func (q *sortedQueue) readPosition() {
 	had, size := len(q.held), 0
-	for position := q.unread[0].time; q.more() && q.unread[0].time == position; q.unread = q.unread[1:] {
+	for position := q.unread[0].Time; q.more() && q.unread[0].Time == position; q.unread = q.unread[1:] {
 		n, fields := q.take(&q.unread[0])
 		keys := q.allocate(len(q.OrderBy))
 		for i := range keys {
@@ -93,7 +93,7 @@ func (q *sortedQueue) readPosition() {
 		q.held = append(q.held, sortedRow{neighbour: n, keys: keys})
 		size += q.held[len(q.held)-1].size()
 		if size > maxPositionBytes { // leaving these rows out would falsify the ranks and frames of the others
-			q.r.fail(fmt.Errorf("over.order_by: more than %d MiB of a partition's rows have the same first 6 bytes or 12 digits in %s: "+
+			q.in.Fail(fmt.Errorf("over.order_by: more than %d MiB of a partition's rows have the same first 6 bytes or 12 digits in %s: "+
 				"begin ORDER BY with a more selective value, such as an id without its prefix, or partition further", maxPositionBytes>>20, q.OrderBy[0].By))
 			q.unread = nil
 			return
@@ -108,7 +108,7 @@ func (q *sortedQueue) readPosition() {
 }
 
 func (q *sortedQueue) compareKeys(a, b *sortedRow) int {
-	order := cmp.Compare(a.time, b.time)
+	order := cmp.Compare(a.Time, b.Time)
 	for i := 0; i < len(a.keys) && order == 0; i++ {
 		order = q.OrderBy[i].Compare(a.keys[i], b.keys[i])
 	}
@@ -118,8 +118,8 @@ func (q *sortedQueue) compareKeys(a, b *sortedRow) int {
 // compare is a total order that all regions share. Peers go by their events, but an update does not move a table's row among them.
 func (q *sortedQueue) compare(a, b *sortedRow) int {
 	order := q.compareKeys(a, b)
-	if order == 0 && !q.r.stage.LikeTable(0) {
-		order = cmp.Or(cmp.Compare(a.stamp.time, b.stamp.time), cmp.Compare(a.stamp.offset, b.stamp.offset))
+	if order == 0 && !q.likeTable {
+		order = cmp.Or(cmp.Compare(a.Stamp.Time, b.Stamp.Time), cmp.Compare(a.Stamp.Offset, b.Stamp.Offset))
 	}
-	return cmp.Or(order, bytes.Compare(a.name, b.name))
+	return cmp.Or(order, bytes.Compare(a.Name, b.Name))
 }

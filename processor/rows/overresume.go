@@ -4,12 +4,12 @@ package rows
 const cachedRows = 8
 
 // begin starts a walk with empty frames, early enough for the rows from a time on.
-func (w *overWalk) begin(from int64) {
+func (w *timeWalk) begin(from int64) {
 	if w.keyFrames == nil || len(w.frames) == 0 {
 		w.keyFrames = newKeyFrames(w.Over)
 	}
 	if w.running {
-		from = -far
+		from = -Far
 	}
 	w.reset(from)
 	w.began = w.frameBefore(from)
@@ -17,11 +17,11 @@ func (w *overWalk) begin(from int64) {
 }
 
 // resume is begin with cached frames, and starts at or before another time. It reports whether there are any that save work.
-func (w *overWalk) resume(from, latest int64) bool {
+func (w *timeWalk) resume(from, latest int64) bool {
 	if w.cache == nil {
 		return false
 	}
-	k := w.cache.take(w.view, w.r.key)
+	k := w.cache.take(w.view, w.in.Key)
 	if k != nil {
 		k = k.before(latest)
 	}
@@ -34,29 +34,29 @@ func (w *overWalk) resume(from, latest int64) bool {
 }
 
 // catchesUp reports whether walking on from one time to another costs less than beginning again.
-func (w *overWalk) catchesUp(from, to int64) bool {
-	return w.running || from >= to || (w.leads != nil && w.count(from, to, w.Ahead) < w.Ahead) || from >= w.frameBefore(to)
+func (w *timeWalk) catchesUp(from, to int64) bool {
+	return w.running || from >= to || (w.leads != nil && w.in.CountSlots(from, to, w.Ahead) < w.Ahead) || from >= w.frameBefore(to)
 }
 
 // suspend ends a walk, and leaves its frames to the cache.
-func (w *overWalk) suspend() {
+func (w *timeWalk) suspend() {
 	if w.cache == nil {
 		return
 	}
-	w.until = min(w.r.end, far)
+	w.until = min(w.in.End, Far)
 	if w.has(w.row) {
-		w.until = w.read[0].time
+		w.until = w.read[0].Time
 	}
-	if w.r.err != nil || w.row < cachedRows {
-		w.cache.put(w.view, w.r.key, nil)
-	} else if w.cache.put(w.view, w.r.key, w.keyFrames) {
+	if w.in.Err != nil || w.row < cachedRows {
+		w.cache.put(w.view, w.in.Key, nil)
+	} else if w.cache.put(w.view, w.in.Key, w.keyFrames) {
 		w.keyFrames = nil
 	}
 }
 
 // branch starts a walk through another state, which has the same records before a time. w must have passed exactly those.
 // If it reports false, both walks must begin again.
-func (w *overWalk) branch(other *overWalk, time int64) bool {
+func (w *timeWalk) branch(other *timeWalk, time int64) bool {
 	if !w.rewind(time) {
 		return false
 	}
@@ -79,7 +79,7 @@ func (w *overWalk) branch(other *overWalk, time int64) bool {
 
 // computeAhead computes the results of all remaining records, after which the walk needs no frames. It gives up, and reports false,
 // if a copy of the frames costs less.
-func (w *overWalk) computeAhead() bool {
+func (w *timeWalk) computeAhead() bool {
 	room := w.ownSize()
 	if w.has(w.row + int64(min(room/copiedBytes, maxRewindRows))) {
 		return false
@@ -87,7 +87,7 @@ func (w *overWalk) computeAhead() bool {
 	all := w.read
 	for n := w.slide(); n != nil; n = w.slide() {
 		n.failure = w.load(n)
-		copy(n.args, w.r.pair)
+		copy(n.args, w.out.Fields)
 		for _, v := range n.args {
 			room -= len(v.Text())
 		}

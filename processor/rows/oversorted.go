@@ -15,7 +15,7 @@ import (
 // Input: one earlier stage, whose rows may come, change and go. Its key is the PARTITION BY.
 //
 // State: a slot for each row, in the global window, sorted by the position of the first ORDER BY value. Rows of one position are sorted in
-// memory (overqueue.go). A FrameCache may hold subtotals of ranges of positions, from which a walk learns what precedes it (overblocks.go).
+// memory (queue.go). A FrameCache may hold subtotals of ranges of positions, from which a walk learns what precedes it (blocks.go).
 //
 // Invariant: each input row has one result row, with its ranks and the aggregates of its frames. The result's name has no position, so a
 // row that moves is updated.
@@ -28,11 +28,11 @@ import (
 //	+(c, 10)               +(c, 3)
 //	c becomes (c, 25)      -(b, 2)  +(b, 3)  -(c, 3)  +(c, 2)
 //
-// Path of a change: changeFrames (overchanges.go) calls sortedChanges.compare (oversortedchanges.go). Its walk starts a sortedWalk in each
+// Path of a change: Reader.Changes (reader.go) calls sortedChanges.compare (sortedchanges.go). Its walk starts a sortedWalk in each
 // state, with begin, at the first position that can be affected. step advances both, and calls sortedWalk.give for the rows that differ.
 // The walk ends when it is past the frames that have the change, and converged finds equal ranks and running totals in both states.
 
-// sortedWalk computes a sorted plan.Over along the rows of a JoinReader's present key. It can begin at any position, and skip ahead.
+// sortedWalk computes a sorted plan.Over along the rows of the present key. It can begin at any position, and skip ahead.
 type sortedWalk struct {
 	sortedQueue
 	blocks blocks    // may be nil
@@ -67,17 +67,17 @@ func newSortedWalk(in *overInput) *sortedWalk {
 // all makes the rows of the present key.
 func (w *sortedWalk) all() {
 	w.enterKey(nil)
-	for n := w.begin(-far); n != nil; n = w.next() {
+	for n := w.begin(-Far); n != nil; n = w.next() {
 		w.give(n)
 	}
 }
 
 // enterKey precedes the walks along a key.
 func (w *sortedWalk) enterKey(of blocks) {
-	w.blocks, w.began, w.earlier = of, -far, newSubtotal(w.Over)
+	w.blocks, w.began, w.earlier = of, -Far, newSubtotal(w.Over)
 	if w.HasWholeFrame() {
 		w.whole = newSubtotal(w.Over)
-		w.addUp(w.whole, -far, far)
+		w.addUp(w.whole, -Far, Far)
 	}
 }
 
@@ -97,9 +97,9 @@ func (w *sortedWalk) begin(position int64) *sortedRow {
 			f.sliding.Reset()
 		}
 	}
-	w.open(from, far)
+	w.open(from, Far)
 	n := w.slide()
-	for n != nil && n.time < position {
+	for n != nil && n.Time < position {
 		n = w.next()
 	}
 	return n
@@ -115,7 +115,7 @@ func (w *sortedWalk) reachBack(earliest, position int64, rows int, distance int6
 		w.stride = (position - from) / 2 // neighbours are billions of positions apart, and the next search may find them as far
 	}
 	if distance > 0 {
-		w.open(position, far)
+		w.open(position, Far)
 		if n := w.at(0); n != nil {
 			from = min(from, w.positionAt(n, -distance))
 		}
@@ -146,7 +146,7 @@ func (w *sortedWalk) valueAt(n *sortedRow, distance int64) crdt.Value {
 
 func (w *sortedWalk) positionAt(n *sortedRow, distance int64) int64 {
 	if distance == 0 {
-		return n.time
+		return n.Time
 	}
 	return w.OrderBy[0].Position(w.valueAt(n, distance))
 }
@@ -183,7 +183,7 @@ func (w *sortedWalk) slideFrame(i int) (needed int64) {
 	spec, f := &w.Frames[i], &w.frames[i]
 	for ; w.compareToBound(f.to, spec, spec.To) <= 0; f.to++ {
 		if n := &w.held[f.to-w.first]; f.sliding == nil {
-			w.running.totals[i].Add(n.args[i], n.time, n.tie)
+			w.running.totals[i].Add(n.args[i], n.Time, n.tie)
 		} else {
 			f.sliding.Push(frame.Value{Value: n.args[i], Row: f.to})
 		}
@@ -214,13 +214,13 @@ func (w *sortedWalk) compareToBound(row int64, f *plan.Frame, bound int64) int {
 	return w.OrderBy[0].Compare(other.keys[0], w.valueAt(own, bound))
 }
 
-// load puts the frames' results and the present row into the reader's pair. It returns why there is no result row, or nil.
+// load puts the frames' results and the present row into the Output's Fields. It returns why there is no result row, or nil.
 func (w *sortedWalk) load(n *sortedRow) error {
 	if w.long >= 0 {
 		return w.tooLong(w.long)
 	}
-	pair := w.r.pair
-	copy(pair[len(w.Frames):], n.values)
+	pair := w.out.Fields
+	copy(pair[len(w.Frames):], n.Values)
 	for i := range w.Frames {
 		switch f := &w.Frames[i]; {
 		case f.Ranks == plan.RankOfRow:
@@ -241,11 +241,12 @@ func (w *sortedWalk) load(n *sortedRow) error {
 
 // give makes the result of the present row. Its key and its time don't depend on its position, so a row that moves is updated.
 func (w *sortedWalk) give(n *sortedRow) {
-	r := w.r
 	if err := w.load(n); err != nil {
-		r.leaveOut(err)
+		w.out.LeaveOut(err)
 		return
 	}
-	r.row.Key = record.AppendUnsorted(r.openKey(), n.name)
-	r.give(&kept{time: r.end - 1, due: n.due, stamp: n.stamp}, nil)
+	w.out.Row.Key = record.AppendUnsorted(w.out.OpenKey(), n.Name)
+	if w.out.Select() {
+		w.handOn(w.in.End-1, Never, n.Stamp)
+	}
 }

@@ -78,7 +78,7 @@ func (l *leaderboard) follow(bySlots bool) (withdrawn, moves int) {
 	to := following(l.held)
 	withdraw := to.Withdraw
 	to.Withdraw = func(r *rows.Row) error { withdrawn++; return withdraw(r) }
-	reader := rows.NewJoinReader(l.stage, storeOf(is, &moves))
+	reader := rows.NewOverReader(l.stage, storeOf(is, &moves), nil)
 	reader.CacheFrames(l.cache, l.view)
 	err := reader.Changes(rows.Past{Store: storeOf(l.stored, &moves)}, marks, rows.Everything(), to)
 	if err != nil || !maps.Equal(l.held, allRows(l.t, l.stage, is)) {
@@ -138,7 +138,7 @@ func (l *leaderboard) place(id int64) int64 {
 func (l *leaderboard) checkValues() {
 	ids, seen := lists.SortedKeys(l.scores), 0
 	slices.SortStableFunc(ids, func(a, b int64) int { return cmp.Compare(l.place(a), l.place(b)) })
-	err := rows.NewJoinReader(l.stage, storeOf(l.stored, new(int))).Rows(rows.Everything(), func(r *rows.Row) error {
+	err := rows.NewOverReader(l.stage, storeOf(l.stored, new(int)), nil).Rows(rows.Everything(), func(r *rows.Row) error {
 		for i, f := range l.stage.Over().Frames {
 			if want := l.naive(f, ids, seen); r.Values[i] != want || r.Values[2].Int() != ids[seen] {
 				return fmt.Errorf("row %d is %v, want %s = %v for id %d", seen, r.Values, f.Name, want, ids[seen])
@@ -239,7 +239,7 @@ func TestTheRowsThatAreSortedInMemoryAreBounded(t *testing.T) {
 		for id := range int64(300) {
 			l.scores[id] = score{points: 1 + id%points, v: 1}
 		}
-		err := rows.NewJoinReader(l.stage, storeOf(l.slots(), new(int))).Rows(rows.Everything(), func(*rows.Row) error { return nil })
+		err := rows.NewOverReader(l.stage, storeOf(l.slots(), new(int)), nil).Rows(rows.Everything(), func(*rows.Row) error { return nil })
 		if (err != nil) != fails || (fails && !strings.Contains(err.Error(), "more than 256 MiB")) {
 			t.Errorf("with %d different points: %v", points, err)
 		}

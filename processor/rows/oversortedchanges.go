@@ -45,7 +45,7 @@ type sortedChanges struct {
 	movedBytes int
 }
 
-func (c *sortedChanges) err() error { return cmp.Or(c.before.r.err, c.after.r.err) }
+func (c *sortedChanges) err() error { return cmp.Or(c.before.in.Err, c.after.in.Err) }
 
 // compare compares the rows that the marked slots may have changed.
 func (c *sortedChanges) compare(m *ChangeMark) {
@@ -55,26 +55,26 @@ func (c *sortedChanges) compare(m *ChangeMark) {
 	if !c.everywhere {
 		c.ahead = sortedChangesOf(m.Slots)
 		if w.Running() {
-			known = w.refresh(w.cache.takeBlocks(w.view, w.r.key))
+			known = w.refresh(w.cache.takeBlocks(w.view, w.in.Key))
 		}
-	} else if old.hasRows(-far) && w.hasRows(-far) {
-		c.unsettled = far
+	} else if old.hasRows(-Far) && w.hasRows(-Far) {
+		c.unsettled = Far
 	}
 	old.enterKey(known.without(c.ahead))
 	w.enterKey(known)
 	c.everywhere = c.everywhere || c.wholeFramesDiffer()
 	if c.everywhere {
-		c.walk(-far)
+		c.walk(-Far)
 	} else {
 		reach := 2 * w.ReachAhead // rounding may bring a float into a frame from further away
-		for done := int64(-far); len(c.ahead) > 0 && done < far; {
+		for done := int64(-Far); len(c.ahead) > 0 && done < Far; {
 			next := c.ahead[0].position // both states have the same rows up to there, so one counts them
 			done = c.walk(min(old.reachBack(done, next, 0, reach), w.reachBack(done, next, w.Ahead, reach)))
 		}
 	}
 	c.settle()
 	if known != nil && c.err() == nil {
-		w.cache.putBlocks(w.view, w.r.key, known)
+		w.cache.putBlocks(w.view, w.in.Key, known)
 	}
 }
 
@@ -92,7 +92,7 @@ func (c *sortedChanges) wholeFramesDiffer() bool {
 func (c *sortedChanges) walk(from int64) (done int64) {
 	w := c.after
 	old, now := c.before.begin(from), w.begin(from)
-	changed := int64(far)     // the last such position that was passed
+	changed := int64(Far)     // the last such position that was passed
 	passed, nextCheck := 0, 0 // in rows since then
 	for (old != nil || now != nil) && c.err() == nil {
 		position := min(positionOf(old), positionOf(now))
@@ -116,14 +116,14 @@ func (c *sortedChanges) walk(from int64) (done int64) {
 			c.settle()
 		}
 	}
-	return far
+	return Far
 }
 
 func positionOf(n *sortedRow) int64 {
 	if n == nil {
-		return far
+		return Far
 	}
-	return n.time
+	return n.Time
 }
 
 // nearsChange reports whether beginning again for the next change would read the present rows anyway.
@@ -164,14 +164,14 @@ func (c *sortedChanges) step(old, now *sortedRow) (_, _ *sortedRow) {
 		before.give(old)
 		return before.next(), now
 	case old == nil || after.compare(old, now) > 0:
-		if old != nil && old.time <= c.unsettled && c.movedBytes < maxMovedBytes {
-			after.r.emit = c.hold
+		if old != nil && old.Time <= c.unsettled && c.movedBytes < maxMovedBytes {
+			after.out.Emit = c.hold
 		}
 		after.give(now)
-		after.r.emit = c.to.Add
+		after.out.Emit = c.to.Add
 		return old, after.next()
 	}
-	if before.load(old) != nil || after.load(now) != nil || old.stamp != now.stamp || !slices.Equal(before.r.pair, after.r.pair) {
+	if before.load(old) != nil || after.load(now) != nil || old.Stamp != now.Stamp || !slices.Equal(before.out.Fields, after.out.Fields) {
 		before.give(old)
 		after.give(now)
 	}
@@ -181,16 +181,16 @@ func (c *sortedChanges) step(old, now *sortedRow) (_, _ *sortedRow) {
 // hold keeps a row for settle.
 func (c *sortedChanges) hold(row *Row) error {
 	c.moved = append(c.moved, row.Clone())
-	c.movedBytes += passedRowBytes + len(row.Key)
+	c.movedBytes += rowBytes + len(row.Key)
 	for _, v := range row.Values {
-		c.movedBytes += passedValueBytes + len(v.Text())
+		c.movedBytes += valueBytes + len(v.Text())
 	}
 	return nil
 }
 
 func (c *sortedChanges) settle() {
 	if c.err() == nil {
-		c.after.r.err = c.to.settleWith(c.moved)
+		c.after.in.Err = settleWith(&c.to, c.moved)
 	}
 	c.moved, c.movedBytes = c.moved[:0], 0
 }

@@ -39,7 +39,7 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 		return false, err
 	}
 	unknown = slices.ContainsFunc(p.patch.Gaps, func(g crdt.Gap) bool { return !g.Filled && !g.Optional })
-	passes, guessed := p.passes()
+	passes, guessed := p.accepts()
 	unknown = unknown || guessed
 	if !passes {
 		MakeDelete(c)
@@ -54,8 +54,8 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 	return unknown, nil
 }
 
-// passes evaluates the input's Where, unless the worker could. guessed says that the outcome of a condition is not known.
-func (p *Patcher) passes() (passes, guessed bool) {
+// accepts evaluates the input's Where, unless the worker could. guessed says that the outcome of a condition is not known.
+func (p *Patcher) accepts() (passes, guessed bool) {
 	if !slices.ContainsFunc(p.plan.Conditions, func(c plan.Condition) bool { return p.patch.Gap(c.Item) != nil }) {
 		return true, false
 	}
@@ -117,7 +117,7 @@ func (p *Patcher) resolveIn(span *Span, end int64, c *record.Cell) error {
 	}
 	unknown, err := p.Resolve(c)
 	if unknown {
-		span.note(UnknownValue, end)
+		span.Note(UnknownValue, end)
 	}
 	return err
 }

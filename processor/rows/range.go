@@ -13,7 +13,7 @@ import (
 //
 // Inputs: two earlier stages, joined in the global window. One gives the points, and the other one or two bounds.
 //
-// State: as in an equi-join (join.go), but sorted by position. A point has the position of its value. A record with one bound is sorted by
+// State: as in an equi-join (equi.go), but sorted by position. A point has the position of its value. A record with one bound is sorted by
 // that, the widest first, and one with two bounds is in a bin (record.Span.Bin). With Range.Single the bounds are not sorted.
 // A record whose position changes moves to another slot.
 //
@@ -28,31 +28,32 @@ import (
 //	b becomes [0, 20]       +(15); only the points from 10 to 20 are compared
 //	p(5) becomes p(25)      -(5)
 //
-// Path of a change: changeKey (joinchanges.go) calls rangeJoin.change (rangechanges.go). moved (moves.go) yields the changed records, and
+// Path of a change: changeKey (reader.go) calls rangeJoin.change (rangechanges.go). moved (marked.go) yields the changed records, and
 // matches the old slot of each with its new one. For a point, changePoint seeks the candidates around its old and its new position. For
-// bounds, crossed gives the positions of the affected points, and within reads those. Each pair goes to changePair, as in an equi-join.
+// bounds, crossed gives the positions of the affected points, and within reads those. Each pair goes to changePair (pairer.go).
 // rangeJoin.changeSingles handles singles, and rangeJoin.all makes all rows of a key.
 
-// rangeJoin is the part of a JoinReader for a join with a plan.Range. The times of its records are their positions.
+// rangeJoin is a join with a plan.Range. The times of its records are their positions.
 type rangeJoin struct {
-	r *JoinReader
+	*pairer
 	*plan.Range
-	bounds int     // the input that has them
-	passes [2]pass // by input; they bound no times
-	read   []bool  // by slot of the pair: `on` or the row reads it
+	bounds int    // the input that has them
+	legs   [2]leg // by input; they bound no times
+	read   []bool // by slot of the pair: `on` or the row reads it
 }
 
-func newRangeJoin(r *JoinReader) *rangeJoin {
-	join := r.body.Join
-	j := &rangeJoin{r: r, Range: join.Range, bounds: 1 - join.Range.Points, read: make([]bool, len(r.pair))}
-	for input := range j.passes {
-		j.passes[input] = pass{input: input, Rule: pairing.RuleOf(join.Type, input)}
+func newRangeJoin(p *pairer) *rangeJoin {
+	p.in.DropsPositions = true // so a record's rows keep their names when it moves
+	join := p.join
+	j := &rangeJoin{pairer: p, Range: join.Range, bounds: 1 - join.Range.Points, read: make([]bool, len(p.out.Fields))}
+	for input := range j.legs {
+		j.legs[input] = leg{input: input, Rule: pairing.RuleOf(join.Type, input)}
 	}
-	for _, p := range append([]*expr.Program{join.On}, join.Values...) {
-		if p == nil {
+	for _, program := range append([]*expr.Program{join.On}, join.Values...) {
+		if program == nil {
 			continue
 		}
-		for _, slot := range expr.Slots(p) {
+		for _, slot := range expr.Slots(program) {
 			j.read[slot] = true
 		}
 	}
@@ -61,20 +62,20 @@ func newRangeJoin(r *JoinReader) *rangeJoin {
 
 // all makes the rows of the present key. Pairs are found from their bounds, which takes one seek each.
 func (j *rangeJoin) all() {
-	everywhere := record.Span{First: -far, Last: far}
-	if p := &j.passes[j.bounds]; p.Pairs {
+	everywhere := record.Span{First: -Far, Last: Far}
+	if l := &j.legs[j.bounds]; l.Pairs {
 		for own := range j.within(j.bounds, everywhere) {
 			for point := range j.candidates(j.bounds, own) {
-				copy(j.r.side(j.bounds), own.values)
-				j.r.pairWith(p, own, point)
+				copy(j.side(j.bounds), own.Values)
+				j.pairWith(l.input, own, point)
 			}
 		}
 	}
-	for input := range j.passes {
-		if p := &j.passes[input]; p.Singles {
+	for input := range j.legs {
+		if l := &j.legs[input]; l.Singles {
 			for own := range j.within(input, everywhere) {
-				if j.isSingle(p, own, always) {
-					j.r.alone(input, own)
+				if j.isSingle(l, own, Always) {
+					j.alone(input, own)
 				}
 			}
 		}
@@ -82,11 +83,11 @@ func (j *rangeJoin) all() {
 }
 
 // within yields the records of an input in some sorted spans. It counts as a scan of that input.
-func (j *rangeJoin) within(input int, spans ...record.Span) iter.Seq[*kept] {
-	return func(yield func(*kept) bool) {
+func (j *rangeJoin) within(input int, spans ...record.Span) iter.Seq[*Kept] {
+	return func(yield func(*Kept) bool) {
 		for _, span := range spans {
-			s := j.r.probe(input, span.First, span.Last)
-			for run := s.next(); len(run) > 0; run = s.next() {
+			s := j.in.Probe(input, span.First, span.Last)
+			for run := s.Next(); len(run) > 0; run = s.Next() {
 				for i := range run {
 					if !yield(&run[i]) {
 						return
@@ -98,16 +99,16 @@ func (j *rangeJoin) within(input int, spans ...record.Span) iter.Seq[*kept] {
 }
 
 // candidates yields the records of the other input whose positions allow them to match a record. There are none for nil.
-func (j *rangeJoin) candidates(input int, of *kept) iter.Seq[*kept] {
-	return func(yield func(*kept) bool) {
-		if of == nil || j.r.null {
+func (j *rangeJoin) candidates(input int, of *Kept) iter.Seq[*Kept] {
+	return func(yield func(*Kept) bool) {
+		if of == nil || j.null {
 			return
 		}
 		if input == j.bounds {
 			j.within(j.Points, j.pointsWithin(of))(yield)
 			return
 		}
-		for span := j.BoundsAround(of.time, -far); !span.Empty(); span = j.nextBins(of.time, span) {
+		for span := j.BoundsAround(of.Time, -Far); !span.Empty(); span = j.nextBins(of.Time, span) {
 			for k := range j.within(j.bounds, span) {
 				if !yield(k) {
 					return
@@ -122,48 +123,48 @@ func (j *rangeJoin) nextBins(point int64, last record.Span) record.Span {
 	if !j.Binned() {
 		return record.NoSpan
 	}
-	rest := j.r.probe(j.bounds, last.Last+1, far)
-	if run := rest.next(); len(run) > 0 {
-		return j.BoundsAround(point, run[0].time)
+	rest := j.in.Probe(j.bounds, last.Last+1, Far)
+	if run := rest.Next(); len(run) > 0 {
+		return j.BoundsAround(point, run[0].Time)
 	}
 	return record.NoSpan
 }
 
 // pointsWithin is that of the Range for a record of bounds, which may be nil.
-func (j *rangeJoin) pointsWithin(bounds *kept) record.Span {
+func (j *rangeJoin) pointsWithin(bounds *Kept) record.Span {
 	if bounds == nil {
 		return record.NoSpan
 	}
-	copy(j.r.side(j.bounds), bounds.values)
-	span, _ := j.PointsWithin(j.r.pair) // a failure was reported when the record was stored
+	copy(j.side(j.bounds), bounds.Values)
+	span, _ := j.PointsWithin(j.out.Fields) // a failure was reported when the record was stored
 	return span
 }
 
 // isSingle reports whether a record is a row by itself at a moment.
-func (j *rangeJoin) isSingle(p *pass, k *kept, m moment) bool {
-	r, own := j.r, k.at(m)
+func (j *rangeJoin) isSingle(l *leg, k *Kept, m Moment) bool {
+	own := k.At(m)
 	if own == nil {
 		return false
 	}
-	for candidate := range j.candidates(p.input, own) {
-		partner := candidate.at(m)
+	for candidate := range j.candidates(l.input, own) {
+		partner := candidate.At(m)
 		if partner == nil {
 			continue
 		}
-		copy(r.side(p.input), own.values)
-		copy(r.side(1-p.input), partner.values)
-		if j.matches(p) {
-			return p.Single(true)
+		copy(j.side(l.input), own.Values)
+		copy(j.side(1-l.input), partner.Values)
+		if j.matches(l) {
+			return l.Single(true)
 		}
 	}
-	return p.Single(false)
+	return l.Single(false)
 }
 
 // matches reports whether the pair meets the join's conditions. A join with pairs reports an error where its pair belongs.
-func (j *rangeJoin) matches(p *pass) bool {
-	if !p.Pairs {
-		return j.r.meets()
+func (j *rangeJoin) matches(l *leg) bool {
+	if !l.Pairs {
+		return j.meets()
 	}
-	fits, _ := j.r.fits()
+	fits, _ := j.fits()
 	return fits
 }

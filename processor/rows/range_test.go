@@ -67,7 +67,7 @@ func (f fedRows) change(t *testing.T, stage *plan.Stage, to fedRows, held map[st
 		marks[i].Slots, marks[i].Any = nil, true
 	}
 	follow := following(held)
-	err := rows.NewJoinReader(stage, storeOf(is, &moves)).Changes(rows.Past{Store: storeOf(was, &moves)}, marks, rows.Everything(), rows.Changes{
+	err := rows.NewJoinReader(stage, storeOf(is, &moves), nil).Changes(rows.Past{Store: storeOf(was, &moves)}, marks, rows.Everything(), rows.Changes{
 		Withdraw: func(r *rows.Row) error { told++; return follow.Withdraw(r) },
 		Add:      func(r *rows.Row) error { told++; return follow.Add(r) },
 		Settle:   func() error { return nil }, // the versions of a pair may come apart if both its records have changed

@@ -8,23 +8,23 @@ import (
 // maxSpans bounds the spans of touched records that are held. More become one that covers them all.
 const maxSpans = 1 << 16
 
-// change is changeWindow for a join with a range.
 func (j *rangeJoin) change() {
-	for input := range j.passes {
-		if p := &j.passes[input]; p.Singles {
-			j.changeSingles(p)
+	j.marked.read()
+	for input := range j.legs {
+		if l := &j.legs[input]; l.Singles {
+			j.changeSingles(l)
 		}
 	}
-	if !j.passes[0].Pairs || j.r.null {
+	if !j.legs[0].Pairs || j.null {
 		return
 	}
-	for point := range j.r.moved(j.Points) {
+	for point := range j.marked.moved(j.Points) {
 		j.changePoint(point)
 	}
-	for bounds := range j.r.moved(j.bounds) {
+	for bounds := range j.marked.moved(j.bounds) {
 		for point := range j.within(j.Points, j.crossed(bounds)...) {
-			if point.only == always {
-				j.r.changePair(&j.passes[j.bounds], bounds, point)
+			if point.Only == Always {
+				j.changePair(j.bounds, bounds, point)
 			}
 		}
 	}
@@ -32,27 +32,27 @@ func (j *rangeJoin) change() {
 
 // changePoint tells the pairs of a changed point. Bounds that have moved are found in two slots. Their pair has the same name in both, so
 // the new slots come last.
-func (j *rangeJoin) changePoint(point *kept) {
-	p, old := &j.passes[j.Points], point.at(before)
-	wasCandidate := func(bounds *kept) bool {
-		return old != nil && bounds.at(before) != nil && j.BoundsAround(old.time, bounds.time).Has(bounds.time)
+func (j *rangeJoin) changePoint(point *Kept) {
+	old := point.At(Before)
+	wasCandidate := func(bounds *Kept) bool {
+		return old != nil && bounds.At(Before) != nil && j.BoundsAround(old.Time, bounds.Time).Has(bounds.Time)
 	}
 	for bounds := range j.candidates(j.Points, old) {
 		if wasCandidate(bounds) {
-			j.r.changePair(p, point, bounds)
+			j.changePair(j.Points, point, bounds)
 		}
 	}
-	for bounds := range j.candidates(j.Points, point.at(after)) {
+	for bounds := range j.candidates(j.Points, point.At(After)) {
 		if !wasCandidate(bounds) {
-			j.r.changePair(p, point, bounds)
+			j.changePair(j.Points, point, bounds)
 		}
 	}
 }
 
 // crossed returns the positions of the points whose rows a changed record of bounds may change. If nothing but its bounds has changed,
 // those are between their old and new values.
-func (j *rangeJoin) crossed(bounds *kept) []record.Span {
-	was, is := bounds.at(before), bounds.at(after)
+func (j *rangeJoin) crossed(bounds *Kept) []record.Span {
+	was, is := bounds.At(Before), bounds.At(After)
 	old, now := j.pointsWithin(was), j.pointsWithin(is)
 	both := old.Intersect(now)
 	if both.Empty() || !j.givesTheSame(was, is) {
@@ -69,47 +69,46 @@ func (j *rangeJoin) crossed(bounds *kept) []record.Span {
 }
 
 // givesTheSame reports whether a point that is within two versions of some bounds has the same row with both.
-func (j *rangeJoin) givesTheSame(was, is *kept) bool {
-	r := j.r
-	read := j.read[r.body.FirstKept(j.bounds):]
-	for i := range is.values {
-		if read[i] && was.values[i] != is.values[i] {
+func (j *rangeJoin) givesTheSame(was, is *Kept) bool {
+	read := j.read[j.body.FirstKept(j.bounds):]
+	for i := range is.Values {
+		if read[i] && was.Values[i] != is.Values[i] {
 			return false
 		}
 	}
-	showsEvent := r.row.Events != nil && (!r.tables[j.bounds] || r.tables[j.Points]) // see tellEvent
-	return was.due == is.due && (was.stamp == is.stamp || !showsEvent)
+	showsEvent := j.out.Row.Events != nil && (!j.tables[j.bounds] || j.tables[j.Points]) // see eventOf
+	return was.Due == is.Due && (was.Stamp == is.Stamp || !showsEvent)
 }
 
 // differs reports whether a bound has different values in two versions of its record. It fails in neither.
-func (j *rangeJoin) differs(bound plan.Bound, was, is *kept) bool {
-	copy(j.r.side(j.bounds), was.values)
-	old, _ := bound.Eval(j.r.pair)
-	copy(j.r.side(j.bounds), is.values)
-	now, _ := bound.Eval(j.r.pair)
+func (j *rangeJoin) differs(bound plan.Bound, was, is *Kept) bool {
+	copy(j.side(j.bounds), was.Values)
+	old, _ := bound.Eval(j.out.Fields)
+	copy(j.side(j.bounds), is.Values)
+	now, _ := bound.Eval(j.out.Fields)
 	return old != now
 }
 
 // changeSingles tells the rows that the records of an input give by themselves, where those differ between the moments.
-func (j *rangeJoin) changeSingles(p *pass) {
-	for k := range j.r.moved(p.input) {
-		j.changeSingle(p, k)
+func (j *rangeJoin) changeSingles(l *leg) {
+	for k := range j.marked.moved(l.input) {
+		j.changeSingle(l, k)
 	}
-	if j.r.null || !j.r.marked[1-p.input].some() {
+	if j.null || !j.in.Marked[1-l.input] {
 		return
 	}
-	for k := range j.within(p.input, j.touched(p.input)...) {
-		if k.only == always {
-			j.changeSingle(p, k)
+	for k := range j.within(l.input, j.touched(l.input)...) {
+		if k.Only == Always {
+			j.changeSingle(l, k)
 		}
 	}
 }
 
-func (j *rangeJoin) changeSingle(p *pass, k *kept) {
-	j.r.tell(before)
-	had := j.isSingle(p, k, before)
-	j.r.tell(after)
-	j.r.changeSingle(p, k, had, j.isSingle(p, k, after))
+func (j *rangeJoin) changeSingle(l *leg, k *Kept) {
+	j.tell(Before)
+	had := j.isSingle(l, k, Before)
+	j.tell(After)
+	j.tellSingle(l.input, k, had, j.isSingle(l, k, After))
 }
 
 // touched returns the positions of an input at which a record may have got its first partner, or lost its last.
@@ -125,16 +124,16 @@ func (j *rangeJoin) touched(input int) (spans []record.Span) {
 	}
 	if input == j.Points {
 		unsure := j.uncovered()
-		for bounds := range j.r.moved(j.bounds) {
+		for bounds := range j.marked.moved(j.bounds) {
 			for _, s := range j.crossed(bounds) {
 				add(s.Intersect(unsure))
 			}
 		}
 		return record.MergeSpans(spans)
 	}
-	for point := range j.r.eachChanged(j.Points) {
+	for point := range j.marked.each(j.Points) {
 		for bounds := range j.candidates(j.Points, point) {
-			add(record.Span{First: bounds.time, Last: bounds.time})
+			add(record.Span{First: bounds.Time, Last: bounds.Time})
 		}
 	}
 	return record.MergeSpans(spans)
@@ -143,11 +142,11 @@ func (j *rangeJoin) touched(input int) (spans []record.Span) {
 // uncovered returns a span outside which every point has an unchanged partner. With one bound and no other condition, the widest
 // unchanged record decides that, and it is stored first.
 func (j *rangeJoin) uncovered() record.Span {
-	if j.r.body.Join.On != nil || j.Binned() || j.Single {
+	if j.join.On != nil || j.Binned() || j.Single {
 		return record.WholeSpan
 	}
-	for widest := range j.within(j.bounds, record.Span{First: record.NoBin + 1, Last: far}) {
-		if widest.only != always {
+	for widest := range j.within(j.bounds, record.Span{First: record.NoBin + 1, Last: Far}) {
+		if widest.Only != Always {
 			continue
 		}
 		if j.Low.Value != nil {

@@ -29,7 +29,7 @@ func movesOfPayments(t *testing.T, earlier, orders int64, rounds int) []int {
 	was, is := deltasOf(stage, past), deltasOf(stage, slices.Concat(past, more))
 	filters, marks, moves := rows.NewFilters(stage, 1, nil), marksOf(stage, was, is), make([]int, rounds)
 	for i := range moves {
-		reader, pairs := rows.NewJoinReader(stage, storeOf(is, &moves[i])), int64(0)
+		reader, pairs := rows.NewJoinReader(stage, storeOf(is, &moves[i]), nil), int64(0)
 		reader.Share(filters, 1)
 		err := reader.Changes(rows.Past{Prefix: prefixOf(len(past))}, marks, rows.Span{To: hour + 225_000}, rows.Changes{
 			Add:    func(*rows.Row) error { pairs++; return nil },

@@ -120,10 +120,10 @@ func (r *Row) IntactIn(place int) bool { return r.Intact>>place&1 != 0 }
 
 // Size returns about how much memory the row takes.
 func (r *Row) Size() int {
-	return int(unsafe.Sizeof(*r)) + len(r.Key) + sizeOfValues(r.KeyValues) + sizeOfValues(r.Values)
+	return int(unsafe.Sizeof(*r)) + len(r.Key) + SizeOfValues(r.KeyValues) + SizeOfValues(r.Values)
 }
 
-func sizeOfValues(values []crdt.Value) (n int) {
+func SizeOfValues(values []crdt.Value) (n int) {
 	for _, v := range values {
 		n += int(unsafe.Sizeof(v)) + len(v.Text())
 	}
@@ -320,11 +320,11 @@ func (k *walk) make(start, end int64, key []byte, cell *crdt.Cell) error {
 		k.record[keys+i] = cell.Result(i)
 		overflowed = overflowed || k.record[keys+i].IsNull() && cell.Overflowed(i)
 		if k.record[keys+i].Kind() == crdt.KindList && cell.Cut(i) {
-			k.span.note(ListCut, end)
+			k.span.Note(ListCut, end)
 		}
 	}
 	if overflowed {
-		k.span.note(TopKCut, end)
+		k.span.Note(TopKCut, end)
 	}
 	for i, n := range k.counts {
 		if n > 0 {

@@ -33,8 +33,8 @@ func TestAcrossASeamARecordHasPairsOrElseOneRowAlone(t *testing.T) {
 		got := map[[2]crdt.Value]int{}
 		read := func(stage *plan.Stage, seams []plan.Seam, from, to int64) {
 			store := func() ([]rows.Cursor, error) { return []rows.Cursor{rows.NewSorted(deltasOf(stage, arrivals)[0])}, nil }
-			err := rows.ReadJoin(stage, seams, store, rows.Span{From: from, To: to, Horizon: crdt.MinTime}, func(r *rows.JoinReader, span rows.Span) error {
-				return r.Rows(span, func(row *rows.Row) error {
+			err := rows.SplitAtSeams(stage, seams, rows.Span{From: from, To: to, Horizon: crdt.MinTime}, func(seam *plan.Seam, span rows.Span) error {
+				return rows.NewJoinReader(stage, store, seam).Rows(span, func(row *rows.Row) error {
 					got[[2]crdt.Value(row.Values)]++
 					return nil
 				})

@@ -107,8 +107,8 @@ type within struct {
 	begun  bool
 }
 
-// passed notes that all origins have walked to the first slot after a key of the time that was sought last.
-func (s *seeker) passed(key []byte) { s.low.Key = append(append(s.low.Key[:0], key...), 0) }
+// walkedPast notes that all origins have walked to the first slot after a key of the time that was sought last.
+func (s *seeker) walkedPast(key []byte) { s.low.Key = append(append(s.low.Key[:0], key...), 0) }
 
 // Next implements Stream.
 func (w *within) Next() bool {

@@ -23,7 +23,7 @@ type storedReader struct {
 	records  Records
 	bundle   record.Bundle
 	patcher  Patcher
-	versions *JoinReader // nil unless the input is Versioned
+	versions *VersionReader // nil unless the input is Versioned
 	texts    textBlocks
 	values   []crdt.Value
 	row      Row
@@ -44,7 +44,7 @@ func ReadStored(stage *plan.Stage, store Store, keys [][]byte, span Span, emit f
 	r.patcher = NewPatcher(r.Holder, r.Input)
 	r.row.Values = make([]crdt.Value, len(r.Columns))
 	if r.Versioned() {
-		r.versions = NewJoinReader(r.Holder, store)
+		r.versions = NewVersionReader(new(NewScanner(r.Holder, store)))
 	}
 	if FollowsSweeps(stage.Inputs) {
 		store = sweptStore(store)
@@ -91,7 +91,7 @@ func (r *storedReader) readSlots(time int64, prefix []byte) error {
 			continue
 		}
 		last = append(last[:0], key...)
-		r.slots.passed(key)
+		r.slots.walkedPast(key)
 		if err := r.readSlot(); err != nil {
 			return err
 		}
@@ -128,11 +128,10 @@ func (r *storedReader) readVersion(name []byte) error {
 	if err != nil {
 		return err
 	}
-	r.versions.key = append(r.versions.key[:0], key...)
-	r.versions.versionAsOf(time)
-	version := r.versions.current
-	if r.versions.err != nil || version == nil {
-		return r.versions.err
+	r.versions.AsOf(key, time)
+	version := r.versions.Current
+	if r.versions.in.Err != nil || version == nil {
+		return r.versions.in.Err
 	}
 	return r.give(&storedRecord{name: name, values: version.Values, at: crdt.Order{Time: time}, copies: r.records.Cell.Copies, deleted: Deletes(version)})
 }

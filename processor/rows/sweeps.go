@@ -20,12 +20,12 @@ type Sweepable struct {
 	End    int64 // of the row's window there
 }
 
-// sweepableSource marks the cell of such a row, in place of anySource. Its values begin with Sender and End.
+// sweepableSource tags the cell of such a row, in place of anySource. Its values begin with Sender and End.
 var sweepableSource = crdt.AppendSource(nil, crdt.Source{Region: "-", Topic: "s"})
 
-// Mark makes the empty cell of a version one that sweeps can void. All versions of an input must be marked, deletes too, since a merge
+// Tag makes the empty cell of a version one that sweeps can void. All versions of an input must be tagged, deletes too, since a merge
 // compares sources before revisions.
-func (s Sweepable) Mark(c *record.Cell) {
+func (s Sweepable) Tag(c *record.Cell) {
 	c.Values = crdt.AppendValues(c.Values, crdt.Int(s.Sender), crdt.Int(s.End))
 	c.Source = sweepableSource
 }
@@ -109,8 +109,8 @@ func (s *Sweeps) Add(slot crdt.Slot, cell []byte) error {
 	return nil
 }
 
-// read decodes a cell, and reports whether it was marked. A damaged one is left to those who make its row.
-func (s *Sweeps) read(c *record.Cell, cell []byte) (marked bool) {
+// read decodes a cell, and reports whether it was tagged. A damaged one is left to those who make its row.
+func (s *Sweeps) read(c *record.Cell, cell []byte) (tagged bool) {
 	err := c.Read(cell)
 	if err != nil || !c.IsVersion() || !slices.Equal(c.Source, sweepableSource) {
 		return false
@@ -119,7 +119,7 @@ func (s *Sweeps) read(c *record.Cell, cell []byte) (marked bool) {
 	return err == nil && len(s.values) >= 2
 }
 
-// voids reports whether a sweep outranks the marked cell that was read last.
+// voids reports whether a sweep outranks the tagged cell that was read last.
 func (s *Sweeps) voids(c *record.Cell) bool {
 	list := s.bySender[s.values[0].Int()]
 	i, _ := findStretch(list, s.values[1].Int())
@@ -132,7 +132,7 @@ func (s *Sweeps) Void(cell []byte) bool {
 	return s.read(&c, cell) && s.voids(&c)
 }
 
-// swept gives a table's slots without their marks, and a version that is void as its delete. It takes the sweeps that it passes.
+// swept gives a table's slots without their tags, and a version that is void as its delete. It takes the sweeps that it passes.
 type swept struct {
 	Stream
 	sweeps       *Sweeps
@@ -143,9 +143,9 @@ type swept struct {
 var sweptSchema = record.Schema(true)
 
 // Next implements Stream.
-func (s *swept) Next() bool { return s.pass(s.Stream.Next()) }
+func (s *swept) Next() bool { return s.skipSweeps(s.Stream.Next()) }
 
-func (s *swept) pass(live bool) bool {
+func (s *swept) skipSweeps(live bool) bool {
 	for ; live && s.err == nil && s.Slot().Time == SweepsTime; live = s.Stream.Next() {
 		s.err = s.sweeps.Add(s.Slot(), s.Stream.Cell())
 	}
@@ -153,7 +153,7 @@ func (s *swept) pass(live bool) bool {
 }
 
 // SeekGE implements Cursor, if the Stream is one.
-func (s *swept) SeekGE(to crdt.Slot) bool { return s.pass(s.Stream.(Cursor).SeekGE(to)) }
+func (s *swept) SeekGE(to crdt.Slot) bool { return s.skipSweeps(s.Stream.(Cursor).SeekGE(to)) }
 
 // Cell implements Stream.
 func (s *swept) Cell() []byte {

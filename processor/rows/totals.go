@@ -179,7 +179,7 @@ func (g *Gains) Of(records []crdt.Delta) ([]crdt.Delta, error) {
 		g.stored.seek(d.Slot.Time, d.Slot.Key)
 		g.held.Reset(&within{seeker: g.stored, time: d.Slot.Time, prefix: d.Slot.Key})
 		repeats := g.held.Next()
-		g.stored.passed(d.Slot.Key)
+		g.stored.walkedPast(d.Slot.Key)
 		if repeats {
 			if displaces, err := g.displaces(added, d.Slot.Class); displaces || err != nil {
 				return nil, err

@@ -25,11 +25,11 @@ func (m *Maker) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup, cach
 	if err != nil {
 		return false, err
 	}
-	before, shown, err := m.countAndPass(slot.Key, sets, cells)
+	before, shown, err := m.countAndTest(slot.Key, sets, cells)
 	if err != nil {
 		return false, err
 	}
-	after, shows, err := m.countAndPass(slot.Key, sets, append(cells, added))
+	after, shows, err := m.countAndTest(slot.Key, sets, append(cells, added))
 	if shows {
 		return after/count > before/count, err
 	}
@@ -48,8 +48,8 @@ func (m *Maker) firingReadsCells() bool {
 	return (m.Trigger.Count > 1 || m.Having != nil) && m.Slots == plan.Keys{}
 }
 
-// countAndPass returns how many records some cells hold, and whether having passes their row.
-func (m *Maker) countAndPass(key []byte, sets crdt.Sets, cells [][]byte) (records uint64, shown bool, err error) {
+// countAndTest returns how many records some cells hold, and whether having passes their row.
+func (m *Maker) countAndTest(key []byte, sets crdt.Sets, cells [][]byte) (records uint64, shown bool, err error) {
 	if m.Having == nil || len(cells) == 0 {
 		for _, cell := range cells {
 			n, _, _, err := crdt.CellHead(cell)

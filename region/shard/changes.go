@@ -118,7 +118,7 @@ func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.ChangeMark,
 		from = rows.Past{Prefix: g.at(past.Stage.SourcePoints()).upTo, Store: past.joinStore(past.Stage, last, &open)}
 	}
 	to.Withdraw, to.Add = g.markComplete(to.Withdraw), g.markComplete(to.Add)
-	return s.joined(g, last, rows.Everything(), func(r *rows.JoinReader, span rows.Span) error { return r.Changes(from, marks, span, to) })
+	return s.withReader(g, last, rows.Everything(), func(r rows.Reader, span rows.Span) error { return r.Changes(from, marks, span, to) })
 }
 
 func keysOf(marks []rows.ChangeMark) [][]byte {

@@ -50,7 +50,8 @@ func (s *Snapshot) computedRows(g *StageView, keys [][]byte, span rows.Span, eac
 	project := func(row *rows.Row) error { return projector.Rows(row, false, give) }
 	switch {
 	case source.Spec.Needs().Pairs:
-		return s.joined(source, from, span, func(r *rows.JoinReader, span rows.Span) error {
+		return s.withReader(source, from, span, func(reader rows.Reader, span rows.Span) error {
+			r := reader.(*rows.JoinReader) // the rows of OVER are always stored
 			if wanted != nil {
 				r.Only(keys)
 			}

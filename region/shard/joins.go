@@ -12,9 +12,9 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// joined calls read with a reader of a generation whose first stage is a join, and with the span as the shard sees it. If there are keys,
+// withReader calls read with a reader of a stage that has a join or OVER, and with the span as the shard sees it. If there are keys,
 // it reads no others.
-func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(*rows.JoinReader, job.Span) error) error {
+func (s *Snapshot) withReader(g *StageView, keys [][]byte, span job.Span, read func(rows.Reader, job.Span) error) error {
 	span = s.shardSpan(g, span)
 	if span.LeftOut == nil {
 		span.LeftOut = func(key []byte, end int64, why error) { s.NoteLeftOut(g, key, end, why) }
@@ -27,19 +27,31 @@ func (s *Snapshot) joined(g *StageView, keys [][]byte, span job.Span, read func(
 		return g.Working()
 	}
 	var open []*keyspace.Iter
-	err := rows.ReadJoin(g.Spec, s.seams(g), s.joinStore(g, keys, &open), span, func(r *rows.JoinReader, span rows.Span) error {
+	err := rows.SplitAtSeams(g.Spec, s.seams(g), span, func(seam *plan.Seam, span rows.Span) error {
+		r := s.newReader(g, seam, keys, &open)
 		r.UpTo(g.upTo)
 		r.Share(s.filters.get(g), s.Index)
-		r.CacheFrames(s.frames.get(g), s.Index)
-		for _, e := range g.Spec.Edges {
-			r.Guide(e.Input, s.storeOfCopies(g, []keyspace.Copy{g.FedBy(e.Number)}, keys, &open))
-		}
 		return read(r, span)
 	})
 	if failed := closeAll(open); failed != nil {
 		return errors.Join(err, failed)
 	}
 	return err
+}
+
+// newReader returns the reader of a stage's OVER, or else of its join. The caller closes what it has opened.
+func (s *Snapshot) newReader(g *StageView, seam *plan.Seam, keys [][]byte, open *[]*keyspace.Iter) rows.Reader {
+	store := s.joinStore(g, keys, open)
+	if g.Spec.Over() != nil {
+		r := rows.NewOverReader(g.Spec, store, seam)
+		r.CacheFrames(s.frames.get(g), s.Index)
+		return r
+	}
+	r := rows.NewJoinReader(g.Spec, store, seam)
+	for _, e := range g.Spec.Edges {
+		r.Guide(e.Input, s.storeOfCopies(g, []keyspace.Copy{g.FedBy(e.Number)}, keys, open))
+	}
+	return r
 }
 
 // joinStore returns the slots of a join, up to the last of some keys if there are any. The caller closes what it has opened.

@@ -26,7 +26,7 @@ func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) 
 		return s.computedRows(g, nil, span, each)
 	}
 	if g.Spec.Needs().Pairs {
-		return s.joined(g, nil, span, func(r *rows.JoinReader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
+		return s.withReader(g, nil, span, func(r rows.Reader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
 	}
 	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && maker.ManySlices() {
 		if done, err := s.totalsOf(g, span, false).slicedRows(nil, each); done || err != nil {
@@ -72,7 +72,7 @@ func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each f
 	if !g.Spec.Needs().Pairs {
 		return s.storedRowsOf(g, keys, span, each)
 	}
-	return s.joined(g, keys, span, func(r *rows.JoinReader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
+	return s.withReader(g, keys, span, func(r rows.Reader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
 }
 
 // inputRows reads a stage with a plan.StoredInput: some sorted keys, or all for nil.

@@ -155,7 +155,7 @@ func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (go
 	if a, b := origins[0], origins[1]; stage.Join() == nil {
 		a.Check(j.Rows(span, rows.MergeStreams(a, b), each))
 	} else {
-		a.Check(rows.NewJoinReader(stage, func() ([]rows.Cursor, error) { return []rows.Cursor{new(*a), new(*b)}, nil }).Rows(span, each))
+		a.Check(rows.NewJoinReader(stage, func() ([]rows.Cursor, error) { return []rows.Cursor{new(*a), new(*b)}, nil }, nil).Rows(span, each))
 	}
 	return got, kept
 }

@@ -33,7 +33,7 @@ func lookedUp(t *testing.T, inForce uint32, table string, records ...log.Record)
 	v.Input = 1
 	v.Read("a", records...).Rewind()
 	var got []string
-	reader := rows.NewJoinReader(j.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil })
+	reader := rows.NewJoinReader(j.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
 	v.Check(reader.Rows(job.Everything(), func(r *job.Row) error {
 		got = append(got, string(r.Values[0].AppendJSON(nil)))
 		return nil
