@@ -35,8 +35,8 @@ steps:
     paths: [processor/rows, processor/frame, region/shard, region/internal/totals, region/internal/feeding, region/emission]
   - name: engine
     seconds: 130
-    packages: [processor/worker, processor/bounded, processor/job, processor/remote, processor/rows, processor/sql/meaning, processor/sql/query,
-      processor/sql/scalar, processor/sqljob, region/internal/pgwire, jepsen/cases]
+    packages: [processor/worker, processor/bounded, processor/job, processor/remote, processor/rows, processor/rows/join, processor/rows/over,
+      processor/sql/meaning, processor/sql/query, processor/sql/scalar, processor/sqljob, region/internal/pgwire, jepsen/cases]
     paths: [processor/expr, processor/plan, processor/decode]
   - name: commands
     seconds: 80

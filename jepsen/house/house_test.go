@@ -82,7 +82,7 @@ var may = map[string][]string{
 	"processor/times":   {"crdt"},
 	"internal/zone":     {},
 	"processor/pipe":    {"processor/deadletter", "processor/rowheader", "processor/plan", "crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet", "processor/internal/evaluator", "processor/internal/fieldstats"},
-	"processor/bounded": {"processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay"},
+	"processor/bounded": {"processor/rows/join", "processor/rows/over", "processor/expr", "crdt/wire", "keyspace", "processor/plan", "processor/rows", "processor/times", "processor/fold", "processor/dump", "internal/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict", "processor/outcome", "processor/batcher", "processor/input", "processor/internal/fieldstats", "processor/internal/evaluator", "processor/relay"},
 	"processor/worker":  {"internal/schema", "processor/deadletter", "processor/rowheader", "processor/meter", "internal/loan", "processor/flush", "processor/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet", "processor/batcher", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/outcome", "processor/input"},
 	"processor/emit":    {"processor/deadletter", "processor/rowheader", "crdt/wire", "processor/rows", "processor/plan", "processor/record", "processor/times", "internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "internal/schema", "crdt", "keyspace", "log", "processor/job"},
 
@@ -136,7 +136,7 @@ var may = map[string][]string{
 	"region/internal/registrar": {"crdt", "failover/ownedtable", "failover/election", "region/group", "region/owner", "region/shard",
 		"region/internal/state/registry", "region/internal/state/registrylog"},
 	"region/internal/totals": {"crdt", "processor/rows"},
-	"region/shard": {"processor/inherit", "processor/meter", "region/internal/totals", "processor/record", "processor/plan", "processor/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
+	"region/shard": {"processor/rows/join", "processor/rows/over", "processor/inherit", "processor/meter", "region/internal/totals", "processor/record", "processor/plan", "processor/rows", "crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job",
 		"region/internal/state/foldlog", "region/internal/state/ownedlog", "region/internal/state/outbox", "region/internal/state/registry", "region/internal/state/registrylog",
 		"region/internal/state/tables", "region/internal/state/members", "region/internal/state/seals", "region/internal/state/verdict", "processor/relay"},
 	"region/internal/state/members":  {"crdt", "crdt/wire", "keyspace", "region/internal/state/registry"},
@@ -163,7 +163,7 @@ var may = map[string][]string{
 	"region/workflow": {"region/internal/autoscale", "processor/plan", "region/internal/switching", "processor/job", "crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/group", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"region/internal/barrier", "region/internal/state/outbox", "region/internal/ways", "crdt/wire", "region/residency", "processor/meter", "region/internal/activity", "region/internal/autoscale", "region/internal/cost", "region/internal/border", "processor/sourcemap", "processor/sqljob", "crdt", "crdt/table", "failover/election", "failover/ownedtable", "internal/objects", "internal/secure", "internal/sinks",
+	"region/service": {"processor/rows/join", "region/internal/barrier", "region/internal/state/outbox", "region/internal/ways", "crdt/wire", "region/residency", "processor/meter", "region/internal/activity", "region/internal/autoscale", "region/internal/cost", "region/internal/border", "processor/sourcemap", "processor/sqljob", "crdt", "crdt/table", "failover/election", "failover/ownedtable", "internal/objects", "internal/secure", "internal/sinks",
 		"internal/strict", "keyspace", "keyspace/table", "processor/apivalue", "processor/emit", "processor/flush", "processor/job",
 		"processor/plan", "processor/rows", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config", "region/coordinator",
 		"region/emission", "region/group", "region/internal/absence", "region/internal/answer", "region/internal/audit", "region/internal/history",
@@ -279,13 +279,17 @@ var may = map[string][]string{
 	"processor/sql/scalar":  {"processor/sql/translation", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":       {"crdt", "processor/plan"},
 	"processor/pairing":     {"processor/plan"},
-	"processor/rows":        {"processor/decimal", "processor/times", "crdt/wire", "processor/frame", "processor/pairing", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
+	"processor/rows":        {"processor/times", "crdt/wire", "internal/strict", "processor/record", "crdt", "keyspace", "processor/plan", "processor/expr"},
 	"processor/decimal":     {"crdt"},
 	"processor/expr":        {"processor/times", "internal/zone", "crdt", "processor/decimal", "internal/strict"},
 	"processor/deadletter":  {"crdt", "log"},
 	"processor/rowheader":   {"crdt"},
 	"processor/record":      {"crdt", "crdt/wire", "keyspace"},
 	"processor/plan":        {"processor/sourcemap", "processor/record", "crdt", "keyspace", "processor/decimal", "processor/expr", "internal/recordformat", "internal/sinks", "internal/schema"},
+
+	"processor/rows/join":              {"processor/rows", "processor/pairing", "processor/record", "processor/plan", "processor/expr", "crdt"},
+	"processor/rows/over":              {"processor/rows", "processor/frame", "processor/decimal", "processor/record", "processor/plan", "processor/expr", "crdt"},
+	"processor/rows/internal/rowstest": {"processor/rows", "processor/rows/join", "processor/rows/over", "processor/record", "processor/plan", "crdt"},
 
 	"processor/sql/bind":    {"processor/sql/translation", "processor/job", "processor/sql", "processor/sql/meaning", "processor/sql/scalar", "internal/strict"},
 	"processor/sql/meaning": {"processor/sql/translation", "processor/sql", "internal/strict"},
@@ -476,7 +480,7 @@ func allows(entry, room string) bool {
 }
 
 func TestNoPackageHasABannedImport(t *testing.T) {
-	pure := []string{"processor/guarantee", "region/internal/summary", "region/internal/history", "processor/times", "region/internal/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"processor/guarantee", "region/internal/summary", "region/internal/history", "processor/times", "region/internal/digest", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -510,7 +514,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 func TestPurePackagesReadNoClock(t *testing.T) {
 	pure := []string{"processor/guarantee", "region/internal/demand", "region/internal/summary", "region/internal/history", "region/internal/switching", "processor/times", "internal/sinks", "processor/sql/scalar", "processor/sql/bind", "crdt", "crdt/table", "processor",
 		"processor/outcome", "processor/money", "processor/input", "processor/internal/column", "processor/internal/view", "processor/internal/evaluator", "processor/internal/fieldstats", "processor/batch", "processor/operator", "processor/batcher", "processor/relay",
-		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
+		"processor/job", "processor/sqljob", "processor/decimal", "processor/expr", "processor/plan", "processor/record", "processor/rows", "processor/rows/join", "processor/rows/over", "processor/frame", "processor/pairing", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable", "cmd/watershed/internal/draft"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -89,7 +89,7 @@ func TestSpillingDoesNotShowInTheRows(t *testing.T) {
 	for name, text := range jobsOfAllKinds {
 		t.Run(name, func(t *testing.T) {
 			j := parse(t, "{name: j, "+text+"}")
-			cfg := over(t, j, "east/t", records, "west/t", records[:strings.Index(records[20_000:], "\n")+20_000])
+			cfg := configOver(t, j, "east/t", records, "west/t", records[:strings.Index(records[20_000:], "\n")+20_000])
 			want, _ := rowsWhenFull(t, cfg, 0)
 			if strings.Count(want, "\n") < 50 {
 				t.Fatalf("too few rows:\n%s", want)
@@ -148,7 +148,7 @@ func (echo) Fold(_ context.Context, _ *job.Job, parts []fold.Part) (replies []fo
 func TestTheRowsOfAFoldAreSpilledAndItsStatesRefused(t *testing.T) {
 	j := parse(t, `{name: j, sources: [{`+visitsSource+`, out_of_orderness: 10s, takes: {id: int}}], fold: {call: p.echo, version: 1, gives: {id: int}}}`)
 	folded := func(spill int, full bool) (got []job.Row, files int, err error) {
-		cfg := over(t, j, "t", visits(900, 40))
+		cfg := configOver(t, j, "t", visits(900, 40))
 		cfg.Memory, cfg.SpillBytes, cfg.TempDir = plenty, spill, t.TempDir()
 		r, err := New(cfg)
 		if err == nil {
@@ -196,7 +196,7 @@ func TestWhatCannotBeSpilledIsRefusedWithItsReason(t *testing.T) {
 		{jobsOfAllKinds["interval"], 0, true, "the records that are being read"},
 	} {
 		for _, spill := range []int{1, plenty} {
-			cfg := over(t, parse(t, "{name: j, "+c.job+"}"), "t", visits(1500, 1))
+			cfg := configOver(t, parse(t, "{name: j, "+c.job+"}"), "t", visits(1500, 1))
 			cfg.Memory, cfg.SpillBytes, cfg.TempDir, cfg.FlushBytes, cfg.FlushRecords = plenty, spill, t.TempDir(), plenty, 20
 			r, err := New(cfg)
 			if err != nil {

@@ -37,7 +37,7 @@ func TestANewJobKeepsTheDigitsOfSumsAndQuotients(t *testing.T) {
 		{"1 / rate", "0.000039", "0.000039"},
 	} {
 		for inForce, want := range map[uint32]string{format.Repair: c.want, format.Repair - 1: c.running} {
-			if got := valuesOf(t, over(t, appliedAt(t, inForce, fmt.Appendf(nil, file, c.x)), "e", records)); got != "[]["+want+"]" {
+			if got := valuesOf(t, configOver(t, appliedAt(t, inForce, fmt.Appendf(nil, file, c.x)), "e", records)); got != "[]["+want+"]" {
 				t.Errorf("%s at format %d is %s, want %s", c.x, inForce, got, want)
 			}
 		}
@@ -48,7 +48,7 @@ func TestALongRankingOfRowsHasRoomForAllItsPlaces(t *testing.T) {
 	j := inSQL(t, "", "SELECT count(v) AS c FROM (SELECT v, ROW_NUMBER() OVER (ORDER BY n) AS r FROM e ) WHERE r <= 100")
 	records := strings.Repeat(record(1, strings.Repeat("x", 16<<10), 1, 1), 110)
 	for inForce, want := range map[uint32]string{format.Repair: "[][100]", format.Repair - 1: "[][64]"} {
-		if got := valuesOf(t, over(t, appliedAt(t, inForce, j.File), "e", records)); got != want {
+		if got := valuesOf(t, configOver(t, appliedAt(t, inForce, j.File), "e", records)); got != want {
 			t.Errorf("at format %d: %s, want %s", inForce, got, want)
 		}
 	}
@@ -65,7 +65,7 @@ func TestATimeWhoseUnitIsGuessedIsReported(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := New(over(t, parse(t, string(f.Text)), "p", fmt.Sprintf(`{"op":"c","after":{"k":1,"at":%d}}`, c.at)))
+		r, err := New(configOver(t, parse(t, string(f.Text)), "p", fmt.Sprintf(`{"op":"c","after":{"k":1,"at":%d}}`, c.at)))
 		if err == nil {
 			_, err = r.Read(t.Context())
 		}

@@ -47,7 +47,7 @@ func everywhere(t *testing.T, j *job.Job, records string) Config {
 	for _, in := range j.Sources() {
 		files = append(files, in.Topic, records)
 	}
-	return over(t, j, files...)
+	return configOver(t, j, files...)
 }
 
 const (
@@ -218,7 +218,7 @@ func TestAJoinWithATableHasNoLimitOnPairs(t *testing.T) {
 	long.Test(t, "it joins over a million pairs")
 	one := record(1, "", 1, 1)
 	j := inSQL(t, "", "SELECT count(*) AS c FROM e JOIN p ON e.k = p.k AND e.n > p.n")
-	if got := valuesOf(t, over(t, j, "e", strings.Repeat(one, 1_000_000)+record(1, "", 2, 1), "p", one)); got != "[][1]" {
+	if got := valuesOf(t, configOver(t, j, "e", strings.Repeat(one, 1_000_000)+record(1, "", 2, 1), "p", one)); got != "[][1]" {
 		t.Errorf("%.200s", got)
 	}
 }
@@ -234,7 +234,7 @@ func TestEachTimeOfADebeziumTableHasItsOwnUnit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := valuesOf(t, over(t, parse(t, string(f.Text)), "p", change)); got != want {
+		if got := valuesOf(t, configOver(t, parse(t, string(f.Text)), "p", change)); got != want {
 			t.Errorf("%q:\n got %s\nwant %s", unit, got, want)
 		}
 	}

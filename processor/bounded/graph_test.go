@@ -46,7 +46,7 @@ func expectOfShop(t *testing.T, file, want string) {
 		func(cfg *Config) { cfg.FlushRecords, cfg.AnyOrder, cfg.Shard = 1, true, plainShard{NewMemory()} },
 		func(cfg *Config) { cfg.Memory, cfg.SpillBytes, cfg.TempDir = 8<<30, 1, t.TempDir() },
 	} {
-		cfg := over(t, j, files...)
+		cfg := configOver(t, j, files...)
 		change(&cfg)
 		if got := strings.Join(slices.Sorted(strings.SplitSeq(valuesOf(t, cfg), "\n")), " "); got != want {
 			t.Errorf("way %d gives\n%s, want\n%s", i, got, want)
@@ -144,7 +144,7 @@ stages:
   o: {sources: [{ORDERS}], select: {id: customer}}
   j: {sources: [{as: o, stage: o, key: [id]}, {as: c, CUSTOMERS}], join: {}, select: {}}
 sources: [{stage: j, aggregates: {n: count()}}]`))
-	if got := valuesOf(t, over(t, j, "orders", strings.Repeat(`{"t":1,"customer":1}`+"\n", 2500), "customers", shop["customers"])); got != "[][2500]" {
+	if got := valuesOf(t, configOver(t, j, "orders", strings.Repeat(`{"t":1,"customer":1}`+"\n", 2500), "customers", shop["customers"])); got != "[][2500]" {
 		t.Errorf("it counts %s", got)
 	}
 }
@@ -154,7 +154,7 @@ func TestALateRecordOfAUnionCountsInItsOwnWindowOrInNone(t *testing.T) {
 stages: {all: {sources: [{ORDERS}, {PAYMENTS}], select: {t: t}}}
 sources: [{stage: all, aggregates: {times: "collect(t, 9)"}}]
 window: {tumbling: 10s}`))
-	got := valuesOf(t, over(t, j, "orders", strings.ReplaceAll(`{"t":8} {"t":2} {"t":15} {"t":3}`, " ", "\n"), "payments", `{"t":4}`))
+	got := valuesOf(t, configOver(t, j, "orders", strings.ReplaceAll(`{"t":8} {"t":2} {"t":15} {"t":3}`, " ", "\n"), "payments", `{"t":4}`))
 	if !strings.HasPrefix(got, "[][[2,4,8]]\n[][[15]]\n1 late") {
 		t.Errorf("it gives\n%s", got)
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
+	"github.com/watershed-db/watershed/processor/rows/over"
 )
 
 // Failed is the Outcome of rows for which derive or having fails.
@@ -42,7 +44,7 @@ func (r *Run) rowsOf(ctx context.Context, stage *job.Job, from job.Stream, emit 
 func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from job.Stream, emit func(*job.Row) error) error {
 	span.LeftOut = func(key []byte, end int64, why error) {
 		l := LeftOut{Outcome: crdt.Invalid.String(), Reason: why.Error()}
-		if errors.Is(why, rows.ErrCrowded) {
+		if errors.Is(why, join.ErrCrowded) {
 			l.Outcome, l.Advice = "crowded", rows.CrowdedAdvice
 		}
 		r.leaveOut(l, stage, stage, key, end)
@@ -59,9 +61,9 @@ func (r *Run) pairsOf(ctx context.Context, stage *job.Job, span job.Span, from j
 	}
 	emit = r.watch(ctx, nil).rows(emit)
 	if stage.Stage().Over() != nil {
-		return rows.NewOverReader(stage.Stage(), cursors, nil).Rows(span, emit)
+		return over.NewReader(stage.Stage(), cursors, nil).Rows(span, emit)
 	}
-	return rows.NewJoinReader(stage.Stage(), cursors, nil).Rows(span, emit)
+	return join.NewReader(stage.Stage(), cursors, nil).Rows(span, emit)
 }
 
 // leaveOut counts a row that one stage leaves out. The key and the window are those of the stage that it comes from.

@@ -35,8 +35,8 @@ sources: [{stage: ranked, explode: best}]
 select: {rank: $rank, country: "best[0]", total: "best[1]"}
 `
 
-// over returns the configuration of a run whose inputs are given in pairs: [REGION/]TOPIC, and the lines of its file.
-func over(t *testing.T, j *job.Job, files ...string) Config {
+// configOver returns the configuration of a run whose inputs are given in pairs: [REGION/]TOPIC, and the lines of its file.
+func configOver(t *testing.T, j *job.Job, files ...string) Config {
 	cfg := Config{Job: j, RecordTime: log.NoTimestamp}
 	for i := 0; i < len(files); i += 2 {
 		in, err := ParseInput(files[i] + "=" + files[i+1])
@@ -113,7 +113,7 @@ func TestEveryStageOfALookupAndItsRankingHasItsRowsAtAnyBatchSize(t *testing.T) 
 			func(cfg *Config) { cfg.FlushRecords, cfg.AnyOrder = 3, true },
 			func(cfg *Config) { cfg.Shard = plainShard{NewMemory()} },
 		} {
-			cfg := over(t, j.Stages()[stage], files...)
+			cfg := configOver(t, j.Stages()[stage], files...)
 			change(&cfg)
 			if got := strings.ReplaceAll(valuesOf(t, cfg), "\n", " "); got != want {
 				t.Errorf("stage %d, configuration %d:\n got %s\nwant %s", stage, i, got, want)
@@ -131,7 +131,7 @@ func TestEveryStageOfALookupAndItsRankingHasItsRowsAtAnyBatchSize(t *testing.T) 
 func TestAJoinOfTwoTablesFollowsUpdatesAndDeletes(t *testing.T) {
 	const table = "format: json, envelope: debezium, table: true, time: {field: $envelope.source.ts_ms, unit: ms}, key: [id]"
 	j := parse(t, `{name: j, sources: [{as: a, topic: a, `+table+`}, {as: b, topic: b, `+table+`}], join: {type: full}, select: {a: a.country, b: b.country}}`)
-	got := valuesOf(t, over(t, j,
+	got := valuesOf(t, configOver(t, j,
 		"a", customer("c", 1, 1, "CH")+customer("c", 2, 1, "FR")+customer("c", 3, 1, "IT")+customer("u", 1, 2, "AT")+customer("d", 2, 3, ""),
 		"b", customer("c", 1, 1, "DE")+customer("c", 2, 1, "ES")+customer("c", 3, 1, "PT")+customer("d", 3, 2, "")))
 	if want := "[1][\"AT\",\"DE\"]\n[2][null,\"ES\"]\n[3][\"IT\",null]"; got != want {
@@ -156,7 +156,7 @@ sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`), job.Builtins
 {"k":"b","ts":0,"v":0}
 {"k":"c","ts":0,"v":2}
 {"k":"d","ts":0,"v":7}`
-	got := strings.Split(valuesOf(t, over(t, j, "t", records)), "\n")
+	got := strings.Split(valuesOf(t, configOver(t, j, "t", records)), "\n")
 	for i, want := range []string{
 		"[][2]",
 		`2 invalid in stage pairs: k="a" in the window that ends at 1970-01-01T00:00:01Z: select.v: `,
@@ -172,7 +172,7 @@ sources: [{stage: pairs, aggregates: {total: "sum(div(6, v))"}}]`), job.Builtins
 func TestAnIntervalJoinWithAStartHasThePairsOfItsWindows(t *testing.T) {
 	const sources = `sources: [{as: l, topic: l, format: json, time: {field: ts, unit: s}, key: [k]}, {as: r, topic: r, format: json, time: {field: ts, unit: s}, key: [k]}]`
 	j := parse(t, `{name: j, start: "1970-01-01T00:01:00Z", `+sources+`, join: {type: full, between: [0s, 10s]}, select: {l: l.ts, r: r.ts}}`)
-	got := valuesOf(t, over(t, j, "l", `{"k":1,"ts":50}`+"\n"+`{"k":2,"ts":55}`+"\n"+`{"k":3,"ts":61}`, "r", `{"k":1,"ts":59}`+"\n"+`{"k":2,"ts":60}`+"\n"+`{"k":3,"ts":62}`))
+	got := valuesOf(t, configOver(t, j, "l", `{"k":1,"ts":50}`+"\n"+`{"k":2,"ts":55}`+"\n"+`{"k":3,"ts":61}`, "r", `{"k":1,"ts":59}`+"\n"+`{"k":2,"ts":60}`+"\n"+`{"k":3,"ts":62}`))
 	if want := "[2][55,60]\n[3][61,62]"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -331,7 +332,7 @@ func TestTheSmallRecordsOfAJoinShareSlotsWhateverTheBatches(t *testing.T) {
 		deltas = append(deltas, crdt.Delta{Slot: crdt.Slot{Time: crdt.MaxTime, Key: []byte(key)}, Cell: slots[key]})
 	}
 	var got []string
-	reader := rows.NewJoinReader(j.Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{rows.NewSorted(deltas)}, nil }, nil)
+	reader := join.NewReader(j.Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{rows.NewSorted(deltas)}, nil }, nil)
 	err := reader.Rows(job.Everything(), func(r *job.Row) error { got = append(got, strings.Clone(r.Values[0].Text())); return nil })
 	if err != nil || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		t.Errorf("%d rows, which are not those of the records: %v", len(got), err)

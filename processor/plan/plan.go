@@ -182,7 +182,7 @@ type Needs struct {
 	Prompt bool
 	// Queries says that any replica makes the rows from its cells, whenever a query or a sink asks for them.
 	Queries bool
-	// Pairs says that rows are made of the records of two inputs, which a rows.JoinReader seeks in the store.
+	// Pairs says that rows are made of the records of two inputs, which a rows.Reader seeks in the store.
 	Pairs bool
 	// Versions says that the slots of a table have a version for each time, of which upkeep trims the obsolete ones.
 	Versions bool

@@ -78,7 +78,7 @@ func DecodeKept(into []crdt.Value, version *record.Cell) error {
 	return cmp.Or(err, checkKept(len(values), len(into)))
 }
 
-// A walk that passes longWalk versions in vain is remembered, and a reader remembers at most maxShortcuts.
+// A walk that reads longWalk versions in vain is remembered, and a reader remembers at most maxShortcuts.
 const longWalk, maxShortcuts = 8, 1024
 
 // shortcut is a range of a row's slots that close none of some gaps. Without it, a row that is often updated and looked up would cost the square of that.

@@ -39,9 +39,9 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 		return false, err
 	}
 	unknown = slices.ContainsFunc(p.patch.Gaps, func(g crdt.Gap) bool { return !g.Filled && !g.Optional })
-	passes, guessed := p.accepts()
+	accepted, guessed := p.accepts()
 	unknown = unknown || guessed
-	if !passes {
+	if !accepted {
 		MakeDelete(c)
 		return unknown, nil
 	}
@@ -55,7 +55,7 @@ func (p *Patcher) Resolve(c *record.Cell) (unknown bool, err error) {
 }
 
 // accepts evaluates the input's Where, unless the worker could. guessed says that the outcome of a condition is not known.
-func (p *Patcher) accepts() (passes, guessed bool) {
+func (p *Patcher) accepts() (accepted, guessed bool) {
 	if !slices.ContainsFunc(p.plan.Conditions, func(c plan.Condition) bool { return p.patch.Gap(c.Item) != nil }) {
 		return true, false
 	}

@@ -30,7 +30,7 @@ import (
 //	+west(2 ms, id=1, v=60000)         -(1, 1)  +(2, 60001)
 //
 // Path: the duplicates of one origin merge as their cells are stored. Records.Next merges those of different origins, with repeat. It serves
-// folded.foldKey for aggregates (cells.go), Maker.selected for a select (selected.go), and takeNext for a join (joinscan.go).
+// folded.foldKey for aggregates (cells.go), Maker.selected for a select (selected.go), and takeNext for a join or OVER (scanslots.go).
 
 // Records walks over slots that keep one record each, and gives a slot that several origins have once: with the record that comes first
 // in record order, and with the Copies of all. Slots that differ in their class stay apart, unless they hold a row of a table.
@@ -79,7 +79,7 @@ func (r *Records) Next() bool {
 	return r.err == nil
 }
 
-// mergeVersions passes all slots of a table's row, and makes the version that counts the current cell.
+// mergeVersions reads all slots of a table's row, and makes the version that counts the current cell.
 func (r *Records) mergeVersions() error {
 	another := func() bool {
 		r.ahead = r.from.Next()

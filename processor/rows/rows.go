@@ -74,7 +74,7 @@ type Span struct {
 	// Slow, if set, is told of each million pairs that a join compares for one key, with the end of the window. They may give no row for
 	// a long time. Its error ends the walk.
 	Slow func(end int64) error
-	// LeftOut, if set, is told of the rows of a join that can't be made: of all those of a key and window with ErrCrowded, and of each
+	// LeftOut, if set, is told of the rows of a join that can't be made: of all those of a key and window with join.ErrCrowded, and of each
 	// one for which an expression fails. It must not keep the key.
 	LeftOut func(key []byte, end int64, why error)
 }
@@ -123,6 +123,7 @@ func (r *Row) Size() int {
 	return int(unsafe.Sizeof(*r)) + len(r.Key) + SizeOfValues(r.KeyValues) + SizeOfValues(r.Values)
 }
 
+// SizeOfValues returns about how much memory some values take.
 func SizeOfValues(values []crdt.Value) (n int) {
 	for _, v := range values {
 		n += int(unsafe.Sizeof(v)) + len(v.Text())
@@ -267,7 +268,7 @@ type builder interface {
 	close() error
 }
 
-// walk is one pass over cells, which it turns into rows.
+// walk turns a stream of cells into rows.
 type walk struct {
 	Maker
 	span   Span // From is not below the horizon

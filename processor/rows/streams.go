@@ -60,7 +60,7 @@ func (m *merged) Cell() []byte { return m.streams[m.last].Cell() }
 // Err implements Stream.
 func (m *merged) Err() error { return m.err }
 
-// skipper is a Stream that can pass over slots without reading them. keyspace.Iter is one.
+// skipper is a Stream that can jump over slots without reading them. keyspace.Iter is one.
 type skipper interface {
 	// SkipTo leaves out the slots before s, which lies after the current one.
 	SkipTo(s crdt.Slot)

@@ -132,7 +132,7 @@ func (s *Sweeps) Void(cell []byte) bool {
 	return s.read(&c, cell) && s.voids(&c)
 }
 
-// swept gives a table's slots without their tags, and a version that is void as its delete. It takes the sweeps that it passes.
+// swept gives a table's slots without their tags, and a version that is void as its delete. It takes the sweeps that it meets.
 type swept struct {
 	Stream
 	sweeps       *Sweeps

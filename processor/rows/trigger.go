@@ -48,7 +48,7 @@ func (m *Maker) firingReadsCells() bool {
 	return (m.Trigger.Count > 1 || m.Having != nil) && m.Slots == plan.Keys{}
 }
 
-// countAndTest returns how many records some cells hold, and whether having passes their row.
+// countAndTest returns how many records some cells hold, and whether having accepts their row.
 func (m *Maker) countAndTest(key []byte, sets crdt.Sets, cells [][]byte) (records uint64, shown bool, err error) {
 	if m.Having == nil || len(cells) == 0 {
 		for _, cell := range cells {

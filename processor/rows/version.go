@@ -16,7 +16,7 @@ import (
 // Input: the versions of rows. A delete is a version too. Several sources, that is, partitions in any region, may write the same row.
 //
 // State: a slot for each row, at VersionsTime. If versions have times of their own, each source has a separate one (VersionClass). The cell
-// keeps the last version, and the greatest time that the row has had. A lookup's table keeps earlier versions too (lookup.go).
+// keeps the last version, and the greatest time that the row has had. A lookup's table keeps earlier versions too (join/lookup.go).
 //
 // Invariant: within a source the last version in the log counts. Between sources the greatest time wins. The row exists unless the version
 // that counts is a delete. The exceptions are inputs with VersionsByTime, and another job's rows (VersionCell, Winner in revision.go).
@@ -31,7 +31,7 @@ import (
 //
 // Path: Records.Next (records.go) calls mergeVersions, which gives each of the row's cells to Version.Merge, and takes the result from
 // Version.Cell. Patcher.Resolve (patch.go) completes a version that leaves values out. A select (selected.go) or a join (takeNext in
-// joinscan.go) then treats the version as a record, and a delete as no record. So a join of tables is an equi-join in the global window.
+// scanslots.go) then treats the version as a record, and a delete as no record. So a join of tables is an equi-join in the global window.
 
 // VersionsTime is the time of the slots of a table. No horizon reaches it.
 //

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
@@ -90,7 +91,7 @@ func warnOfLeftOutRows(j *watershedv1.Job, g *shard.Generation, region string, a
 			what = "rows of the stage " + answer.StageLabel(stage.Spec) + " that lack a value or are left out because an expression fails"
 		}
 		if first.GetCrowded() {
-			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there (they need %s)", rows.MaxPairs, rows.CrowdedAdvice)
+			what = fmt.Sprintf("keys that give no rows in a window, because they have more than %d pairs there (they need %s)", join.MaxPairs, rows.CrowdedAdvice)
 		}
 		warnQuoting(j, fmt.Sprintf("%s: %d, as found in %s; ", what, sum, region), "one is "+first.GetLatest())
 	}

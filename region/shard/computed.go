@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/relay"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
 )
 
 // comparedPlaces is about how many rows of rankings are held, to be compared with their next versions.
@@ -51,7 +52,7 @@ func (s *Snapshot) computedRows(g *StageView, keys [][]byte, span rows.Span, eac
 	switch {
 	case source.Spec.Needs().Pairs:
 		return s.withReader(source, from, span, func(reader rows.Reader, span rows.Span) error {
-			r := reader.(*rows.JoinReader) // the rows of OVER are always stored
+			r := reader.(*join.Reader) // the rows of OVER are always stored
 			if wanted != nil {
 				r.Only(keys)
 			}

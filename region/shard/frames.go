@@ -4,17 +4,17 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/internal/budget"
-	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/over"
 )
 
-// frameCaches has a rows.FrameCache for each feeder of a stage with OVER. They can't share one, since each reads at its own pace.
+// frameCaches has a over.FrameCache for each feeder of a stage with OVER. They can't share one, since each reads at its own pace.
 // Sinks and watches need none: they read the rows that a feeder has stored in the next stage.
 type frameCaches struct {
 	memory budget.Memory // may be nil
 
 	mu      sync.Mutex
 	applied uint64
-	of      map[framesID]*rows.FrameCache // nil once closed
+	of      map[framesID]*over.FrameCache // nil once closed
 }
 
 type framesID struct {
@@ -23,7 +23,7 @@ type framesID struct {
 }
 
 // get returns the cache for a view of a stage, or nil if it has none.
-func (f *frameCaches) get(g *StageView) *rows.FrameCache {
+func (f *frameCaches) get(g *StageView) *over.FrameCache {
 	if g.Spec.Over() == nil || g.outlet == "" || g.upTo != nil {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (f *frameCaches) get(g *StageView) *rows.FrameCache {
 	defer f.mu.Unlock()
 	id := framesID{stageID{g.ID, g.Spec.Number}, g.outlet}
 	if f.of != nil && f.of[id] == nil {
-		f.of[id] = rows.NewFrameCache(g.Spec, f.applied, f.memory)
+		f.of[id] = over.NewFrameCache(g.Spec, f.applied, f.memory)
 	}
 	return f.of[id]
 }

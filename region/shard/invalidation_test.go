@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/over"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -14,14 +15,14 @@ import (
 
 // plantCaches gives each follower of commands an entry for a stage, and returns a function that names those which have lost it.
 func (s *oneJob) plantCaches(stage int) (lost func() string) {
-	over := chainJob(s.tb, []byte(`{name: j, retention: 1h, sources: [{topic: t, format: json, time: ts, key: [k]}],
+	framed := chainJob(s.tb, []byte(`{name: j, retention: 1h, sources: [{topic: t, format: json, time: ts, key: [k]}],
 		over: {values: {x: {of: "count()", range: [-20s, 0s]}}}, select: {x: x}}`)).First()
 	sliced := chainJob(s.tb, jobFile("{hopping: 10s, every: 1s}")).First()
 	id, name, slot := stageID{s.id, stage}, totals.Stage{Generation: s.id, Number: stage}, globalSlot{generation: s.id}
 	s.totals.Watch(&totals.Read{Stage: name, Scope: totals.AllKeys, Recurs: true})
 	s.sets.of.Put(slot, new(slotSum), 0)
 	s.filters.of[id] = rows.NewFilters(sliced, s.AppliedIndex(), nil)
-	s.frames.of[framesID{stageID: id}] = rows.NewFrameCache(over, s.AppliedIndex(), nil)
+	s.frames.of[framesID{stageID: id}] = over.NewFrameCache(framed, s.AppliedIndex(), nil)
 	s.endings.of[id] = new(calendar)
 	tap := &Tap{m: s.Machine, generation: s.id}
 	s.mu.taps = append(s.mu.taps, tap)

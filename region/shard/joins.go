@@ -10,6 +10,8 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
+	"github.com/watershed-db/watershed/processor/rows/over"
 )
 
 // withReader calls read with a reader of a stage that has a join or OVER, and with the span as the shard sees it. If there are keys,
@@ -43,11 +45,11 @@ func (s *Snapshot) withReader(g *StageView, keys [][]byte, span job.Span, read f
 func (s *Snapshot) newReader(g *StageView, seam *plan.Seam, keys [][]byte, open *[]*keyspace.Iter) rows.Reader {
 	store := s.joinStore(g, keys, open)
 	if g.Spec.Over() != nil {
-		r := rows.NewOverReader(g.Spec, store, seam)
+		r := over.NewReader(g.Spec, store, seam)
 		r.CacheFrames(s.frames.get(g), s.Index)
 		return r
 	}
-	r := rows.NewJoinReader(g.Spec, store, seam)
+	r := join.NewReader(g.Spec, store, seam)
 	for _, e := range g.Spec.Edges {
 		r.Guide(e.Input, s.storeOfCopies(g, []keyspace.Copy{g.FedBy(e.Number)}, keys, open))
 	}

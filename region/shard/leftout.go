@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
 )
 
 // maxLeftOut bounds the rows of one shard that are remembered as left out.
@@ -49,7 +50,7 @@ type leftOutRow struct {
 // NoteLeftOut remembers that a row of the stage that g shows is left out, for `job show`. It does not keep the key.
 func (s *Snapshot) NoteLeftOut(g *StageView, key []byte, end int64, why error) {
 	_, derived := errors.AsType[rows.Failure](why)
-	kind := leftOutKind{g.ID, g.Spec.Original().Number, errors.Is(why, rows.ErrCrowded), derived}
+	kind := leftOutKind{g.ID, g.Spec.Original().Number, errors.Is(why, join.ErrCrowded), derived}
 	row, l := leftOutRow{kind, xxh3.Hash(key), end}, s.leftOut
 	l.mu.Lock()
 	defer l.mu.Unlock()

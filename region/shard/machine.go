@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/meter"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/over"
 	"github.com/watershed-db/watershed/region/internal/totals"
 )
 
@@ -117,7 +118,7 @@ func (m *Machine) reload() error {
 	m.filters.close()
 	m.filters = &joinFilters{memory: m.o.TotalsMemory, applied: st.Index, of: map[stageID]*rows.Filters{}}
 	m.frames.close()
-	m.frames = &frameCaches{memory: m.o.TotalsMemory, applied: st.Index, of: map[framesID]*rows.FrameCache{}}
+	m.frames = &frameCaches{memory: m.o.TotalsMemory, applied: st.Index, of: map[framesID]*over.FrameCache{}}
 	m.peerLog.reset(st.Index)
 	m.publish(st, nil)
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/record"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
 )
 
 const debeziumTable = "envelope: debezium, time: {field: $envelope.source.ts_ms, unit: ms}, key: [id], "
@@ -113,7 +114,7 @@ func TestAGlobalJoinPairsTheCurrentRowsOfTwoTables(t *testing.T) {
 	v.Read("a", enginetest.Upsert(`{"id":1}`, `{"n":10}`), enginetest.Upsert(`{"id":2}`, `{"n":20}`), enginetest.Upsert(`{"id":2}`, ""), enginetest.Upsert(`{"id":3}`, `{"n":30}`))
 	v.Rewind()
 	var got []byte
-	reader := rows.NewJoinReader(v.Job.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
+	reader := join.NewReader(v.Job.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
 	v.Check(reader.Rows(job.Everything(), func(r *job.Row) error { got = crdt.ListOf(r.Values...).AppendJSON(got); return nil }))
 	if want := "[1,10][2,null][null,30]"; string(got) != want {
 		t.Errorf("%s, want %s", got, want)

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/outcome"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
 )
 
 const toast = `"__debezium_unavailable_value"`
@@ -155,7 +156,7 @@ func rowsOver(t *testing.T, j *job.Job, logs [2][]log.Record, horizon int64) (go
 	if a, b := origins[0], origins[1]; stage.Join() == nil {
 		a.Check(j.Rows(span, rows.MergeStreams(a, b), each))
 	} else {
-		a.Check(rows.NewJoinReader(stage, func() ([]rows.Cursor, error) { return []rows.Cursor{new(*a), new(*b)}, nil }, nil).Rows(span, each))
+		a.Check(join.NewReader(stage, func() ([]rows.Cursor, error) { return []rows.Cursor{new(*a), new(*b)}, nil }, nil).Rows(span, each))
 	}
 	return got, kept
 }

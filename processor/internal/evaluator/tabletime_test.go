@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/rows"
+	"github.com/watershed-db/watershed/processor/rows/join"
 )
 
 const timedUpserts = "format: json, envelope: upsert, time: {field: at, unit: ms}, key: [id]"
@@ -33,7 +34,7 @@ func lookedUp(t *testing.T, inForce uint32, table string, records ...log.Record)
 	v.Input = 1
 	v.Read("a", records...).Rewind()
 	var got []string
-	reader := rows.NewJoinReader(j.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
+	reader := join.NewReader(j.First().Stage(), func() ([]rows.Cursor, error) { return []rows.Cursor{new(*v)}, nil }, nil)
 	v.Check(reader.Rows(job.Everything(), func(r *job.Row) error {
 		got = append(got, string(r.Values[0].AppendJSON(nil)))
 		return nil

@@ -1,0 +1,44 @@
+// Package join makes the rows of a stage that joins two inputs. It is pure. Package rows defines the terms of the state, and
+// rows/changes.go tells how a change gets here.
+//
+// A join stores the records of both inputs, and no pairs. Its rows are computed when they are read, in three layers:
+//
+//   - A [Reader] (reader.go) visits windows and keys: all of them for Rows, and the marked ones for Changes.
+//   - A kind finds the partners of the records there. kindOf (reader.go) chooses it.
+//   - The pairer (pairer.go) serves all kinds. It has the [rows.Scanner] that reads records, tests `on`, and makes the rows.
+//
+// Each kind is a type, whose file opens with its inputs, state, invariant, an example, and the path of a change.
+//
+//	kind             partners are                                 begins in      continues in
+//	equiJoin         all records of the key in the window         equi.go        legs.go, singles.go
+//	intervalJoin     those within an interval of event time       interval.go    legs.go, singles.go
+//	rangeJoin        those whose value lies within bounds         range.go       rangechanges.go
+//	lookupJoin       the version of a table's row as of a time    lookup.go      lookupchanges.go, rows/asof.go
+//
+// singles.go explains the outer, semi and anti joins. marked.go finds a key's changed records.
+//
+// # Terms
+//
+//   - A partner of a record is a record of the other input that matches it. A pair is the row of a record and one partner.
+//   - A single is the row of one record by itself, in an outer, semi or anti join.
+//   - A leg takes each record of one input, and finds its partners in a range of times.
+//   - A guide is the separate copy of a fed input's slots. If it has few keys in a window, an inner or semi join skips all other keys.
+//
+// # Adding a kind
+//
+// A join's [plan.JoinKind] says which records are partners, and its [plan.JoinType] says which rows they give. A new type needs a name in
+// [plan.JoinTypes] and a rule in [pairing.RuleOf], which SQL queries use too. A new kind takes these steps:
+//
+//  1. Declare it in processor/plan/select.go. Add its parameters to Select.describe, and its name to Stage.Kind in graph.go.
+//  2. Parse it in processor/job/join.go, and give it a window in impliedWindow (stagewindow.go). Translate SQL in processor/sqljob/join.go.
+//  3. Pin it, so that older builds do not run it: in Select.pin, and with a row in processor/job/builtins.go that names a new format.
+//  4. If it needs its records in another order, name their slots in Operator.Kept (processor/operator) and Relay.place (processor/relay).
+//  5. Check windowsOf in region/internal/state/outbox/joins.go. It must return all windows whose rows a changed slot can affect.
+//  6. Write a type here that embeds the pairer and has the methods all and change, and give it a case in kindOf. It reads with the
+//     Scanner, and makes rows with pairWith and alone, or with changePair and tellSingle; rangeJoin is an example. If a record's partners
+//     are a range of times, embed legJoin and add legs, as intervalJoin does.
+//  7. Add it to anyJoin and naiveJoin in join_test.go. The tests compare Rows with trying all pairs, and Changes with two calls of Rows.
+//
+// Guides assume that a key has no row of an inner or semi join unless both inputs have it in the window's lanes. If that is not true of the
+// new kind, exclude it in [Reader.Guide]. Also review each test of Join.Kind and Join.Type in processor/job: many of them choose shortcuts.
+package join

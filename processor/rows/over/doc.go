@@ -1,0 +1,15 @@
+// Package over makes the rows of a stage with OVER: each record gets the aggregates of its frames, which are its neighbours in an order.
+// It is pure. Package rows defines the terms of the state, and rows/changes.go tells how a change gets here.
+//
+// The stage stores its records as a join does, and no results. A [Reader] (reader.go) visits windows and keys. At each, a walk takes the key's
+// records in order, and slides the frames along them (package frame). To find what has changed, two walks go side by side, one through
+// each state.
+//
+// There is a walk for each kind of order. Its file opens with its input, state, invariant, an example, and the path of a change.
+//
+//	walk          order         begins in    compares states in    continues in
+//	timeWalk      event time    time.go      timechanges.go        resume.go, frames.go, leads.go, busy.go
+//	sortedWalk    any other     sorted.go    sortedchanges.go      queue.go, blocks.go
+//
+// Both read records through input.go. A [FrameCache] (cache.go) keeps their work from one reader to the next.
+package over
