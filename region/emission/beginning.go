@@ -14,8 +14,8 @@ import (
 var ErrStateLost = errors.New("this region has lost the state from which the sink's rows were computed. The state can't be rebuilt, because the input topics no longer begin at the same offsets: " +
 	"restore the region from a checkpoint, or give the job another sink")
 
-// beginningMark stands before a cursor's Beginning.
-const beginningMark = " ^ "
+// beginningSign stands before a cursor's Beginning.
+const beginningSign = " ^ "
 
 func (r *runner) beginning(g *shard.OutletView) uint64 {
 	if !g.Regional() || r.e.c.Beginning == nil {

@@ -22,7 +22,7 @@ const maxCalendarBytes = 16 << 20
 // the rows still come from a view.
 type calendar struct {
 	// follows is what the outbox has once the last batch that has kept the calendar is done.
-	follows calendarMark
+	follows outboxVersion
 	// limit is the greatest Due up to which the calendar lacks no row. Later ones had no room.
 	limit int64
 
@@ -32,16 +32,16 @@ type calendar struct {
 	memory  budget.Reservation
 }
 
-// calendarMark tells the states of an outbox apart. The zero value is that of none.
-type calendarMark struct {
+// outboxVersion tells the states of an outbox apart. The zero value is that of none.
+type outboxVersion struct {
 	batch   uint64
 	full    int64
 	release outbox.Release
 }
 
-// markOf returns the mark of an outbox before its open plan.
-func markOf(o *outbox.State) calendarMark {
-	m := calendarMark{o.Last, o.Full, o.Release}
+// versionOfOutbox returns the version of an outbox before its open plan.
+func versionOfOutbox(o *outbox.State) outboxVersion {
+	m := outboxVersion{o.Last, o.Full, o.Release}
 	if o.Open != nil {
 		m.batch--
 	}
@@ -65,7 +65,7 @@ func (c *calendar) reset() {
 
 // covers reports whether the calendar lists all rows that an outbox has yet to release up to a time.
 func (c *calendar) covers(o *outbox.State, upTo int64) bool {
-	return c.follows.batch > 0 && c.follows == markOf(o) && upTo <= c.limit
+	return c.follows.batch > 0 && c.follows == versionOfOutbox(o) && upTo <= c.limit
 }
 
 // hasDue reports whether a Release sends any of its rows.

@@ -73,7 +73,7 @@ func (w *writer) sendAfter(snap *shard.Snapshot, doubts bool) (err error) {
 		return errUpsertsUnread
 	}
 	w.rebuilds = !w.calendar.covers(&w.g.Outbox, w.g.Outbox.PlannedRelease().Shown)
-	w.calendar.follows = calendarMark{} // until this batch has kept it
+	w.calendar.follows = outboxVersion{} // until this batch has kept it
 	if err := w.send(snap); err != nil {
 		return err
 	}

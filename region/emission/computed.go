@@ -52,7 +52,7 @@ func corrections(snap *shard.Snapshot, g *shard.OutletView, each func(*rows.Row)
 		return fmt.Errorf("read the shard snapshot of the last sink batch: %w", err)
 	}
 	defer func() { err = errors.Join(err, sent.Close()) }()
-	return snap.Marks(then, g.Outbox.Partial, func(marks []rows.ChangeMark) error { return snap.Corrections(sent, g.StageView, marks, each) })
+	return snap.ChangeMarks(then, g.Outbox.Partial, func(marks []rows.ChangeMark) error { return snap.Corrections(sent, g.StageView, marks, each) })
 }
 
 // correctComputed sends them. The batch has just sent the windows after a time whole, so there only retractions are left to do.

@@ -81,14 +81,14 @@ func endingBy(end int64) windowsUpTo { return windowsUpTo(end) + 1<<63 }
 
 func (w windowsUpTo) has(end int64) bool { return endingBy(end) <= w }
 
-// appendedMark stands before a cursor's Unaccounted and Vanished, if it has either.
-const appendedMark = " ? "
+// appendedSign stands before a cursor's Unaccounted and Vanished, if it has either.
+const appendedSign = " ? "
 
-// extentMark stands before a cursor's Extent. Builds that do not know of it ignore what follows the fields of Tells.
-const extentMark = " ~ "
+// extentSign stands before a cursor's Extent. Builds that do not know of it ignore what follows the fields of Tells.
+const extentSign = " ~ "
 
-// tellsMark stands before the fields of a cursor that Tells.
-const tellsMark = " @ "
+// tellsSign stands before the fields of a cursor that Tells.
+const tellsSign = " @ "
 
 // tell sets those fields for a batch that goes up to a window end.
 func (c *cursor) tell(g *shard.OutletView, end int64) {
@@ -105,8 +105,8 @@ func (c *cursor) tell(g *shard.OutletView, end int64) {
 	}
 }
 
-// stagedMark stands before the fields of a cursor that is Staged.
-const stagedMark = " + "
+// stagedSign stands before the fields of a cursor that is Staged.
+const stagedSign = " + "
 
 // sinkAheadPrefix stands before the index of a cursor that is SinkAhead. Builds that do not know of it read the same index.
 const sinkAheadPrefix = "0"
@@ -128,29 +128,29 @@ func (c cursor) String() string {
 		s += fmt.Sprintf(" %d %x", c.End, c.Key)
 	}
 	if c.Staged {
-		s += fmt.Sprintf("%s%d %d", stagedMark, c.Base, c.Shown)
+		s += fmt.Sprintf("%s%d %d", stagedSign, c.Base, c.Shown)
 	}
 	if c.Tells {
-		s += fmt.Sprintf("%s%d %d %d", tellsMark, c.Sent, c.Count, c.Read)
+		s += fmt.Sprintf("%s%d %d %d", tellsSign, c.Sent, c.Count, c.Read)
 		if c.Unaccounted != 0 || c.Vanished != 0 {
-			s += fmt.Sprintf("%s%x %x", appendedMark, c.Unaccounted, c.Vanished)
+			s += fmt.Sprintf("%s%x %x", appendedSign, c.Unaccounted, c.Vanished)
 		}
 		if c.Extent != "" {
-			s += extentMark + c.Extent
+			s += extentSign + c.Extent
 		}
 	}
 	if c.Beginning != 0 {
-		s += fmt.Sprintf("%s%x", beginningMark, c.Beginning)
+		s += fmt.Sprintf("%s%x", beginningSign, c.Beginning)
 	}
 	if c.Lapsed != 0 {
-		s += fmt.Sprintf("%s%x", lapsedMark, c.Lapsed)
+		s += fmt.Sprintf("%s%x", lapsedSign, c.Lapsed)
 	}
 	return s
 }
 
-// cutNumber returns the text before a mark, and parses the hexadecimal number after it, if the text has that mark.
-func cutNumber(s, mark string, into *uint64) (before string, err error) {
-	before, number, found := strings.Cut(s, mark)
+// cutNumber returns the text before a sign, and parses the hexadecimal number after it, if the text has that sign.
+func cutNumber(s, sign string, into *uint64) (before string, err error) {
+	before, number, found := strings.Cut(s, sign)
 	if found {
 		*into, err = strconv.ParseUint(number, 16, 64)
 	}
@@ -158,22 +158,22 @@ func cutNumber(s, mark string, into *uint64) (before string, err error) {
 }
 
 func parseCursor(s string) (c cursor, err error) {
-	plain, err := cutNumber(s, lapsedMark, &c.Lapsed)
+	plain, err := cutNumber(s, lapsedSign, &c.Lapsed)
 	if err == nil {
-		plain, err = cutNumber(plain, beginningMark, &c.Beginning)
+		plain, err = cutNumber(plain, beginningSign, &c.Beginning)
 	}
 	if err != nil {
 		return c, fmt.Errorf("cursor %q: %w", s, err)
 	}
-	plain, c.Extent, _ = strings.Cut(plain, extentMark)
-	plain, appended, _ := strings.Cut(plain, appendedMark)
+	plain, c.Extent, _ = strings.Cut(plain, extentSign)
+	plain, appended, _ := strings.Cut(plain, appendedSign)
 	if appended != "" {
 		if _, err := fmt.Sscanf(appended, "%x %x", &c.Unaccounted, &c.Vanished); err != nil {
 			return c, fmt.Errorf("cursor %q: %w", s, err)
 		}
 	}
-	plain, told, _ := strings.Cut(plain, tellsMark)
-	plain, staged, _ := strings.Cut(plain, stagedMark)
+	plain, told, _ := strings.Cut(plain, tellsSign)
+	plain, staged, _ := strings.Cut(plain, stagedSign)
 	f := strings.Split(plain, " ")
 	if v, err := strconv.Atoi(f[0]); err == nil && v != CursorVersion {
 		return c, fmt.Errorf("%w: another Watershed build stored the sink's last committed position in version %d, but this build reads only version %d. The sink gets no rows until you upgrade to that build again", ErrCursorVersion, v, CursorVersion)

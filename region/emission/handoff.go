@@ -41,8 +41,8 @@ func (r *runner) endDrain(ctx context.Context, st *shard.State, g *shard.OutletV
 	return err
 }
 
-// lapsedMark stands before a cursor's Lapsed.
-const lapsedMark = " ! "
+// lapsedSign stands before a cursor's Lapsed.
+const lapsedSign = " ! "
 
 // lapseOf numbers an outlet's last attempt at a handoff, from 1.
 func lapseOf(g *shard.OutletView) uint64 { return uint64(g.Outbox.Attempt.Number) + 1 }

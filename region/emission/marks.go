@@ -37,7 +37,7 @@ func (w *writer) correctAll(snap *shard.Snapshot, from, full int64) error {
 // correctFirst is correctAll for the marks of a job without stages.
 func (w *writer) correctFirst(snap *shard.Snapshot, from, full int64) error {
 	o := &w.g.Outbox
-	err := snap.Marks(snap.Generation(w.g.ID).For(o.Outlet), o.Planned(), func(marks []rows.ChangeMark) error {
+	err := snap.ChangeMarks(snap.Generation(w.g.ID).For(o.Outlet), o.Planned(), func(marks []rows.ChangeMark) error {
 		dirty := lists.Map(marks, func(m rows.ChangeMark) outbox.DirtyRow { return outbox.DirtyRow{End: m.End, Key: m.Key} })
 		switch {
 		case w.g.Spec.Trigger.Set() && from < outbox.GlobalEnd:

@@ -81,7 +81,7 @@ func (s *nameSet) addDirty(snap *shard.Snapshot, g *shard.OutletView) error {
 			return nil
 		})
 	}
-	return snap.Marks(g, outbox.GlobalEnd, func(marks []rows.ChangeMark) error {
+	return snap.ChangeMarks(g, outbox.GlobalEnd, func(marks []rows.ChangeMark) error {
 		for _, m := range marks {
 			n := repair.Name{End: m.End, Key: m.Key}
 			if g.Spec.Window.Kind == keyspace.Session {

@@ -169,6 +169,6 @@ func (w *writer) releaseByScan(snap *shard.Snapshot, due []heldRow, send func(*j
 func (w *writer) keepCalendar() {
 	o := &w.g.Outbox
 	if w.g.Delivery.Holds && o.PendingRepair.Skipped() <= o.Full {
-		w.calendar.follows = calendarMark{o.Last, max(o.Full, o.Open.To), o.PlannedRelease()}
+		w.calendar.follows = outboxVersion{o.Last, max(o.Full, o.Open.To), o.PlannedRelease()}
 	}
 }

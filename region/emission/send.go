@@ -128,7 +128,7 @@ func (r *runner) batch(ctx context.Context) error {
 			return nil
 		}
 		if err := r.commit(ctx, w.cursor); err != nil {
-			r.calendar.follows = calendarMark{}
+			r.calendar.follows = outboxVersion{}
 			return err
 		}
 		r.extentLags = r.cursor.Extent != ""

@@ -136,7 +136,7 @@ func (s *sinkDiff) run(ctx context.Context) error {
 	return s.mergeDifferences(union)
 }
 
-// mergeDifferences keeps one difference for each name. It marks the sinks that have the row right, so that no topic gets a row again
+// mergeDifferences keeps one difference for each name. It notes the sinks that have the row right, so that no topic gets a row again
 // because another one lacks it.
 func (s *sinkDiff) mergeDifferences(union *repair.Sorter) error {
 	var merged *repair.Entry

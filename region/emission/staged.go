@@ -56,7 +56,7 @@ func (w *writer) staged(snap *shard.Snapshot, full int64) error {
 // correctStaged is correctAll for the marks of a later stage.
 func (w *writer) correctStaged(snap *shard.Snapshot, from, full int64) error {
 	o := &w.g.Outbox
-	return snap.Marks(snap.Generation(w.g.ID).For(o.Outlet), o.Planned(), func(marks []rows.ChangeMark) error {
+	return snap.ChangeMarks(snap.Generation(w.g.ID).For(o.Outlet), o.Planned(), func(marks []rows.ChangeMark) error {
 		end, keys := marks[0].End, lists.Map(marks, func(m rows.ChangeMark) []byte { return m.Key })
 		scanned := end > from && end <= o.Open.To
 		if scanned && end > o.Partial {

@@ -173,7 +173,7 @@ func TestARestoredRegionWaitsForItsFeedersBeforeItRepairsAppends(t *testing.T) {
 	}
 }
 
-// Builds that know no extent cut a cursor at its Beginning, and scan three numbers after tellsMark.
+// Builds that know no extent cut a cursor at its Beginning, and scan three numbers after tellsSign.
 func TestAnExtentStandsWhereEarlierBuildsIgnoreIt(t *testing.T) {
 	c := cursor{Epoch: 1, N: 2, Index: 3, Tells: true, Sent: 4, Count: 5, Read: 6, Beginning: 7, Extent: "a-_B"}
 	if read, err := parseCursor(c.String()); err != nil || read != c || c.String() != "1 1 0 2 3 @ 4 5 6 ~ a-_B ^ 7" {

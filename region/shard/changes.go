@@ -20,8 +20,8 @@ const comparedKeys = 256
 // errEnough ends a walk whose reader wants no more.
 var errEnough = errors.New("scan stopped early: the reader needs no more rows (not a failure)")
 
-// Marks calls each with pages of what has changed since an outlet's last batch, in the windows up to an end; see outbox.Pages.
-func (s *Snapshot) Marks(g *OutletView, upTo int64, each func([]rows.ChangeMark) error) error {
+// ChangeMarks calls each with pages of what has changed since an outlet's last batch, in the windows up to an end; see outbox.Pages.
+func (s *Snapshot) ChangeMarks(g *OutletView, upTo int64, each func([]rows.ChangeMark) error) error {
 	var swept iter.Seq[[]byte]
 	var failed error
 	if index, ok := g.Outbox.SweptAfter(); ok {
@@ -117,7 +117,7 @@ func (s *Snapshot) joinChanges(past Past, g *StageView, marks []rows.ChangeMark,
 		defer func() { err = errors.Join(err, closeAll(open)) }()
 		from = rows.Past{Prefix: g.at(past.Stage.SourcePoints()).upTo, Store: past.joinStore(past.Stage, last, &open)}
 	}
-	to.Withdraw, to.Add = g.markComplete(to.Withdraw), g.markComplete(to.Add)
+	to.Withdraw, to.Add = g.setComplete(to.Withdraw), g.setComplete(to.Add)
 	return s.withReader(g, last, rows.Everything(), func(r rows.Reader, span rows.Span) error { return r.Changes(from, marks, span, to) })
 }
 

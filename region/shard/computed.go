@@ -41,7 +41,7 @@ func (s *Snapshot) computedRows(g *StageView, keys [][]byte, span rows.Span, eac
 		span.To = min(span.To, g.lastComputed())
 	}
 	from, wanted := g.sourceKeys(keys)
-	each = g.markComplete(each)
+	each = g.setComplete(each)
 	give := func(row *rows.Row) error {
 		if wanted != nil && !wanted(row.Key) {
 			return nil
@@ -105,7 +105,7 @@ func valuesIn(key []byte) (n int) {
 // Corrections calls each with the rows of a page of marks that differ from the past, in a select that is not stored; see rows.Corrections.
 // Unless the past is exact, it may also give rows that don't differ, and retract some that never were.
 func (s *Snapshot) Corrections(past Past, g *StageView, marks []rows.ChangeMark, each func(*rows.Row) error) error {
-	source, projector, to := g.Source(), s.projector(g), rows.Corrections(g.markComplete(each))
+	source, projector, to := g.Source(), s.projector(g), rows.Corrections(g.setComplete(each))
 	past.Stage = past.Stage.Source()
 	changes := rows.Changes{
 		Withdraw: func(row *rows.Row) error { return projector.Rows(row, true, to.Withdraw) },

@@ -14,7 +14,7 @@ import (
 )
 
 // From format.Eras on, a command stores all marks that it moves sources to in one row. An origin's rows are grouped in eras, which are kept
-// and pinned whole. An era's first row has the marks of all sources. Era 0 stands for the marks of earlier formats (marks.go).
+// and pinned whole. An era's first row has the marks of all sources. Era 0 stands for the marks of earlier formats (sourcemarks.go).
 
 const (
 	// KindPinEras is the kind of PinEras.

@@ -10,18 +10,18 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// What stays in the region stands before the crdt encoding of an Advance, which begins with neither of these marks.
+// What stays in the region stands before the crdt encoding of an Advance, which begins with neither of these signs.
 const (
-	expiryMark  = 0
-	arrivedMark = 0xff
+	expirySign  = 0
+	arrivedSign = 0xff
 )
 
 func (c *Advance) AppendBody(b []byte) []byte {
 	if c.Arrived != 0 {
-		b = appendVarint(append(b, arrivedMark), c.Arrived)
+		b = appendVarint(append(b, arrivedSign), c.Arrived)
 	}
 	if e := c.Expiry; e != nil {
-		b = wire.AppendList(appendVarint(append(b, expiryMark), e.Horizon), e.Records, func(n uint64, b []byte) []byte { return appendUvarint(b, n) })
+		b = wire.AppendList(appendVarint(append(b, expirySign), e.Horizon), e.Records, func(n uint64, b []byte) []byte { return appendUvarint(b, n) })
 	}
 	return c.AppendTo(b)
 }
@@ -41,7 +41,7 @@ func (c *Advance) ReadBody(r *registry.Reader) {
 }
 
 func readArrived(r *registry.Reader) int64 {
-	if len(r.B) == 0 || r.B[0] != arrivedMark {
+	if len(r.B) == 0 || r.B[0] != arrivedSign {
 		return 0
 	}
 	r.Byte()
@@ -49,7 +49,7 @@ func readArrived(r *registry.Reader) int64 {
 }
 
 func readExpiry(r *registry.Reader) *crdt.Expiry {
-	if len(r.B) == 0 || r.B[0] != expiryMark {
+	if len(r.B) == 0 || r.B[0] != expirySign {
 		return nil
 	}
 	r.Byte()

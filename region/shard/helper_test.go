@@ -252,7 +252,7 @@ func dumpOutbox(tb testing.TB, b *strings.Builder, s *Snapshot, g *OutletView) {
 	if o.Pending == o.Dirty() {
 		return
 	}
-	err = s.Marks(g, outbox.GlobalEnd, func(page []rows.ChangeMark) error {
+	err = s.ChangeMarks(g, outbox.GlobalEnd, func(page []rows.ChangeMark) error {
 		if len(page) > o.Pending || page[0].Last < o.Oldest {
 			tb.Errorf("stored marks %v, counted %d from %d", page, o.Pending, o.Oldest)
 		}

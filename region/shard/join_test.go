@@ -163,7 +163,7 @@ func (r *joinRig) feed() (dirty int) {
 		}
 		return nil
 	}
-	r.must(snap.Marks(g, span.From, func(marks []rows.ChangeMark) error {
+	r.must(snap.ChangeMarks(g, span.From, func(marks []rows.ChangeMark) error {
 		dirty += len(marks)
 		return snap.Changes(past, g.StageView, marks, rows.Changes{Withdraw: withdraw, Add: into(r.fed), Settle: func() error { return nil }})
 	}))

@@ -20,13 +20,13 @@ func (s *Snapshot) Rows(g *StageView, span job.Span, each func(*job.Row) error) 
 		return s.inputRows(g, nil, span, each)
 	}
 	if g.Spec.Groups != nil {
-		return s.groupReader(g, nil).Rows(s.shardSpan(g, span), g.markComplete(each))
+		return s.groupReader(g, nil).Rows(s.shardSpan(g, span), g.setComplete(each))
 	}
 	if g.Spec.Computed != nil {
 		return s.computedRows(g, nil, span, each)
 	}
 	if g.Spec.Needs().Pairs {
-		return s.withReader(g, nil, span, func(r rows.Reader, span job.Span) error { return r.Rows(span, g.markComplete(each)) })
+		return s.withReader(g, nil, span, func(r rows.Reader, span job.Span) error { return r.Rows(span, g.setComplete(each)) })
 	}
 	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && maker.ManySlices() {
 		if done, err := s.totalsOf(g, span, false).slicedRows(nil, each); done || err != nil {
@@ -58,7 +58,7 @@ func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each f
 		return s.inputRows(g, keys, span, each)
 	}
 	if g.Spec.Groups != nil && len(keys) > 0 {
-		return s.groupReader(g, keys).Rows(s.shardSpan(g, span), g.markComplete(each))
+		return s.groupReader(g, keys).Rows(s.shardSpan(g, span), g.setComplete(each))
 	}
 	if g.Spec.Computed != nil && len(keys) > 0 {
 		return s.computedRows(g, keys, span, each)
@@ -72,13 +72,13 @@ func (s *Snapshot) RowsOfKeys(g *StageView, keys [][]byte, span job.Span, each f
 	if !g.Spec.Needs().Pairs {
 		return s.storedRowsOf(g, keys, span, each)
 	}
-	return s.withReader(g, keys, span, func(r rows.Reader, span job.Span) error { return r.RowsOf(keys, span, g.markComplete(each)) })
+	return s.withReader(g, keys, span, func(r rows.Reader, span job.Span) error { return r.RowsOf(keys, span, g.setComplete(each)) })
 }
 
 // inputRows reads a stage with a plan.StoredInput: some sorted keys, or all for nil.
 func (s *Snapshot) inputRows(g *StageView, keys [][]byte, span job.Span, each func(*job.Row) error) error {
 	var open []*keyspace.Iter
-	err := rows.ReadStored(g.Spec, s.joinStore(g, nil, &open), keys, s.shardSpan(g, span), g.markComplete(each))
+	err := rows.ReadStored(g.Spec, s.joinStore(g, nil, &open), keys, s.shardSpan(g, span), g.setComplete(each))
 	if failed := closeAll(open); failed != nil {
 		return errors.Join(err, failed)
 	}
@@ -118,9 +118,9 @@ func (s *Snapshot) rows(g *StageView, span job.Span, each func(*job.Row) error,
 	}
 	if maker := rows.NewMaker(g.Spec); maker.KeepsTotals() && !maker.Window.Sliced() && len(streams) > 0 {
 		_, keyed := streams[0].(*keyStream)
-		return maker.RowsWithTotals(span, job.MergeStreams(streams...), s.totalsOf(g, span, keyed), keyed, g.markComplete(each))
+		return maker.RowsWithTotals(span, job.MergeStreams(streams...), s.totalsOf(g, span, keyed), keyed, g.setComplete(each))
 	}
-	return rows.NewMaker(g.Spec).Rows(span, job.MergeStreams(streams...), g.markComplete(each))
+	return rows.NewMaker(g.Spec).Rows(span, job.MergeStreams(streams...), g.setComplete(each))
 }
 
 // SessionOver calls each with the row that now contains the key's session that once ended at end; see rows.Maker.SessionOver.
@@ -128,7 +128,7 @@ func (s *Snapshot) SessionOver(g *StageView, key []byte, end int64, span job.Spa
 	span = s.shardSpan(g, span)
 	cells := g.finder(s.view)
 	defer func() { err = errors.Join(err, cells.close()) }()
-	return s.sessionMaker(g).SessionOver(key, end, span, cells.lookup, g.markComplete(each))
+	return s.sessionMaker(g).SessionOver(key, end, span, cells.lookup, g.setComplete(each))
 }
 
 func (s *Snapshot) sessionMaker(g *StageView) *rows.Maker {
@@ -137,8 +137,8 @@ func (s *Snapshot) sessionMaker(g *StageView) *rows.Maker {
 	return maker
 }
 
-// markComplete marks each row as complete or not, and passes it on.
-func (g *StageView) markComplete(each func(*job.Row) error) func(*job.Row) error {
+// setComplete says of each row whether it is complete, and passes it on.
+func (g *StageView) setComplete(each func(*job.Row) error) func(*job.Row) error {
 	each = rows.Lend(each)
 	return func(r *job.Row) error {
 		r.Complete = g.isComplete(r)

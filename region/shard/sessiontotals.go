@@ -105,5 +105,5 @@ func (s *Snapshot) endingSessions(g *StageView, keys [][]byte, span rows.Span, e
 		}
 		last = rows.MergeStreams(last, maker.Cells(g.streamOf(iters, unknown, from, to)))
 	}
-	return maker.SessionsEndingIn(span, last, cells.lookup, g.markComplete(each))
+	return maker.SessionsEndingIn(span, last, cells.lookup, g.setComplete(each))
 }

@@ -126,7 +126,7 @@ func (f *chainFeeder) begin() {
 
 func (w *chainWorld) dirty(s *Snapshot, g *OutletView) map[chainRow]bool {
 	dirty := map[chainRow]bool{}
-	err := s.Marks(g, outbox.GlobalEnd, func(list []rows.ChangeMark) error {
+	err := s.ChangeMarks(g, outbox.GlobalEnd, func(list []rows.ChangeMark) error {
 		for _, m := range list {
 			key, _, _ := crdt.CutKey(m.Key)
 			if m.End == outbox.GlobalEnd {

@@ -35,5 +35,5 @@ func (s *Snapshot) slicedRows(g *StageView, span job.Span, each func(*job.Row) e
 		}
 		return true
 	}
-	return rows.NewMaker(g.Spec).RowsWithin(span, origins, fits, g.markComplete(each))
+	return rows.NewMaker(g.Spec).RowsWithin(span, origins, fits, g.setComplete(each))
 }

@@ -139,7 +139,7 @@ func (t *stageTotals) slicedRows(keys [][]byte, each func(*rows.Row) error) (don
 	}
 	list, known, err := t.snap.totals.Of(&r)
 	if known {
-		return true, t.NewTotalRows(t.span, t.g.markComplete(each)).MakeAll(list)
+		return true, t.NewTotalRows(t.span, t.g.setComplete(each)).MakeAll(list)
 	}
 	if keys == nil {
 		t.snap.totals.Watch(&r)
@@ -178,14 +178,14 @@ func (t *stageTotals) rowsOf(keys [][]byte, each func(*rows.Row) error) error {
 	case oneWindow && known != nil:
 		return t.mergedRows(known, unknown, each)
 	case unknown == nil:
-		return t.NewTotalRows(t.span, t.g.markComplete(each)).MakeAll(known)
+		return t.NewTotalRows(t.span, t.g.setComplete(each)).MakeAll(known)
 	}
 	return t.snap.storedRowsOf(t.g, keys, t.span, each)
 }
 
 // mergedRows makes the rows of one window in the order of their keys: some of totals, and the others in one walk over their slots.
 func (t *stageTotals) mergedRows(known []rows.KeyTotal, unknown [][]byte, each func(*rows.Row) error) (err error) {
-	made := t.NewTotalRows(t.span, t.g.markComplete(each))
+	made := t.NewTotalRows(t.span, t.g.setComplete(each))
 	if unknown != nil {
 		err = t.snap.storedRowsOf(t.g, unknown, t.span, func(row *rows.Row) error {
 			for ; len(known) > 0 && bytes.Compare(known[0].Key, row.Key) < 0; known = known[1:] {

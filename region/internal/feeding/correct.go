@@ -22,14 +22,14 @@ func (r *round) correct(held shard.FeedCursor) (compares bool, err error) {
 	}
 	defer func() { err = errors.Join(err, past.Close()) }()
 	compares = past.Exact && held == r.g.Outbox.Fed
-	err = r.snap.Marks(r.g, held.To, func(marks []rows.ChangeMark) error {
+	err = r.snap.ChangeMarks(r.g, held.To, func(marks []rows.ChangeMark) error {
 		if compares && !r.link.filtered {
 			if err := r.compare(past, marks); !errors.Is(err, errTooMany) {
 				return err
 			}
 		}
 		for _, x := range union(lists.Map(marks, func(m rows.ChangeMark) span { return r.link.fedBy(m.End, m.Last) })) {
-			r.markStale(x)
+			r.makeStale(x)
 		}
 		return nil
 	})

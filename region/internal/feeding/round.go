@@ -129,7 +129,7 @@ func (r *round) bring(held shard.FeedCursor) (err error) {
 		from = crdt.MinTime
 	case r.unknown(held):
 		from = to
-		r.markStale(everything)
+		r.makeStale(everything)
 	default:
 		compared, err = r.correct(held)
 	}
@@ -172,8 +172,8 @@ func (r *round) feeds(id keyspace.ShardID) bool {
 	return !r.link.stays || id == r.feed.From
 }
 
-// markStale has a span replaced on every shard of the group that it feeds.
-func (r *round) markStale(x span) {
+// makeStale has a span replaced on every shard of the group that it feeds.
+func (r *round) makeStale(x span) {
 	r.parts.clear()
 	for _, id := range r.group {
 		if r.feeds(id) {

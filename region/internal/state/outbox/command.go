@@ -14,7 +14,7 @@ import (
 type Batch struct {
 	Generation crdt.GenerationID
 	N          uint64 // one more than the last plan's
-	Partial    bool   // rows go out marked incomplete, up to the partial watermark
+	Partial    bool   // rows go out as incomplete, up to the partial watermark
 	To         int64
 	Release    Release
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// The marks that a source has stood at prove that another region's lower point lies on the same history. Before format.Eras
-// each source has a Ring of its own, and each mark a row.
+// The source marks (crdt.Mark) that a source has stood at prove that another region's lower point lies on the same history.
+// Before format.Eras each source has a Ring of its own, and each mark a row.
 
 const (
 	// KeptMarks is how many of a source's latest marks are kept, and the most that one Pin holds.
