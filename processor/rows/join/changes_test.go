@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/budget/budgettest"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/internal/rowstest"
@@ -18,7 +19,7 @@ import (
 )
 
 func TestChangesTakeTheRowsOfAJoinFromOneStateToAnother(t *testing.T) {
-	for seed := range uint64(240) {
+	for seed := range long.Rounds(uint64(240)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		members := anyJoin(rng)
 		stage, arrivals := joinOf(t, members, [][]int{nil, {0}, {1}, {0, 1}}[seed%4]...), anyArrivals(rng)
@@ -127,7 +128,7 @@ func TestALongReachInShortSlicesCostsAsMuchAsAShortOne(t *testing.T) {
 }
 
 func TestPairsComeInOrderWithinAnyRoom(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range long.Rounds(uint64(20)) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		stage, arrivals := joinOf(t, anyJoin(rng), 0), anyArrivals(rng)
 		origins := rowstest.DeltasOf(stage, arrivals[:min(len(arrivals), 120)])

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -142,7 +143,7 @@ func anyArrivals(rng *rand.Rand) (arrivals []rowstest.Arrival) {
 }
 
 func TestJoinsGiveThePairsThatTryingAllOfThemFinds(t *testing.T) {
-	for seed := range uint64(400) {
+	for seed := range long.Rounds(uint64(400)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		members := anyJoin(rng)
 		stage, arrivals := joinOf(t, members, [][]int{nil, {0}, {1}, {0, 1}}[seed%4]...), anyArrivals(rng)

@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/internal/rowstest"
 )
 
 func TestRowsThatAreAskedForByNameAreThoseOfAWholeWalk(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range long.Rounds(uint64(150)) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		members := anyJoin(rng)
 		stage, arrivals := joinOf(t, members, [][]int{nil, {0}, {1}, {0, 1}}[seed%4]...), anyArrivals(rng)

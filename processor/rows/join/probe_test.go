@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/internal/rowstest"
 )
 
 // Each second has a bundle of each origin. So the steps of a probe overlap in time, and a later scan finds their page out of order.
 func TestProbesFindPartnersInBundlesThatOverlap(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range long.Rounds(uint64(200)) {
 		rng := rand.New(rand.NewPCG(seed, 6))
 		low := rng.IntN(1200) - 900
 		members := fmt.Sprintf("join: {between: [%dms, %dms], every: %ds, type: %s}", low, low+rng.IntN(40<<rng.IntN(7)), 1+rng.IntN(4),

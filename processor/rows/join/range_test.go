@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/record"
@@ -122,7 +123,7 @@ func (f fedRows) mutate(rng *rand.Rand, times, kind int) {
 }
 
 func TestARangeGivesTheRowsAndNamesOfItsConditionThroughAnyChange(t *testing.T) {
-	for seed := range uint64(120) {
+	for seed := range long.Rounds(uint64(120)) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		sorted, scanned := anyRange(rng)
 		stage, plain := fedJoin(t, sorted), fedJoin(t, scanned)

@@ -16,7 +16,7 @@ import (
 
 func TestAcrossASeamARecordHasPairsOrElseOneRowAlone(t *testing.T) {
 	long.Test(t, "it tries many random cases")
-	for seed := range uint64(400) {
+	for seed := range long.Rounds(uint64(400)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		kind := []string{"left", "full"}[rng.IntN(2)]
 		anyStage := func() (*plan.Stage, *plan.Join) {

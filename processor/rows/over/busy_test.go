@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/internal/rowstest"
@@ -69,7 +70,7 @@ func TestABusyKeyDecodesOnlyTheRecordsFromItsFirstChangeOn(t *testing.T) {
 }
 
 func TestABusyKeyHasTheRowsOfRecomputation(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range long.Rounds(uint64(24)) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		f, arrivals := newOverFeeder(overOf(t, anyOver(rng), seed%4 == 0)), anyReadings(rng, 200)
 		for i := range arrivals { // some bundle times on both sides of 0

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/internal/rowstest"
 	"github.com/watershed-db/watershed/processor/rows/over"
@@ -20,7 +21,7 @@ func noteMarks(frames *over.FrameCache, index uint64, marks []rows.ChangeMark) {
 }
 
 func TestCachedFramesGiveTheRowsOfRecomputation(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range long.Rounds(uint64(30)) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		members, unique := anyOver(rng), seed%2 == 0
 		stage, arrivals := overOf(t, members, unique), anyReadings(rng, 300)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/internal/rowstest"
 	"github.com/watershed-db/watershed/processor/rows/over"
@@ -24,7 +25,7 @@ func withDue(emit func(*rows.Row) error) func(*rows.Row) error {
 func TestCachedLeadsGiveTheRowsOfRecomputation(t *testing.T) {
 	others := []string{"lag(v)", "lead(v)", "sum(v)", "sum(7 / (v % 9))", "{of: count(), rows: [11, 11]}", "{of: sum(v), rows: [-9, 0]}",
 		"{of: sum(v), range: [-2s, 0s]}", "{of: sum(v), rows: [-1, 2]}", "{of: max(v), where: v % 3 == 0, rows: [5, 5]}"}
-	for seed := range 2 * len(others) {
+	for seed := range long.Rounds(2 * len(others)) {
 		rng, unique := rand.New(rand.NewPCG(uint64(seed), 5)), seed%2 == 0
 		members := fmt.Sprintf(`over: {values: {a: "lead(v, %d)", b: %s}, order: v %% 2}`, 8+rng.IntN(20), others[seed%len(others)])
 		stage, arrivals := overOf(t, members, unique), anyReadings(rng, 120)

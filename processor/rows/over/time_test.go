@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/rows"
@@ -127,7 +128,7 @@ func naiveAggregate(name string, values []int64) crdt.Value {
 }
 
 func TestFramesHaveTheRecordsThatLookingAtAllOfThemFinds(t *testing.T) {
-	for seed := range uint64(120) {
+	for seed := range long.Rounds(uint64(120)) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		members := anyOver(rng)
 		stage, arrivals := overOf(t, members, seed%2 == 0), anyReadings(rng, 80)
@@ -148,7 +149,7 @@ func TestFramesHaveTheRecordsThatLookingAtAllOfThemFinds(t *testing.T) {
 }
 
 func TestChangesTakeTheRowsOfFramesFromStateToState(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range long.Rounds(uint64(60)) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		members, unique := anyOver(rng), seed%2 == 0
 		stage, arrivals := overOf(t, members, unique), anyReadings(rng, 160)
