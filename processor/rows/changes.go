@@ -30,7 +30,8 @@ import (
 type Reader interface {
 	// UpTo hides the records beyond a prefix, in the inputs that only grow. nil hides none.
 	UpTo(*Prefix)
-	// Share lets the reader keep its filters for others. They may be nil. Its Store is the view at an applied index.
+	// Share lets the reader keep its filters for others. They may be nil. index tells which state its Store shows: it is that of the
+	// last entry of the shard's log that was applied to that state.
 	Share(f *Filters, index uint64)
 	// Rows calls emit for every row of a span, by window end and by the key of the inputs. emit must not keep the row. An error of emit ends
 	// the walk, and is returned as it is.
@@ -44,7 +45,7 @@ type Reader interface {
 
 // ChangeMark names a key whose rows may have changed.
 type ChangeMark struct {
-	// End and Last are the ends of the first and the last window that may have such rows. They differ only in a join.
+	// End and Last are the ends of the first and the last window that may have such rows. They differ only in a join or OVER.
 	End, Last int64
 	Key       []byte
 	// Slots has the key's record slots that have changed, by name. Any takes its place if they are many, or not known.
@@ -93,7 +94,7 @@ func (p *Prefix) end(input int, of *Kept) int64 {
 // Moment is one of the two states that are compared.
 type Moment uint8
 
-// The moments.
+// The moments. A record that is Always is the same at both, so unchanged. A Scanner at Always hides nothing.
 const (
 	Always Moment = iota // both
 	Before
@@ -111,7 +112,7 @@ func (k *Kept) At(m Moment) *Kept {
 	return nil
 }
 
-// AppendAt appends the records that exist at a moment.
+// AppendAt appends the records that exist at a moment. For Always those are only the unchanged ones.
 func AppendAt(list, run []Kept, m Moment) []Kept {
 	for i := range run {
 		if k := run[i].At(m); k != nil {

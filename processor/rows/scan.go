@@ -22,7 +22,7 @@ const probeRecords = 2
 // Kept is a record that a join or OVER keeps.
 type Kept struct {
 	Time    int64 // of its name: 0 for a row of a table
-	Due     int64 // as in the Row that the join was fed; crdt.MinTime for a record
+	Due     int64 // as in the Row that the join was fed; crdt.MinTime unless an earlier stage has fed it
 	Stamp   Stamp
 	Name    []byte
 	Values  []crdt.Value

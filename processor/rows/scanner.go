@@ -29,11 +29,12 @@ const (
 	allSeekers
 )
 
-// Scanner reads the records of a stage that has a plan.Join. It keeps its cursors and its memory from key to key, so reading keys in
-// ascending order costs little. It is not safe for concurrent use, and useless after an error.
+// Scanner reads the records of a stage that has a plan.Join, as OVER has too: it is planned as a join of one input. A Scanner keeps its
+// cursors and its memory from key to key, so reading keys in ascending order costs little. It is not safe for concurrent use, and useless
+// after an error.
 type Scanner struct {
 	Span       Span
-	Start, End int64  // of the present window
+	Start, End int64  // of the present window, or of its last slice if it has slices
 	Key        []byte // the present one
 	LeastKey   []byte // that NextKey may find
 	Err        error  // the first one, of reading or of whoever takes the rows
@@ -46,7 +47,7 @@ type Scanner struct {
 	DropsPositions bool
 
 	// While two states are compared, pages have the records of both. See CompareWith.
-	Moment Moment   // whose records scans give
+	Moment Moment   // whose records scans give; Always gives all, changed or not
 	Marked [2]bool  // by input: the present key's records may differ
 	Past   *Scanner // of the Past's Store; nil without one
 	prefix *Prefix

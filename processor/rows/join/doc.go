@@ -15,6 +15,7 @@
 //	rangeJoin        those whose value lies within bounds         range.go       rangechanges.go
 //	lookupJoin       the version of a table's row as of a time    lookup.go      lookupchanges.go, rows/asof.go
 //
+// [plan.JoinKind] has only three values: a join that is InWindow is a rangeJoin if it has a Join.Range, and otherwise an equiJoin.
 // singles.go explains the outer, semi and anti joins. marked.go finds a key's changed records.
 //
 // # Terms
@@ -29,14 +30,16 @@
 // A join's [plan.JoinKind] says which records are partners, and its [plan.JoinType] says which rows they give. A new type needs a name in
 // [plan.JoinTypes] and a rule in [pairing.RuleOf], which SQL queries use too. A new kind takes these steps:
 //
-//  1. Declare it in processor/plan/select.go. Add its parameters to Select.describe, and its name to Stage.Kind in graph.go.
+//  1. Declare it in processor/plan/select.go, as a JoinKind or as a field like Join.Range. Add its parameters to Select.describe, and its
+//     name to Stage.Kind in graph.go. If it cuts time into slices, SlicesTime there must match that name; it goes by the suffix.
 //  2. Parse it in processor/job/join.go, and give it a window in impliedWindow (stagewindow.go). Translate SQL in processor/sqljob/join.go.
 //  3. Pin it, so that older builds do not run it: in Select.pin, and with a row in processor/job/builtins.go that names a new format.
 //  4. If it needs its records in another order, name their slots in Operator.Kept (processor/operator) and Relay.place (processor/relay).
 //  5. Check windowsOf in region/internal/state/outbox/joins.go. It must return all windows whose rows a changed slot can affect.
 //  6. Write a type here that embeds the pairer and has the methods all and change, and give it a case in kindOf. It reads with the
 //     Scanner, and makes rows with pairWith and alone, or with changePair and tellSingle; rangeJoin is an example. If a record's partners
-//     are a range of times, embed legJoin and add legs, as intervalJoin does.
+//     are a range of times, embed legJoin and add legs, as intervalJoin does. Set pairer.timed if its rows have their records' times, and
+//     call Scanner.ReadSlices if a window reads several slices. It needs no cutsKey or changeCrowded: those serve jobs before format 18.
 //  7. Add it to anyJoin and naiveJoin in join_test.go. The tests compare Rows with trying all pairs, and Changes with two calls of Rows.
 //
 // Guides assume that a key has no row of an inner or semi join unless both inputs have it in the window's lanes. If that is not true of the

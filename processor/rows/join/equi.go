@@ -15,6 +15,7 @@ import (
 //
 // Invariant: a window has one row for each two of its records, one of each input, that have equal keys and satisfy `on`. A key with a null
 // matches nothing. A pair is named after its two records, so an update of their values changes the row and keeps its key.
+// In a job from before format 18, a key with more than MaxPairs may have no rows at all (format17_pairs.go).
 //
 // Example: an inner join of the tables l and r by id, which selects (l.n, r.n).
 //
@@ -26,14 +27,16 @@ import (
 //
 // Path of a change, after the steps in rows/changes.go:
 //  1. Reader.Changes (reader.go) calls changeKey for each marked key. That enters each marked window, and calls equiJoin.change.
-//  2. marked.read (marked.go) reads the changed slots. The Scanner gives each record its moment: before, after or always.
-//     If both inputs have changed, the changed records are found by scanning the whole key instead.
-//  3. changePairs (legs.go) pairs the changed records of the first input with all their partners, and then its unchanged records with the
-//     changed partners. So each affected pair is found once. An outer, semi or anti join also calls changeAlone (singles.go).
-//  4. changePair (pairer.go) takes the pair at both moments. For each at which both records exist, tell chooses Withdraw or Add, and pairWith
+//  2. marked.read (marked.go) reads the changed slots. The Scanner gives each record its moment: before, after or always. An update is
+//     one record of the moment after, whose Was is the old version. If both inputs have changed, the whole key is scanned for the changed
+//     records instead, except in a semi or anti join. For a key that MaxPairs cuts, changeCrowded replaces the remaining steps.
+//  3. An outer, semi or anti join calls changeAlone (singles.go) for a leg's singles, before that leg's pairs.
+//  4. changePairs (legs.go) pairs the changed records of the first input with all their partners, and then its unchanged records with the
+//     changed partners. So each affected pair is found once.
+//  5. changePair (pairer.go) takes the pair at both moments. For each at which both records exist, tell chooses Withdraw or Add, and pairWith
 //     evaluates `on`. Then give evaluates the select list, and emits the row.
 //
-// Path of a whole window: Reader.Rows and joinKey (reader.go), equiJoin.all, runLegs and pairUp (legs.go), and again pairWith.
+// Path of a whole window: Reader.Rows and joinKey (reader.go), equiJoin.all, cutsKey, runLegs and pairUp (legs.go), and again pairWith.
 
 // equiJoin has a leg for each input that gives rows. Neither bounds the times of partners.
 type equiJoin struct{ legJoin }
@@ -56,7 +59,8 @@ func (j *equiJoin) partnerless() bool {
 	if j.join.Type != plan.Inner && j.join.Type != plan.Semi {
 		return false
 	}
-	// The first input's slots come first, and a cursor is slow to go back. But a table may spare reading them.
+	// Look at the first input first: its slots come first, and a cursor is slow to go back. But if the second is a table, look only
+	// there: where it lacks the key, the first input is never read.
 	return j.null || (!j.stage.Inputs[1].Table && j.lacks(0)) || j.lacks(1)
 }
 
@@ -77,7 +81,9 @@ func (j *equiJoin) change() {
 	}
 	for i := range j.legs {
 		l := &j.legs[i]
-		if l.Singles { // first, so that a row is withdrawn before its pair may cancel it
+		// Singles go first: a pair that replaces a single may give the next stage the same, and the relay cancels the two only if the
+		// withdrawal comes first.
+		if l.Singles {
 			j.changeAlone(l, j.doubtOf(l))
 		}
 		if l.Pairs {

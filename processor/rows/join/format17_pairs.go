@@ -7,12 +7,13 @@ import (
 	"github.com/watershed-db/watershed/processor/rows"
 )
 
-// This file serves the joins that are not plan.Join.Unlimited.
+// This file serves the equi-joins and interval joins that are not plan.Join.Unlimited. Only jobs that were pinned before format 18 have
+// such joins; see Job.limitedPairs in processor/job.
 
 // MaxPairs bounds the pairs of one key in one window of such a join, before `on`. A key with more has no rows there.
 const MaxPairs = 1_000_000
 
-// root is that of MaxPairs. A key with more records in both inputs is known from its first pages.
+// root is the square root of MaxPairs. A key with more records than this in both inputs is known from its first pages.
 const root = 1000
 
 // ErrCrowded is why such a key's rows are left out.

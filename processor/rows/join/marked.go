@@ -21,8 +21,8 @@ type marked struct {
 
 type markedInput struct {
 	slots []crdt.Slot
-	any   bool // the changed records are found among all, and not by slots
-	whole bool // the page has them all
+	any   bool // the changed records are found by scanning all of the key's records, and not by slots
+	whole bool // the page has all the changed records, so they need no further read; never with any
 	page  rows.Page
 }
 
@@ -39,7 +39,7 @@ func (c *marked) set(m *rows.ChangeMark) {
 	c.isRead = false
 }
 
-// scanWhole has an input's changed records found by scanning the key. It must precede read.
+// scanWhole has an input's changed records found by scanning the key, so read leaves its page alone. It must precede read.
 func (c *marked) scanWhole(input int) { c.inputs[input].any, c.in.Marked[input] = true, true }
 
 // read reads the changed slots of each input, if they fit in a page. They then serve all windows of the key.
@@ -153,7 +153,8 @@ func (c *marked) moved(input int) iter.Seq[*rows.Kept] {
 				return
 			}
 		}
-		for _, name := range lists.SortedKeys(gone) { // a round that is retraced must give its rows in the same order
+		// A feeder that was interrupted computes the rows again, and skips what it has sent. So their order must be the same each time.
+		for _, name := range lists.SortedKeys(gone) {
 			if !yield(gone[name]) {
 				return
 			}

@@ -27,8 +27,8 @@ type pairer struct {
 	tables [2]bool    // by input
 	// bounded says that MaxPairs applies.
 	bounded bool
-	// timed, which a kind sets, gives a row the time of its first record in place of its window's last. A single is then due when
-	// that record has waited for partners.
+	// timed, which a kind sets, gives a row a record's time in place of its window's last: a pair has that of the first input's record,
+	// and a single or a lookup's row that of its own. A single is then due when its record has waited for partners.
 	timed bool
 
 	null     bool // the present key has a null, and so matches nothing

@@ -5,6 +5,9 @@
 // records in order, and slides the frames along them (package frame). To find what has changed, two walks go side by side, one through
 // each state.
 //
+// Peers are records that the order ranks equally. A frame that is ByTime is SQL's RANGE: its bounds are distances in the order's value,
+// which need not be a time, and not numbers of rows.
+//
 // There is a walk for each kind of order. Its file opens with its input, state, invariant, an example, and the path of a change.
 //
 //	walk          order         begins in    compares states in    continues in

@@ -35,6 +35,8 @@ func newOverInput(stage *plan.Stage, store rows.Store, seam *plan.Seam) *overInp
 	over := stage.Over()
 	w := &overInput{Over: over, Extent: over.Extent(), in: rows.NewScanner(stage, store), likeTable: stage.LikeTable(0), grain: record.BundleTimes}
 	w.in.Onward = true
+	// OVER is planned as a plan.Join of one input, whose Kind is Interval if it is in slices. So it takes a seam as such a join does,
+	// although only outer joins cause one.
 	if stage.Join().Kind == plan.Interval {
 		w.in.ReadSlices([]int64{0}, seam) // a row is in the slice of its record
 	}

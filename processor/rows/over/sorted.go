@@ -202,6 +202,7 @@ func (w *sortedWalk) slideFrame(i int) (needed int64) {
 }
 
 // compareToBound tells whether a row is before, at or after a bound of the present row's frame. One that does not exist is after it.
+// ByTime here means by the value of the first ORDER BY key, whatever its type. A bound of 0 is then at the present row's peers.
 func (w *sortedWalk) compareToBound(row int64, f *plan.Frame, bound int64) int {
 	own, other := w.at(w.row), w.at(row)
 	switch {

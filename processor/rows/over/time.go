@@ -35,7 +35,9 @@ import (
 //  1. Reader.Changes (reader.go) has one timeWalk for the earlier state and one for the present. It brings both to each marked key and window.
 //  2. timeChanges.compare (timechanges.go) finds the first row that the marked slots can affect. That is before them if a frame looks ahead.
 //  3. compareFrom brings both walks to that row. resume rewinds cached frames; without them, begin starts one frame earlier, or at the key's
-//     first record if a frame is unbounded (resume.go).
+//     first record if a frame is unbounded (resume.go). Up to the first change both states have the same records, so the present walk goes
+//     there alone, and branch starts the earlier one from its frames. branch computes the earlier state's remaining rows at once and
+//     rewinds the frames, or copies them if that costs less. If they can't be rewound, both walks begin anew.
 //  4. timeChanges.walk advances both walks with step. In each, next and slide move the frames (package frame) on by one record.
 //  5. A record that only the earlier state has is withdrawn, and one that only the present has is added. For a record of both, compareRow does
 //     both if the results differ. timeWalk.give makes each row: load fetches the results, and Output.Select evaluates the select list.
@@ -154,7 +156,8 @@ func (w *timeWalk) slide() *neighbour {
 	return &w.read[0]
 }
 
-// reaches reports whether a record is the present one, or follows it within a frame. By time those are its peers.
+// reaches reports whether a record is the present one, or follows it within a frame. If that is ByTime, those are its peers:
+// the records with the same time and Over.Order.
 func (w *timeWalk) reaches(f *plan.Frame, row int64) bool {
 	if !f.ByTime {
 		return row <= w.row+max(f.To, 0) && w.has(row)
