@@ -199,14 +199,14 @@ func lowerPoints(points []*watershedv1.SourcePoint, g *shard.StageView, end int6
 }
 
 // checkRetired fails if a shard lacks windows of a segment whose generation has retired. That had closed them in every region, so this
-// one was added or restored since, and has yet to take them from the others.
+// one was added or restored since, and has yet to take them from the others. A regional job has none to take.
 func (x *segment) checkRetired(st *shard.State, v view) error {
 	part, _ := v.lineage.Generation(x.generation)
 	g, upTo := x.in(st), x.records.lastWindow(x.upTo)
 	if g == nil || upTo == crdt.MaxTime || !part.StoppedForGood() || (x.stage == 0 && st.Format < format.History) {
 		return nil
 	}
-	if g.Watermark != crdt.MinTime || g.Horizon >= upTo {
+	if g.Regional() || g.Watermark != crdt.MinTime || g.Horizon >= upTo {
 		return nil
 	}
 	advice := "try again"

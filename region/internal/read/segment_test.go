@@ -5,11 +5,15 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -140,5 +144,16 @@ func TestTheLeastEndThatARegionHasToldCounts(t *testing.T) {
 	})
 	if fmt.Sprint(got) != "[10 10 9]" {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestAnAddedRegionWaitsForTheWindowsOfARetiredGenerationOnlyIfRegionsShareThem(t *testing.T) {
+	for scope, want := range map[string]codes.Code{"global": codes.Unavailable, "region": codes.OK} {
+		l := newLeader(t, parseRides(t, "window: {tumbling: 1m}, scope: "+scope, "key: [k], aggregates: {n: count()}"))
+		retired := registry.Lineage{Job: "rides", Generations: []registry.Generation{{ID: l.id, Number: 1, Name: "rides", Retired: true}}}
+		x := segment{generation: l.id, after: crdt.MinTime, upTo: 60_000}
+		if err := x.checkRetired(l.State(), view{lineage: retired}); status.Code(err) != want {
+			t.Errorf("scope %s: %v", scope, err)
+		}
 	}
 }
