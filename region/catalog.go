@@ -2,11 +2,15 @@ package region
 
 import (
 	"context"
+	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/timing"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/registrar"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // leadCatalog gives the leader of shard 0 the tasks that begin and complete changes of the catalog.
@@ -27,4 +31,55 @@ func (n *Node) keepRegistry(first *replica.Replica, log *owner.Shard) {
 	first.SetRegistrar(r)
 	first.Lead(r.Run)
 	first.Lead(r.Offer)
+}
+
+const (
+	// recentWithin bounds the wait for the other regions' catalog after a start. A link may work in one direction only.
+	recentWithin = time.Minute
+	// toldWithin bounds a shard's wait for what that catalog says about it. The coordinator may have no leader.
+	toldWithin = 10 * time.Second
+)
+
+// comparison says when compareCatalog has ended.
+type comparison struct {
+	ended chan struct{}
+	at    time.Time // set before ended is closed
+}
+
+// compareCatalog runs once, at the node's start. That can't be told from a restore or from old disks, after which the catalog may lack
+// switches that the sinks have seen. A replaced version would then append rows beyond its cutover, which nothing takes back.
+func (n *Node) compareCatalog(ctx context.Context) {
+	defer func() {
+		n.compared.at = time.Now()
+		close(n.compared.ended)
+	}()
+	if n.o.Config.Witness() {
+		return
+	}
+	waiting, cancel := context.WithTimeout(ctx, recentWithin)
+	defer cancel()
+	slow := time.AfterFunc(timing.Unreachable, func() {
+		n.o.Logger.Info("rows wait until this region has the changes of the catalog that other regions have", "at most", recentWithin)
+	})
+	defer slow.Stop()
+	if ahead := n.server.Workflows.AwaitRecentCatalog(waiting); len(ahead) > 0 && ctx.Err() == nil {
+		n.o.Logger.Warn("changes of the catalog do not reach this region, so rows are written by its own catalog. "+
+			"Check the connections from the region that owns shard 0", "regions that have them", ahead)
+	}
+}
+
+// awaitRecentCatalog returns when compareCatalog has ended, and a shard follows its result. It returns false if ctx ends first.
+func (n *Node) awaitRecentCatalog(ctx context.Context, r *replica.Replica) bool {
+	if clock.Await(ctx, n.compared.ended) != nil {
+		return false
+	}
+	waiting, cancel := context.WithDeadline(ctx, n.compared.at.Add(toldWithin))
+	defer cancel()
+	for range clock.Rounds(waiting, 10*time.Millisecond) {
+		reg := n.env.Router.State(0).Registry()
+		if coordinator.Settled(reg, []*shard.State{r.State()}) == reg.Position() {
+			break
+		}
+	}
+	return ctx.Err() == nil
 }

@@ -174,6 +174,7 @@ type Node struct {
 	stopProbing     func() // ends the prober
 	server          *service.Server
 	pages           *service.Pages
+	compared        comparison
 	closing         sync.Once
 	closed          error
 }
@@ -184,6 +185,7 @@ func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{})}
 	n.env = &Env{Config: o.Config, Conns: router.NewConns().LogTo(o.Logger).WithSlack(&n.slack), Registerer: n.metrics.Now, Meter: meter.New(), Logger: o.Logger, LimitBulk: n.limitBulk}
+	n.compared.ended = make(chan struct{})
 	n.handovers = newHandoverCounter(n.metrics.Now)
 	defer func() {
 		if err != nil {
@@ -364,6 +366,10 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() error { return n.server.Serve(n.grpc) })
 	running.Go(func() error {
 		n.peers.Discover(ctx, n.o.LearnEvery)
+		return nil
+	})
+	running.Go(func() error {
+		n.compareCatalog(ctx)
 		return nil
 	})
 	stopSampling := clock.Beside(ctx, n.server.Auditor.Sample)

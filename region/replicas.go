@@ -95,7 +95,11 @@ func (n *Node) attach(r *replica.Replica) {
 		r.Lead(func(ctx context.Context) { folds.Run(ctx, owned) })
 	}
 	if n.o.Parts.Sinks != nil {
-		r.Lead(func(ctx context.Context) { rows.Run(ctx, owned) })
+		r.Lead(func(ctx context.Context) {
+			if n.awaitRecentCatalog(ctx, r) {
+				rows.Run(ctx, owned)
+			}
+		})
 	}
 }
 

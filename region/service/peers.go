@@ -38,6 +38,10 @@ func (s peerService) Summary(ctx context.Context, in *peerv1.SummaryRequest) (*p
 	registry, states := s.o.Router.Replica(0).State().Registry(), s.states()
 	out.Registry = s.settledRemote(ctx, coordinator.Settled(registry, states))
 	out.RegistryEpoch = registry.Fingerprint(out.Registry)
+	if !registry.Copied() {
+		last := registry.LastID()
+		out.LastEntry = last[:]
+	}
 	for _, e := range registry.Jobs() {
 		everywhere := lists.All(states, func(st *shard.State) bool { return st == nil || st.Generation(e.Generation) != nil })
 		if everywhere && out.Registry >= e.Position {

@@ -2248,6 +2248,7 @@ type SummaryResponse struct {
 	Jobs          [][]byte               `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`                                         // generations that this region runs on all its shards
 	Registry      uint64                 `protobuf:"varint,3,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry that all its shards have applied
 	RegistryEpoch uint64                 `protobuf:"varint,4,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry
+	LastEntry     []byte                 `protobuf:"bytes,5,opt,name=last_entry,json=lastEntry,proto3" json:"last_entry,omitempty"`              // the id of the registry's last entry, whatever the shards have applied; from format 19 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2308,6 +2309,13 @@ func (x *SummaryResponse) GetRegistryEpoch() uint64 {
 		return x.RegistryEpoch
 	}
 	return 0
+}
+
+func (x *SummaryResponse) GetLastEntry() []byte {
+	if x != nil {
+		return x.LastEntry
+	}
+	return nil
 }
 
 type SubmitRequest struct {
@@ -5584,12 +5592,14 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	" \x01(\v2\x1d.watershed.peer.v1.DigestSlotR\x04last\x12\x14\n" +
 	"\x05value\x18\v \x01(\tR\x05value\"@\n" +
 	"\x0eSummaryRequest\x12.\n" +
-	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"\x80\x01\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"\x9f\x01\n" +
 	"\x0fSummaryResponse\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\fR\x06region\x12\x12\n" +
 	"\x04jobs\x18\x02 \x03(\fR\x04jobs\x12\x1a\n" +
 	"\bregistry\x18\x03 \x01(\x04R\bregistry\x12%\n" +
-	"\x0eregistry_epoch\x18\x04 \x01(\x04R\rregistryEpoch\"Y\n" +
+	"\x0eregistry_epoch\x18\x04 \x01(\x04R\rregistryEpoch\x12\x1d\n" +
+	"\n" +
+	"last_entry\x18\x05 \x01(\fR\tlastEntry\"Y\n" +
 	"\rSubmitRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\fR\acommand\"(\n" +
