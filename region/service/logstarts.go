@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/ways"
+	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -58,4 +61,34 @@ func (s *Server) logStarts(ctx context.Context, j *plan.Plan, without []crdt.Reg
 		}
 	}
 	return starts, silent
+}
+
+// checkCaughtUp implements ways.Change.CaughtUp.
+func (s *Server) checkCaughtUp(ctx context.Context, serving *shard.Generation, before registry.Offsets) error {
+	if serving.Regional() {
+		return nil
+	}
+	for _, id := range s.o.Router.ShardsOf(serving.ID).IDs() {
+		at, err := s.o.Router.Points(ctx, id, serving.ID)
+		if err != nil {
+			return fmt.Errorf("shard %d: %w", id, err)
+		}
+		if start, lags := lists.Find(before, func(start registry.LogOffset) bool { return lagsBefore(at, start) }); lags {
+			return fmt.Errorf("region %s has yet to catch up with %s, up to offset %d. Try again, or send the command to another region",
+				s.o.Region, start.Log, start.Offset)
+		}
+	}
+	return nil
+}
+
+// lagsBefore reports whether a shard may still get records from before an offset, as in a region that was just restored or added.
+func lagsBefore(at router.Progress, start registry.LogOffset) bool {
+	declared := false
+	for source, point := range at.Points {
+		declared = declared || source.Region == start.Log.Region
+		if registry.LogOf(source) == start.Log && point.Offset < start.Offset && slices.Contains(at.Ahead, source) {
+			return true
+		}
+	}
+	return !declared || !at.Known
 }

@@ -73,6 +73,7 @@ func (c replayCall) change(ctx context.Context, a replayAsk, l registry.Lineage,
 		change.NoCopy = fmt.Sprintf("a copy needs storage format %d: run `watershed upgrade --to %[1]d`", format.Inheritance)
 	}
 	change.Starts, change.Silent = c.logStarts(ctx, a.job, change.Without)
+	change.CaughtUp = func(before registry.Offsets) error { return c.checkCaughtUp(ctx, a.serving, before) }
 	change.Mirrored = func(origin crdt.RegionID) bool {
 		_, err := c.o.Coordinator.Borrow(ctx, a.job, a.serving, origin)
 		return err == nil

@@ -67,6 +67,11 @@ func (c Change) lossOf(in Input) (loss, error) {
 		}
 	}
 	l.starts = l.starts.Max(nil)
+	if in.Source.Table && len(l.starts) > 0 { // only the state tells which rows have needed those records
+		if err := c.CaughtUp(l.starts); err != nil {
+			return l, err
+		}
+	}
 	if l.until == registry.NeverWhole && c.NeededRows != nil && c.Serving.Plan.Sources()[in.From].Table {
 		needed, err := c.NeededRows(in.From, l.starts)
 		if err != nil {

@@ -48,6 +48,8 @@ type Change struct {
 	Dropped []crdt.RegionID // those whose history the switch may give up
 	// Mirrored reports whether the new generation can read all of an origin's records from a mirror's copies.
 	Mirrored func(crdt.RegionID) bool
+	// CaughtUp fails while this region may lack records of the serving generation, before some offsets, that another one has.
+	CaughtUp func(before registry.Offsets) error
 	// NeededRows counts the rows of one of the serving generation's tables that need a record before some offsets. It may be nil.
 	NeededRows func(input int, before registry.Offsets) (uint64, error)
 	// Suffices says what it means for the switch if the new generation lacks events before a time.
