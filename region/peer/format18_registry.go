@@ -126,8 +126,8 @@ func nextEntries(list []registry.Entry) []registry.Entry {
 	return list
 }
 
-// registryMark names an entry of the registry.
-type registryMark struct{ epoch, position uint64 }
+// registryPlace names an entry of the registry.
+type registryPlace struct{ epoch, position uint64 }
 
 // entriesOfRegistry returns the next registry entries to send, on shard 0. If the puller's last entry is not in this
 // region's registry, the two have diverged or this one is behind. If this one wins, all of it is sent.
@@ -140,11 +140,11 @@ func (f *pullStream) entriesOfRegistry() (list [][]byte) {
 		if epoch, _ := r.Last(); epoch <= f.registry.epoch {
 			return nil
 		}
-		f.registry = registryMark{}
+		f.registry = registryPlace{}
 	}
 	for _, e := range nextEntries(r.After(f.registry.position)) {
 		list = append(list, e.AppendTo(nil))
-		f.registry = registryMark{e.Epoch, e.Position}
+		f.registry = registryPlace{e.Epoch, e.Position}
 	}
 	return list
 }

@@ -149,9 +149,9 @@ func appendRanges(b []byte, ranges []crdt.Range, known []crdt.SourcePoint) []byt
 		case found && known[n].Point.Mark() == x.From:
 			b, from, next = wire.AppendNumbers(b, tagKnown+n-next), known[n].Point, n+1
 		case before.Source == x.Source:
-			b = registry.AppendMark(wire.AppendNumbers(b, tagPartition, int(x.Source.Partition)), x.From)
+			b = registry.AppendSourceMark(wire.AppendNumbers(b, tagPartition, int(x.Source.Partition)), x.From)
 		default:
-			b = registry.AppendMark(crdt.AppendSource(append(b, tagSource), x.Source), x.From)
+			b = registry.AppendSourceMark(crdt.AppendSource(append(b, tagSource), x.Source), x.From)
 		}
 		b, before = appendStep(b, from, x.To, before.To.Watermark), x
 	}

@@ -33,9 +33,9 @@ type pullStream struct {
 	in       *requestQueue
 	out      *schedule
 	credit   int64
-	seeks    bool         // the puller has no cursor, and no bookmark has been looked up yet
-	inParts  bool         // the puller takes standings in parts
-	registry registryMark // of the last registry entry sent, or that the puller has
+	seeks    bool          // the puller has no cursor, and no bookmark has been looked up yet
+	inParts  bool          // the puller takes standings in parts
+	registry registryPlace // of the last registry entry sent, or that the puller has
 
 	heartbeat *heartbeat
 	member    *member

@@ -99,7 +99,7 @@ func (t *toldSummary) shortStanding(s *Summary, now, later time.Time) *peerv1.St
 			whole[s.Points.sources[n]], *at = p, time.Time{}
 		case hasBit(idle, n) && !later.IsZero(),
 			p == was && !now.Before(*at):
-			moves = registry.AppendMark(binary.AppendVarint(wire.AppendNumbers(moves, n-next, 0), p.Watermark-watermark), p.Mark())
+			moves = registry.AppendSourceMark(binary.AppendVarint(wire.AppendNumbers(moves, n-next, 0), p.Watermark-watermark), p.Mark())
 			next, watermark, *at = n+1, p.Watermark, time.Time{}
 		case p != was:
 			moves = binary.AppendVarint(wire.AppendNumbers(moves, int64(n-next), p.Offset-was.Offset), p.Watermark-watermark)

@@ -204,7 +204,7 @@ func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) (before crdt
 		st = *old
 	}
 	if old == nil || st.Point.Mark() != to.Mark() {
-		a.keepMark(g, &st, to.Mark())
+		a.keepSourceMark(g, &st, to.Mark())
 	}
 	if before = st.Point; old == nil || before != to {
 		st.Point, st.Idle = to, false

@@ -37,7 +37,7 @@ type Config struct {
 	// Witnesses are the other regions that are witnesses. The registry records their removal; otherwise the shard ignores
 	// them.
 	Witnesses []crdt.RegionID
-	// Marks and PeerEntries replace KeptMarks and KeptPeerEntries in tests.
+	// Marks and PeerEntries replace KeptSourceMarks and KeptPeerEntries in tests.
 	Marks, PeerEntries uint64
 	// Replaced replaces maxReplaced in tests.
 	Replaced int
@@ -120,7 +120,7 @@ const (
 	sourceRecordBytes = 192
 	// maxRecords is the size of a buffer for them.
 	maxRecords = 16 << 10
-	// markBytes is enough for most entries of a markRow.
+	// markBytes is enough for most entries of a sourceMarkRow.
 	markBytes = 24
 )
 

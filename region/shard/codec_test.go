@@ -72,7 +72,7 @@ func examples(tb testing.TB) []Command {
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritDirty, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
 		&registry.JobApplyTagged{JobApply: registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: job.BuiltinsOf(j)}, Tag: registry.Tag{7}},
 		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Batch{Generation: id, N: 4, To: 70}},
-		verdictExamples()[0], verdictExamples()[1], &PinMarks{id, "b", []MarkNumber{{s, 0}, {t, 70_000}}},
+		verdictExamples()[0], verdictExamples()[1], &PinSourceMarks{id, "b", []SourceMarkNumber{{s, 0}, {t, 70_000}}},
 		&outbox.Repair{Generation: id, Epoch: 2<<16 | 1, Step: outbox.RepairAsk, Asked: 3, Causes: outbox.NewOwner, Count: 4, Full: 5, Partial: 6, UpTo: 7, Shown: 8, Away: true},
 		&Expire{id, []crdt.Slot{{Time: -5, Key: []byte{2}}, {Time: crdt.MaxTime, Key: []byte{1}}}},
 		&Recall{id, []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 3)}}, []Winner{{[]byte{1}, "b", 40_000, 5, -6, -8, nil},

@@ -78,7 +78,7 @@ const (
 	KindOutlet
 	_
 	_
-	KindPinMarks
+	KindPinSourceMarks
 	KindRepair
 	kindEnd // the next free number
 )

@@ -22,16 +22,16 @@ const (
 
 	// keptEras is how many of an origin's latest eras are kept, and the most that one Pin holds.
 	keptEras = 32
-	// maxEraMarks bounds an era, however many sources its origin has. The latest eras then take about 100 MB.
-	maxEraMarks = 1 << 17
+	// maxEraSourceMarks bounds an era, however many sources its origin has. The latest eras then take about 100 MB.
+	maxEraSourceMarks = 1 << 17
 )
 
 // KeptEras returns how many of an origin's latest eras are kept.
-func (c *Config) KeptEras() uint64 { return min(keptEras, c.KeptMarks()) }
+func (c *Config) KeptEras() uint64 { return min(keptEras, c.KeptSourceMarks()) }
 
-// eraMarks returns how many marks fill an era of an origin with that many sources.
-func (c *Config) eraMarks(sources int) uint64 {
-	return min(uint64(sources)*c.KeptMarks()/c.KeptEras(), maxEraMarks)
+// eraSourceMarks returns how many marks fill an era of an origin with that many sources.
+func (c *Config) eraSourceMarks(sources int) uint64 {
+	return min(uint64(sources)*c.KeptSourceMarks()/c.KeptEras(), maxEraSourceMarks)
 }
 
 // Eras returns the eras of an origin.
@@ -51,26 +51,26 @@ func eraKey(id crdt.GenerationID, region crdt.RegionID, era uint64) []byte {
 	return binary.BigEndian.AppendUint64(erasPrefix(id, region), era)
 }
 
-// markRow collects marks. Each follows a 0 and its source, or its partition plus 1 if the source before differs in nothing else.
-type markRow struct {
+// sourceMarkRow collects marks. Each follows a 0 and its source, or its partition plus 1 if the source before differs in nothing else.
+type sourceMarkRow struct {
 	bytes []byte
 	marks uint64
 	last  crdt.Source
 }
 
-func (w *markRow) add(s crdt.Source, m crdt.Mark) {
+func (w *sourceMarkRow) add(s crdt.Source, m crdt.Mark) {
 	w.last.Partition = s.Partition
 	if w.marks > 0 && w.last == s {
 		w.bytes = appendUvarint(w.bytes, uint64(s.Partition)+1)
 	} else {
 		w.bytes, w.last = crdt.AppendSource(append(w.bytes, 0), s), s
 	}
-	w.bytes = registry.AppendMark(w.bytes, m)
+	w.bytes = registry.AppendSourceMark(w.bytes, m)
 	w.marks++
 }
 
-// readMarkRow calls each with the marks of a row.
-func readMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
+// readSourceMarkRow calls each with the marks of a row.
+func readSourceMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
 	var s crdt.Source
 	r := readerOf(row)
 	for len(r.B) > 0 {
@@ -95,27 +95,27 @@ func readMarkRow(row []byte, each func(crdt.Source, crdt.Mark)) error {
 // storeMoved stores the marks that the command has moved an origin's sources to: as a row of the latest era, or by beginning the next.
 func (a *applier) storeMoved(g *Generation, region crdt.RegionID, origin *originState) {
 	moved := origin.moved
-	origin.moved = markRow{}
+	origin.moved = sourceMarkRow{}
 	if moved.marks == 0 {
 		return
 	}
 	origin.inEra += moved.marks
-	if origin.eras.Kept > 0 && origin.inEra < a.cfg.eraMarks(origin.sources.count) {
+	if origin.eras.Kept > 0 && origin.inEra < a.cfg.eraSourceMarks(origin.sources.count) {
 		a.Set(binary.BigEndian.AppendUint64(eraKey(g.ID, region, origin.eras.Kept-1), origin.inEra), moved.bytes)
 		return
 	}
-	var all markRow
+	var all sourceMarkRow
 	for st := range origin.sources.all() {
 		all.add(st.Source, st.Point.Mark())
 	}
 	origin.eras.Kept, origin.inEra = max(origin.eras.Kept, 1), 0
 	a.Set(eraKey(g.ID, region, origin.eras.Kept), all.bytes)
 	if n, over := origin.eras.add(a.cfg.KeptEras()); over {
-		a.dropEras(g, region, markRange{n, n + 1})
+		a.dropEras(g, region, sourceMarkRange{n, n + 1})
 	}
 }
 
-func (a *applier) dropEras(g *Generation, region crdt.RegionID, eras markRange) {
+func (a *applier) dropEras(g *Generation, region crdt.RegionID, eras sourceMarkRange) {
 	a.Clear(eraKey(g.ID, region, eras.From), eraKey(g.ID, region, eras.To))
 	if eras.From == 0 {
 		a.dropSourceMarks(g, region)
@@ -185,7 +185,7 @@ func (s *Snapshot) beginning(id crdt.GenerationID, region crdt.RegionID, era uin
 		err = fmt.Errorf("%w: the saved offsets of the partitions of region %[3]s are missing (metadata record %[2]d). To replace a damaged replica, use `watershed shard rebuild`", registry.ErrState, era, region)
 	}
 	marks := map[crdt.Source]crdt.Mark{}
-	return marks, cmp.Or(err, readMarkRow(row, func(s crdt.Source, m crdt.Mark) { marks[s] = m }))
+	return marks, cmp.Or(err, readSourceMarkRow(row, func(s crdt.Source, m crdt.Mark) { marks[s] = m }))
 }
 
 // EraOf returns the latest kept era of an origin that began at or below all these points, or else the earliest that is kept.
@@ -274,7 +274,7 @@ func (s *Snapshot) nearIn(g *Generation, region crdt.RegionID, era uint64, point
 	}
 	from, to := keyspace.PrefixRange(eraKey(g.ID, region, era))
 	failed := s.view.Scan(from, to, func(_, row []byte) bool {
-		err = readMarkRow(row, func(source crdt.Source, m crdt.Mark) {
+		err = readSourceMarkRow(row, func(source crdt.Source, m crdt.Mark) {
 			switch offset, wanted := searched[source]; {
 			case !wanted:
 			case m.Offset <= offset:

@@ -218,17 +218,17 @@ func TestErasGoWithTheirPointsAndWithTheirGeneration(t *testing.T) {
 }
 
 func FuzzMarkRow(f *testing.F) {
-	var row markRow
+	var row sourceMarkRow
 	row.add(sourceOf("a", 0), crdt.Mark{Offset: 1})
 	row.add(sourceOf("a", 7), crdt.Mark{Offset: 2, Answers: crdt.Hash{1}})
 	f.Add(row.bytes)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var again markRow
+		var again sourceMarkRow
 		var first, second []SourceMark
-		if readMarkRow(b, func(s crdt.Source, m crdt.Mark) { again.add(s, m); first = append(first, SourceMark{s, m}) }) != nil {
+		if readSourceMarkRow(b, func(s crdt.Source, m crdt.Mark) { again.add(s, m); first = append(first, SourceMark{s, m}) }) != nil {
 			return
 		}
-		err := readMarkRow(again.bytes, func(s crdt.Source, m crdt.Mark) { second = append(second, SourceMark{s, m}) })
+		err := readSourceMarkRow(again.bytes, func(s crdt.Source, m crdt.Mark) { second = append(second, SourceMark{s, m}) })
 		if err != nil || !slices.Equal(first, second) {
 			t.Fatalf("%v comes back as %v: %v", first, second, err)
 		}

@@ -107,7 +107,7 @@ var rules = [Kinds]rule{
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
 	KindRepair:           ruleFor(format.Repair, "repair", func(a *applier, c *outbox.Repair) { a.onOutlet("", c) }),
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
-	KindPinMarks:         ruleFor(format.PinnedMarks, "pin_marks", (*applier).pinMarks),
+	KindPinSourceMarks:   ruleFor(format.PinnedMarks, "pin_marks", (*applier).pinSourceMarks),
 	KindPinEras:          ruleFor(format.Eras, "pin_eras", (*applier).pinEras),
 	KindAdoptTime:        ruleFor(format.History, "adopt_time", (*applier).adoptTime),
 	KindExpire:           ruleFor(format.TTL, "expire", (*applier).expire),

@@ -21,14 +21,14 @@ type Ring struct {
 	Pins []Pin  // by region; replaced, never changed
 }
 
-// markRange is the items numbered from From to below To.
-type markRange struct{ From, To uint64 }
+// sourceMarkRange is the items numbered from From to below To.
+type sourceMarkRange struct{ From, To uint64 }
 
 // Pin keeps the items that another region may stand at, however far the ring moves on.
 type Pin struct {
 	Region crdt.RegionID
 	At     uint64 // the number that it was set around
-	markRange
+	sourceMarkRange
 }
 
 func (p Pin) append(b []byte) []byte {
@@ -36,7 +36,7 @@ func (p Pin) append(b []byte) []byte {
 }
 
 func readPins(r *registry.Reader) []Pin {
-	return wire.List(&r.Reader, maxPins, func() Pin { return Pin{r.Region(), r.Uvarint(), markRange{r.Uvarint(), r.Uvarint()}} },
+	return wire.List(&r.Reader, maxPins, func() Pin { return Pin{r.Region(), r.Uvarint(), sourceMarkRange{r.Uvarint(), r.Uvarint()}} },
 		func(a, b Pin) int { return cmp.Compare(a.Region, b.Region) })
 }
 
@@ -46,12 +46,12 @@ func (r Ring) Pin(region crdt.RegionID) (Pin, bool) {
 }
 
 // keptRanges lists the items that are kept, in order and with gaps between the ranges. The last range includes all future items.
-func (r Ring) keptRanges(size uint64) []markRange {
-	all := []markRange{{r.Kept - min(r.Kept, size), math.MaxUint64}}
+func (r Ring) keptRanges(size uint64) []sourceMarkRange {
+	all := []sourceMarkRange{{r.Kept - min(r.Kept, size), math.MaxUint64}}
 	for _, p := range r.Pins {
-		all = append(all, p.markRange)
+		all = append(all, p.sourceMarkRange)
 	}
-	slices.SortFunc(all, func(a, b markRange) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(all, func(a, b sourceMarkRange) int { return cmp.Compare(a.From, b.From) })
 	merged := all[:1]
 	for _, x := range all[1:] {
 		if last := &merged[len(merged)-1]; x.From <= last.To {
@@ -75,13 +75,13 @@ func (r *Ring) add(size uint64) (n uint64, over bool) {
 func (r Ring) pinAround(region crdt.RegionID, n, size uint64) Pin {
 	n = min(n, r.Kept)
 	ranges := r.keptRanges(size)
-	kept := ranges[slices.IndexFunc(ranges, func(x markRange) bool { return n < x.To })]
+	kept := ranges[slices.IndexFunc(ranges, func(x sourceMarkRange) bool { return n < x.To })]
 	n = max(n, kept.From)
-	return Pin{region, n, markRange{max(kept.From, n-min(n, size/2)), min(kept.To, n+size/2)}}
+	return Pin{region, n, sourceMarkRange{max(kept.From, n-min(n, size/2)), min(kept.To, n+size/2)}}
 }
 
 // repin replaces a region's pin by another, or by none, and returns the items that nothing keeps any more.
-func (r *Ring) repin(region crdt.RegionID, size uint64, with ...Pin) (freed []markRange, changed bool) {
+func (r *Ring) repin(region crdt.RegionID, size uint64, with ...Pin) (freed []sourceMarkRange, changed bool) {
 	was, _ := r.Pin(region)
 	pins := append(lists.Filter(r.Pins, func(p Pin) bool { return p.Region != region }), with...)
 	slices.SortFunc(pins, func(a, b Pin) int { return cmp.Compare(a.Region, b.Region) })
@@ -92,7 +92,7 @@ func (r *Ring) repin(region crdt.RegionID, size uint64, with ...Pin) (freed []ma
 	from := was.From
 	for _, x := range r.keptRanges(size) {
 		if to := min(x.From, was.To); from < to {
-			freed = append(freed, markRange{from, to})
+			freed = append(freed, sourceMarkRange{from, to})
 		}
 		from = max(from, x.To)
 	}

@@ -17,21 +17,21 @@ import (
 // Before format.Eras each source has a Ring of its own, and each mark a row.
 
 const (
-	// KeptMarks is how many of a source's latest marks are kept, and the most that one Pin holds.
-	KeptMarks = 1 << 16
+	// KeptSourceMarks is how many of a source's latest marks are kept, and the most that one Pin holds.
+	KeptSourceMarks = 1 << 16
 )
 
-// KeptMarks returns how many of a source's latest marks are kept.
-func (c *Config) KeptMarks() uint64 { return cmp.Or(c.Marks, KeptMarks) }
+// KeptSourceMarks returns how many of a source's latest marks are kept.
+func (c *Config) KeptSourceMarks() uint64 { return cmp.Or(c.Marks, KeptSourceMarks) }
 
-// keepMark notes a source's next mark. Before format.Eras it writes it, and deletes the one that the source's ring lets go.
-func (a *applier) keepMark(g *Generation, st *SourceState, m crdt.Mark) {
+// keepSourceMark notes a source's next mark. Before format.Eras it writes it, and deletes the one that the source's ring lets go.
+func (a *applier) keepSourceMark(g *Generation, st *SourceState, m crdt.Mark) {
 	if a.st.Format >= format.Eras {
 		a.origin(g, st.Source.Region).moved.add(st.Source, m)
 		return
 	}
-	a.Set(keptKey(g.ID, st.Source, st.Kept), registry.AppendMark(nil, m))
-	if n, over := st.add(a.cfg.KeptMarks()); over {
+	a.Set(keptKey(g.ID, st.Source, st.Kept), registry.AppendSourceMark(nil, m))
+	if n, over := st.add(a.cfg.KeptSourceMarks()); over {
 		a.Set(keptKey(g.ID, st.Source, n), nil)
 	}
 }
@@ -52,32 +52,32 @@ func (a *applier) dropSourceMarks(g *Generation, region crdt.RegionID) {
 	}
 }
 
-// PinMarks moves the pins that a region has on sources. Without sources, it removes all of the region's pins.
-type PinMarks struct {
+// PinSourceMarks moves the pins that a region has on sources. Without sources, it removes all of the region's pins.
+type PinSourceMarks struct {
 	Generation crdt.GenerationID
 	Region     crdt.RegionID
-	Sources    []MarkNumber // in source order
+	Sources    []SourceMarkNumber // in source order
 }
 
-// MarkNumber names a mark of a source.
-type MarkNumber struct {
+// SourceMarkNumber names a mark of a source.
+type SourceMarkNumber struct {
 	Source crdt.Source
 	Number uint64
 }
 
-func (c *PinMarks) AppendBody(b []byte) []byte {
-	return wire.AppendList(wire.AppendBytes(append(b, c.Generation[:]...), c.Region), c.Sources, func(x MarkNumber, b []byte) []byte {
+func (c *PinSourceMarks) AppendBody(b []byte) []byte {
+	return wire.AppendList(wire.AppendBytes(append(b, c.Generation[:]...), c.Region), c.Sources, func(x SourceMarkNumber, b []byte) []byte {
 		return appendUvarint(crdt.AppendSource(b, x.Source), x.Number)
 	})
 }
 
-func (c *PinMarks) ReadBody(r *registry.Reader) {
+func (c *PinSourceMarks) ReadBody(r *registry.Reader) {
 	c.Generation, c.Region = r.Take16(), r.Region()
-	c.Sources = wire.List(&r.Reader, registry.MaxSources, func() MarkNumber { return MarkNumber{r.Source(), r.Uvarint()} },
-		func(a, b MarkNumber) int { return crdt.CompareSources(a.Source, b.Source) })
+	c.Sources = wire.List(&r.Reader, registry.MaxSources, func() SourceMarkNumber { return SourceMarkNumber{r.Source(), r.Uvarint()} },
+		func(a, b SourceMarkNumber) int { return crdt.CompareSources(a.Source, b.Source) })
 }
 
-func (a *applier) pinMarks(c *PinMarks) {
+func (a *applier) pinSourceMarks(c *PinSourceMarks) {
 	old := a.st.generations[c.Generation]
 	if old == nil {
 		a.unknown()
@@ -86,7 +86,7 @@ func (a *applier) pinMarks(c *PinMarks) {
 	a.end(Duplicate, "")
 	for _, x := range c.Sources {
 		if st, ok := old.SourceState(x.Source); ok {
-			a.repin(old.ID, st, c.Region, st.pinAround(c.Region, x.Number, a.cfg.KeptMarks()))
+			a.repin(old.ID, st, c.Region, st.pinAround(c.Region, x.Number, a.cfg.KeptSourceMarks()))
 		}
 	}
 	if len(c.Sources) > 0 {
@@ -101,7 +101,7 @@ func (a *applier) pinMarks(c *PinMarks) {
 
 // repin replaces a region's pin on a source by another, or by none, and deletes the marks that nothing keeps any more.
 func (a *applier) repin(id crdt.GenerationID, st SourceState, region crdt.RegionID, with ...Pin) {
-	freed, changed := st.repin(region, a.cfg.KeptMarks(), with...)
+	freed, changed := st.repin(region, a.cfg.KeptSourceMarks(), with...)
 	if !changed {
 		return
 	}
@@ -123,7 +123,7 @@ func (s *Snapshot) NearSourceMarks(g *Generation, source crdt.Source, offset int
 		err = cmp.Or(err, e)
 		return &m
 	}
-	for _, x := range st.keptRanges(s.cfg.KeptMarks()) {
+	for _, x := range st.keptRanges(s.cfg.KeptSourceMarks()) {
 		end := min(x.To, st.Kept)
 		above := x.From + uint64(sort.Search(int(end-x.From), func(i int) bool { return at(x.From+uint64(i)).Offset > offset }))
 		number = above

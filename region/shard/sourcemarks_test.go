@@ -48,7 +48,7 @@ func (x *marksModel) advance() {
 
 // pin keeps the unbroken marks around n, or around the next one that is held.
 func (x *marksModel) pin(region crdt.RegionID, n uint64) {
-	x.apply(&PinMarks{x.id, region, []MarkNumber{{x.source, n}}})
+	x.apply(&PinSourceMarks{x.id, region, []SourceMarkNumber{{x.source, n}}})
 	for !x.held[n] {
 		n++
 	}
@@ -121,7 +121,7 @@ func TestOnlyTheLatestAndThePinnedMarksAreKept(t *testing.T) {
 			}
 			region := rapid.SampledFrom([]crdt.RegionID{"b", "c"}).Draw(rt, "region")
 			if rapid.IntRange(0, 4).Draw(rt, "release") == 4 {
-				x.apply(&PinMarks{Generation: x.id, Region: region})
+				x.apply(&PinSourceMarks{Generation: x.id, Region: region})
 				delete(x.pins, region)
 			} else {
 				x.pin(region, rapid.Uint64Range(0, x.last).Draw(rt, "number"))

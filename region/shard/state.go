@@ -85,8 +85,8 @@ type originState struct {
 	staged   *staged
 	sources  sourceList
 	eras     Ring
-	inEra    uint64  // how many marks the latest era has after its first row
-	moved    markRow // by the running command
+	inEra    uint64        // how many marks the latest era has after its first row
+	moved    sourceMarkRow // by the running command
 
 	beganEmpty bool             // see beginsEmpty and endsCopy
 	copiedAt   registry.Offsets // see CopiedAt

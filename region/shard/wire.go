@@ -15,7 +15,7 @@ func appendVarint(b []byte, i int64) []byte { return binary.AppendVarint(b, i) }
 
 func appendSourceMarks(b []byte, list []SourceMark) []byte {
 	return wire.AppendList(b, list, func(sm SourceMark, b []byte) []byte {
-		return registry.AppendMark(crdt.AppendSource(b, sm.Source), sm.Mark)
+		return registry.AppendSourceMark(crdt.AppendSource(b, sm.Source), sm.Mark)
 	})
 }
 

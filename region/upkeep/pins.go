@@ -58,7 +58,7 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 		if snap.Format >= format.Eras {
 			list = append(list, r.pinEras(g, peersOf(g, peers))...)
 		} else {
-			list = append(list, r.pinMarks(g, peers)...)
+			list = append(list, r.pinSourceMarks(g, peers)...)
 		}
 	}
 	if r.err != nil {
@@ -119,14 +119,14 @@ func offsetSum(points peer.Points, origin crdt.RegionID) (sum uint64) {
 	return sum
 }
 
-// pinMarks is pinEras for the formats before format.Eras.
-func (r *pinRound) pinMarks(g *shard.Generation, peers []peer.View) (list []shard.Command) {
+// pinSourceMarks is pinEras for the formats before format.Eras.
+func (r *pinRound) pinSourceMarks(g *shard.Generation, peers []peer.View) (list []shard.Command) {
 	var sources []*shard.SourceState
 	for _, origin := range g.Origins() {
 		sources = slices.AppendSeq(sources, g.Sources(origin))
 	}
 	for i := range peers {
-		if c := r.moveMarks(g, sources, &peers[i]); len(c.Sources) > 0 {
+		if c := r.moveSourceMarks(g, sources, &peers[i]); len(c.Sources) > 0 {
 			list = append(list, c)
 		}
 	}
@@ -134,12 +134,14 @@ func (r *pinRound) pinMarks(g *shard.Generation, peers []peer.View) (list []shar
 	for _, st := range sources {
 		gone = r.appendGone(gone, st.Ring)
 	}
-	return append(list, lists.Map(gone, func(region crdt.RegionID) shard.Command { return &shard.PinMarks{Generation: g.ID, Region: region} })...)
+	return append(list, lists.Map(gone, func(region crdt.RegionID) shard.Command {
+		return &shard.PinSourceMarks{Generation: g.ID, Region: region}
+	})...)
 }
 
-// moveMarks returns the command that moves those of a region's pins on sources that trail it.
-func (r *pinRound) moveMarks(g *shard.Generation, sources []*shard.SourceState, to *peer.View) *shard.PinMarks {
-	c := &shard.PinMarks{Generation: g.ID, Region: to.Region}
+// moveSourceMarks returns the command that moves those of a region's pins on sources that trail it.
+func (r *pinRound) moveSourceMarks(g *shard.Generation, sources []*shard.SourceState, to *peer.View) *shard.PinSourceMarks {
+	c := &shard.PinSourceMarks{Generation: g.ID, Region: to.Region}
 	var reported peer.Points
 	if told := to.Told[g.ID]; told != nil {
 		reported = told.Points
@@ -150,15 +152,15 @@ func (r *pinRound) moveMarks(g *shard.Generation, sources []*shard.SourceState, 
 		if known {
 			report = new(uint64(point.Offset))
 		}
-		number, move := r.target(pinOf{g.ID, st.Source, to.Region}, st.Ring, r.replica.Config().KeptMarks(), report, func() (uint64, error) {
+		number, move := r.target(pinOf{g.ID, st.Source, to.Region}, st.Ring, r.replica.Config().KeptSourceMarks(), report, func() (uint64, error) {
 			_, number, err := r.snap.NearSourceMarks(g, st.Source, point.Offset)
 			return number, err
 		})
 		if move {
-			c.Sources = append(c.Sources, shard.MarkNumber{Source: st.Source, Number: number})
+			c.Sources = append(c.Sources, shard.SourceMarkNumber{Source: st.Source, Number: number})
 		}
 	}
-	slices.SortFunc(c.Sources, func(a, b shard.MarkNumber) int { return crdt.CompareSources(a.Source, b.Source) })
+	slices.SortFunc(c.Sources, func(a, b shard.SourceMarkNumber) int { return crdt.CompareSources(a.Source, b.Source) })
 	return c
 }
 

@@ -91,7 +91,7 @@ func compareOrder(a, b crdt.GenerationID) int {
 }
 
 // An entry says which format its pins need, so that a build without these versions refuses it and does not run the job with another
-// meaning. Up to format 5 that is a mark in the byte of its op. Entries with later pins or a later op have formatFollows there, which
+// meaning. Up to format 5 those are bits in the byte of its op. Entries with later pins or a later op have formatFollows there, which
 // no older build takes for an op, and then the format and the op in fields of their own. So there is room for 255 ops.
 const (
 	pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10
@@ -99,15 +99,15 @@ const (
 	formatFollows                    = pinsNewer | pinsThird | pinsFourth
 )
 
-// formatMarks has the marks of the formats from 1.
-var formatMarks = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
+// formatBits has those bits of the formats from 1.
+var formatBits = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
 
 // format returns the format that the entry's encoding names. Up to format 5 it says nothing of the op.
 func (e Entry) format() uint32 {
 	if e.Lineage != nil {
 		return max(e.Lineage.Format(), FormatOf(e.Pinned))
 	}
-	if f := ops[e.Op].format; f > uint32(len(formatMarks)) {
+	if f := ops[e.Op].format; f > uint32(len(formatBits)) {
 		return max(f, FormatOf(e.Pinned))
 	}
 	return FormatOf(e.Pinned)
@@ -120,20 +120,20 @@ func (e Entry) appendKind(b []byte) []byte {
 		tag = tagged
 	}
 	format := e.format()
-	if format > uint32(len(formatMarks)) {
+	if format > uint32(len(formatBits)) {
 		return append(binary.AppendUvarint(append(b, formatFollows|tag), uint64(format)), byte(e.Op))
 	}
-	return append(b, byte(e.Op)|formatMarks[format-1]|tag)
+	return append(b, byte(e.Op)|formatBits[format-1]|tag)
 }
 
 // kind reads what appendKind wrote.
 func (r *Reader) kind() (op EntryOp, format uint32, hasTag bool) {
 	first := r.Byte()
 	op, hasTag = EntryOp(first&^(formatFollows|tagged)), first&tagged != 0
-	format = uint32(1 + slices.Index(formatMarks, first&formatFollows))
+	format = uint32(1 + slices.Index(formatBits, first&formatFollows))
 	if first&^tagged == formatFollows {
 		format, op = r.Uint32(), EntryOp(r.Byte())
-		if format <= uint32(len(formatMarks)) {
+		if format <= uint32(len(formatBits)) {
 			format = 0 // it has one encoding only
 		}
 	}

@@ -100,8 +100,8 @@ func (r *Reader) Point() crdt.Point {
 // hasAnswers is added to the offset of a mark with Answers, which builds that know no functions refuse.
 const hasAnswers = 1 << 63
 
-// AppendMark appends a mark: offset, chain, and answers if there are any.
-func AppendMark(b []byte, m crdt.Mark) []byte {
+// AppendSourceMark appends a mark: offset, chain, and answers if there are any.
+func AppendSourceMark(b []byte, m crdt.Mark) []byte {
 	if m.Answers == (crdt.Hash{}) {
 		return append(binary.AppendUvarint(b, uint64(m.Offset)), m.Chain[:]...)
 	}
@@ -109,7 +109,7 @@ func AppendMark(b []byte, m crdt.Mark) []byte {
 	return append(b, m.Answers[:]...)
 }
 
-// Mark decodes what AppendMark wrote.
+// Mark decodes what AppendSourceMark wrote.
 func (r *Reader) Mark() crdt.Mark {
 	offset := r.Uvarint()
 	m := crdt.Mark{Offset: int64(offset &^ hasAnswers), Chain: r.Take16()}
