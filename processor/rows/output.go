@@ -78,6 +78,9 @@ func (out *Output) Select() bool {
 // HandOn completes the row, whose key ends with its name, and emits it with a Time.
 func (out *Output) HandOn(time int64) {
 	row, in := &out.Row, out.in
+	if in.Err != nil { // a read for the row's Due may have failed since Select
+		return
+	}
 	row.KeyValues[len(row.KeyValues)-1] = record.Text(out.texts.keep(row.Key[len(in.Key)+1:]))
 	row.Key, row.Start, row.End, row.Time = record.Close(row.Key), in.Start, in.End, time
 	in.Err = out.Emit(row)
