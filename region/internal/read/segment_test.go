@@ -149,10 +149,14 @@ func TestTheLeastEndThatARegionHasToldCounts(t *testing.T) {
 
 func TestAnAddedRegionWaitsForTheWindowsOfARetiredGenerationOnlyIfRegionsShareThem(t *testing.T) {
 	for scope, want := range map[string]codes.Code{"global": codes.Unavailable, "region": codes.OK} {
-		l := newLeader(t, parseRides(t, "window: {tumbling: 1m}, scope: "+scope, "key: [k], aggregates: {n: count()}"))
-		retired := registry.Lineage{Job: "rides", Generations: []registry.Generation{{ID: l.id, Number: 1, Name: "rides", Retired: true}}}
-		x := segment{generation: l.id, after: crdt.MinTime, upTo: 60_000}
-		if err := x.checkRetired(l.State(), view{lineage: retired}); status.Code(err) != want {
+		j := parseRides(t, "window: {tumbling: 1m}, scope: "+scope, "key: [k], aggregates: {n: count()}")
+		id := registry.GenerationOf(1<<16|1, 1)
+		m := newMachine(t, 1)
+		mustApply(t, m, &shard.Raise{Format: shard.Format})
+		mustApply(t, m, &shard.AddGeneration{ID: id, Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()})
+		retired := registry.Lineage{Job: j.Name, Generations: []registry.Generation{{ID: id, Number: 1, Name: j.Name, Retired: true}}}
+		x := segment{generation: id, after: crdt.MinTime, upTo: 60_000}
+		if err := x.checkRetired(m.State(), view{lineage: retired}); status.Code(err) != want {
 			t.Errorf("scope %s: %v", scope, err)
 		}
 	}

@@ -19,27 +19,39 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
+// newMachine returns the first of some shards of region a.
+func newMachine(t *testing.T, shards int) *shard.Machine {
+	t.Helper()
+	fatal := func(err error) { t.Errorf("fatal: %v", err) }
+	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Fatal: fatal})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: shards, Owner: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { m.Close() })
+	return m
+}
+
+func mustApply(t *testing.T, m *shard.Machine, c shard.Command) {
+	t.Helper()
+	if res, _ := m.Apply(m.State().Index+1, shard.Encode(c)).(shard.Result); res.Code != shard.Applied {
+		t.Fatalf("%T: %+v", c, res)
+	}
+}
+
 func TestAStageIsRefusedUntilEveryShardHasFedIt(t *testing.T) {
 	j, err := job.Parse("a.yaml", []byte(`{name: a, sources: [{stage: b, aggregates: {m: max(n)}}],
 		stages: {b: {sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: count()}}], window: {tumbling: 1m}}}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	fatal := func(err error) { t.Errorf("fatal: %v", err) }
-	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), Fatal: fatal})
-	if err != nil {
-		t.Fatal(err)
-	}
-	m, err := shard.Open(shard.Options{Store: store, Fatal: fatal, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 2, Owner: true}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer m.Close()
+	m := newMachine(t, 2)
 	id := registry.GenerationOf(1<<16|1, 1)
 	apply := func(c shard.Command) error {
-		if res, _ := m.Apply(m.State().Index+1, shard.Encode(c)).(shard.Result); res.Code != shard.Applied {
-			t.Fatalf("%T: %+v", c, res)
-		}
+		mustApply(t, m, c)
 		return checkFed(m.State().Generation(id).Result())
 	}
 	_ = apply(&shard.Raise{Format: format.Stages})
