@@ -83,6 +83,14 @@ func (h Inheritance) Converts(input int) bool {
 	return input < len(h.Inputs) && h.Inputs[input].Converted
 }
 
+// Stranded reports whether a generation can never read on from an offset: the records before its cutover need the plan of an original
+// that was deleted. Only a region that has returned to older state is there.
+func (l Lineage) Stranded(id crdt.GenerationID, source crdt.Source, offset int64) bool {
+	g, _ := l.Generation(id)
+	_, hasOriginal := l.Generation(g.CopyOf)
+	return !hasOriginal && offset < l.InheritanceOf(id).CutoverOf(source)
+}
+
 // CutoverOf returns the offset from which the generation evaluates the records of a source itself.
 func (h Inheritance) CutoverOf(source crdt.Source) int64 {
 	if !h.Converts(int(source.Input)) {

@@ -46,3 +46,18 @@ func FuzzAncestors(f *testing.F) {
 		}
 	})
 }
+
+func TestAPointIsStrandedOnlyBeforeTheCutoverOfADeletedOriginal(t *testing.T) {
+	source := crdt.Source{Region: "a", Topic: "t"}
+	original, changed := Generation{ID: GenerationOf(1, 1)}, Generation{ID: GenerationOf(1, 2), CopyOf: GenerationOf(1, 1)}
+	l := Lineage{Generations: []Generation{original, changed}, Inheritances: []Inheritance{{
+		Generation: changed.ID, Inputs: []InheritedInput{{Converted: true}}, Cutover: Offsets{{Log: LogOf(source), Offset: 9}},
+	}}}
+	if l.Stranded(changed.ID, source, 8) {
+		t.Error("the original's plan can still read record 8")
+	}
+	l.Generations = l.Generations[1:]
+	if before, at := l.Stranded(changed.ID, source, 8), l.Stranded(changed.ID, source, 9); !before || at {
+		t.Errorf("without the original, stranded before the cutover: %v, at it: %v", before, at)
+	}
+}
