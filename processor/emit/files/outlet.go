@@ -292,7 +292,7 @@ func (o *outlet) uploads(last bool, encoded *budget.Account) (list []upload) {
 			return body, err
 		})})
 		if flat, ok := file.content.(*flatFile); ok {
-			list = append(list, upload{o.name(receiptFolder(flat.receipt.lastEnd), ""), flat.receipt.encode})
+			list = append(list, upload{o.name(receiptFolder(flat.receipt.lastEnd), ""), sync.OnceValues(flat.receipt.encode)})
 		}
 	}
 	if aside := o.aside; len(aside) > 0 {
