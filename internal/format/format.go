@@ -79,6 +79,7 @@ const (
 	MoreTypes   = 18 // jobs read UUIDs and times of day, and write Avro's enums
 	EventCopies = 18 // a source of events may read the copy of a compacted topic
 	SharedFeeds = 18 // the Feeds that share a command may have slots
+	UpsertOrder = 19 // of two upserts with revisions and one time, the later one in the partition counts
 	Catalog     = 19 // the registry's entries travel in the owned log, forks are merged, and only a purge drops state
 )
 

@@ -89,7 +89,7 @@ func (m *Match) compareTables() string {
 		return "it has moved to the other side of its join"
 	}
 	m.differs = m.old.FollowsSweeps && len(m.old.stage.Inputs) > 1 // see Conversion.convert
-	m.differs = m.differs || m.old.RanksRevisions != m.new.RanksRevisions
+	m.differs = m.differs || m.old.RanksRevisions != m.new.RanksRevisions || m.old.OrdersRevisions != m.new.OrdersRevisions
 	return ""
 }
 

@@ -61,6 +61,7 @@ var corrections = []correction{
 	{builtinRow{plan.PeakRecordsPin, 1, format.LeanJoins}, "", filtersByPeak(plan.PeakRecordsPin)},
 	{builtinRow{plan.PatchesPin, 1, format.Evolution}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, plan.MayPatch) }},
 	{builtinRow{plan.UpsertRevisionsPin, 1, format.SinkWriters}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, j.mergesUpserts) }},
+	{builtinRow{plan.UpsertRevisionsPin, 2, format.UpsertOrder}, "", func(j *Job) bool { return slices.ContainsFunc(j.Inputs, j.mergesUpserts) }},
 	{builtinRow{plan.LargeRowsPin, 1, format.LargeRows}, "", func(j *Job) bool { return j.Pipe == nil || !j.Needs().Verbatim }},
 	{sqlCorrected, "a computed number loses its type, and a sum beyond 64 bits its digits", computesNumbers},
 	{sqlCorrected, "a quotient loses places", cutsQuotient},

@@ -16,6 +16,7 @@ func (j *Job) settleJobRows() {
 		in := &j.Inputs[i]
 		in.UniqueRows = unique
 		in.RanksRevisions = j.versions.has(plan.UpsertRevisionsPin) && j.mergesUpserts(*in)
+		in.OrdersRevisions = in.RanksRevisions && j.versions.of(plan.UpsertRevisionsPin) > 1
 		in.FollowsRebuilds = j.versions.has(rebuildsPin) && j.isOneRegionsRows(*in)
 	}
 }

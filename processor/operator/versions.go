@@ -140,7 +140,11 @@ func (o *Operator) versionCell() []byte {
 		o.version.Tag(&c)
 	}
 	if t := o.table; o.input.RanksRevisions && o.version.Revision != (rows.Revision{}) {
-		t.source = o.version.Revision.AppendSource(t.source[:0], o.source.Region)
+		if o.input.OrdersRevisions {
+			t.source = o.version.Revision.AppendOrderedSource(t.source[:0], o.source.Region, o.version.Minor)
+		} else {
+			t.source = o.version.Revision.AppendSource(t.source[:0], o.source.Region)
+		}
 		c.Source = t.source
 	}
 	if !deletes || (o.version.Filtered && o.rank != evaluator.OldKeyRank) {

@@ -100,12 +100,13 @@ type Input struct {
 	CountsItems bool // the array's elements count although no expression reads them
 	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
 
-	FollowsNotes   bool // records are read as their notes say; see NotesMatter
-	RanksRevisions bool // of another job's upserts in several regions, the one that reflects the most records counts
-	FollowsSweeps  bool // another job's sweeps void its rows
-	RegionalRows   bool // that job is regional, so equal windows and keys in two regions are two rows
-	PlainRows      bool // another job's rows may be as `run` prints them, and a member of their key is found by its name alone
-	Typed          bool // columns are declared for a format other than CSV, or one is a decimal
+	FollowsNotes    bool // records are read as their notes say; see NotesMatter
+	RanksRevisions  bool // of another job's upserts in several regions, the one that reflects the most records counts
+	OrdersRevisions bool // within a partition, offsets decide between those of one time, and their revisions don't
+	FollowsSweeps   bool // another job's sweeps void its rows
+	RegionalRows    bool // that job is regional, so equal windows and keys in two regions are two rows
+	PlainRows       bool // another job's rows may be as `run` prints them, and a member of their key is found by its name alone
+	Typed           bool // columns are declared for a format other than CSV, or one is a decimal
 	// KeepsDecimals says that what a schema calls a decimal is read as one, and not as the nearest float.
 	KeepsDecimals bool
 	KeepsMicros   bool // a field that is OwnTime has microseconds too

@@ -16,7 +16,8 @@ type Revision struct {
 	Records uint64
 }
 
-const seriesSize = 8
+// What stands for the topic is a series and a number of records, and may begin with an order. That is longer than any number.
+const seriesSize, orderSize = 8, 9
 
 // AppendSource appends the Source of the version's cell. The revision stands for the topic, so a slot keeps that of its last version.
 func (r Revision) AppendSource(b []byte, region crdt.RegionID) []byte {
@@ -25,15 +26,27 @@ func (r Revision) AppendSource(b []byte, region crdt.RegionID) []byte {
 	return crdt.AppendSource(b, crdt.Source{Region: region, Topic: string(topic)})
 }
 
+// AppendOrderedSource is AppendSource for a version at an offset. Cells of one time are ordered by their topics before their offsets,
+// so this topic begins with the offset, inverted as in VersionCell. A zero before that puts it ahead of versions without a Revision.
+func (r Revision) AppendOrderedSource(b []byte, region crdt.RegionID, offset int64) []byte {
+	var space [orderSize + seriesSize + binary.MaxVarintLen64]byte
+	topic := binary.BigEndian.AppendUint64(space[:1], ^uint64(offset))
+	topic = binary.AppendUvarint(binary.BigEndian.AppendUint64(topic, r.Series), r.Records)
+	return crdt.AppendSource(b, crdt.Source{Region: region, Topic: string(topic)})
+}
+
 // HasRevision reports whether a version has a Revision.
 func HasRevision(c *record.Cell) bool { return len(c.Source) > len(anySource) }
 
-// revisionOf is the reverse of Revision.AppendSource.
+// revisionOf is the reverse of Revision.AppendSource and Revision.AppendOrderedSource.
 func revisionOf(c *record.Cell) (_ Revision, region []byte) {
 	r := wire.Reader{B: c.Source}
 	r.Uvarint() // the input
 	region = r.Take(r.Size())
 	topic := r.Take(r.Size())
+	if len(topic) > orderSize+seriesSize {
+		topic = topic[orderSize:]
+	}
 	if len(topic) <= seriesSize {
 		return Revision{}, nil
 	}

@@ -42,6 +42,9 @@ func TestTheUpsertThatReflectsTheMostRecordsCounts(t *testing.T) {
 			c.Since = int64(i)
 			if r := revisionIn(headers); r != (rows.Revision{}) {
 				c.Source = r.AppendSource(nil, crdt.RegionID(words[0]))
+				if i%2 == 0 { // a copy of an older job has both
+					c.Source = r.AppendOrderedSource(nil, crdt.RegionID(words[0]), 0)
+				}
 			}
 			if err := row.Merge(uint16(2*i), c.AppendTo(nil, record.Schema(true))); err != nil {
 				t.Fatal(err)

@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/schema"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/internal/enginetest"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/rowheader"
 	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/processor/rows/join"
 )
@@ -106,4 +108,17 @@ func TestWhatDebeziumWritesInPlaceOfValuesIsNamed(t *testing.T) {
 	v.Check(err)
 	v.Read("a", change("u", 1, "null", `{"id":1,"n":`+placeholder+`}`), change("c", 1, "null", `"{\"id\":2}"`))
 	v.Want("1="+placeholder, "counted n is Debezium's placeholder", "invalid after is a text, as Debezium writes it for MongoDB")
+}
+
+func TestOfUpsertsWithRevisionsTheLastInThePartitionCountsAfterItsClockSteppedBack(t *testing.T) {
+	var records []log.Record
+	for i, timestamp := range []int64{600_000, 1000, 2000, 3000} {
+		r := enginetest.LoggedAt(timestamp, 1, fmt.Sprintf(`{"id":1,"n":%d}`, i))
+		if i > 0 { // the writer has learned of its reader
+			r.Headers = []crdt.Header{{Key: rowheader.Series, Value: []byte("a")}, {Key: rowheader.Revision, Value: fmt.Append(nil, i)}}
+		}
+		records = append(records, r)
+	}
+	v := &enginetest.Versions{T: t, Job: enginetest.TableOf(t, "format: json, envelope: upsert, key: [id], time: $timestamp")}
+	v.Read("a", records...).Want("1=3")
 }
