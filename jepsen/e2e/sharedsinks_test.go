@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -175,10 +176,11 @@ func TestACorrectionAndItsUndoReachEveryKindOfSink(t *testing.T) {
 	s.produce("sales", "later")
 	var broken []string
 	s.tr.consume("local", settleWithin, "the invalid records", func(r *kgo.Record) (bool, string) {
-		broken = append(broken, string(r.Value)+" "+strings.TrimLeft(header(r, "generation"), "0"))
+		broken = append(broken, string(r.Value)+" "+header(r, "generation"))
 		return len(broken) >= 3, fmt.Sprint(broken)
 	}, "broken")
-	if broken[0] != "early " || !strings.HasPrefix(broken[1], "later 1") || !strings.HasPrefix(broken[2], "later 1") || broken[1] == broken[2] {
+	later := regexp.MustCompile(`^later [0-9a-f]{32}$`)
+	if broken[0] != "early " || !later.MatchString(broken[1]) || !later.MatchString(broken[2]) || broken[1] == broken[2] {
 		t.Errorf("the side output has %q, want the early record once, and the later one from each generation", broken)
 	}
 
