@@ -73,13 +73,26 @@ func (n *Node) awaitRecentCatalog(ctx context.Context, r *replica.Replica) bool 
 	if clock.Await(ctx, n.compared.ended) != nil {
 		return false
 	}
-	waiting, cancel := context.WithDeadline(ctx, n.compared.at.Add(toldWithin))
+	n.awaitTold(ctx, r, n.compared.at.Add(toldWithin))
+	return ctx.Err() == nil
+}
+
+// compareCatalogAgain implements emission.Config.AwaitCatalog. The other regions may have been silent at the start.
+func (n *Node) compareCatalogAgain(ctx context.Context, r *replica.Replica) {
+	waiting, cancel := context.WithTimeout(ctx, recentWithin)
 	defer cancel()
-	for range clock.Rounds(waiting, 10*time.Millisecond) {
+	n.server.Workflows.AwaitRecentCatalog(waiting)
+	n.awaitTold(ctx, r, time.Now().Add(toldWithin))
+}
+
+// awaitTold waits until a shard follows this node's catalog, but not beyond a time.
+func (n *Node) awaitTold(ctx context.Context, r *replica.Replica, until time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	for range clock.Rounds(ctx, 10*time.Millisecond) {
 		reg := n.env.Router.State(0).Registry()
 		if coordinator.Settled(reg, []*shard.State{r.State()}) == reg.Position() {
-			break
+			return
 		}
 	}
-	return ctx.Err() == nil
 }

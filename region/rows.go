@@ -39,7 +39,8 @@ func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission
 		AllJobs:  func() *shard.State { return n.env.Router.State(0) },
 		AskOwner: n.server.AskOwner, Beginning: n.beginning, Budget: &n.beats, Transactions: n.transactions,
 		BatchMemory: n.batchMemory, CalendarMemory: n.caches,
-		AwaitRegion: n.server.AwaitRegion, SinkMemory: n.bufferMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
+		AwaitCatalog: func(ctx context.Context) { n.compareCatalogAgain(ctx, r) },
+		AwaitRegion:  n.server.AwaitRegion, SinkMemory: n.bufferMemory, Logger: n.o.Logger, Metrics: n.emissionMetrics, Meter: n.env.Meter})
 }
 
 // beginning implements emission.Config.Beginning. It covers the ids of the topics, since one that was made anew begins at 0 again.

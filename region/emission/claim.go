@@ -21,6 +21,11 @@ const lostBatches = "the sink has lost rows that it had committed, and they are 
 // claim makes this leader the outlet's only writer, and recovers from the sink's cursor. Leadership is confirmed after the fencing: a
 // deposed leader can fence its successor too, but then fails that check, and writes nothing.
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.OutletView) error {
+	if r.foundNewer && r.e.c.AwaitCatalog != nil {
+		r.e.c.AwaitCatalog(ctx)
+		r.foundNewer = false
+		return errRenewed // the generation may have been replaced
+	}
 	left, err := r.fencePredecessors(ctx, st, g)
 	if err == nil {
 		err = r.fence(ctx, g, r.epoch(st, g))
@@ -116,6 +121,7 @@ func (r *runner) continueFrom(c cursor) {
 // or one that nobody can own any more. If the region left it there as another member of the owned log, its state is an old copy,
 // and it must hear from the other regions first.
 func (r *runner) raise(ctx context.Context, st *shard.State, g *shard.OutletView, found election.Epoch, by election.MemberID) error {
+	r.foundNewer = true
 	found -= min(found, st.EpochLift(g.Generation))
 	newer := fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, found, st.Epoch())
 	own := st.Ownership()

@@ -67,6 +67,9 @@ type runner struct {
 	trouble
 	ended bool              // the region does not emit the job, and nothing of it is on its way
 	seen  *shard.Generation // as it was when a change last woke the runner
+	// foundNewer says that the last claim met a newer epoch. That may be of a rescale which this region's catalog has forgotten, and a
+	// raised epoch would then lock out the successor.
+	foundNewer bool
 }
 
 // memory is what a runner's decisions need of its earlier steps. The zero value is that of a new leader.
