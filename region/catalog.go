@@ -40,22 +40,24 @@ const (
 	toldWithin = 10 * time.Second
 )
 
-// comparison says when compareCatalog has ended.
+// comparison says when the node's first compareCatalog has ended.
 type comparison struct {
 	ended chan struct{}
 	at    time.Time // set before ended is closed
 }
 
-// compareCatalog runs once, at the node's start. That can't be told from a restore or from old disks, after which the catalog may lack
+// compareCatalogAtStart lets sinks begin. A start can't be told from a restore or from old disks, after which the catalog may lack
 // switches that the sinks have seen. A replaced version would then append rows beyond its cutover, which nothing takes back.
-func (n *Node) compareCatalog(ctx context.Context) {
-	defer func() {
-		n.compared.at = time.Now()
-		close(n.compared.ended)
-	}()
-	if n.o.Config.Witness() {
-		return
+func (n *Node) compareCatalogAtStart(ctx context.Context) {
+	if !n.o.Config.Witness() {
+		n.compareCatalog(ctx)
 	}
+	n.compared.at = time.Now()
+	close(n.compared.ended)
+}
+
+// compareCatalog waits until this node has the catalog changes of the regions that respond, and says so if that is slow or fails.
+func (n *Node) compareCatalog(ctx context.Context) {
 	waiting, cancel := context.WithTimeout(ctx, recentWithin)
 	defer cancel()
 	slow := time.AfterFunc(timing.Unreachable, func() {
@@ -68,7 +70,7 @@ func (n *Node) compareCatalog(ctx context.Context) {
 	}
 }
 
-// awaitRecentCatalog returns when compareCatalog has ended, and a shard follows its result. It returns false if ctx ends first.
+// awaitRecentCatalog returns when the comparison at the start has ended, and a shard follows its result. It returns false if ctx ends first.
 func (n *Node) awaitRecentCatalog(ctx context.Context, r *replica.Replica) bool {
 	if clock.Await(ctx, n.compared.ended) != nil {
 		return false
@@ -79,9 +81,7 @@ func (n *Node) awaitRecentCatalog(ctx context.Context, r *replica.Replica) bool 
 
 // compareCatalogAgain implements emission.Config.AwaitCatalog. The other regions may have been silent at the start.
 func (n *Node) compareCatalogAgain(ctx context.Context, r *replica.Replica) {
-	waiting, cancel := context.WithTimeout(ctx, recentWithin)
-	defer cancel()
-	n.server.Workflows.AwaitRecentCatalog(waiting)
+	n.compareCatalog(ctx)
 	n.awaitTold(ctx, r, time.Now().Add(toldWithin))
 }
 

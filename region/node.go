@@ -369,7 +369,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return nil
 	})
 	running.Go(func() error {
-		n.compareCatalog(ctx)
+		n.compareCatalogAtStart(ctx)
 		return nil
 	})
 	stopSampling := clock.Beside(ctx, n.server.Auditor.Sample)
