@@ -1,6 +1,8 @@
 package emission
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -101,6 +103,24 @@ func TestTheFixedEpochRisesWhenAllRegionsAreRestored(t *testing.T) {
 		}
 		if err := m.Close(); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestAfterANewerEpochEachClaimComparesTheCatalogFirst(t *testing.T) {
+	s := newScript(t, "global", topics)
+	newer := cursor{Epoch: uint64(s.a.State().Epoch()) + 1<<16, Member: s.a.State().Ownership().Incarnation}
+	s.commits = append(s.commits, simCommit{region: s.a.name, by: s.v1.id, cursor: newer.String()})
+	compared := 0
+	s.a.e.c.AwaitCatalog = func(context.Context) { compared++ }
+	r := s.a.runners[s.v1.id]
+	for i, want := range []struct {
+		err      error
+		compared int
+	}{{ErrNewerEpoch, 0}, {errRenewed, 1}, {ErrNewerEpoch, 1}, {errRenewed, 2}} {
+		st := s.a.State()
+		if err := r.claim(t.Context(), st, r.in(st)); !errors.Is(err, want.err) || compared != want.compared {
+			t.Fatalf("claim %d, after %d comparisons: %v", i, compared, err)
 		}
 	}
 }
