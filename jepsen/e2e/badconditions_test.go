@@ -193,7 +193,7 @@ func TestAShardWithoutAMajorityServesOnlyLocalReads(t *testing.T) {
 	}
 	watershed(t, nil, "query", "events", "--endpoint", left, "--timeout", "3s").refused(t, 1)
 	other := writeJob(t, strings.Replace(eventJob, "name: events", "name: others", 1))
-	if r := watershed(t, nil, "job", "apply", other, "--endpoint", left, "--timeout", "3s"); r.status == 0 {
+	if r := watershedWithin(t, time.Minute, nil, nil, "job", "apply", other, "--endpoint", left, "--timeout", "3s"); r.status == 0 {
 		t.Errorf("a write without a majority: status %d", r.status)
 	}
 	selection.Consistency = watershedv1.Consistency_CONSISTENCY_LOCAL

@@ -120,7 +120,13 @@ func watershed(t testing.TB, stdin io.Reader, args ...string) result {
 // watershedWith is watershed with further variables in the environment.
 func watershedWith(t testing.TB, env []string, stdin io.Reader, args ...string) result {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), commandWithin)
+	return watershedWithin(t, commandWithin, env, stdin, args...)
+}
+
+// watershedWithin is watershedWith for a command that must end by a deadline of its own.
+func watershedWithin(t testing.TB, within time.Duration, env []string, stdin io.Reader, args ...string) result {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary(t), args...)
 	var stdout, stderr bytes.Buffer
