@@ -11,6 +11,7 @@ exclude_docs: |
   /histories-found/
   /cmd/watershed-iceberg/watershed-iceberg
   *.test
+  !/.ci/flags.sh
   !/.ci/slow.yaml
 
 strict: true

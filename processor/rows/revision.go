@@ -16,7 +16,8 @@ type Revision struct {
 	Records uint64
 }
 
-// What stands for the topic is a series and a number of records, and may begin with an order. That is longer than any number.
+// What stands for the topic is a series and a number of records, which an order may precede. The length tells, since a number has
+// fewer bytes than an order.
 const seriesSize, orderSize = 8, 9
 
 // AppendSource appends the Source of the version's cell. The revision stands for the topic, so a slot keeps that of its last version.
