@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -65,6 +66,8 @@ type cursor struct {
 	// A topic that appends each row once may have rows that the outbox does not account for: in the windows of Unaccounted from before
 	// the cursors went back, and in those of Vanished because they are gone. Only a cursor that Tells has these.
 	Unaccounted, Vanished windowsUpTo
+	// Lineage is zero, or the id of the last one under which the generation has divided such a topic with others.
+	Lineage crdt.GenerationID
 	// Beginning is Config.Beginning for a regional job, and otherwise 0.
 	Beginning uint64
 	// Lapsed is 0, or the lapseOf the handoff whose outcome the writer has not waited for.
@@ -135,6 +138,9 @@ func (c cursor) String() string {
 		if c.Unaccounted != 0 || c.Vanished != 0 {
 			s += fmt.Sprintf("%s%x %x", appendedSign, c.Unaccounted, c.Vanished)
 		}
+		if c.Lineage != (crdt.GenerationID{}) {
+			s += lineageSign + hex.EncodeToString(c.Lineage[:])
+		}
 		if c.Extent != "" {
 			s += extentSign + c.Extent
 		}
@@ -166,6 +172,11 @@ func parseCursor(s string) (c cursor, err error) {
 		return c, fmt.Errorf("cursor %q: %w", s, err)
 	}
 	plain, c.Extent, _ = strings.Cut(plain, extentSign)
+	plain, lineage, found := strings.Cut(plain, lineageSign)
+	id, err := hex.DecodeString(lineage)
+	if err != nil || (found && len(id) != len(c.Lineage)) {
+		return c, fmt.Errorf("cursor %q: %q is not the id of a catalog entry", s, lineage)
+	}
 	plain, appended, _ := strings.Cut(plain, appendedSign)
 	if appended != "" {
 		if _, err := fmt.Sscanf(appended, "%x %x", &c.Unaccounted, &c.Vanished); err != nil {
@@ -201,6 +212,7 @@ func parseCursor(s string) (c cursor, err error) {
 	}
 	c.Tells = told != ""
 	if c.Tells {
+		copy(c.Lineage[:], id)
 		if _, err := fmt.Sscanf(told, "%d %d %d", &c.Sent, &c.Count, &c.Read); err != nil {
 			return c, fmt.Errorf("cursor %q: %w", s, err)
 		}
@@ -288,7 +300,7 @@ func resumePoint(st *shard.State, g *shard.OutletView, found []string) (c cursor
 		next.N--
 	}
 	if last != nil {
-		next.Unaccounted, next.Vanished = last.Unaccounted, last.Vanished
+		next.Unaccounted, next.Vanished, next.Lineage = last.Unaccounted, last.Vanished, last.Lineage
 	}
 	forgotten := last != nil && last.Member == mine && (last.N > o.Last || last.Index > st.Index)
 	next.SinkAhead = forgotten || last != nil && last.Member == mine && last.SinkAhead

@@ -11,7 +11,7 @@ import (
 
 func TestACursorParsesFromItsTextAndANewerVersionIsRefused(t *testing.T) {
 	for _, c := range []cursor{{}, {Epoch: 1<<40 + 3, Member: 3, N: 5, Index: 1 << 50}, {N: 1, Bounded: true, End: -20, Key: hashKey([]byte("k"))},
-		{N: 2, SinkAhead: true}} {
+		{N: 2, SinkAhead: true}, {Tells: true, Unaccounted: 7, Lineage: [16]byte{1, 15: 9}, Extent: "x"}} {
 		got, err := parseCursor(c.String())
 		if err != nil || got != c {
 			t.Errorf("%q is read as %+v, %v", c, got, err)
@@ -32,6 +32,7 @@ func TestOlderBuildsReadACursorWhoseSinkIsAhead(t *testing.T) {
 func FuzzParseCursor(f *testing.F) {
 	f.Add("1 65537 1 4 99")
 	f.Add("1 65537 1 4 099")
+	f.Add("1 65537 1 4 99 @ 1000 0 7 # 40000000000100010000000000000009")
 	f.Add("1 65537 1 4 99 -5 0011223344556677")
 	f.Fuzz(func(t *testing.T, s string) {
 		if c, err := parseCursor(s); err == nil {

@@ -2,6 +2,7 @@ package emission
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/plan"
+	"github.com/watershed-db/watershed/processor/rows"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -22,6 +24,7 @@ type cutoverBench struct {
 	*replayed
 	topic    *onceTopic // which holds the rows of both in earlier
 	from, to *cutoverSide
+	sides    map[crdt.GenerationID]*cutoverSide
 	times    []int64 // of the records
 	now      time.Time
 }
@@ -53,8 +56,17 @@ func newCutoverBench(t *testing.T, sink, changed string, lacks ...string) *cutov
 		run(ctx)
 		return func() {}
 	}
+	b.sides = map[crdt.GenerationID]*cutoverSide{}
 	b.from, b.to = b.side(b.v1), b.side(b.v2)
 	return b
+}
+
+// addThird adds a generation with the file of the second.
+func (b *cutoverBench) addThird() *cutoverSide {
+	v3 := newSimVersion(b.t, 3, string(b.v2.job.File))
+	b.tell(lineageOf(b.v1, b.v2, v3))
+	b.add(v3)
+	return b.side(v3)
 }
 
 func (b *cutoverBench) side(v *simVersion) *cutoverSide {
@@ -62,14 +74,12 @@ func (b *cutoverBench) side(v *simVersion) *cutoverSide {
 	s.sink = &deliveryBench{stagedBench: &stagedBench{}, failsNext: func() bool { return false }}
 	s.runner = b.e.newRunner(outletID{v.id, job.KafkaKind}, "counts")
 	b.e.runners.Adopt(s.runner.outletID, s.runner)
+	b.sides[v.id] = s
 	return s
 }
 
 func (b *cutoverBench) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	if spec.Generation == b.from.id {
-		return b.from.sink.Open(ctx, spec)
-	}
-	return b.to.sink.Open(ctx, spec)
+	return b.sides[spec.Generation].sink.Open(ctx, spec)
 }
 
 func (b *cutoverBench) Read(context.Context, emit.Spec) (emit.Target, error) { return b.topic, nil }
@@ -95,10 +105,14 @@ func (b *cutoverBench) work(sides ...*cutoverSide) {
 			g := s.runner.in(st)
 			a := s.runner.observe(st, g).decide()
 			a.pause = 0
-			if err := s.runner.step(b.t.Context(), st, g, a); err != nil {
+			if err := s.runner.step(b.t.Context(), st, g, a); err != nil && !errors.Is(err, errReplaying) {
 				b.t.Fatal(err)
 			}
-			b.topic.earlier = append(b.topic.earlier, s.sink.committed...)
+			for _, row := range s.sink.committed {
+				if !g.Delivery.Once || row.Change == rows.Added { // such a topic rejects corrections
+					b.topic.earlier = append(b.topic.earlier, row)
+				}
+			}
 			s.sink.committed = nil
 		}
 	}
@@ -223,4 +237,77 @@ func TestACorrectionAppendsNoRowAgainThatWasSentAheadOfTheWatermark(t *testing.T
 		b.flow(5002)
 		b.want(1, 2, 3)
 	})
+}
+
+func TestACutoverThatFollowsAMissedOneAppendsNoRecordAgain(t *testing.T) {
+	forAppendTopics(t, "v + 100", func(b *cutoverBench) {
+		b.must(&shard.Raise{Format: format.Catalog})
+		third := b.addThird()
+		b.flow(5000)
+		missed := b.cutover(b.to)
+		c := b.cutover(third) // the second generation has read no more by then
+		b.write(5001, 7000)
+		b.catchUp(b.from)
+		b.work(b.from)
+		b.cutOver(missed)
+		c.Held = b.hold(third).Held
+		b.cutOver(c)
+		b.write(7001)
+		b.catchUp(b.from, b.to, third)
+		b.work(third, b.to, b.from)
+		b.want(1, 2, 3, 104)
+	})
+}
+
+// keepSink gives a bench, which stands for an old copy of the disks, the topic and the cursors of another.
+func (b *cutoverBench) keepSink(of *cutoverBench) {
+	b.topic.earlier = of.topic.earlier
+	b.restart(b.from)
+	b.restart(b.to)
+	b.from.sink.cursor, b.to.sink.cursor = of.from.sink.cursor, of.to.sink.cursor
+	for b.State().Index <= of.State().Index { // it may have been running for a while
+		b.setIdle("b")
+	}
+}
+
+// restart gives a generation a runner that remembers nothing.
+func (b *cutoverBench) restart(s *cutoverSide) {
+	s.runner = b.e.newRunner(s.runner.outletID, "counts")
+	b.e.runners.Adopt(s.runner.outletID, s.runner)
+}
+
+func TestOldDisksFromBeforeASwitchAppendNoRowOfTheNextGenerationAgain(t *testing.T) {
+	lost, old := newCutoverBench(t, onceSink, "v + 100"), newCutoverBench(t, onceSink, "v + 100")
+	lost.flow(5000)
+	old.flow(5000)
+	lost.cutOver(lost.hold(lost.to))
+	lost.write(5001)
+	lost.catchUp(lost.from, lost.to)
+	lost.work(lost.to)
+	lost.want(1) // the first generation's cursor does not tell of the switch yet
+	lost.flow()
+	lost.want(1, 102)
+
+	old.keepSink(lost)
+	old.flow()
+	old.flow(5001, 7000)
+	old.want(1, 102, 3)
+}
+
+func TestASwitchAfterOldDisksAppendsNoRowOfTheFormerGenerationAgain(t *testing.T) {
+	for _, repairedFirst := range []bool{false, true} {
+		lost, old := newCutoverBench(t, onceSink, "v + 100"), newCutoverBench(t, onceSink, "v + 100")
+		lost.flow(5000)
+		old.flow(5000)
+		lost.flow(5001, 7000)
+
+		old.keepSink(lost)
+		for i := 0; repairedFirst && i < 3; i++ { // it gives up the wait for the records
+			old.flow()
+		}
+		old.cutOver(old.hold(old.to))
+		old.flow(5001, 7000, 9000)
+		old.flow()
+		old.want(1, 2, 3, 104)
+	}
 }

@@ -75,6 +75,7 @@ type situation struct {
 	awaitsSibling bool          // see runner.awaitsSibling
 	awaitsIndex   bool          // see runner.awaitsIndex
 
+	cursorOutdated bool // see runner.summarizeCursor
 	othersSentMore bool // another region has told of rows that the outbox does not know
 	mayRetract     bool // the dirty rows have room for retractHidden
 	returned       bool // see runner.returned
@@ -138,8 +139,8 @@ func (s *situation) decideOnOpenOutlet(plan *outbox.Batch, pause time.Duration, 
 	// so a committed batch must advance them first.
 	case s.othersSentMore && s.mayRetract && !s.stale(s.st, s.epoch, s.g) && !s.written(s.g):
 		return action{verb: retractHidden}
-	// Kafka expires idle cursors, and other sinks reveal lost commits only when the cursor is written.
-	case s.cursorExpiring():
+	// Kafka expires idle cursors, and other sinks reveal lost commits only when the cursor is written. After a switch, siblings wait for it.
+	case s.cursorExpiring() || s.cursorOutdated:
 		return action{verb: renewCursor}
 	// The sink has committed the open batch, perhaps under an earlier leader. It must not be written again.
 	case s.written(s.g):
@@ -206,7 +207,7 @@ func unstarted(st *shard.State, g *shard.OutletView) bool {
 func (s *situation) hasChores() bool {
 	_, begun := next(s.g)
 	return begun || s.cursorExpiring() || s.unwatched() || s.lostRows || s.othersSentMore || s.mustFence || s.returned ||
-		draining(s.g) || succeeds(s.g) || s.owesFirstCursor()
+		draining(s.g) || succeeds(s.g) || s.owesFirstCursor() || s.cursorOutdated
 }
 
 // owesFirstCursor reports whether an owner has inherited rows, and may have no cursor in the sink. Only that cursor tells the next owner

@@ -41,7 +41,7 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	if len(e.found) == 0 { // it may have the open batch
 		c.UpTo = o.Planned()
 	}
-	if (sent > o.MayHaveShown() && !e.unsure(g)) || e.forgotten(st, o) {
+	if (sent > o.MayHaveShown() && !e.unsure(g)) || e.forgotten(st, o) || e.forgotLineage(st, g) {
 		c.Causes |= outbox.OldState
 	}
 	if e.last == nil && o.Last > 0 && looksUp(g) { // a part of a split shard has no cursor, and its rows may have been sent after the savepoint
@@ -181,6 +181,9 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 		r.last = lastBatch{}
 		begin = true
 	}
+	if e.forgotLineage(st, g) { // the pending repair stands for it now
+		c.Lineage = lineageID(st, g)
+	}
 	c.SinkAhead = false
 	_, isWatched := r.outlet.Sink().(emit.Watched)
 	if !begin {
@@ -226,7 +229,11 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 // probe writes the cursor again, which fails if the sink has lost it. Where all regions write the same rows to one target, it also takes
 // over a rank that another region's repair has raised, or the target would ignore this region from then on.
 func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.OutletView) error {
-	if err := r.write(ctx, r.cursor); err != nil || !g.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
+	renewed := r.cursor
+	if dividesTopic(g) {
+		renewed.Lineage = lineageID(st, g)
+	}
+	if err := r.write(ctx, renewed); err != nil || !g.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
 		return err
 	}
 	others, err := r.otherCursors(ctx)

@@ -50,6 +50,7 @@ type runner struct {
 	sharesTarget atomic.Bool            // another region has a cursor there
 	report       atomic.Pointer[Report] // never nil
 	progress     atomic.Pointer[progress]
+	summary      atomic.Pointer[cursorSummary]
 	watchers     watchers
 	orders       orders
 	rejected     rejections
@@ -285,6 +286,7 @@ func (r *runner) observe(st *shard.State, g *shard.OutletView) *situation {
 		othersSentMore: r.othersSentMore(g), mayRetract: g.Outbox.Pending < r.e.retractBatch/2 && !g.Outbox.Compares(st.Format),
 		returned: r.returned(st, g), others: r.standing(st, g, now), pass: r.pass.phase(), ordered: r.orders.waiting(),
 	}
+	s.cursorOutdated = r.summarizeCursor(st, g)
 	s.awaitsIndex = r.awaitsIndex(g)
 	r.charge()
 	s.ahead, s.behind = r.lookAhead(st, g, now)

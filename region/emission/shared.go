@@ -41,7 +41,10 @@ func fences(err error) bool {
 
 // awaitsSibling reports whether the outlet must not send yet, because of another generation that writes to its sink.
 func (r *runner) awaitsSibling(st *shard.State, g *shard.OutletView) bool {
-	return r.awaitsSwitch(st, g) || st.AwaitsSibling(g) || slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
+	if r.awaitsSwitch(st, g) || st.AwaitsSibling(g) || r.siblingDoubt(st, g).awaited {
+		return true
+	}
+	return slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
 		other, runs := r.e.runners.Runner(outletID{sibling.ID, r.sink})
 		return st.Emits(sibling) && (!runs || other.mustFence(st, sibling))
 	})

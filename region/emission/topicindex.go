@@ -124,12 +124,13 @@ func (r *runner) load(ctx context.Context, g *shard.OutletView, x *topicIndex, r
 // writeBatch writes the rows of a batch, and reports whether it may be committed. If not, and there is no error, it needs an index.
 func (r *runner) writeBatch(w *writer, snap *shard.Snapshot) (written bool, err error) {
 	w.g.Working = w.ctx.Err
-	if r.awaitsIndex(w.g) { // a repair was requested since the step was chosen
+	siblings := r.siblingDoubt(snap.State, w.g)
+	if r.awaitsIndex(w.g) || siblings.awaited { // a repair or a switch has come since the step was chosen
 		return false, nil
 	}
 	w.appended, w.upserted = &r.appended, &r.upserted
 	if looksUp(w.g) {
-		w.doubtful, w.vanishing = max(w.cursor.Unaccounted, w.cursor.Vanished), newNameSet(0)
+		w.doubt(siblings)
 	}
 	w.sorts = w.g.Plan.SortsBatches(w.g.Outbox.Outlet)
 	if w.sorts {

@@ -34,9 +34,15 @@ func (x sibling) ofEarlierRecords() registry.Assignment {
 
 // firstGain returns the time after which the outbox takes over rows that may have been sent, or crdt.MaxTime. One that only loses rows
 // keeps its cursors, since it still has others in the same windows.
-func (x sibling) firstGain(e outbox.Edit) int64 {
+func (x sibling) firstGain(e outbox.Edit, inForce uint32) int64 {
+	// A cutover goes by the serving generation's offsets. A former owner may have gone beyond them, and so may the shard itself, before
+	// it went back to an older state or while it missed an earlier cutover.
+	beyond := outbox.NewOwner
+	if inForce >= format.Catalog {
+		beyond |= outbox.OldState | outbox.Corrected
+	}
 	next := x.ofEarlierRecords()
-	if e.Causes.Has(outbox.NewOwner) || e.Away || e.Doubt != 0 { // a former owner may have gone beyond the cutover
+	if e.Causes.Has(beyond) || e.Away || e.Doubt != 0 {
 		next = x.share.Assignment(x.id)
 	}
 	return x.was.Share.Assignment(x.id).FirstGain(next, x.id)

@@ -127,7 +127,7 @@ func (a *applier) followTimelines(before *State) {
 		for _, x := range siblings[k] {
 			e := common
 			if x.was.Share.ByOffset() || x.share.ByOffset() {
-				e.After = x.firstGain(common)
+				e.After = x.firstGain(common, a.st.Format)
 			}
 			if x.fresh() { // the shard may have followed the switch to it before it had the generation
 				e.After = min(e.After, x.share.Skip(crdt.MinTime))
