@@ -65,7 +65,7 @@ func (v View) Decide(h registry.Hold, now int64) (Decision, error) {
 	}
 	siblings := v.siblings(to, after)
 	d.Correction = after < v.closed() || to.global() || slices.ContainsFunc(siblings, (*Generation).global)
-	d.Warnings = v.warnings(to, h, after)
+	d.Warnings = append(v.warnings(to, h, after), v.sparedWarnings(to, h)...)
 	d.Tear = v.sew(&d.Lineage, to, h, after)
 	if err := v.keepHistory(&d, to, h, after); err != nil {
 		return d, err

@@ -60,12 +60,34 @@ func (g *Generation) lastWindowBefore(t int64) int64 {
 // unspoiledAfter returns the least boundary that avoids what a generation lacks for good, as far as any does.
 func (v View) unspoiledAfter(to *Generation, h registry.Hold) int64 {
 	after := int64(crdt.MinTime)
-	for _, l := range v.lacks(to, h) {
-		if end := v.spoils(to, l); end != crdt.MaxTime && l.Cause != Behind && !l.Coming && !slices.Contains(h.Drop, l.Region) {
-			after = max(after, end)
-		}
+	for _, l := range v.avoidable(to, h) {
+		after = max(after, v.spoils(to, l))
 	}
 	return after
+}
+
+// avoidable lists what a generation lacks for good, if nobody has given it up, and it spoils only some windows.
+func (v View) avoidable(to *Generation, h registry.Hold) []Lack {
+	return lists.Filter(v.lacks(to, h), func(l Lack) bool {
+		return v.spoils(to, l) != crdt.MaxTime && l.Cause != Behind && !l.Coming && !slices.Contains(h.Drop, l.Region)
+	})
+}
+
+// sparedWarnings says why a switch at the earliest boundary leaves windows that are still retained to an older generation.
+func (v View) sparedWarnings(to *Generation, h registry.Hold) (list []string) {
+	if h.After != Earliest {
+		return nil
+	}
+	kept := v.keptAfter(to, v.siblings(to, crdt.MinTime))
+	var named []crdt.RegionID
+	for _, l := range v.avoidable(to, h) {
+		if v.spoils(to, l) > kept && !slices.Contains(named, l.Region) {
+			named = append(named, l.Region)
+			list = append(list, fmt.Sprintf("%s, so the windows with those records keep the rows of %s. To replace them too, and give the records up, "+
+				"switch with --at earliest --drop-history %s", v.describe(to, l), v.generation(l.Of).Label(), l.Region))
+		}
+	}
+	return list
 }
 
 // keepHistory fails with a *LackError if a switch would lose records that nobody has given up. It notes in the decision those that

@@ -25,6 +25,7 @@ func TestASwitchKeepsHistoryOrIsRefused(t *testing.T) {
 	}{
 		"closed windows stay":    {tens, Lack{Cause: Removed, Until: 15 * second}, registry.Hold{After: next}, 0, "after 30000"},
 		"earliest spares them":   {tens, Lack{Cause: Sealed, Until: 15 * second}, registry.Hold{After: Earliest}, 0, "after 20000"},
+		"and says so":            {tens, Lack{Cause: Removed, Until: 15 * second}, registry.Hold{After: Earliest}, 0, "keep the rows of j-v1"},
 		"a correction does not":  {tens, Lack{Cause: Sealed, Until: 15 * second}, registry.Hold{After: 10 * second}, 0, "which was sealed"},
 		"an open window":         {tens, Lack{Cause: Removed, Until: 33 * second}, registry.Hold{After: next}, 0, "--at 1970-01-01T00:00:40Z"},
 		"a table never ages":     {tens, Lack{Cause: Removed, Until: registry.NeverWhole}, registry.Hold{After: Earliest}, 0, "rows of a table"},
@@ -44,7 +45,7 @@ func TestASwitchKeepsHistoryOrIsRefused(t *testing.T) {
 		v.Generations[1].Lacks = []Lack{c.lack}
 		v.Generations[1].Start = cmp.Or(c.start, crdt.MinTime)
 		d, err := v.Decide(c.hold, now)
-		got := fmt.Sprint("after ", d.Lineage.Timeline.Last().After, ", dropped ", d.Lineage.Dropped)
+		got := fmt.Sprint("after ", d.Lineage.Timeline.Last().After, ", dropped ", d.Lineage.Dropped, d.Warnings)
 		if err != nil {
 			got = err.Error()
 		}

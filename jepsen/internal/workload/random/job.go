@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -23,7 +22,6 @@ import (
 	"github.com/watershed-db/watershed/jepsen/internal/stage"
 	"github.com/watershed-db/watershed/jepsen/internal/stream"
 	"github.com/watershed-db/watershed/jepsen/internal/verdict"
-	"github.com/watershed-db/watershed/proto/client"
 )
 
 // sinkPartitions is how many a sink's topic has.
@@ -164,7 +162,7 @@ func (j *job) applyNewest(ctx context.Context, endpoints []string) error {
 }
 
 // finishReplacement repeats the last replacement if a fault has interrupted it, or may rightly have cost it. After a region's removal it
-// is rightly refused, since the new version would lack that region's records.
+// may rightly be refused, since the new version would lack that region's records.
 func (j *job) finishReplacement(ctx context.Context) (ok bool) {
 	c := j.stage.Cluster
 	if j.newest == 0 || isFirm(j.stage, &j.versions) || len(c.With(cluster.Removed)) > 0 {
@@ -173,34 +171,6 @@ func (j *job) finishReplacement(ctx context.Context) (ok bool) {
 	return j.stage.Eventually(ctx, verdict.Switches, j.name+" is to be replaced", func(ctx context.Context) error {
 		return j.applyNewest(ctx, c.DataRegions()[0].Nodes.Endpoints())
 	})
-}
-
-// servingVersion returns the version that serves the newest windows.
-func (j *job) servingVersion(ctx context.Context) (int, error) {
-	c, err := j.stage.Cluster.Client(j.stage.Cluster.DataRegions()[0].Nodes)
-	if err != nil {
-		return 0, err
-	}
-	defer c.Close()
-	return j.servingVersionAt(ctx, c)
-}
-
-func (j *job) servingVersionAt(ctx context.Context, c *client.Client) (int, error) {
-	shown, err := c.ShowJobBriefly(ctx, j.name)
-	if err != nil {
-		return 0, err
-	}
-	lineage := shown.GetJob().GetLineage()
-	if lineage.GetHeld() {
-		return 0, errors.New("a switch is being decided")
-	}
-	if timeline := lineage.GetTimeline(); len(timeline) > 0 {
-		shown, err = c.ShowJobBriefly(ctx, timeline[len(timeline)-1].GetGeneration())
-		if err != nil {
-			return 0, err
-		}
-	}
-	return versionOf(shown.GetJob().GetSql())
 }
 
 // RecreateTopic implements stage.Job.
@@ -218,45 +188,4 @@ func (j *job) RecreateTopic(ctx context.Context, in *cluster.Region) error {
 		return err
 	}
 	return j.createTopic(ctx, in)
-}
-
-// expected returns the rows that `watershed run` computes for a spec of the job from the logs of some regions.
-func (j *job) expected(ctx context.Context, of *spec, regions []string) ([]row, error) {
-	version, err := j.servingVersion(ctx)
-	if err != nil {
-		return nil, err
-	}
-	writersVersion, inputs := 0, j.inputs
-	if writer := j.upstream; writer != nil {
-		inputs, regions = writer.inputs, cluster.Names(j.stage.Cluster.LogRegions()) // each of its topics has the rows of all
-		writersVersion, err = writer.servingVersion(ctx)
-		if err != nil {
-			return nil, err
-		}
-	}
-	dir, err := os.MkdirTemp(j.stage.Dir, "oracle")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, j.name+".sql")
-	args := []string{"run", "--job", file, "--memory", "512MiB"}
-	if j.clocked { // its rows end as they will be when no more enter or leave
-		args = append(args, "--record-time", time.Now().Add(time.Hour).Format(time.RFC3339))
-	}
-	for _, input := range inputs {
-		files, err := j.workload.inputs.files(dir, input, regions)
-		if err != nil {
-			return nil, err
-		}
-		args = append(args, files...)
-	}
-	if err := os.WriteFile(file, []byte(of.oracleFile(version, writersVersion)), 0o644); err != nil {
-		return nil, err
-	}
-	printed, err := j.workload.command(ctx, nil, args...)
-	if err != nil {
-		return nil, err
-	}
-	return j.parseRows(printed)
 }

@@ -81,6 +81,10 @@ func (j *job) readStanding(ctx context.Context, v catalog.View) (standing, error
 	split := j.stage.Journal.Any(func(f journal.Fault) bool { return f.Forgot != nil && f.Forgot.Everywhere })
 	s := standing{paused: shown.GetJob().GetState() == "paused", parallelism: int(shown.GetJob().GetShards().GetCount()),
 		resized: j.newest > 0 || split || len(j.stage.Cluster.With(cluster.Removed)) > 0 || rescale.GetReason() != "" || rescale.GetFailure() != ""}
-	s.version, err = j.servingVersionAt(ctx, v.Client)
-	return s, err
+	t, err := j.timelineAt(ctx, v.Client)
+	if err != nil {
+		return standing{}, err
+	}
+	s.version = t.serving()
+	return s, nil
 }
