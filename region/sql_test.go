@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sqljob"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
@@ -37,6 +39,40 @@ func TestSQLWithoutTLSTakesAnyUserAndCountsAsCalls(t *testing.T) {
 	o.Config.Data, o.Config.Listen.SQL, o.Listeners = t.TempDir(), address, listeners(t)
 	if _, err := Open(o); !errors.Is(err, service.ErrPortInUse) || !strings.Contains(err.Error(), "sql port "+address) {
 		t.Errorf("a port that is taken: %v", err)
+	}
+}
+
+func TestASessionMayAskForOnlyTheColumnsOfAView(t *testing.T) {
+	t.Parallel()
+	c := newClustersWith(t, 1, 1, func(o *Options) { o.Config.Listen.SQL = "127.0.0.1:0" }, "a")[0]
+	conn, err := pgx.Connect(t.Context(), "postgres://anybody@"+c.nodes[0].node.sql.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	for _, v := range []struct{ name, query, all, own string }{
+		{"totals", "k, count(*) AS n FROM s GROUP BY k", "window_start window_end k n revision complete", "k n"},
+		{"copies", "k FROM s", "window_start window_end row k revision complete", "window_start window_end k"},
+		{"hours", "count(*) AS n FROM TUMBLE(s, ts, INTERVAL '1' HOUR) GROUP BY window_start", "window_start window_end n revision complete", "window_start window_end n"},
+	} {
+		const source = "CREATE SOURCE s (k INT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH (format = 'json');"
+		f, err := sqljob.Open("v.sql", []byte(source+"CREATE MATERIALIZED VIEW "+v.name+" AS SELECT "+v.query), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.apply(0, string(f.Text))
+		for setting, want := range map[string]string{"DEFAULT": v.all, "on": v.own} {
+			if _, err := conn.Exec(t.Context(), "SET only_own_columns = "+setting); err != nil {
+				t.Fatal(err)
+			}
+			read, err := conn.PgConn().Prepare(t.Context(), "", "SELECT * FROM "+v.name, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := strings.Join(lists.Map(read.Fields, func(f pgconn.FieldDescription) string { return f.Name }), " "); got != want {
+				t.Errorf("%s with %s has the columns %s", v.name, setting, got)
+			}
+		}
 	}
 }
 

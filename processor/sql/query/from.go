@@ -130,11 +130,18 @@ func (l *level) leaf(f *sql.From, plan func() (*table, error)) (*node, error) {
 	if f.Call != nil {
 		relation = cmp.Or(f.As.Text, f.Call.Name)
 	}
-	columns, err := renamed(t.columns, f.Columns)
-	for _, c := range columns {
-		n.names = append(n.names, name{relation: undashed(relation), column: c.Name, expr: l.addSlot(f.Name, c, n.has)})
+	shown, err := renamed(except(t.columns, t.unlisted), f.Columns)
+	if err != nil {
+		return nil, err
 	}
-	return n, cmp.Or(err, l.memory.take(len(columns)*columnBytes))
+	for i, c := range t.columns {
+		unlisted := slices.Contains(t.unlisted, i)
+		if !unlisted {
+			c, shown = shown[0], shown[1:]
+		}
+		n.names = append(n.names, name{relation: undashed(relation), column: c.Name, expr: l.addSlot(f.Name, c, n.has), unlisted: unlisted})
+	}
+	return n, l.memory.take(len(t.columns) * columnBytes)
 }
 
 // columnBytes is about what a plan takes for a column of a relation, with the term that a star makes of it.
@@ -270,8 +277,8 @@ func using(j *sql.Join, left, right []name) (columns []sql.Name) {
 	if !j.Natural {
 		return j.Using
 	}
-	others := columnsOf(under(right, ""))
-	for _, column := range columnsOf(under(left, "")) {
+	others := columnsOf(listedUnder(right, ""))
+	for _, column := range columnsOf(listedUnder(left, "")) {
 		if slices.Contains(others, column) {
 			columns = append(columns, sql.Name{Pos: j.Pos, Text: column})
 		}

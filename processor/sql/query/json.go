@@ -81,7 +81,7 @@ func (l *level) wholeRow(c *sql.Call) []name {
 	if n, err := l.resolve(relation); err != nil || n.expr != nil {
 		return nil
 	}
-	return under(l.visible, relation.Path[0].Text)
+	return listedUnder(l.visible, relation.Path[0].Text)
 }
 
 func (s scope) rowInJSON(c *sql.Call, columns []name) (scalar.Expr, error) {

@@ -15,6 +15,7 @@ type name struct {
 	relation, column string   // relation is "" for a column that USING has merged
 	expr             sql.Expr // over slots
 	merged           bool     // it is found only after its relation's name
+	unlisted         bool     // * leaves it out
 }
 
 // under returns the names after a relation's name, or for "" those that need none.
@@ -25,6 +26,11 @@ func under(names []name, relation string) []name {
 		}
 		return n.relation == undashed(relation)
 	})
+}
+
+// listedUnder is under for the names that * stands for.
+func listedUnder(names []name, relation string) []name {
+	return lists.Filter(under(names, relation), func(n name) bool { return !n.unlisted })
 }
 
 // pick returns the name of a column, which is zero if there is none. A name in lower case also finds a column with capitals.
@@ -124,7 +130,7 @@ func (l *level) items(s *sql.Select) (items []item, err error) {
 		case star.Of.Text != "" && under(l.visible, star.Of.Text) == nil:
 			return nil, sql.NotInFrom(star, star.Of.Text)
 		default:
-			for _, n := range under(l.visible, star.Of.Text) {
+			for _, n := range listedUnder(l.visible, star.Of.Text) {
 				items = append(items, item{n.column, placed(n.expr, star)})
 			}
 		}

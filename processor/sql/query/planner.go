@@ -16,8 +16,9 @@ import (
 type table struct {
 	columns []Column
 	// untyped has, by their columns, the constants that take their types from the other side of a UNION.
-	untyped map[int]sql.Expr
-	edges   int // as a Relation's
+	untyped  map[int]sql.Expr
+	edges    int   // as a Relation's
+	unlisted []int // the positions of the columns that only their names find
 	// run may be called many times, but not from within itself.
 	run func(request) error
 }
@@ -80,7 +81,7 @@ func (q *Query) planner(ctx context.Context, s Session) *planner {
 	p.checker.Interrupt = p.meter.Check
 	p.catalog = &catalog.Catalog{Database: s.Database, User: s.User, Settings: s.Settings, List: p.listRelations, Definition: p.fileOf}
 	p.reader.Midnights = s.Midnights
-	p.reader.OldNumbers = q.oldNumbers
+	p.reader.OldNumbers = q.options.OldNumbers
 	if s.Zone != nil && s.Zone.String() != "UTC" {
 		p.reader.Zone = s.Zone.String()
 	}

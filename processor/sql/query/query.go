@@ -64,7 +64,7 @@ type Query struct {
 	source    Source
 	relations map[string]Relation // by the names that the text has for them
 
-	oldNumbers bool
+	options Options
 }
 
 // Prepare checks a SELECT. It infers the types of the parameters that params lacks or gives as Unknown.
@@ -72,14 +72,15 @@ func Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.
 	return Options{}.Prepare(ctx, source, s, params)
 }
 
-// Options are what decides the types of a query's columns, beside its text and its source.
+// Options are what decides a query's columns and their types, beside its text and its source.
 type Options struct {
 	OldNumbers bool // computed numbers have the types of scalar.OldNumbers
+	OwnColumns bool // * and the catalog leave out a Relation's Added columns, which names still find
 }
 
 // Prepare is the function of that name, with the options.
 func (o Options) Prepare(ctx context.Context, source Source, s *sql.Select, params []scalar.Type) (*Query, error) {
-	q := &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}, oldNumbers: o.OldNumbers}
+	q := &Query{Params: slices.Clone(params), sel: s, source: source, relations: map[string]Relation{}, options: o}
 	if err := q.describe(ctx); err != nil {
 		return nil, err
 	}

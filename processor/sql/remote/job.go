@@ -60,7 +60,7 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 		}
 	}
 	j.setColumns(listed.GetDates(), listed.GetDocuments())
-	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Edges: firstKey, Scan: j.scan, Part: j.part}
+	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Added: j.added(), Edges: firstKey, Scan: j.scan, Part: j.part}
 	if listed.GetRegional() != nil && s.locate != nil {
 		r.Scan, r.Part = j.scanLocated(s.locate), j.partLocated(s.locate)
 	}
@@ -87,6 +87,17 @@ func (j *job) setColumns(dates, documents []string) {
 			j.columns[i].Type = scalar.JSONText
 		}
 	}
+}
+
+// added returns the relation's Added.
+func (j *job) added() (positions []int) {
+	if j.listed.GetGlobal() {
+		positions = append(positions, windowStart, windowEnd)
+	}
+	if j.listed.GetSelected() { // the key ends with the row's name
+		positions = append(positions, firstKey+len(j.listed.GetKey())-1)
+	}
+	return append(positions, len(j.columns)-2, len(j.columns)-1)
 }
 
 // part is the relation's Part.

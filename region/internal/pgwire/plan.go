@@ -86,7 +86,8 @@ func (c *session) planSelect(ctx context.Context, s *sql.Select, params []scalar
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer c.interruptible(cancel)()
-	q, err := query.Options{OldNumbers: c.server.o.OldTypes}.Prepare(ctx, c.source, s, params)
+	options := query.Options{OldNumbers: c.server.o.OldTypes, OwnColumns: c.settings.now[onlyOwnColumns] == "on"}
+	q, err := options.Prepare(ctx, c.source, s, params)
 	if err != nil {
 		return nil, causeOf(ctx, err)
 	}
