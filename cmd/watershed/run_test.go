@@ -308,6 +308,18 @@ func TestStrictRunPrintsItsRowsAndFailsIfAnEventIsMissing(t *testing.T) {
 	}
 }
 
+func TestRunCountsALineOnceHoweverOftenItsTopicIsRead(t *testing.T) {
+	dir := files(t, map[string]string{
+		"job.sql": `CREATE SOURCE s (id INT, parent INT) WITH (format = 'json');
+			CREATE MATERIALIZED VIEW v AS SELECT a.id, b.parent FROM s a JOIN s b ON a.parent = b.id`,
+		"in.jsonl": `{"id":1,"parent":1}` + "\n{\n",
+	})
+	_, stderr, _ := watershed(t, "run", "--job", dir+"/job.sql", "--input", "s="+dir+"/in.jsonl", "--strict", "--record-time", "2026-03-05T09:00:00Z")
+	if !strings.Contains(stderr, ": 1 of 2 events is invalid") || !strings.Contains(stderr, "--strict: 1 of 2 events") {
+		t.Error(stderr)
+	}
+}
+
 func TestRunPrintsATableOrCSV(t *testing.T) {
 	t.Chdir(files(t, map[string]string{
 		"job.yaml": "{name: j, sources: [{topic: t, format: json, time: ts, key: [k], aggregates: {n: sum(x)}}], window: {tumbling: 1m}}",

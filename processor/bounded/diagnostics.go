@@ -19,6 +19,8 @@ import (
 type LeftOut struct {
 	Outcome string `json:"outcome"` // late, implausible or invalid
 	Events  uint64 `json:"events"`
+	// Records is Events with a record counted once, however many sources read it. It is 0 for what a stage or a stateful UDF has left out.
+	Records uint64 `json:"-"`
 	// The place of the first one.
 	File     string `json:"file"`
 	Line     int64  `json:"line"` // 0 if the file's lines are not known
@@ -75,8 +77,8 @@ func newDiagnostics(in *job.Input, name string, fieldStats *fieldstats.Stats) *d
 	return &diagnostics{input: in, file: name, fieldStats: fieldStats, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
 }
 
-// take records the decision about a record. It calls lines only when it reports the place.
-func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() file.Lines) {
+// take records the decision about a record, and returns its reason if it is left out. It calls lines only when it reports the place.
+func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() file.Lines) *LeftOut {
 	if v.Time != crdt.MinTime {
 		a.counts.timed++
 		if v.Outcome == crdt.Late {
@@ -95,11 +97,11 @@ func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() fil
 			a.doubt(rec, v.Reason, lines)
 			a.nulled = a.nulled || v.Nulled
 		}
-		return
+		return nil
 	}
 	if l := &a.last; l.reason != "" && l.outcome == v.Outcome && l.reason == v.Reason {
 		a.left[l.index].Events++
-		return
+		return a.left[l.index]
 	}
 	kind := v.Outcome.String() + " " + kindOf(v.Reason)
 	if e, ok := a.fieldStats.Cause.(*job.EvalError); ok && v.Outcome == crdt.Invalid {
@@ -120,6 +122,7 @@ func (a *diagnostics) take(rec *log.Record, v outcome.Decision, lines func() fil
 	}
 	a.left[i].Events++
 	a.last.outcome, a.last.reason, a.last.index = v.Outcome, v.Reason, i
+	return a.left[i]
 }
 
 // doubtCount counts the records that were taken with one doubt.
@@ -232,6 +235,7 @@ func merge(all []*LeftOut) []LeftOut {
 			continue
 		}
 		out[i].Events += l.Events
+		out[i].Records += l.Records
 	}
 	slices.SortStableFunc(out, func(a, b LeftOut) int { return cmp.Compare(b.Events, a.Events) })
 	return out

@@ -140,6 +140,8 @@ type Run struct {
 	shard      Shard
 	budget     budget
 	events     atomic.Uint64
+	records    atomic.Uint64
+	leftOut    atomic.Uint64 // records
 	overflowed atomic.Uint64 // rows
 	lostExact  atomic.Bool
 	caveats    [rows.CaveatKinds]atomic.Bool
@@ -192,6 +194,9 @@ func (r *Run) Close() {
 
 // Events returns the number of events read so far.
 func (r *Run) Events() uint64 { return r.events.Load() }
+
+// Records returns the number of records read so far, and of those that some source has found late, implausible or invalid.
+func (r *Run) Records() (read, leftOut uint64) { return r.records.Load(), r.leftOut.Load() }
 
 // Read reads all inputs to their ends, as many at a time as there are processors. If some fail, it stops the others and
 // returns the error of the first failed one in the order given, with its file.
@@ -398,12 +403,19 @@ func (t *partitionFolder) take(records []log.Record, lines []file.Lines, evaluat
 			}
 			return l
 		}
+		var reasons []string
 		for k, reader := range t.readers {
 			v, err := reader.Take(rec.Offset, &evaluated[k], i)
 			if err != nil {
 				return err
 			}
-			t.part.diagnostics[k].take(rec, v, at)
+			if l := t.part.diagnostics[k].take(rec, v, at); l != nil && !slices.Contains(reasons, l.kind) {
+				l.Records++
+				reasons = append(reasons, l.kind)
+			}
+		}
+		if reasons != nil {
+			t.run.leftOut.Add(1)
 		}
 		t.pending++
 		if t.feed.Size() >= cfg.FlushBytes || cfg.FlushRecords > 0 && t.pending >= cfg.FlushRecords {
@@ -413,6 +425,7 @@ func (t *partitionFolder) take(records []log.Record, lines []file.Lines, evaluat
 		}
 	}
 	t.feed.FoldWaiting()
+	t.run.records.Add(uint64(len(records)))
 	t.run.events.Add(uint64(len(records) * len(t.readers)))
 	return t.run.budget.check()
 }

@@ -197,14 +197,18 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 	for _, w := range append(r.Warnings(), res.warnings...) {
 		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(o.label+w))
 	}
+	records, missing := r.Records()
 	for i := range left {
-		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(o.label+describeLeftOut(&left[i], stats.Events)))
+		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(o.label+describeLeftOut(&left[i], records)))
 	}
 	if err := o.writeStats(stats, left, rows, took); err != nil {
 		return err
 	}
-	if n := stats.Late + stats.Implausible + stats.Invalid; o.strict && n > 0 {
-		return fmt.Errorf("--strict: %d of %d events are not in the rows, because they are late, invalid or have an implausible timestamp", n, stats.Events)
+	for _, l := range res.left {
+		missing += l.Events
+	}
+	if o.strict && missing > 0 {
+		return fmt.Errorf("--strict: %d of %d events are not in the rows, because they are late, invalid or have an implausible timestamp", missing, records)
 	}
 	if i := slices.IndexFunc(left, func(l bounded.LeftOut) bool { return l.Stage != "" && l.Outcome != bounded.Failed }); o.strict && i >= 0 {
 		return fmt.Errorf("--strict: %s has dropped rows", left[i].Stage)
@@ -225,10 +229,11 @@ func (o *runOptions) report(r *bounded.Run, res runResult, stats bounded.Stats, 
 // describeLeftOut says how many events were left out for one reason, where the first one is, and what would include them.
 func describeLeftOut(l *bounded.LeftOut, events uint64) string {
 	are, them := "are", "them"
-	if l.Events == 1 {
+	n := cmp.Or(l.Records, l.Events)
+	if n == 1 {
 		are, them = "is", "it"
 	}
-	s := fmt.Sprintf("%d of %d events %s %s and not in the rows: %s: %s", l.Events, events, are, l.Outcome, l.Place(), l.Reason)
+	s := fmt.Sprintf("%d of %d events %s %s and not in the rows: %s: %s", n, events, are, l.Outcome, l.Place(), l.Reason)
 	if l.Outcome == bounded.Failed {
 		s = fmt.Sprintf("warning: an expression fails for %s of %s: %s: %s", describeRows(l), l.Stage, l.Place(), l.Reason)
 	} else if l.Stage != "" {
@@ -358,7 +363,7 @@ func readAll(ctx context.Context, r *bounded.Run, stderr io.Writer) (bounded.Sta
 		case <-ctx.Done():
 			return bounded.Stats{}, ctx.Err()
 		case <-tick:
-			n := r.Events()
+			n, _ := r.Records()
 			fmt.Fprintf(stderr, "\r%d events, %.0f/s\x1b[K", n, float64(n)/time.Since(start).Seconds())
 		}
 	}
