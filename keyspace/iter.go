@@ -13,22 +13,26 @@ import (
 // Iter iterates over the slots of one copy, ordered by time, user key and class. It starts before the first slot, is not
 // safe for concurrent use, and must be closed before its View.
 type Iter struct {
-	cursors []*memtableCursor // newest first; those that have no slot left are done
-	view    *View
-	db      dbCursor
-	parts   partReader
-	sum     layerSum
-	slot    crdt.Slot
-	tail    []byte
-	sought  []byte // tail of the slot that was looked for last
-	cell    []byte
-	err     error
-	moved   bool   // the cursors stand past slot
-	to      int64  // the last time
-	end     []byte // the least tail of that time that is left out; nil for none
-	prefix  string // see Copy.Under
-	filter  Filter // see Copy.Without
-	read    Reads
+	cursors  []*memtableCursor // newest first; those that have no slot left are done
+	view     *View
+	db       dbCursor
+	parts    partReader
+	sum      layerSum
+	slot     crdt.Slot
+	tail     []byte
+	sought   []byte // tail of the slot that was looked for last
+	cell     []byte
+	err      error
+	moved    bool     // the cursors stand past slot
+	to       int64    // the last time
+	end      []byte   // the least tail of that time that is left out; nil for none
+	prefix   string   // see Copy.Under
+	filter   Filter   // see Copy.Without
+	unwanted struct { // see Omit
+		time     int64
+		from, to []byte // tails; empty for none
+	}
+	read Reads
 }
 
 // Iter returns an iterator over the slots of a copy whose times are in [from, to].
@@ -111,10 +115,29 @@ func (it *Iter) SeekGE(s crdt.Slot) bool {
 func (it *Iter) SkipTo(s crdt.Slot) {
 	it.moved = true
 	it.sought = appendTail(append(it.sought[:0], it.prefix...), s)
+	it.seek(s.Time, it.sought)
+}
+
+func (it *Iter) seek(time int64, tail []byte) {
 	for _, c := range it.cursors {
-		c.seek(s.Time, it.sought)
+		c.seek(time, tail)
 	}
-	it.db.seek(s.Time, it.sought)
+	it.db.seek(time, tail)
+}
+
+// Omit leaves out the slots of a time from one key up to before another, in place of those of an earlier call. The first of them makes the
+// iterator seek, even if it is deleted. So a caller need not pass all deleted slots to learn that it wants no more.
+func (it *Iter) Omit(time int64, from, to []byte) {
+	u := &it.unwanted
+	u.time = time
+	u.from = appendTail(append(u.from[:0], it.prefix...), crdt.Slot{Key: from})
+	u.to = appendTail(append(u.to[:0], it.prefix...), crdt.Slot{Key: to})
+}
+
+// omits reports whether Omit has named the slot of a time whose tail is it.tail.
+func (it *Iter) omits(time int64) bool {
+	u := &it.unwanted
+	return len(u.to) > 0 && time == u.time && bytes.Compare(it.tail, u.from) >= 0 && bytes.Compare(it.tail, u.to) < 0
 }
 
 // gather moves to the lowest slot that any layer is at and that is Live.
@@ -135,6 +158,10 @@ func (it *Iter) sumLeast() bool {
 		return false
 	}
 	time, ok := it.leastUnder()
+	if ok && it.omits(time) {
+		it.seek(time, it.unwanted.to)
+		return it.sumLeast()
+	}
 	if !ok || it.end != nil && time == it.to && bytes.Compare(it.tail, it.end) >= 0 {
 		return false
 	}

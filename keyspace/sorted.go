@@ -42,6 +42,16 @@ func (s Sorted) AppendTo(b, cell []byte) []byte {
 	return append(b, byte(len(rank)), sortedEnd)
 }
 
+// AppendAfterRank appends what follows the keys of all slots with this one's rank, and precedes those of later ranks. It is for Watershed's
+// own packages.
+func (s Sorted) AppendAfterRank(b []byte) []byte {
+	b = append(AppendColumn(b, s.Key, s.Column), s.Rank...)
+	for range sortedHash + sortedTail + 1 {
+		b = append(b, 0xff)
+	}
+	return b
+}
+
 // CounterKey returns the key of the Counter of the slot's column. It comes before the slots whose ranks are the keys of values.
 func (s Sorted) CounterKey() []byte {
 	return Sorted{Key: s.Key, Column: s.Column, Rank: []byte{0}, From: Counter}.AppendTo(nil, nil)

@@ -244,6 +244,14 @@ func (w *twin) compare(t *rapid.T, v *View) {
 				return d.Slot.Time == to && bytes.Compare(tail, last) > 0 && !bytes.HasPrefix(tail, last)
 			})
 		}
+		if rapid.Bool().Draw(t, "omits") {
+			low, high := genDelta().Draw(t, "omit from").Slot, genDelta().Draw(t, "omit to").Slot
+			it.Omit(low.Time, low.Key, high.Key)
+			low.Class, high.Class, high.Time = 0, 0, low.Time
+			want = slices.DeleteFunc(want, func(d crdt.Delta) bool {
+				return compareDeltas(d, crdt.Delta{Slot: low}) >= 0 && compareDeltas(d, crdt.Delta{Slot: high}) < 0
+			})
+		}
 		if rapid.Bool().Draw(t, "seek") {
 			at := genDelta().Draw(t, "seek to")
 			i, _ := slices.BinarySearchFunc(want, at, compareDeltas)

@@ -37,10 +37,10 @@ type leading struct {
 	*single
 	from Stream
 
-	column int    // of the last slot; -1 if that is not sorted
-	needs  int    // so many more of the column's slots, and then those of the last one's rank
-	rank   []byte // of the last one
-	sought []byte
+	column        int    // of the last slot; -1 if that is not sorted
+	needs         int    // so many more of the column's slots, and then those of the last one's rank
+	rank          []byte // of the last one
+	later, sought []byte
 
 	heights crdt.RegisterHistogram // of the column, if it is an approx_distinct
 	counted bool                   // the column is a topk that is read from its frequencies
@@ -88,6 +88,9 @@ func (b *leading) add(slot crdt.Slot, cell []byte) error {
 	}
 	b.needs--
 	b.rank = append(b.rank[:0], s.Rank...)
+	if b.needs <= 0 {
+		b.omitLaterRanks(s)
+	}
 	records := b.cell.Records // the row's other slots have counted these
 	err := b.fold(b.cell, cell)
 	b.cell.Records = records
@@ -116,6 +119,13 @@ func (b *leading) addToSketch(s keyspace.Sorted, cell []byte) error {
 		return fmt.Errorf("compute result rows: %w: corrupt job state: aggregate number %d has an invalid sketch. Check the job with `watershed audit JOB --recount`", crdt.ErrEncoding, s.Column)
 	}
 	return err
+}
+
+// omitLaterRanks spares the stream the search for the column's next slot. Where rows come and go, it may lie behind many deleted ones.
+func (b *leading) omitLaterRanks(last keyspace.Sorted) {
+	b.later = last.AppendAfterRank(b.later[:0])
+	b.sought = keyspace.AppendColumn(b.sought[:0], b.key, b.column+1)
+	omit(b.from, b.end, b.later, b.sought)
 }
 
 func (b *leading) skipColumn() {

@@ -85,3 +85,23 @@ func (m *merged) SkipTo(slot crdt.Slot) {
 		}
 	}
 }
+
+// omitter is a Stream that can leave out a range of keys, with the deleted slots in it. keyspace.Iter is one.
+type omitter interface {
+	// Omit leaves out the slots of a time from one key up to before another. It does not keep the keys.
+	Omit(time int64, from, to []byte)
+}
+
+// omit tells a stream that some later slots are not needed. They may come all the same.
+func omit(s Stream, time int64, from, to []byte) {
+	if s, ok := s.(omitter); ok {
+		s.Omit(time, from, to)
+	}
+}
+
+// Omit implements omitter.
+func (m *merged) Omit(time int64, from, to []byte) {
+	for _, s := range m.streams {
+		omit(s, time, from, to)
+	}
+}

@@ -118,7 +118,9 @@ var forms = []form{
 	{name: "moving bound", options: sortedJoins, query: "SELECT v AS x FROM clicks WHERE id > (SELECT max(id) FROM clicks) - $n"},
 	{name: "moving bound of each key", options: sortedJoins, query: "SELECT v AS x FROM clicks a WHERE id < (SELECT max(id) FROM visits b WHERE a.k = b.k)"},
 	{name: "as-of join", query: "SELECT a.v + b.v AS x FROM clicks a ASOF JOIN visits b ON a.k = b.k AND a.ts >= b.ts"},
-	{name: "left as-of join ahead", query: "SELECT a.v AS x, b.v FROM clicks a ASOF LEFT JOIN visits b ON a.k = b.k AND a.id < b.id"},
+	// The rows that wait for a partner share the key null, from which each is soon withdrawn.
+	{name: "left as-of join ahead", query: "SELECT a.v, b.v AS x FROM clicks a ASOF LEFT JOIN visits b ON a.k = b.k AND a.id < b.id"},
+	{name: "left as-of join", query: "SELECT a.v, b.v AS x FROM clicks a ASOF LEFT JOIN visits b ON a.k = b.k AND a.ts >= b.ts"},
 	{name: "latest row of a lateral query",
 		query: "SELECT a.v + b.v AS x FROM clicks a, LATERAL (SELECT v FROM visits b WHERE a.k = b.k AND b.ts <= a.ts ORDER BY ts DESC LIMIT 1) b"},
 	{name: "window join", query: "SELECT a.v + b.v AS x FROM TUMBLE(clicks, ts, $size) a LEFT JOIN TUMBLE(visits, ts, $size) b USING (id, window_start)"},
