@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,9 +20,10 @@ const (
 
 // places says where a value has JSON. Without parts it has none, or is JSON itself.
 type places struct {
-	json  bool
-	each  bool // the one part is for all items of an array, or all values of a map
-	parts []places
+	json     bool
+	each     bool // the one part is for all items of an array, or all values of a map
+	numbered bool // the list is a row without names, whose JSON calls its fields f1, f2 and so on
+	parts    []places
 }
 
 const somePlaces = `a pattern in quotes: j for JSON, _ for another value, [j] for an array or a map, and (_j) for a row`
@@ -31,11 +33,11 @@ func cutPlaces(s string, depth int) (p places, rest string, ok bool) {
 	if s == "" || depth > maxPlacesDepth {
 		return p, s, false
 	}
-	closing, nested := map[byte]string{'[': "]", '(': ")"}[s[0]]
+	closing, nested := map[byte]string{'[': "]", '(': ")", '{': "}"}[s[0]]
 	if !nested {
 		return places{json: s[0] == 'j'}, s[1:], s[0] == 'j' || s[0] == '_'
 	}
-	p.each = s[0] == '['
+	p.each, p.numbered = s[0] == '[', s[0] == '{'
 	for rest, ok = s[1:], true; ok && !strings.HasPrefix(rest, closing); {
 		var part places
 		part, rest, ok = cutPlaces(rest, depth+1)
@@ -174,6 +176,8 @@ func (p places) appendJSON(b []byte, v crdt.Value) (_ []byte, reason string) {
 	stride, brackets := 1, "[]"
 	if v.IsObject() {
 		stride, brackets = 2, "{}"
+	} else if p.numbered {
+		brackets = "{}"
 	}
 	b = append(b, brackets[0])
 	items := slices.Collect(v.Items())
@@ -183,6 +187,8 @@ func (p places) appendJSON(b []byte, v crdt.Value) (_ []byte, reason string) {
 		}
 		if v.IsObject() {
 			b = append(items[i-1].AppendJSON(b), ':')
+		} else if p.numbered {
+			b = fmt.Appendf(b, `"f%d":`, i+1)
 		}
 		b, reason = p.part(i/stride).appendJSON(b, items[i])
 	}

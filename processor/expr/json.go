@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/expr/internal/jsonpath"
 )
 
@@ -180,4 +181,89 @@ func fnJSONContains(x, y, _ crdt.Value) (crdt.Value, string) {
 
 func (l limit) fnToJSON(x, _, _ crdt.Value) (crdt.Value, string) {
 	return l.text(string(x.AppendJSON(nil)))
+}
+
+// QueryProblem returns what is wrong with a path that may lead to several values, or nil.
+func QueryProblem(path string) *Problem {
+	if _, ok := jsonpath.ParseQuery(path); ok {
+		return nil
+	}
+	return &Problem{At: Whole, What: fmt.Sprintf("the path %.40q is not supported", path), Expected: someQuery}
+}
+
+const someQuery = "a path of names, indexes and [*] in quotes, such as $.items[*].name"
+
+func prepareJSONSelect(c *check, call *Node) evaluator {
+	text, written := c.literal(call, 1, crdt.KindText, someQuery)
+	query, ok := jsonpath.ParseQuery(text.Text())
+	if written && !ok {
+		c.fail(call.Args[1].At, someQuery, "%s", QueryProblem(text.Text()).What)
+	}
+	return func(x, _, _ crdt.Value) (crdt.Value, string) {
+		switch v := jsonpath.Read(x.Text()); {
+		case v == "":
+			return x, whyNoJSON(x.Text())
+		case len(v) > maxText:
+			return x, longText
+		default:
+			return crdt.ListOf(lists.Map(query.Find(v), compactJSON)...), ""
+		}
+	}
+}
+
+func fnJSONWithout(x, list, _ crdt.Value) (crdt.Value, string) {
+	v := jsonpath.Read(x.Text())
+	switch {
+	case v.Kind() != "object" && v.Kind() != "array":
+		return x, noContainer
+	case list.Kind() != crdt.KindList:
+		return list, noList
+	case len(v) > maxText:
+		return x, longText
+	}
+	names := map[string]bool{}
+	for name := range list.Items() {
+		if isText(name) {
+			names[name.Text()] = true
+		}
+	}
+	return crdt.Text(v.Without(names)), ""
+}
+
+// Why a change of JSON fails.
+const (
+	noContainer = "of JSON that is neither an object nor an array"
+	wrongStep   = "has a path with a null, with more than 32 steps, or with a name for an item of an array"
+)
+
+func (l limit) fnJSONSet(x, list, to crdt.Value) (crdt.Value, string) {
+	v, value := jsonpath.Read(x.Text()), jsonpath.Read(to.Text())
+	switch {
+	case v.Kind() != "object" && v.Kind() != "array":
+		return x, noContainer
+	case value == "":
+		return to, whyNoJSON(to.Text())
+	case list.Kind() != crdt.KindList:
+		return list, noList
+	}
+	var path []string
+	for name := range list.Items() {
+		if !isText(name) {
+			return list, wrongStep
+		}
+		path = append(path, name.Text())
+	}
+	changed, ok := v.With(path, value)
+	if !ok {
+		return list, wrongStep
+	}
+	return l.text(string(changed))
+}
+
+func (l limit) fnJSONStripNulls(x, _, _ crdt.Value) (crdt.Value, string) {
+	v := jsonpath.Read(x.Text())
+	if v == "" {
+		return x, whyNoJSON(x.Text())
+	}
+	return l.text(v.WithoutNulls())
 }

@@ -106,6 +106,20 @@ func fnPluck(list, index, _ crdt.Value) (crdt.Value, string) {
 	return crdt.ListOf(items...), ""
 }
 
+func fnSlice(list, first, last crdt.Value) (crdt.Value, string) {
+	if first.Kind() != crdt.KindInt || last.Kind() != crdt.KindInt {
+		return first, notWhole
+	}
+	var items []crdt.Value
+	var position int64
+	for item := range list.Items() {
+		if position++; position >= first.Int() && position <= last.Int() {
+			items = append(items, item)
+		}
+	}
+	return crdt.ListOf(items...), ""
+}
+
 func fnCompact(list, _, _ crdt.Value) (crdt.Value, string) {
 	return crdt.ListOf(slices.DeleteFunc(slices.Collect(list.Items()), crdt.Value.IsNull)...), ""
 }

@@ -119,6 +119,49 @@ func prepareExtract(c *check, call *Node) evaluator {
 	}
 }
 
+func prepareExtractAll(c *check, call *Node) evaluator {
+	re := c.pattern(call)
+	most, ok := c.literal(call, 2, crdt.KindInt, "the greatest number of matches")
+	if re == nil {
+		return nil
+	}
+	// Each group of a match takes memory, even if it is empty.
+	tooMany := maxText / (re.NumSubexp() + 1)
+	limit := tooMany
+	if ok && most.Int() >= 0 {
+		limit = int(min(most.Int(), int64(tooMany)))
+	}
+	m := c.matcher(re)
+	return func(x, _, _ crdt.Value) (crdt.Value, string) {
+		matches, ended := m.all(x.Text(), limit)
+		if !ended {
+			return x, interrupted
+		}
+		all, size := make([]crdt.Value, len(matches)), 0
+		for i, match := range matches {
+			all[i] = groupsOf(x.Text(), match)
+			if size += len(all[i].Text()); size > maxText || len(matches) == tooMany {
+				return x, largeList
+			}
+		}
+		return crdt.ListOf(all...), ""
+	}
+}
+
+// groupsOf lists the groups of a match, or the match itself if its pattern has none.
+func groupsOf(s string, match []int) crdt.Value {
+	if len(match) > 2 {
+		match = match[2:]
+	}
+	groups := make([]crdt.Value, len(match)/2)
+	for i := range groups {
+		if match[2*i] >= 0 {
+			groups[i] = crdt.Text(s[match[2*i]:match[2*i+1]])
+		}
+	}
+	return crdt.ListOf(groups...)
+}
+
 // piece is a part of a replacement: a text, then a group if that is not negative.
 type piece struct {
 	text  string

@@ -113,6 +113,10 @@ var listFunctions = []function{
 		doc:    "the concatenation of two lists",
 	},
 	{
+		name: "slice", since: format.MoreSQL, usage: "slice(list, first, last)", takes: []Type{aList, Number, Number}, gives: List, evaluate: ofList(fnSlice),
+		doc: "the items at those positions, from 1", inSQL: "`x[2:3]`",
+	},
+	{
 		name: "numbered", since: format.Imports, usage: "numbered(list)", takes: []Type{aList}, gives: List,
 		within: func(l limit) evaluator { return ofList(l.fnNumbered) },
 		doc:    "a list of (item, position) pairs, with positions that begin at 1", inSQL: "`UNNEST(...) WITH ORDINALITY`",

@@ -212,6 +212,26 @@ var jsonFunctions = []function{
 		doc: "likewise, an object's (name, value) pairs", inSQL: "`json_entries`, `json_entries_text`, `json_names`",
 	},
 	{
+		name: "json_select", subject: "jsonb_path_query", since: format.MoreSQL, usage: `json_select(text, "$.a[*].b")`,
+		takes: []Type{Text, Text}, gives: List, prepare: prepareJSONSelect,
+		doc: "all values at a lax path of names, indexes and `[*]`", inSQL: "`jsonb_path_query_array`, `_first`, `jsonb_path_exists`",
+	},
+	{
+		name: "json_without", subject: "-", since: format.MoreSQL, usage: "json_without(text, names)",
+		takes: []Type{Text, aList}, gives: Text, evaluate: fnJSONWithout,
+		doc: "the object or array without those fields or strings", inSQL: "`s - 'a'`",
+	},
+	{
+		name: "json_set", subject: "jsonb_set", since: format.MoreSQL, usage: "json_set(text, names, value)",
+		takes: []Type{Text, aList, Text}, gives: Text, within: func(l limit) evaluator { return l.fnJSONSet },
+		doc: "the JSON with a new value at that path", inSQL: "`jsonb_set`",
+	},
+	{
+		name: "json_strip_nulls", since: format.MoreSQL, usage: "json_strip_nulls(text)",
+		takes: []Type{Text}, gives: Text, within: func(l limit) evaluator { return l.fnJSONStripNulls },
+		doc: "the JSON without fields that are null", sql: []string{"json_strip_nulls"},
+	},
+	{
 		name: "json_keys", since: format.Lossless, usage: "json_keys(text)", takes: []Type{Text}, gives: List | Null, evaluate: fnJSONKeys,
 		doc: "the list of strings that PostgreSQL's operator `?` searches: the keys of an object, the string elements of an array, or a " +
 			"JSON string itself",
@@ -228,8 +248,8 @@ var jsonFunctions = []function{
 		name: "to_json", since: format.Imports, usage: `to_json(x) or to_json(x, "[j]")`,
 		takes: []Type{anything, Text}, optional: 1, later: 2, laterSince: format.Documents, nulls: true, gives: Text,
 		within: func(l limit) evaluator { return l.fnToJSON }, prepare: prepareToJSON,
-		doc:   "x converted to JSON. Null becomes JSON's `null`. A pattern marks parts that are JSON already: `[j]` all elements, `(_j)` a row's second field",
-		inSQL: "`to_json(x)`, `to_jsonb`, and used by `jsonb_build_object`, `json_object` and `json_array`",
+		doc:   "x converted to JSON. Null becomes JSON's `null`. A pattern marks parts that are JSON already: `[j]` all elements, `(_j)` a row's second field. `{_j}` also names its fields `f1` and `f2`",
+		inSQL: "`to_json(x)`, `to_jsonb`, `row_to_json`, and used by `jsonb_build_object`, `jsonb_build_array`, `json_object` and `json_array`",
 	},
 	{
 		name: "json_canonical", subject: "a comparison", since: format.Documents, usage: `json_canonical(x, "[j]")`,
@@ -266,6 +286,11 @@ var patternFunctions = []function{
 		doc: "the first capture group of the first match, or the whole match if the pattern has no group, or null if nothing matches. A " +
 			"third argument selects another group",
 		inSQL: "`substring(s FROM 'pattern')`, `regexp_extract`",
+	},
+	{
+		name: "extract_all", subject: "regexp_matches", since: format.MoreSQL, usage: `extract_all(text, "pattern", limit)`,
+		takes: []Type{Text, Text, Number}, optional: 1, gives: List, prepare: prepareExtractAll,
+		doc: "a list of each match's groups. The limit is optional", inSQL: "`regexp_match`, `regexp_matches`",
 	},
 	{
 		name: "regexp_replace", since: 8, usage: `regexp_replace(text, "pattern", "replacement")`,

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"math"
 	"strconv"
 	"strings"
 )
@@ -214,7 +215,7 @@ func (p *parser) signed() Expr {
 
 func (p *parser) suffixed() Expr {
 	x := p.operand()
-	for p.seesAny("::", ".", "[") {
+	for p.seesAny("::", ".", "[") && !p.sees(".", "*") {
 		t := p.operator()
 		if t.is("::") {
 			x = cast(t.Pos, x, p.typeName())
@@ -224,11 +225,29 @@ func (p *parser) suffixed() Expr {
 			x = MemberOf(x, p.label("a name after the dot"))
 			continue
 		}
-		x = &Index{Pos: t.Pos, X: x, At: p.expr()}
+		x = p.subscript(t.Pos, x)
 		p.expect("]")
 	}
 	p.skipCollation()
 	return x
+}
+
+// subscript reads what stands in the brackets of x[1] or x[1:2]. A slice may lack either bound.
+func (p *parser) subscript(at Pos, x Expr) Expr {
+	var first, last Expr = &Literal{at, Number, "1"}, &Literal{at, Number, strconv.Itoa(math.MaxInt32)}
+	if !p.sees(":") {
+		first = p.expr()
+	}
+	if !p.take(":") {
+		return &Index{Pos: at, X: x, At: first}
+	}
+	if !p.sees("]") {
+		last = p.expr()
+	}
+	if p.sees("]", "[") { // PostgreSQL would take that for a further dimension
+		refuse(p.next(), "a subscript after a slice", "parentheses around the slice")
+	}
+	return &Call{Pos: at, Name: "subarray", Args: []Expr{x, first, last}}
 }
 
 func cast(at Pos, x Expr, to Type) Expr {
@@ -268,7 +287,7 @@ func (p *parser) operand() Expr {
 			return &Call{Pos: t.Pos, Name: "row", Args: items}
 		}
 		return items[0]
-	case p.reading && p.peek(1).is("(") && p.beginsQuery(2) && p.take("array"):
+	case p.peek(1).is("(") && p.beginsQuery(2) && p.take("array"):
 		return &Subquery{Pos: t.Pos, Array: true, Query: p.subquery()}
 	case p.sees("case"):
 		return p.choice()

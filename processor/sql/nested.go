@@ -107,7 +107,7 @@ func (p *parser) seesLateral() bool {
 }
 
 // setFunctions has PostgreSQL's functions that give rows, beside unnest.
-var setFunctions = setOf(`generate_series generate_subscripts string_to_table regexp_split_to_table
+var setFunctions = setOf(`generate_series generate_subscripts string_to_table regexp_split_to_table regexp_matches jsonb_path_query
 	json_array_elements json_array_elements_text json_each json_each_text json_object_keys json_to_record json_to_recordset
 	jsonb_array_elements jsonb_array_elements_text jsonb_each jsonb_each_text jsonb_object_keys jsonb_to_record jsonb_to_recordset`)
 

@@ -95,7 +95,7 @@ func (p printer) primary(e Expr) string {
 	case *Param:
 		return fmt.Sprint("$", e.Number)
 	case *Subquery:
-		return when(e.Exists, "EXISTS ") + p.subquery(e.Query)
+		return when(e.Exists, "EXISTS ") + when(e.Array, "ARRAY") + p.subquery(e.Query)
 	case *Case:
 		var b strings.Builder
 		for i := range e.When {

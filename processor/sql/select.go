@@ -1,6 +1,9 @@
 package sql
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 func (p *parser) query() *Select {
 	recursive := p.sees("with", "recursive")
@@ -74,10 +77,10 @@ func (p *parser) simpleQuery() *Select {
 	if !p.take("all") {
 		s.Distinct = p.take("distinct")
 	}
-	if p.reading && p.at >= 3 && p.tokens[p.at-3].is("exists") && p.sees("from") { // there the list means nothing
-		s.Items = []Item{{Expr: &Literal{Pos: s.Pos}}}
+	if p.at >= 3 && p.tokens[p.at-3].is("exists") && p.sees("from") { // there the list means nothing
+		s.Items = []Item{{Expr: &Literal{s.Pos, Number, "1"}}}
 	} else {
-		s.Items = list(p, p.item)
+		s.Items = slices.Concat(list(p, p.items)...)
 	}
 	if p.take("from") {
 		s.From = p.fromList()
@@ -103,6 +106,21 @@ func (p *parser) simpleQuery() *Select {
 
 func (p *parser) seesQualify() bool {
 	return !p.reading && p.sees("qualify") && (p.peek(1).isName() || p.peek(1).is("(") || p.peek(1).kind == number)
+}
+
+// items reads an item, or (jsonb_each(x)).*, which stands for two.
+func (p *parser) items() []Item {
+	item := p.item()
+	if item.As.Text != "" || !p.sees(".", "*") {
+		return []Item{item}
+	}
+	if !IsSetFunction(item.Expr) || !strings.Contains(item.Expr.(*Call).Name, "_each") {
+		refuse(p.next(), ".* after this expression", "its members by name")
+	}
+	at := p.advance()
+	p.advance()
+	key, value := NameAt(at, "key"), NameAt(at, "value")
+	return []Item{{MemberOf(item.Expr, key), key}, {MemberOf(item.Expr, value), value}}
 }
 
 func (p *parser) item() Item {

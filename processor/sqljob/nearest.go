@@ -40,12 +40,19 @@ func firstBy(q *sql.Select) *sql.Order {
 		return nil
 	}
 	first := q.OrderBy[0]
-	if n, ok := bind.WholeNumber(first.Expr); ok && n >= 1 && n <= int64(len(q.Items)) && !selectsStar(q) {
-		first.Expr = q.Items[n-1].Expr
-	} else if item, ok := lists.Find(q.Items, func(item sql.Item) bool { return isSelected(first.Expr, []sql.Item{item}) }); ok {
-		first.Expr = item.Expr
-	}
+	first.Expr = itemOr(first.Expr, q)
 	return &first
+}
+
+// itemOr returns the item of a query that a position or a name stands for, or else the expression itself.
+func itemOr(e sql.Expr, q *sql.Select) sql.Expr {
+	if n, ok := bind.WholeNumber(e); ok && n >= 1 && n <= int64(len(q.Items)) && !selectsStar(q) {
+		return q.Items[n-1].Expr
+	}
+	if item, ok := lists.Find(q.Items, func(item sql.Item) bool { return isSelected(e, []sql.Item{item}) }); ok {
+		return item.Expr
+	}
+	return e
 }
 
 func selectsStar(q *sql.Select) bool {

@@ -43,10 +43,11 @@ func TestBothFormsOfTheNearestRowSeekIt(t *testing.T) {
 		CREATE MATERIALIZED VIEW v AS SELECT s.ts, p.n FROM s `
 	const lateral = "JOIN LATERAL (SELECT %s FROM p WHERE p.k = s.k AND p.ts <= s.ts ORDER BY p.ts %s LIMIT 1) p ON true"
 	for join, seeks := range map[string]bool{
-		"ASOF JOIN p USING (k, ts)":       true,
-		fmt.Sprintf(lateral, "*", "DESC"): true,
-		fmt.Sprintf(lateral, "n", "DESC"): true,
-		fmt.Sprintf(lateral, "n", "ASC"):  false, // that is the furthest row
+		"ASOF JOIN p USING (k, ts)":                                     true,
+		"ASOF JOIN p ON p.ts BETWEEN s.ts - INTERVAL '1' HOUR AND s.ts": true,
+		fmt.Sprintf(lateral, "*", "DESC"):                               true,
+		fmt.Sprintf(lateral, "n", "DESC"):                               true,
+		fmt.Sprintf(lateral, "n", "ASC"):                                false, // that is the furthest row
 	} {
 		r := result{ctx: t.Context(), file: "x.sql", text: sources + join, name: "v"}
 		f, err := r.openNewest()
@@ -68,5 +69,28 @@ func TestADeclaredFunctionKeepsANameThatWasBuiltInLater(t *testing.T) {
 	f, err := result{ctx: t.Context(), file: "x.sql", text: text, name: "v"}.openNewest()
 	if err != nil || !strings.Contains(string(f.Translation()), "n * n") {
 		t.Errorf("the functions are not the file's: %v", err)
+	}
+}
+
+func TestWhatWouldHaveNoCertainRowsIsRejected(t *testing.T) {
+	const sources = `CREATE SOURCE s (id INT, k INT, ts TIMESTAMP, doc JSONB, words TEXT) WITH (format = 'json');
+		CREATE TABLE t (id INT, part INT, n INT, PRIMARY KEY (id, part)) WITH (format = 'json', envelope = 'upsert');
+		CREATE MATERIALIZED VIEW v AS SELECT `
+	for query, want := range map[string]string{
+		"id, n, count(*) FROM t GROUP BY id":                                      "must appear in the GROUP BY",
+		"t.n, s.k, count(*) FROM t JOIN s USING (id) GROUP BY t.id, t.part":       `"k" must appear in the GROUP BY`,
+		"b.n, count(*) FROM t a JOIN t b ON a.n = b.id GROUP BY a.id, a.part":     "must appear in the GROUP BY",
+		"unnest(ARRAY[id]) AS x, count(*) FROM s GROUP BY k":                      "unnest beside aggregates",
+		"unnest(ARRAY[id]) AS x, unnest(ARRAY[ARRAY[k]]) AS y FROM s":             "beside another unnest",
+		"to_jsonb(t) AS x FROM s LEFT JOIN t USING (id)":                          "a whole row beside an outer join",
+		"ARRAY(SELECT n FROM t WHERE t.id = s.id) AS x FROM s":                    "without an order",
+		"ARRAY(SELECT n FROM t WHERE t.id = s.id ORDER BY n LIMIT 2) AS x FROM s": "ARRAY of this subquery",
+		"m[1] AS x FROM s, regexp_matches(words, 'a*', 'g') m":                    "a pattern that may be empty",
+		"x FROM s, jsonb_path_query(doc, '$.a ? (@ > 1)') x":                      "is not supported",
+		"a.id FROM s a ASOF JOIN s b ON b.k <= a.k AND b.k > a.id":                "this condition of ASOF JOIN",
+	} {
+		if _, err := (result{ctx: t.Context(), file: "x.sql", text: sources + query, name: "v"}).openNewest(); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v", query, err)
+		}
 	}
 }

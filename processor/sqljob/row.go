@@ -200,6 +200,9 @@ func (r *row) scope(e sql.Expr, _ scalar.Type) (scalar.Expr, bool, error) {
 		return scalar.Expr{}, false, misplacedBound(e, bound)
 	}
 	_, isColumn, err := r.in.scope(e, scalar.Type{})
+	if isColumn && r.version.Has(translation.KeyedGroups) && r.ranking == nil && r.followsKey(r.groups, e) {
+		return r.scope(callAt(e, "any_value", e), scalar.Type{})
+	}
 	if isColumn {
 		name := columnOf(e).name
 		err = sql.Errorf(e, sql.WrongGrouping, fmt.Sprintf("GROUP BY %s, or an aggregate such as last(%[1]s)", name),

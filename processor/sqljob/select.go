@@ -32,7 +32,7 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 	if err := refuseClauses(q); err != nil {
 		return nil, err
 	}
-	q, err := unnestAfterFrom(groupsFirst(q))
+	q, err := p.unnestAfterFrom(groupsFirst(q))
 	if err != nil {
 		return nil, err
 	}

@@ -34,6 +34,28 @@ func (s *stage) isUniqueBy(key []sql.Expr, by proof) bool {
 	case s.in.before != nil:
 		return !s.in.before.exploded && s.in.before.isUniqueBy(s.handedFrom(key), by)
 	}
+	return s.hasTableKey(key)
+}
+
+// followsKey reports whether a column of the rows that the stage reads is that of a table whose primary key is among some expressions.
+func (s *stage) followsKey(key []sql.Expr, column sql.Expr) bool {
+	passesOn := func(s *stage) bool { return !s.grouped && s.union == nil && !s.exploded }
+	switch {
+	case s.join != nil:
+		side := s.join.sideOf(column)
+		if side < 0 || s.join.lookup { // a lookup gives several versions of a row
+			return false
+		}
+		return s.join.sides[side].followsKey(lists.Filter(key, func(e sql.Expr) bool { return s.join.sideOf(e) == side }), column)
+	case s.in.before != nil:
+		earlier := s.handedFrom([]sql.Expr{column})
+		return passesOn(s.in.before) && len(earlier) == 1 && columnOf(earlier[0]) != nil && s.in.before.followsKey(s.handedFrom(key), earlier[0])
+	}
+	return columnOf(column).original().source != nil && s.hasTableKey(key)
+}
+
+// hasTableKey reports whether the stage reads a table whose primary key is among some expressions.
+func (s *stage) hasTableKey(key []sql.Expr) bool {
 	inKey := func(c *column) bool { return indexOf(key, c.at(s)) >= 0 }
 	return s.in.table && s.in.key != nil && !s.in.sharesOffsets() && lists.All(s.in.key, inKey)
 }

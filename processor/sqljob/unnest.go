@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // explode returns a row for each element of a list in each row of a stage, and that element. A topic's records are exploded as they
@@ -84,9 +86,9 @@ func (p *planner) unnest(o *operand, f *sql.From, r *relation, padded bool) erro
 	whole := []sql.Item{{Expr: element, As: sql.Name{Text: cmp.Or(f.As.Text, "unnest")}}}
 	t, err := o.rows.typeOf(element)
 	switch {
-	case t.Is(scalar.ArrayForm) && r.unnamed: // PostgreSQL would take all levels
+	case t.Is(scalar.ArrayForm) && r.unnamed && !sql.IsCall(f.Call.Args[0], "regexp_groups"): // PostgreSQL would take all levels
 		return sql.Errorf(f.Call, sql.Unsupported, "an UNNEST for each level, after FROM", "unnest of arrays within an array is not supported here")
-	case t.Is(scalar.PairForm):
+	case t.Is(scalar.PairForm) && f.As.Text != selectedElement:
 		r.items = []sql.Item{part(1, "key"), part(2, "value")}
 	case t.Is(scalar.RowForm) && !r.unnamed:
 		for _, name := range t.Nested.Names {
@@ -103,35 +105,76 @@ func (p *planner) unnest(o *operand, f *sql.From, r *relation, padded bool) erro
 // selectedElement names the element of an unnest in a SELECT's list. No text has a name with a zero in it.
 const selectedElement = "\x00element"
 
+func isUnnest(e sql.Expr) bool { return sql.IsCall(e, "unnest") }
+
 // unnestAfterFrom returns a query whose unnest(x) stands after FROM, and no longer among its items. Other queries stay.
-func unnestAfterFrom(q *sql.Select) (*sql.Select, error) {
-	isUnnest := func(e sql.Expr) bool {
-		call, ok := e.(*sql.Call)
-		return ok && call.Name == "unnest"
-	}
-	call := first(allOf(expressions(q.Items)), isUnnest)
-	if call == nil {
+// Several of them go side by side, as in PostgreSQL: the query takes the positions of the longest array apart.
+func (p *planner) unnestAfterFrom(q *sql.Select) (*sql.Select, error) {
+	var calls []sql.Expr
+	sql.Walk(allOf(expressions(q.Items)), func(e sql.Expr) bool {
+		if isUnnest(e) && indexOf(calls, e) < 0 {
+			calls = append(calls, e)
+		}
+		return !isUnnest(e)
+	})
+	if calls == nil {
 		return q, nil
 	}
-	at := call.Place()
+	if !p.mayUnnest(q, calls) {
+		return nil, sql.Errorf(calls[0], sql.Unsupported, "it after FROM: FROM t, UNNEST(t.items) AS item", "unnest beside aggregates, OVER or another unnest is not supported")
+	}
+	call := calls[0].(*sql.Call)
+	at := call.Pos
 	name := sql.Name{Pos: at, Text: selectedElement}
+	if len(calls) > 1 {
+		arrays := lists.Map(calls, func(c sql.Expr) sql.Expr { return c.(*sql.Call).Args[0] })
+		call = callAt(call, "unnest", callAt(call, scalar.Positions, arrays...))
+	}
+	toElement := func(e sql.Expr) sql.Expr {
+		switch element := sql.Reference(name); {
+		case indexOf(calls, e) < 0:
+			return nil
+		case len(calls) > 1:
+			return &sql.Index{Pos: at, X: callAt(e, scalar.Elements, e.(*sql.Call).Args...), At: element}
+		default:
+			return element
+		}
+	}
 	moved := *q
 	moved.Items = slices.Clone(q.Items)
 	for i, item := range q.Items {
 		if first(item.Expr, isUnnest) != nil && item.As.Text == "" {
 			moved.Items[i].As = sql.Name{Pos: at, Text: namespace{}.defaultName(item.Expr)}
 		}
-		moved.Items[i].Expr = sql.Rewrite(item.Expr, func(e sql.Expr) sql.Expr {
-			if sql.Equal(e, call) {
-				return &sql.Column{Pos: at, Path: []sql.Name{name}}
-			}
-			return nil
-		})
+		moved.Items[i].Expr = sql.Rewrite(item.Expr, toElement)
 	}
-	if groups(q) || first(allOf(expressions(moved.Items)), func(e sql.Expr) bool { return isUnnest(e) || sql.HasOver(e) }) != nil {
-		return nil, sql.Errorf(call, sql.Unsupported, "it after FROM: FROM t, UNNEST(t.items) AS item", "unnest beside aggregates, OVER or another unnest is not supported")
-	}
-	elements := &sql.From{Name: sql.Name{Pos: at}, As: name, Call: call.(*sql.Call), Lateral: true}
+	moved.GroupBy = lists.Map(q.GroupBy, func(key sql.Expr) sql.Expr { return sql.Rewrite(key, toElement) })
+	elements := &sql.From{Name: sql.Name{Pos: at}, As: name, Call: call, Lateral: true}
 	moved.From = &sql.From{Name: sql.Name{Pos: at}, Join: &sql.Join{Pos: at, Type: "inner", Left: q.From, Right: elements}}
 	return &moved, nil
+}
+
+// mayUnnest reports whether the calls among a query's items give the same rows after FROM. With aggregates it must group by all of them.
+func (p *planner) mayUnnest(q *sql.Select, calls []sql.Expr) bool {
+	hasUnnest := func(e sql.Expr) bool { return first(e, isUnnest) != nil }
+	isPlain := func(e sql.Expr) bool {
+		args := e.(*sql.Call).Args
+		return (len(calls) == 1 || len(args) == 1) && !slices.ContainsFunc(args, hasUnnest)
+	}
+	items := allOf(expressions(q.Items))
+	switch {
+	case !p.version.Has(translation.SetFunctions):
+		return len(calls) == 1 && !groups(q) && first(items, sql.HasOver) == nil
+	case first(items, sql.HasOver) != nil || !lists.All(calls, isPlain):
+		return false
+	}
+	aggregated := first(items, func(e sql.Expr) bool { return scalar.Aggregates(e) && hasUnnest(e) }) != nil
+	return !groups(q) || (!aggregated && lists.All(calls, func(call sql.Expr) bool { return groupsBy(q, call) }))
+}
+
+// groupsBy reports whether an expression is part of a key of GROUP BY, or of an item that a key names.
+func groupsBy(q *sql.Select, part sql.Expr) bool {
+	return slices.ContainsFunc(q.GroupBy, func(key sql.Expr) bool {
+		return sql.HasPart(itemOr(key, q), func(e sql.Expr) bool { return sql.Equal(e, part) })
+	})
 }

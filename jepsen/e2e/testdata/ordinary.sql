@@ -18,12 +18,31 @@ SELECT id, d::date::text AS d FROM boxes, generate_series(day::date, day::date +
 SELECT w, count(*) AS n FROM boxes, regexp_split_to_table(words, '\s+') AS w GROUP BY w
 SELECT id, w, tags[i] AS tag FROM boxes, string_to_table(words, ' ') w, generate_subscripts(tags, 1) i
 SELECT id, (SELECT sum((l ->> 'qty')::int) FROM jsonb_array_elements(b.lines) l) AS n FROM boxes b WHERE EXISTS (SELECT 1 FROM jsonb_each_text(b.doc) e WHERE e.value = '1')
+SELECT id, u.* FROM boxes, unnest(tags, sizes) WITH ORDINALITY AS u (tag, size, place)
+RisingWave SELECT tag, sum(size) AS n FROM boxes LEFT JOIN unnest(tags, sizes) u (tag, size) ON true GROUP BY tag
+SELECT id, m[1] AS a, m[2] AS b, (regexp_match(words, 'N\w+', 'i'))[1] AS c FROM boxes, regexp_matches(words, '(t)?(o\w*)', 'g') AS m
+SELECT id, (regexp_matches(words, '\w+'))[1] AS word FROM boxes
+RisingWave SELECT m[1] AS word, count(*) AS n FROM boxes, regexp_matches(words, '(\w+)', 'g') m GROUP BY 1
+SELECT id, v #>> '{}' AS sku, jsonb_path_exists(lines, '$[1].qty') AS a, jsonb_path_query_first(lines, '$.qty')::text AS b FROM boxes, jsonb_path_query(lines, '$[*].sku') AS v
+SELECT id, (jsonb_each_text(doc)).key AS name, (jsonb_each_text(doc)).value AS text FROM boxes
+RisingWave SELECT id, (jsonb_each_text(doc)).key AS name, (jsonb_each_text(doc)).value AS text FROM boxes
+SELECT id, array_to_string(ARRAY(SELECT jsonb_object_keys(doc)), ',') AS a, array_to_string(ARRAY(SELECT l ->> 'sku' AS sku FROM jsonb_array_elements(b.lines) l ORDER BY sku DESC), ',') AS b FROM boxes b
+SELECT id, array_to_string(ARRAY(SELECT p.id FROM prices p WHERE p.k = s.k AND p.n > 3 ORDER BY p.ts), ',') AS ids FROM sales s
+SELECT unnest(tags) AS tag, count(*) AS n FROM boxes GROUP BY 1
+SELECT upper(jsonb_object_keys(doc)) AS name, unnest(sizes) AS size, sum(n) AS n FROM boxes GROUP BY name, unnest(sizes)
+RisingWave SELECT id, unnest(tags) AS tag, unnest(sizes) AS size, generate_series(1, n) AS g FROM boxes
+RisingWave SELECT key AS name, count(value) AS n FROM (SELECT id, (jsonb_each_text(doc)).* FROM boxes) e GROUP BY 1
+SELECT id, m.name, m.amount FROM boxes b CROSS JOIN LATERAL (VALUES ('k', b.k), ('twice', n * 2)) AS m (name, amount)
+SELECT id FROM boxes WHERE EXISTS (SELECT FROM jsonb_array_elements(lines) l WHERE (l ->> 'qty')::int > 1)
 
 -- Operators that search.
 SELECT id, 'a' = ANY (tags) AS a, 'b' <> ALL (tags) AS b, n = ANY (sizes) AS c, n = ANY ('{1,2}') AS d, n = ANY ('{1,NULL}'::int[]) AS e, 'to' = ANY (string_to_array(words, ' ')) AS f FROM boxes
 SELECT id, tags && ARRAY['a', 'x'] AS a, tags @> '{a,b}' AS b, tags <@ ARRAY['a', 'b'] AS c, sizes @> ARRAY[n] AS d FROM boxes
 SELECT id, doc ? 'k' AS a, doc ?| ARRAY['w', 'z'] AS b, doc ?& '{k,h}' AS c, doc @> '{"k": 1}' AS d, lines @> '[{"sku": "b"}]' AS e, '{"w": 3}' <@ doc AS f FROM boxes
 SELECT id, words LIKE ANY (ARRAY['to%', '%x']) AS a, words NOT ILIKE ALL (ARRAY['TO%', '']) AS b, n > ALL (ARRAY[1, k]) AS c FROM boxes
+SELECT id, array_to_string(array_cat(tags, '{x}'), ',', '-') AS a, array_to_string(array_prepend(0, array_append(sizes, n)), ',', '-') AS b FROM boxes
+RisingWave SELECT id, array_to_string(array_append(tags, 'x'), ',', '-') AS a, cardinality(array_cat(sizes, sizes)) AS b FROM boxes
+SELECT id, array_to_string(tags[2:n], ',', '-') AS a, array_to_string(sizes[:2] || sizes[k:], ',', '-') AS b, tags[array_upper(tags, 1)] AS c FROM boxes
 
 -- Aggregates of two variables. Times are far from zero.
 SELECT k, regr_count(x, n) AS n, round(corr(x, n)::numeric, 8) AS a, round(regr_slope(x, n)::numeric, 6) AS b, round(regr_intercept(x, n)::numeric, 6) AS c, round(regr_r2(x, n)::numeric, 8) AS d FROM boxes GROUP BY k
@@ -38,8 +57,11 @@ SELECT k, min(ip::inet) AS a, max(ip::inet) AS b, count(DISTINCT ip::inet) AS n 
 SELECT k, n % 2 AS odd, count(*) AS c FROM boxes GROUP BY ROLLUP (1, 2)
 SELECT b.k, n + 1 AS m, count(*) AS c FROM boxes b GROUP BY CUBE (k, m)
 RisingWave SELECT s.k, sum(s.n * p.n) AS total FROM sales s JOIN prices p ON p.k = s.k GROUP BY k == SELECT s.k, sum(s.n * p.n) AS total FROM sales s JOIN prices p ON p.k = s.k GROUP BY s.k
+SELECT q.id, q.at, q.n + count(s.id) AS n FROM quotes q LEFT JOIN sales s ON s.k = q.k GROUP BY q.id
+SELECT q.id, q.at, sum(p.n) AS n FROM sales s JOIN quotes q ON q.id = s.n JOIN prices p ON p.k = s.k GROUP BY q.id HAVING q.n > 2
 
 -- The nearest row.
+SELECT s.id, p.id AS price FROM sales s ASOF LEFT JOIN prices p ON s.k = p.k AND p.ts BETWEEN s.ts - INTERVAL '7 minutes' AND s.ts == SELECT s.id, p.id AS price FROM sales s LEFT JOIN LATERAL (SELECT * FROM prices p WHERE s.k = p.k AND p.ts BETWEEN s.ts - INTERVAL '7 minutes' AND s.ts ORDER BY p.ts DESC LIMIT 1) p ON true
 SELECT s.id, p.id AS price FROM sales s ASOF JOIN prices p ON s.k = p.k AND s.ts >= p.ts == SELECT s.id, p.id AS price FROM sales s JOIN LATERAL (SELECT * FROM prices p WHERE s.k = p.k AND s.ts >= p.ts ORDER BY p.ts DESC LIMIT 1) p ON true
 RisingWave SELECT s.id, p.id AS price FROM sales s ASOF LEFT JOIN prices p ON p.k = s.k AND p.ts < s.ts == SELECT s.id, p.id AS price FROM sales s LEFT JOIN LATERAL (SELECT * FROM prices p WHERE s.k = p.k AND p.ts < s.ts ORDER BY p.ts DESC LIMIT 1) p ON true
 SELECT sales.id, prices.id AS price FROM sales ASOF LEFT JOIN prices ON sales.ts <= prices.ts AND prices.n > 2 AND sales.n > 1 == SELECT s.id, p.id AS price FROM sales s LEFT JOIN LATERAL (SELECT * FROM prices p WHERE s.ts <= p.ts AND p.n > 2 AND s.n > 1 ORDER BY p.ts LIMIT 1) p ON true

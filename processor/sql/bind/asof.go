@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/translation"
 )
@@ -51,10 +53,12 @@ func (sc *Scope) asOfUsing(using []sql.Name, right *Relation) (where sql.Expr, o
 
 // asOfOn returns the conditions of ON, and the order in which its inequality has the nearest row first.
 func (sc *Scope) asOfOn(j *sql.Join, right *Relation) (where sql.Expr, order []sql.Order) {
-	for _, written := range sql.Conjuncts(j.On) {
+	conditions := sql.Conjuncts(j.On)
+	for _, written := range conditions {
 		e := sc.condition(written)
 		where = sql.And(where, e)
-		if sc.sidesOf(written, right) != [2]bool{true, true} {
+		limits := func(other sql.Expr) bool { return sc.limitsDistance(written, other, right) }
+		if sc.sidesOf(written, right) != [2]bool{true, true} || slices.ContainsFunc(conditions, limits) {
 			continue
 		}
 		c, ok := written.(*sql.Binary)
@@ -78,6 +82,33 @@ func (sc *Scope) asOfOn(j *sql.Join, right *Relation) (where sql.Expr, order []s
 		refuse(j, asOfCondition, "ASOF JOIN has no inequality")
 	}
 	return where, order
+}
+
+// limitsDistance reports whether a condition says how far the nearest row by another may be, as b.ts > a.ts - INTERVAL '1' HOUR does
+// beside b.ts <= a.ts.
+func (sc *Scope) limitsDistance(condition, other sql.Expr, right *Relation) bool {
+	limit, nearest := sc.rightFirst(condition, right), sc.rightFirst(other, right)
+	if limit == nil || nearest == nil || limit.Op[0] == nearest.Op[0] || !sql.Equal(limit.X, nearest.X) {
+		return false
+	}
+	moved, ok := limit.Y.(*sql.Binary)
+	return ok && (moved.Op == "+" || moved.Op == "-") && sql.Equal(moved.X, nearest.Y)
+}
+
+// rightFirst returns an inequality between the sides of a join with the right side's operand first, and nil for other conditions.
+func (sc *Scope) rightFirst(e sql.Expr, right *Relation) *sql.Binary {
+	c, ok := e.(*sql.Binary)
+	if !ok || sql.Mirrored[c.Op] == "" || c.Op == "=" {
+		return nil
+	}
+	onlyLeft, onlyRight := [2]bool{true, false}, [2]bool{false, true}
+	switch x, y := sc.sidesOf(c.X, right), sc.sidesOf(c.Y, right); {
+	case x == onlyRight && y == onlyLeft:
+		return c
+	case x == onlyLeft && y == onlyRight:
+		return &sql.Binary{Pos: c.Pos, Op: sql.Mirrored[c.Op], X: c.Y, Y: c.X}
+	}
+	return nil
 }
 
 // sidesOf reports whether an expression names the left side of a join, and whether it names the right one.

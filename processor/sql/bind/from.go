@@ -28,6 +28,8 @@ func (sc *Scope) from(f *sql.From) *sql.From {
 	switch {
 	case sc.givesRows(f.Call):
 		sc.setFunction(f, r, out)
+	case sc.zips(f.Call):
+		sc.zip(f, r, out)
 	case f.Call != nil:
 		sc.tableCall(f, r, out)
 	case f.Query != nil:
@@ -154,6 +156,10 @@ func (sc *Scope) join(j *sql.Join) *sql.Join {
 	first := len(sc.Relations)
 	if sc.givesRows(j.Left.Call) && j.Right.Call == nil && j.Type == "inner" && j.Using == nil && !j.Natural && !j.AsOf {
 		return sc.joinSwapped(*j)
+	}
+	if sc.givesRows(j.Left.Call) && sc.Outer == nil && first == 0 {
+		refuse(j.Left.Call, "a source or a view first, since a job's rows come from records; or this join in a query of the job's rows",
+			"%s can't be the left side of this join", j.Left.Call.Name)
 	}
 	out.Left = sc.from(j.Left)
 	if c := sc.constantsOf(j.Right); c != nil && !j.AsOf {

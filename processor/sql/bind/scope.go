@@ -262,7 +262,12 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 		if e.Number <= len(sc.Arguments) {
 			return sc.Arguments[e.Number-1]
 		}
+	case *sql.Index:
+		return sc.selectedColumn(e)
 	case *sql.Subquery:
+		if e.Array {
+			return sc.collect(e)
+		}
 		before := sc.parts
 		q := sc.query(sc.queryOf(e), sc.with, sc)
 		RefuseUnlimited(q.Columns...)
@@ -280,6 +285,9 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 	case *sql.Call:
 		if sc.givesRows(e) {
 			return sc.selectedRows(e)
+		}
+		if x := sc.wholeRow(e); x.Expr != nil {
+			return x
 		}
 		if x := sc.dialect.Node(sc, e); x.Expr != nil || !boundCall.MatchString(e.Name) {
 			return x

@@ -3,6 +3,7 @@ package bind
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -31,6 +32,8 @@ var setFunctions = map[string]setFunction{
 	"json_object_keys":         {1, "json_names($1)", nil, "text", ""},
 	"json_to_record":           {1, "ARRAY[$1]", nil, "jsonb", ""},
 	"json_to_recordset":        {1, "json_items($1)", nil, "jsonb", ""},
+	"json_path_query":          {2, "json_path_items($1, $2)", nil, "jsonb", ""},
+	"regexp_matches":           {0, "regexp_groups()", nil, "array", ""},
 	"generate_series":          {0, "series_array()", nil, "", ""},
 	"generate_subscripts":      {2, "series_array(1, array_length($1, $2))", nil, "int", ""},
 	"string_to_table":          {2, "string_to_array($1, $2)::text[]", nil, "text", ""},
@@ -59,13 +62,23 @@ func (sc *Scope) setCall(c *sql.Call) setCall {
 	if s.respell {
 		s.array, s.gives = s.ofJSON, "jsonb"
 	}
+	if s.gives == "array" && !sc.isNative() { // the engine's rules have its regular expressions
+		array := sc.Translate(c, c)
+		s.unnest, s.typ = &sql.Call{Pos: c.Pos, Name: "unnest", Args: []sql.Expr{array.Expr}}, array.Type.Element()
+		return s
+	}
 	args := lists.Map(c.Args, sc.Expr)
 	exprs := lists.Map(args, func(x meaning.Typed) sql.Expr { return x.Expr })
 	array := sql.Fill(c, s.array, exprs...)
-	s.typ = sc.TypeNamed(s.gives)
-	if s.gives == "" {
+	if s.arguments == 0 {
 		array.(*sql.Call).Args = exprs
+	}
+	switch s.gives {
+	case "":
 		s.typ = sc.typeOfSeries(c, args)
+	case "array": // the planner knows its elements
+	default:
+		s.typ = sc.TypeNamed(s.gives)
 	}
 	s.unnest = &sql.Call{Pos: c.Pos, Name: "unnest", Args: []sql.Expr{array}}
 	return s
@@ -98,6 +111,26 @@ func (sc *Scope) selectedRows(c *sql.Call) (none meaning.Typed) {
 	x := meaning.Typed{Expr: s.unnest, Type: s.typ}
 	if s.respell {
 		return sc.over(textOfJSON(c), x)
+	}
+	return x
+}
+
+// selectedColumn translates (jsonb_each(doc)).key in the items of a SELECT. It returns nothing for other expressions.
+func (sc *Scope) selectedColumn(e *sql.Index) (none meaning.Typed) {
+	if !e.Dot || !sc.givesRows(e.X) {
+		return none
+	}
+	s := sc.setCall(e.X.(*sql.Call))
+	i := slices.Index(s.columns, strings.ToLower(e.At.(*sql.Literal).Text))
+	if i < 0 || len(s.columns) < 2 {
+		refuse(e, "key or value of jsonb_each; or the function after FROM", "this column of a set-returning function is not supported here")
+	}
+	x := meaning.Typed{Expr: &sql.Index{Pos: e.Pos, X: s.unnest, At: sql.Fill(e, strconv.Itoa(i+1))}, Type: s.typ}
+	switch {
+	case i == 0:
+		x.Type = sc.TypeNamed("text")
+	case s.respell:
+		return sc.over(textOfJSON(e), x)
 	}
 	return x
 }

@@ -36,7 +36,8 @@ func (s *Survey) Rewriting(q *sql.Select) bool {
 	parts := append([]sql.Expr{q.Where, q.Having}, q.GroupBy...)
 	parts = append(parts, lists.Map(q.Items, func(item sql.Item) sql.Expr { return item.Expr })...)
 	parts = append(parts, lists.Map(q.OrderBy, func(o sql.Order) sql.Expr { return o.Expr })...)
-	return slices.ContainsFunc(q.With, s.inView) || s.inFrom(q.From) || slices.ContainsFunc(parts, s.inExpr)
+	inExpr := func(e sql.Expr) bool { return s.inExpr(e, q.From) }
+	return slices.ContainsFunc(q.With, s.inView) || s.inFrom(q.From) || slices.ContainsFunc(parts, inExpr)
 }
 
 func hasOwnClause(q *sql.Select) bool {
@@ -63,7 +64,7 @@ func (s *Survey) inFrom(f *sql.From) bool {
 		return false
 	case f.Join != nil:
 		return f.Join.Natural || f.Join.AsOf || s.inFrom(f.Join.Left) || s.inFrom(f.Join.Right)
-	case s.givesRows(f.Call):
+	case s.givesRows(f.Call) || s.zips(f.Call):
 		return true
 	case f.Query != nil:
 		return s.Rewriting(f.Query) || (f.Lateral && readsOnlyList(f.Query))
@@ -72,10 +73,13 @@ func (s *Survey) inFrom(f *sql.From) bool {
 	return view != nil && !view.Materialized && s.inView(view)
 }
 
-func (s *Survey) inExpr(whole sql.Expr) bool {
+func (s *Survey) inExpr(whole sql.Expr, from *sql.From) bool {
 	return sql.HasPart(whole, func(e sql.Expr) bool {
+		if name := s.rowNamed(e); name != nil && s.hasRelation(from, name.Path[0].Text) {
+			return true
+		}
 		sub, ok := e.(*sql.Subquery)
-		return s.givesRows(e) || (ok && (readsOnlyList(sub.Query) || s.Rewriting(sub.Query)))
+		return s.givesRows(e) || (ok && (sub.Array || readsOnlyList(sub.Query) || s.Rewriting(sub.Query)))
 	})
 }
 

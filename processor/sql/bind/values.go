@@ -3,6 +3,7 @@ package bind
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/watershed-db/watershed/internal/lists"
@@ -85,10 +86,14 @@ func (sc *Scope) joinConstants(j *sql.Join, c *Constants, first int) (right *sql
 	r := &Relation{name: sc.nameOf(j.Right)}
 	r.alias = sc.freeAlias(cmp.Or(r.name, "t"))
 	arrays := map[*Column]*sql.Call{}
+	visible := &Scope{Binder: sc.Binder}
+	if j.Right.Lateral {
+		visible = sc.among(slices.Clone(sc.Relations))
+	}
 	for i, name := range c.Names {
 		own := &Column{Name: sc.Spelled(name).Text}
 		own.Translate = func() {
-			all := sc.arrayOf(lists.Map(c.Rows, func(row []sql.Expr) sql.Expr { return row[i] }))
+			all := visible.arrayOf(lists.Map(c.Rows, func(row []sql.Expr) sql.Expr { return row[i] }))
 			arrays[own] = all.Expr.(*sql.Call)
 			own.Type = all.Type.Element()
 		}
@@ -113,10 +118,10 @@ func (sc *Scope) joinConstants(j *sql.Join, c *Constants, first int) (right *sql
 	return right, sql.Fill(j, "true")
 }
 
-// arrayOf translates constants, which get their common type.
-func (b *Binder) arrayOf(values []sql.Expr) meaning.Typed {
+// arrayOf translates the values of a column, which get their common type.
+func (sc *Scope) arrayOf(values []sql.Expr) meaning.Typed {
 	all := &sql.Call{Pos: values[0].Place(), Name: "array", Args: values}
-	x := (&Scope{Binder: b}).Translate(all, all)
-	b.measure(x.Expr)
+	x := sc.Translate(all, all)
+	sc.measure(x.Expr)
 	return x
 }

@@ -33,6 +33,23 @@ func arrayLength(w *rewriting, c *sql.Call, args []Typed) Typed {
 	return fill(c, intType, "CASE WHEN $2 = 1 THEN array_length($1) END", args...)
 }
 
+// arrayCat joins arrays of one kind of elements.
+func arrayCat(w *rewriting, c *sql.Call, args []Typed) Typed {
+	a, b := args[0].Type, args[1].Type
+	if !a.IsArray() || !b.IsArray() || a.Element().kind != b.Element().kind || a.Element().isNested() || a.Element().isReal() != b.Element().isReal() {
+		return w.refuse(c, "arrays with single values of one type", "%s of %s and %s", c.Name, a, b)
+	}
+	return renamed(c, "array_cat", arrayOf(w.Engine.Common(a.Element(), b.Element())), args...)
+}
+
+// arrayLike returns the array of one element. A text in quotes or a null takes the type of another array's.
+func (w *rewriting) arrayLike(c *sql.Call, x, other Typed) Typed {
+	if _, isText := written(x); isText || x.Type.kind == null {
+		x = w.convert(x, other.Type.Element())
+	}
+	return renamed(&sql.Call{Pos: c.Pos}, "array", arrayOf(x.Type), x)
+}
+
 // mayBeNull reports whether a value is anything but a literal that is not null.
 func mayBeNull(x Typed) bool {
 	l, ok := x.Expr.(*sql.Literal)

@@ -51,6 +51,9 @@ func (w *rewriting) binary(e *sql.Binary) Typed {
 		both := w.compared(e, x, y)
 		return infix(e, booleanType, both[0], both[1])
 	case "+", "-", "*", "/", "%":
+		if e.Op == "-" && x.Type.kind == jsonb && w.Engine == RisingWave {
+			return infix(e, jsonType, x, y)
+		}
 		return w.arithmetic(e, x, y)
 	case "LIKE", "ILIKE":
 		return infix(e, booleanType, x, w.likePattern(y))

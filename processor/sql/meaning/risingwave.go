@@ -63,6 +63,19 @@ var risingWaveRules = []rule{
 	}},
 	{"similar_to_escape", "text", same(textType)},
 	{"regexp_match", "text text", regexpMatch},
+	{"regexp_matches", "text text text?", func(w *rewriting, c *sql.Call, args []Typed) Typed { // bind takes the array apart
+		args[0] = w.searched(args[0], w.constant(args[1], "regular expression"))
+		args[1] = w.rustPattern(args[1])
+		return renamed(c, "regexp_groups", arrayOf(arrayOf(textType)), args...)
+	}},
+	{"subarray", "list int int", likeFirst},
+	{"array_cat", "list list", arrayCat},
+	{"array_append", "list any", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		return arrayCat(w, c, []Typed{args[0], w.arrayLike(c, args[1], args[0])})
+	}},
+	{"array_prepend", "any list", func(w *rewriting, c *sql.Call, args []Typed) Typed {
+		return arrayCat(w, c, []Typed{w.arrayLike(c, args[0], args[1]), args[1]})
+	}},
 	{"array_length", "list int?", arrayLength},
 	{"cardinality", "list", cardinality},
 	{"array_position", "list any", arrayPosition},
@@ -97,7 +110,11 @@ var risingWaveRules = []rule{
 	{"jsonb_extract_path_text", "json text*", func(_ *rewriting, c *sql.Call, args []Typed) Typed {
 		return jsonText(renamed(c, "jsonb_extract_path", jsonType, args...))
 	}},
-	{"to_jsonb jsonb_build_object", "any any*", toJSONB},
+	{"jsonb_strip_nulls", "json", same(jsonType)},
+	{"jsonb_path_query_array jsonb_path_query_first", "json text", same(jsonType)},
+	{"jsonb_path_exists", "json text", same(booleanType)},
+	{"to_jsonb", "any any*", toJSONB},
+	{"jsonb_build_object jsonb_build_array", "any*", toJSONB},
 	{"is_json", "text text", same(booleanType)},
 
 	{"sum avg", "interval", same(Type{kind: interval, summed: true})},

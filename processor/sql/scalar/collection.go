@@ -3,28 +3,36 @@ package scalar
 import (
 	"cmp"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 )
 
 // Functions with which a planner writes what SQL has clauses for.
 const (
-	Elements = "$elements" // of an array, or the entries of a map, as an array
-	Numbered = "$numbered" // pairs of an array's elements and their positions
-	Padded   = "$padded"   // the array, or one null if it has no element
-	Steps    = "$steps"    // the milliseconds from one time up to another, so many apart
-	Series   = "$series"   // the same for integers
-	OfMillis = "$time"     // the time of an element of Steps
+	Elements  = "$elements"  // of an array, or the entries of a map, as an array
+	Numbered  = "$numbered"  // pairs of an array's elements and their positions
+	Positions = "$positions" // of the longest of some arrays
+	Padded    = "$padded"    // the array, or one null if it has no element
+	Steps     = "$steps"     // the milliseconds from one time up to another, so many apart
+	Series    = "$series"    // the same for integers
+	OfMillis  = "$time"      // the time of an element of Steps
 )
 
 var collectionFunctions = map[string]function{
 	"array":          {"ARRAY[x, y, ...]", nil, 0, array},
 	"map":            {"MAP[key, value, ...]", nil, 0, mapOf},
 	"array_length":   {"array_length(array)", []Kind{List, Int}, 1, arrayLength},
+	"array_upper":    {"array_upper(array, 1)", []Kind{List, Int}, 0, arrayLength},
+	"subarray":       {"array[from:to]", []Kind{List, Int, Int}, 0, subarray},
 	"array_contains": {"array_contains(array, x)", []Kind{List, Any}, 0, arraySearch},
+	"array_cat":      {"array_cat(array, array)", nil, 0, arrayCat},
+	"array_append":   {"array_append(array, x)", nil, 0, abbreviates(2, "array_cat($1, ARRAY[$2])")},
+	"array_prepend":  {"array_prepend(x, array)", nil, 0, abbreviates(2, "array_cat(ARRAY[$1], $2)")},
 	"map_keys":       {"map_keys(map)", []Kind{List}, 0, mapParts(0)},
 	"map_values":     {"map_values(map)", []Kind{List}, 0, mapParts(1)},
 
-	Elements: {"UNNEST(array)", []Kind{Any}, 0, elements},
+	Elements:  {"UNNEST(array)", []Kind{Any}, 0, elements},
+	Positions: {"", nil, 0, positions},
 	Numbered: {"", []Kind{List}, 0, func(_ *translator, _ *sql.Call, x []Expr) Expr {
 		return Call("numbered", ArrayOf(listOf(PairForm, x[0].Type.Element(), Type{Kind: Int})), x...)
 	}},
@@ -81,6 +89,39 @@ func arrayLength(t *translator, c *sql.Call, args []Expr) Expr {
 		return t.fail(c.Args[1], sql.Unsupported, "1", "this dimension is not supported")
 	}
 	return Call("nullif", size.Type, size, Whole(0))
+}
+
+func subarray(t *translator, c *sql.Call, args []Expr) Expr {
+	if typ := args[0].Type; typ.Nested != nil && !typ.Is(ArrayForm) {
+		return t.fail(c, sql.WrongType, "an array", "a %s has no slices", typ.Nested.Form)
+	}
+	array := elements(t, c, args)
+	return Call("slice", array.Type, array, args[1], args[2])
+}
+
+func positions(t *translator, c *sql.Call, _ []Expr) Expr {
+	whole := Type{Kind: Int}
+	sizes := lists.Map(c.Args, func(e sql.Expr) Expr {
+		x := t.expr(e, Type{})
+		_, isMatches := argumentOf("extract_all", x)
+		if x.Type.Kind != List || x.Type.Is(MapForm) || (x.Type.Element().Is(ArrayForm) && !isMatches) {
+			return t.fail(e, sql.Unsupported, "it after FROM", "unnest of this value beside another unnest is not supported")
+		}
+		return Call("size", whole, x)
+	})
+	return Call("series", ArrayOf(whole), Whole(1), Call("greatest", whole, sizes...), Whole(1))
+}
+
+// arrayCat takes null for an empty array.
+func arrayCat(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 2 {
+		return t.misuse(c)
+	}
+	args, typ := t.alike(c.Args, Type{}, c.Name)
+	if typ.Kind != List || (typ.Nested != nil && !typ.Is(ArrayForm)) {
+		return t.fail(c, sql.WrongType, "arrays with elements of one type", "%s of %s", c.Name, typ)
+	}
+	return Call("coalesce", typ, Call("chain", typ, args...), args[0], args[1])
 }
 
 func arraySearch(t *translator, c *sql.Call, args []Expr) Expr {

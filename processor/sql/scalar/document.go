@@ -22,7 +22,10 @@ var JSONText = Type{Kind: Text, json: true, Alias: "text"}
 func (t Type) HasJSON() bool { return t.jsonPlaces() != "" }
 
 // jsonPlaces returns the pattern by which a job file's functions find the JSON in a value, or "" if there is none.
-func (t Type) jsonPlaces() string {
+func (t Type) jsonPlaces() string { return t.pattern(false) }
+
+// pattern is jsonPlaces. With numbered, it also marks the rows that have no names.
+func (t Type) pattern(numbered bool) string {
 	n := cmp.Or(t.Nested, t.inner)
 	switch {
 	case t.json:
@@ -30,8 +33,10 @@ func (t Type) jsonPlaces() string {
 	case n == nil || t.Kind != List:
 		return ""
 	}
-	parts := lists.Map(n.Parts, func(part Type) string { return cmp.Or(part.jsonPlaces(), "_") })
+	parts := lists.Map(n.Parts, func(part Type) string { return cmp.Or(part.pattern(numbered), "_") })
 	switch {
+	case numbered && n.Form == RowForm && n.Names == nil:
+		return "{" + strings.Join(parts, "") + "}"
 	case lists.All(parts, func(part string) bool { return part == "_" }):
 		return ""
 	case n.Form == ArrayForm || n.Form == MapForm:
@@ -143,6 +148,22 @@ func (t *translator) joinedJSON(e *sql.Binary, x, y Expr) (Expr, bool) {
 		typ = JSONText
 	}
 	return Call("json_concat", typ, Row(x, y)), true
+}
+
+// withoutNames translates JSON minus a name or an array of names, and reports whether it is that.
+func (t *translator) withoutNames(e *sql.Binary, x, y Expr) (Expr, bool) {
+	if e.Op != "-" || !x.Type.json || !t.version.Has(translation.Documents) {
+		return Null, false
+	}
+	switch {
+	case y.Equal(Null):
+		return Null.As(JSON), true
+	case y.Type.Kind == Text && (!y.Type.json || isUntyped(e.Y)):
+		return Choice(IsNull(y), Null, Call("json_without", JSON, x, Row(y)), JSON), true
+	case y.Type.Is(ArrayForm) && y.Type.Element().Kind == Text:
+		return Call("json_without", JSON, x, y), true
+	}
+	return t.fail(e, sql.WrongType, "a name, or an array of names", "operator does not exist: %s - %s", x.Type, y.Type), true
 }
 
 // extremeByComparison translates greatest or least of values that don't sort as their texts.

@@ -94,15 +94,21 @@ func init() {
 
 const noClock = "the time of a record or a window: results depend on the log alone"
 
+const onlyEquality = "= ANY or <> ALL; or EXISTS with UNNEST of the array"
+
 // lacking has what to write for functions of other systems.
 var lacking = map[string]string{
 	"now": noClock, "current_timestamp": noClock, "current_date": noClock, "current_time": noClock, "localtimestamp": noClock,
 	"localtime": noClock, "proctime": noClock, "clock_timestamp": noClock,
-	"random":       "a function of the record: results depend on the log alone",
-	"regexp_match": "substring(s FROM 'pattern')", "regexp_matches": "substring(s FROM 'pattern')",
+	"any": onlyEquality, "all": onlyEquality,
+	"random":         "a function of the record: results depend on the log alone",
+	"regexp_matches": "regexp_match(s, 'pattern')", "jsonb_path_query": "jsonb_path_query_array(s, 'path')",
 	"age": "a - b, or timestampdiff(MONTH, b, a)", "dateadd": "timestampadd(DAY, 1, t)", "datediff": "timestampdiff(DAY, earlier, later)",
 	"time_bucket": "date_bin(INTERVAL '5' MINUTE, t, '2000-01-03')",
 }
+
+// inPieces has the functions that take any number of arguments, since they are written as several calls.
+var inPieces = map[string]bool{"array": true, "json_build_array": true, "jsonb_build_array": true, "json_build_object": true, "jsonb_build_object": true}
 
 func (t *translator) call(c *sql.Call) Expr {
 	f, ok := functions[c.Name]
@@ -114,9 +120,9 @@ func (t *translator) call(c *sql.Call) Expr {
 		return Null
 	case c.Distinct || c.Filter != nil || c.OrderBy != nil:
 		return t.fail(c, sql.Syntax, f.usage, "DISTINCT, ORDER BY or FILTER specified, but %s is not an aggregate function", c.Name)
-	case given > expr.MaxArguments && c.Name != "array": // that is written in pieces
+	case given > expr.MaxArguments && !inPieces[c.Name]:
 		return t.fail(c, sql.TooComplex, fmt.Sprintf("at most %d", expr.MaxArguments), "cannot pass %d arguments to function %s", given, c.Name)
-	case f.takes == nil && given > 0:
+	case f.takes == nil && (given > 0 || strings.Contains(c.Name, "_build_")):
 		return f.write(t, c, nil)
 	case f.takes == nil || given > len(f.takes) || given < len(f.takes)-f.optional:
 		return t.misuse(c)

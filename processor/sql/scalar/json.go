@@ -1,9 +1,11 @@
 package scalar
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/expr"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -19,6 +21,13 @@ var jsonFunctions = map[string]function{
 	"json_extract_path_text": {"json_extract_path_text(s, 'a', 'b')", nil, 0, jsonExtract},
 	"json_object":            {"json_object('a' VALUE x, 'b' VALUE y)", nil, 0, jsonObject},
 	"json_build_object":      {"json_build_object('a', x, 'b', y)", nil, 0, jsonObject},
+	"json_build_array":       {"json_build_array(x, y)", nil, 0, buildArray},
+	"json_path_items":        {"jsonb_path_query(s, '$.a[*]')", []Kind{Text, Text}, 0, pathItems},
+	"json_path_query_array":  {"jsonb_path_query_array(s, '$.a[*]')", nil, 0, abbreviates(2, "to_json(json_path_items($1, $2))")},
+	"json_path_query_first":  {"jsonb_path_query_first(s, '$.a[*]')", nil, 0, abbreviates(2, "(json_path_items($1, $2))[1]")},
+	"json_path_exists":       {"jsonb_path_exists(s, '$.a[*]')", nil, 0, abbreviates(2, "cardinality(json_path_items($1, $2)) > 0")},
+	"json_set":               {"jsonb_set(s, '{a,b}', value)", nil, 0, jsonSet},
+	"row_to_json":            {"row_to_json(ROW(x, y))", []Kind{Any}, 0, toJSON},
 	"json_array":             {"json_array(x, y)", nil, 0, jsonArray},
 	"to_json":                {"to_json(x)", []Kind{Any}, 0, toJSON},
 	"is_json":                {"s IS JSON", []Kind{Text, Text}, 0, isJSON},
@@ -62,6 +71,29 @@ func jsonItems(element Type, asTexts Expr) writer {
 	return func(_ *translator, _ *sql.Call, args []Expr) Expr {
 		return Call("json_items", ArrayOf(element), args[0], asTexts)
 	}
+}
+
+func pathItems(t *translator, c *sql.Call, args []Expr) Expr {
+	path := strings.TrimSpace(t.constant(c.Args[1], "a path"))
+	if problem := expr.QueryProblem(path); problem != nil {
+		return t.fail(c.Args[1], sql.Unsupported, problem.Expected+"; conditions in WHERE", "%s", problem.What)
+	}
+	return Call("json_select", ArrayOf(JSON), args[0], Quoted(path))
+}
+
+func jsonSet(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 3 {
+		return t.misuse(c)
+	}
+	path := t.expr(c.Args[1], ArrayOf(Type{Kind: Text}))
+	if !path.Type.Is(ArrayForm) || path.Type.Element().Kind != Text {
+		return t.fail(c.Args[1], sql.WrongType, "'{a,b}' or ARRAY['a', 'b']", "the path of %s must be an array of texts, not %s", c.Name, path.Type)
+	}
+	value := t.expr(c.Args[2], JSON)
+	if !value.Type.json && !value.Equal(Null) {
+		return t.fail(c.Args[2], sql.WrongType, "to_jsonb(x)", "the value of %s must be JSON, not %s", c.Name, value.Type)
+	}
+	return Call("json_set", JSON, t.argument(c, 0, Text), path, value)
 }
 
 // jsonOperator translates ->, ->>, #> and #>>.
@@ -114,12 +146,53 @@ func (t *translator) inJSON(x Expr) Expr {
 	switch {
 	case x.Type.json:
 		return Call("coalesce", JSON, x, Quoted("null"))
-	case x.Type.HasJSON() && t.version.Has(translation.Documents):
-		return Call("to_json", JSON, x, Quoted(x.Type.jsonPlaces()))
+	case isWrittenRow(x) && t.version.Has(translation.Documents): // its times keep their types
+		fields := make([]Expr, len(x.root.args))
+		for i, arg := range x.root.args {
+			fields[i] = t.jsonField(fmt.Sprint("f", i+1), Expr{arg, x.Type.inner.Parts[i]})
+		}
+		return enclosed("{", fields, "}")
+	case x.Type.pattern(true) != "" && t.version.Has(translation.Documents):
+		return Call("to_json", JSON, x, Quoted(x.Type.pattern(true)))
 	case x.Type.Kind == Time:
 		x = Call("format_time", Type{Kind: Text}, x, Quoted(strings.NewReplacer(" ", "T", "-07", "-07:00").Replace(x.Type.layout())))
 	}
 	return Call("to_json", JSON, x)
+}
+
+// isWrittenRow reports whether an expression is ROW(...) itself.
+func isWrittenRow(x Expr) bool {
+	_, isCall := argumentOf("row", x)
+	return isCall && x.Type.Nested == nil && x.Type.inner != nil && x.Type.inner.Form == RowForm && x.Type.inner.Names == nil
+}
+
+// jsonField writes a field of an object.
+func (t *translator) jsonField(name string, x Expr) Expr {
+	return Call("concat", Type{Kind: Text}, Quoted(string(crdt.AppendQuoted(nil, name))+":"), t.inJSON(x))
+}
+
+// enclosed writes the JSON that has some parts between two brackets.
+func enclosed(open string, parts []Expr, end string) Expr {
+	pieces := []Expr{Quoted(open)}
+	for i, part := range parts {
+		if i > 0 {
+			pieces = append(pieces, Quoted(","))
+		}
+		pieces = append(pieces, part)
+	}
+	return concatenated(append(pieces, Quoted(end))).As(JSON)
+}
+
+// concatenated joins any number of texts.
+func concatenated(pieces []Expr) Expr {
+	if n := len(pieces); n > expr.MaxArguments {
+		pieces = []Expr{concatenated(pieces[:n/2]), concatenated(pieces[n/2:])}
+	}
+	return Call("concat", Type{Kind: Text}, pieces...)
+}
+
+func buildArray(t *translator, c *sql.Call, _ []Expr) Expr {
+	return enclosed("[", lists.Map(c.Args, func(e sql.Expr) Expr { return t.inJSON(t.expr(e, Type{})) }), "]")
 }
 
 func toJSON(t *translator, _ *sql.Call, args []Expr) Expr {
@@ -129,6 +202,13 @@ func toJSON(t *translator, _ *sql.Call, args []Expr) Expr {
 func jsonObject(t *translator, c *sql.Call, _ []Expr) Expr {
 	if len(c.Args)%2 != 0 {
 		return t.misuse(c)
+	}
+	if len(c.Args) == 0 || len(c.Args) > expr.MaxArguments { // running jobs have the form below for the others
+		var fields []Expr
+		for i := 0; i < len(c.Args); i += 2 {
+			fields = append(fields, t.jsonField(t.constant(c.Args[i], "a name"), t.argument(c, i+1, Any)))
+		}
+		return enclosed("{", fields, "}")
 	}
 	x := Quoted("{")
 	for i := 0; i < len(c.Args); i += 2 {

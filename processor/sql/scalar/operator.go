@@ -184,6 +184,9 @@ func (t *translator) arithmetic(e *sql.Binary) Expr {
 	if x, ok := t.temporal(e, operands[0], operands[1]); ok {
 		return x
 	}
+	if x, ok := t.withoutNames(e, operands[0], operands[1]); ok {
+		return x
+	}
 	t.err = cmp.Or(t.err, clash)
 	operands = meeting(operands, typ)
 	x, y := operands[0], operands[1]

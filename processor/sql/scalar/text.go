@@ -18,6 +18,8 @@ var textFunctions = map[string]function{
 	"substring":       {"substring(s FROM from FOR count) or substring(s FROM 'pattern')", nil, 0, substring},
 	"regexp_like":     {"regexp_like(s, 'pattern', 'i')", nil, 0, regexpLike},
 	"regexp_extract":  {"regexp_extract(s, 'pattern', group)", nil, 0, regexpExtract},
+	"regexp_match":    {"regexp_match(s, 'pattern', 'i')", nil, 0, regexpMatch},
+	"regexp_groups":   {"regexp_matches(s, 'pattern', 'gi')", nil, 0, regexpGroups},
 	"regexp_replace":  {"regexp_replace(s, 'pattern', 'replacement', 'gi')", nil, 0, regexpReplace},
 }
 
@@ -154,6 +156,29 @@ func regexpExtract(t *translator, c *sql.Call, _ []Expr) Expr {
 		}
 	}
 	return Call("extract", Type{Kind: Text}, args...)
+}
+
+func regexpMatch(t *translator, c *sql.Call, _ []Expr) Expr {
+	t.flags(c, 2, "i")
+	return t.formula(c, "($1)[1]", regexpGroups(t, c, nil))
+}
+
+// regexpGroups gives the rows of regexp_matches as an array.
+func regexpGroups(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) < 2 || len(c.Args) > 3 {
+		return t.misuse(c)
+	}
+	x, flags := t.argument(c, 0, Text), t.flags(c, 2, "gi")
+	pattern, _ := t.pattern(c.Args[1], strings.Contains(flags, "i"))
+	typ := ArrayOf(ArrayOf(Type{Kind: Text}))
+	if !strings.Contains(flags, "g") {
+		return Call("extract_all", typ, x, pattern, Whole(1))
+	}
+	source, _ := text(pattern)
+	if empty, _ := regexp.MatchString(source, ""); empty { // PostgreSQL would also find one at the end of each other match
+		return t.fail(c.Args[1], sql.Unsupported, "+ in place of *", "all matches of a pattern that may be empty are not supported")
+	}
+	return Call("extract_all", typ, x, pattern)
 }
 
 var replacementEscape = regexp.MustCompile(`\\[1-9&\\]|\$`)

@@ -96,4 +96,6 @@ const (
 	KeptKeys      Feature = 8 // a deduplication keeps its keys if its state TTL can't be the job's
 	UniqueKeys    Feature = 8 // a view may demand that no rows share its primary key, as Flink's ON CONFLICT does
 	NearestJoins  Feature = 8 // a join seeks the nearest row by an inequality
+	WholeRows     Feature = 8 // to_jsonb and jsonb_agg take the name of a relation for its row
+	KeyedGroups   Feature = 8 // a query that groups by a table's primary key may select its other columns
 )
