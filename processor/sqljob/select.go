@@ -291,12 +291,22 @@ func pointers(list []sql.Expr) (to []*sql.Expr) {
 	return to
 }
 
+// mayFollowKey reports whether t.* may stand beside aggregates, as it can if the query groups by the key of t. Positions would count it as
+// one item.
+func (b *binder) mayFollowKey(star *sql.Star, q *sql.Select) bool {
+	isPosition := func(key sql.Expr) bool {
+		_, ok := bind.WholeNumber(key)
+		return ok
+	}
+	return b.version.Has(translation.KeyedGroups) && star.Of.Text != "" && !slices.ContainsFunc(q.GroupBy, isPosition)
+}
+
 // items returns the items of a SELECT, each with its name if it has one. The ranking's stays as it is.
 func (b *binder) items(q *sql.Select, aggregates bool, ranking *sql.Call) (items []sql.Item) {
 	for _, item := range q.Items {
 		if star, ok := item.Expr.(*sql.Star); ok {
 			all, err := b.names.all(star)
-			if aggregates && !q.Distinct {
+			if aggregates && !q.Distinct && !b.mayFollowKey(star, q) {
 				err = sql.Errorf(star, sql.Unsupported, "the columns of GROUP BY, and aggregates", "SELECT * is not supported beside aggregates")
 			}
 			for _, item := range all {

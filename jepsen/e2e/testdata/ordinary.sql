@@ -34,6 +34,8 @@ RisingWave SELECT id, unnest(tags) AS tag, unnest(sizes) AS size, generate_serie
 RisingWave SELECT key AS name, count(value) AS n FROM (SELECT id, (jsonb_each_text(doc)).* FROM boxes) e GROUP BY 1
 SELECT id, m.name, m.amount FROM boxes b CROSS JOIN LATERAL (VALUES ('k', b.k), ('twice', n * 2)) AS m (name, amount)
 SELECT id FROM boxes WHERE EXISTS (SELECT FROM jsonb_array_elements(lines) l WHERE (l ->> 'qty')::int > 1)
+SELECT id FROM boxes b WHERE 2 IN (SELECT unnest(sizes)) OR 'w' IN (SELECT jsonb_object_keys(b.doc))
+RisingWave SELECT id FROM boxes WHERE 'a' IN (SELECT unnest(tags))
 
 -- Operators that search.
 SELECT id, 'a' = ANY (tags) AS a, 'b' <> ALL (tags) AS b, n = ANY (sizes) AS c, n = ANY ('{1,2}') AS d, n = ANY ('{1,NULL}'::int[]) AS e, 'to' = ANY (string_to_array(words, ' ')) AS f FROM boxes
@@ -59,6 +61,7 @@ SELECT b.k, n + 1 AS m, count(*) AS c FROM boxes b GROUP BY CUBE (k, m)
 RisingWave SELECT s.k, sum(s.n * p.n) AS total FROM sales s JOIN prices p ON p.k = s.k GROUP BY k == SELECT s.k, sum(s.n * p.n) AS total FROM sales s JOIN prices p ON p.k = s.k GROUP BY s.k
 SELECT q.id, q.at, q.n + count(s.id) AS n FROM quotes q LEFT JOIN sales s ON s.k = q.k GROUP BY q.id
 SELECT q.id, q.at, sum(p.n) AS n FROM sales s JOIN quotes q ON q.id = s.n JOIN prices p ON p.k = s.k GROUP BY q.id HAVING q.n > 2
+SELECT q.*, count(s.id) AS sold FROM quotes q LEFT JOIN sales s ON s.n = q.id GROUP BY q.id
 
 -- The nearest row.
 SELECT s.id, p.id AS price FROM sales s ASOF LEFT JOIN prices p ON s.k = p.k AND p.ts BETWEEN s.ts - INTERVAL '7 minutes' AND s.ts == SELECT s.id, p.id AS price FROM sales s LEFT JOIN LATERAL (SELECT * FROM prices p WHERE s.k = p.k AND p.ts BETWEEN s.ts - INTERVAL '7 minutes' AND s.ts ORDER BY p.ts DESC LIMIT 1) p ON true

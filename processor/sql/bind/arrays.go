@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
-// This file rewrites PostgreSQL's UNNEST of several arrays, and its ARRAY of a subquery.
+// This file rewrites PostgreSQL's UNNEST of several arrays, and subqueries that make or read an array.
 
 // zips reports whether a call, which may be nil, is UNNEST of several arrays.
 func (p *Pass) zips(c *sql.Call) bool {
@@ -68,6 +68,21 @@ func (sc *Scope) collect(e *sql.Subquery) meaning.Typed {
 	}
 	q.Items, q.OrderBy = []sql.Item{{Expr: all}}, nil
 	return sc.Expr(sql.Fill(e, "coalesce($1, '{}')", &sql.Subquery{Pos: e.Pos, Query: &q}))
+}
+
+// withFrom returns SELECT unnest(x), which has no FROM, as SELECT e FROM unnest(x) AS e. It does the same for a set-returning function of
+// one column. Other queries stay.
+func (p *Pass) withFrom(q *sql.Select) *sql.Select {
+	if q.From != nil || q.Where != nil || q.OrderBy != nil || !selectsOneOfEach(q) || !p.Version.Has(translation.SetFunctions) {
+		return q
+	}
+	c, ok := q.Items[0].Expr.(*sql.Call)
+	if !ok || sql.MakesRecords(c) || len(setFunctionOf(c).columns) > 1 || (!p.givesRows(c) && (c.Name != "unnest" || len(c.Args) != 1)) {
+		return q
+	}
+	name := sql.NameAt(c, "_element")
+	from := &sql.From{Name: sql.Name{Pos: c.Pos}, Call: c, As: name, Lateral: true}
+	return &sql.Select{Pos: q.Pos, With: q.With, Items: []sql.Item{{Expr: sql.Reference(name)}}, From: from}
 }
 
 // selectsOneOfEach reports whether a query gives one value for each row that passes its WHERE.

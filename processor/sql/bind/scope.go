@@ -269,7 +269,7 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 			return sc.collect(e)
 		}
 		before := sc.parts
-		q := sc.query(sc.queryOf(e), sc.with, sc)
+		q := sc.query(sc.withFrom(sc.queryOf(e)), sc.with, sc)
 		RefuseUnlimited(q.Columns...)
 		sc.sizes[q.Select] = sc.parts - before
 		in := sc.Expr(e.In)

@@ -40,6 +40,10 @@ var setFunctions = map[string]setFunction{
 	"regexp_split_to_table":    {2, "regexp_split_to_array($1, $2)", nil, "text", ""},
 }
 
+func setFunctionOf(c *sql.Call) setFunction {
+	return setFunctions[strings.Replace(c.Name, "jsonb", "json", 1)]
+}
+
 // givesRows reports whether an expression is a call of a set-returning function that the file's dialect has.
 func (p *Pass) givesRows(e sql.Expr) bool {
 	return sql.IsSetFunction(e) && p.Engine != meaning.Flink && p.Version.Has(translation.SetFunctions)
@@ -54,7 +58,7 @@ type setCall struct {
 }
 
 func (sc *Scope) setCall(c *sql.Call) setCall {
-	s := setCall{setFunction: setFunctions[strings.Replace(c.Name, "jsonb", "json", 1)]}
+	s := setCall{setFunction: setFunctionOf(c)}
 	if len(c.Args) == 0 || (s.arguments > 0 && len(c.Args) != s.arguments) || c.Distinct || c.OrderBy != nil || c.Filter != nil || c.Over != nil {
 		panic(sql.Errorf(c, sql.UnknownFunction, "a call as in docs/reference/fields.md#unnest", "function %s does not exist for these arguments", c.Name))
 	}

@@ -79,7 +79,7 @@ func (s *Survey) inExpr(whole sql.Expr, from *sql.From) bool {
 			return true
 		}
 		sub, ok := e.(*sql.Subquery)
-		return s.givesRows(e) || (ok && (sub.Array || readsOnlyList(sub.Query) || s.Rewriting(sub.Query)))
+		return s.givesRows(e) || (ok && (sub.Array || readsOnlyList(s.withFrom(sub.Query)) || s.Rewriting(sub.Query)))
 	})
 }
 
