@@ -68,7 +68,8 @@ var forms = []form{
 	{name: "keep last", query: "SELECT k, v AS x FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts DESC) = 1"},
 
 	{name: "sum of a table", query: "SELECT k, sum(v) AS x FROM orders GROUP BY k"},
-	{name: "extremes of a table", query: "SELECT k, max(v) - min(v) AS x FROM orders GROUP BY k"},
+	// With fewer keys, a carry has room for all rows that share the upsert key 0.
+	{name: "extremes of a table", scale: map[string]int{moreKeys: 4}, query: "SELECT k, max(v) - min(v) AS x FROM orders GROUP BY k"},
 	{name: "tied extremes of a table", query: "SELECT k, max(v % 2) AS x FROM orders GROUP BY k"},
 	{name: "distinct of a table", query: "SELECT k, count(DISTINCT v) AS x FROM orders GROUP BY k"},
 	{name: "sketch of a table", query: "SELECT k, approx_count_distinct(v % 16) AS x FROM orders GROUP BY k"},
