@@ -403,17 +403,16 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 
 // warnOfResults prints warnings beside a table. Those of a replaced job were printed with its replay.
 func warnOfResults(cmd *cobra.Command, f output.Format, results []applyResult) {
-	var warnings sharedWarnings
+	var notes, warnings sharedWarnings
 	for _, a := range results {
 		if f == output.Table && a.Replaced == nil {
 			warnings.add(a.name(), a.Warnings)
 		}
-		for _, sentence := range a.Assumes {
-			if f == output.Table && a.Changed {
-				cmd.PrintErrf("watershed: note: %s: %s\n", a.name(), output.Printable(sentence))
-			}
+		if f == output.Table && a.Changed {
+			notes.add(a.name(), a.Assumes)
 		}
 	}
+	notes.printAsNotes(cmd)
 	warnings.print(cmd)
 }
 

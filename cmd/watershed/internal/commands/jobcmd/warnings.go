@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
+	"github.com/watershed-db/watershed/processor/output"
 )
 
 // sharedWarnings collects the warnings of several jobs. Views that read the same sources have the same ones, and each is printed once.
@@ -32,5 +33,11 @@ func (w *sharedWarnings) add(about string, texts []string) {
 func (w *sharedWarnings) print(cmd *cobra.Command) {
 	for _, text := range w.texts {
 		cli.Warn(cmd, strings.Join(w.about[text], ", "), []string{text})
+	}
+}
+
+func (w *sharedWarnings) printAsNotes(cmd *cobra.Command) {
+	for _, text := range w.texts {
+		cmd.PrintErrf("watershed: note: %s: %s\n", strings.Join(w.about[text], ", "), output.Printable(text))
 	}
 }
