@@ -66,7 +66,7 @@ type cursor struct {
 	// A topic that appends each row once may have rows that the outbox does not account for: in the windows of Unaccounted from before
 	// the cursors went back, and in those of Vanished because they are gone. Only a cursor that Tells has these.
 	Unaccounted, Vanished windowsUpTo
-	// Lineage is zero, or the id of the last one under which the generation has divided such a topic with others.
+	// Lineage is zero, or the id of the last one under which the generation has divided a topic with others.
 	Lineage crdt.GenerationID
 	// Beginning is Config.Beginning for a regional job, and otherwise 0.
 	Beginning uint64

@@ -36,6 +36,7 @@ type cutoverSide struct {
 	runner *runner
 	worker func(time int64, side, k, v int) *shard.Advance
 	read   int
+	opened int // outlets
 }
 
 // newCutoverBench makes the second generation select an expression. The first one lacks some pins.
@@ -79,7 +80,9 @@ func (b *cutoverBench) side(v *simVersion) *cutoverSide {
 }
 
 func (b *cutoverBench) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	return b.sides[spec.Generation].sink.Open(ctx, spec)
+	s := b.sides[spec.Generation]
+	s.opened++
+	return s.sink.Open(ctx, spec)
 }
 
 func (b *cutoverBench) Read(context.Context, emit.Spec) (emit.Target, error) { return b.topic, nil }
@@ -309,5 +312,32 @@ func TestASwitchAfterOldDisksAppendsNoRowOfTheFormerGenerationAgain(t *testing.T
 		old.flow(5001, 7000, 9000)
 		old.flow()
 		old.want(1, 2, 3, 104)
+	}
+}
+
+func TestOldDisksFromBeforeACorrectionThatWasUndoneRepairTheTopic(t *testing.T) {
+	lost, old := newCutoverBench(t, "partition_by: key", "v + 100"), newCutoverBench(t, "partition_by: key", "v + 100")
+	lost.flow(5000, 9000)
+	old.flow(5000, 9000)
+	lost.switchTo(lost.v2, crdt.MinTime)
+	lost.flow()
+
+	old.keepSink(lost)
+	old.tell(old.lineage) // the other regions have switched back
+	old.flow()
+	if old.topic.reads == 0 {
+		t.Error("the topic keeps the second generation's rows unread")
+	}
+}
+
+func TestAGenerationThatOldDisksHaveNotSeenWriteIsFencedForARepair(t *testing.T) {
+	b := newCutoverBench(t, onceSink, "v")
+	third := b.addThird()
+	b.flow(5000)
+	b.switchTo(third.simVersion, crdt.MinTime) // the second one has served in between, and was killed in a transaction
+	b.catchUp(third)
+	b.work(third, b.to, b.from)
+	if b.to.opened == 0 {
+		t.Error("nothing has ended the transaction, which blocks the repair and all consumers")
 	}
 }

@@ -41,7 +41,7 @@ func diagnose(st *shard.State, g *shard.OutletView, e evidence) *outbox.Repair {
 	if len(e.found) == 0 { // it may have the open batch
 		c.UpTo = o.Planned()
 	}
-	if (sent > o.MayHaveShown() && !e.unsure(g)) || e.forgotten(st, o) || e.forgotLineage(st, g) {
+	if (sent > o.MayHaveShown() && !e.unsure(g)) || e.forgotten(st, o) || e.forgotSwitch(st, g) {
 		c.Causes |= outbox.OldState
 	}
 	if e.last == nil && o.Last > 0 && looksUp(g) { // a part of a split shard has no cursor, and its rows may have been sent after the savepoint
@@ -181,7 +181,7 @@ func (r *runner) resumeRepairing(ctx context.Context, st *shard.State, g *shard.
 		r.last = lastBatch{}
 		begin = true
 	}
-	if e.forgotLineage(st, g) { // the pending repair stands for it now
+	if e.forgotSwitch(st, g) { // the pending repair stands for it now
 		c.Lineage = lineageID(st, g)
 	}
 	c.SinkAhead = false
@@ -230,8 +230,8 @@ func (r *runner) otherCursors(ctx context.Context) (list []cursor, err error) {
 // over a rank that another region's repair has raised, or the target would ignore this region from then on.
 func (r *runner) probe(ctx context.Context, st *shard.State, g *shard.OutletView) error {
 	renewed := r.cursor
-	if dividesTopic(g) {
-		renewed.Lineage = lineageID(st, g)
+	if dividesTopic(st, g) {
+		renewed.Lineage, renewed.Count = lineageID(st, g), g.Outbox.Count
 	}
 	if err := r.write(ctx, renewed); err != nil || !g.SendsBeside() || g.Outbox.Share != nil || !g.Outbox.Compares(st.Format) {
 		return err

@@ -14,12 +14,13 @@ import (
 
 // mustFence reports whether the outlet must be opened under the current epoch even without rows to write. A sink fences each
 // generation separately, so a zombie writer of this one could otherwise commit rows after a sibling generation has corrected them.
+// A shard on old disks may not know that the generation has sent anything, and its open transaction would block the sibling's repair.
 func (r *runner) mustFence(st *shard.State, g *shard.OutletView) bool {
 	if g.Outbox.Share == nil || r.fencedUnder.Load() == uint64(r.epoch(st, g)) {
 		return false
 	}
 	return slices.ContainsFunc(st.SinkSiblings(g), func(sibling *shard.OutletView) bool {
-		return g.Outbox.Shown > crdt.MinTime || sibling.Outbox.PendingRepair.Causes.Has(outbox.NewOwner)
+		return g.Outbox.Shown > crdt.MinTime || sibling.Outbox.PendingRepair.Lacks()
 	})
 }
 

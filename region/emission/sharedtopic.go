@@ -8,9 +8,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Generations that divide a topic of appends have a cursor each, but one may have appended the rows of another. So a generation's cursor
-// names the Lineage that it follows, which reveals old disks from before a switch even if it has sent nothing since. And each generation
-// looks up rows in the windows in which any sibling does.
+// Generations that divide a topic have a cursor each, but one may have sent the rows of another. So a generation writes its cursor after
+// each switch, which reveals old disks from before it even if the generation has sent nothing since. And in a topic that appends each
+// row once, each generation looks up rows in the windows in which any sibling does.
 
 // lineageSign stands before a cursor's Lineage.
 const lineageSign = " # "
@@ -33,20 +33,23 @@ func lineageID(st *shard.State, g *shard.OutletView) crdt.GenerationID {
 	return crdt.GenerationID{}
 }
 
-// dividesTopic reports whether a generation has or had some of the rows of a topic that appends each row once, but not all.
-func dividesTopic(g *shard.OutletView) bool {
-	return g.Outbox.Share.Digest() != 0 && looksUp(g) && (g.Outbox.Last > 0 || g.Outbox.Serves())
+// dividesTopic reports whether a generation has or had some of the rows of a topic, but not all. Flat files count as a topic.
+func dividesTopic(st *shard.State, g *shard.OutletView) bool {
+	return g.Outbox.Share.Digest() != 0 && (watched(st, g) || looksUp(g)) && (g.Outbox.Last > 0 || g.Outbox.Serves())
 }
 
-// forgotLineage reports whether the cursor was written under a later Lineage than the shard's. Another generation may then have sent
-// rows that this one takes for its own.
-func (e *evidence) forgotLineage(st *shard.State, g *shard.OutletView) bool {
-	return e.last != nil && registry.Earlier(lineageID(st, g), e.last.Lineage)
+// forgotSwitch reports whether the cursor was written after a switch that the shard does not know. Another generation may then have sent
+// rows that this one takes for its own. A correction that was undone is in no later Lineage, but the cursor has counted it.
+func (e *evidence) forgotSwitch(st *shard.State, g *shard.OutletView) bool {
+	if e.last == nil || e.last.Lineage == (crdt.GenerationID{}) {
+		return false
+	}
+	return registry.Earlier(lineageID(st, g), e.last.Lineage) || e.last.Count > g.Outbox.Count
 }
 
 // summarizeCursor publishes the cursor for the siblings, and reports whether it must be read or written again first.
 func (r *runner) summarizeCursor(st *shard.State, g *shard.OutletView) (outdated bool) {
-	if !dividesTopic(g) {
+	if !dividesTopic(st, g) {
 		return false
 	}
 	if c := &r.cursor; r.outlet.IsOpen() {
@@ -70,11 +73,8 @@ type siblingDoubt struct {
 }
 
 func (r *runner) siblingDoubt(st *shard.State, g *shard.OutletView) (d siblingDoubt) {
-	if !looksUp(g) {
-		return d
-	}
 	for _, sibling := range st.SinkSiblings(g) {
-		if !dividesTopic(sibling) || !st.Emits(sibling) {
+		if !dividesTopic(st, sibling) || !st.Emits(sibling) {
 			continue
 		}
 		id, pending := outletID{sibling.ID, r.sink}, &sibling.Outbox.PendingRepair
