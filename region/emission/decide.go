@@ -332,6 +332,9 @@ func (s *situation) repairStep() action {
 // state is being replaced.
 func (s *situation) mayCompare() bool {
 	o := &s.g.Outbox
+	if o.Last > 0 && o.Last == s.prematureAfter && !o.PendingRepair.Fresh { // only a batch makes such rows due, or finds them gone
+		return false
+	}
 	if plan, _ := next(s.g); plan != nil && s.reorder(plan) != nil {
 		skips := cursorFor(o, plan.Partial) < min(plan.To, o.PendingRepair.Skip)
 		if skips || o.Partial < min(plan.To, o.PendingRepair.UpTo) {

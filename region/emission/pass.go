@@ -248,12 +248,18 @@ func (r *runner) settlePass(ctx context.Context, st *shard.State, g *shard.Outle
 		return nil
 	}
 	was := &p.g.Outbox
-	return r.endPass(ctx, st, g, &outbox.Repair{Full: was.Full, Partial: was.Partial, UpTo: p.ahead, Whole: !p.blind})
+	end := &outbox.Repair{Full: was.Full, Partial: was.Partial, UpTo: p.ahead, Whole: !p.blind}
+	if left := p.premature; !left.Empty() { // those windows count as open
+		end.Full, end.Partial, end.UpTo = min(end.Full, left.After), min(end.Partial, left.After), max(end.UpTo, left.UpTo)
+		r.prematureAfter = was.Last
+	}
+	return r.endPass(ctx, st, g, end)
 }
 
 // diffFailed decides whether the next pass tries a target again, or leaves it out.
 func (r *runner) diffFailed(ctx context.Context, g *shard.OutletView, err error) error {
-	if errors.Is(err, errUnfed) { // no target is to blame
+	if errors.Is(err, errUnfed) { // no target is to blame, and the pause lets a batch renew a view that is lost
+		r.nextPass = r.e.now().Add(r.attempts.backoff.Next())
 		return nil
 	}
 	a := &r.attempts
@@ -325,7 +331,7 @@ func (r *runner) endPass(ctx context.Context, st *shard.State, g *shard.OutletVi
 	rest := maxPause
 	if p := r.pass; p != nil {
 		rest = max(linger, restShare*p.took)
-		if c.Away || (now != nil && now.Outbox.PendingRepair.Lacks()) {
+		if c.Away || (now != nil && now.Outbox.PendingRepair.Lacks() && p.premature.Empty()) {
 			rest = linger
 		}
 		r.e.c.Metrics.bySink.repairs.WithLabelValues(r.job, r.sink).Inc()

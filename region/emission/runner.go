@@ -86,6 +86,8 @@ type memory struct {
 	exposed uint64
 	// overtaking is the number of the last plan that went ahead of windows that are being completed.
 	overtaking uint64
+	// prematureAfter is the number of the last batch before a pass that has found premature rows, or 0.
+	prematureAfter uint64
 	// extentLags says that the sink's cursor lacks the extent of its last rows.
 	extentLags bool
 

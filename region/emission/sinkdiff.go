@@ -64,6 +64,8 @@ type sinkDiff struct {
 	corrections uint64 // see repair.Comparison
 	ahead       int64  // the last window that a target has and the cursors have not passed; crdt.MinTime for none
 	differences repair.Spool
+	// premature has the windows in which a target has rows that are not due here. If one vanishes before it is, no batch retracts it.
+	premature outbox.Stretch
 }
 
 // newSinkDiff begins to note what batches send. The sink diff must be closed.
@@ -228,6 +230,9 @@ func (s *sinkDiff) compare(ctx context.Context, entries *repair.Sorter, target e
 			s.ahead = crdt.MinTime
 		}
 		c = &repair.Comparison{Rules: s.rules(snap, g, upTo), Found: s.found}
+		if !s.appends() && !s.beside { // the first takes no row back, and in the second another region may be ahead at any time
+			c.Premature = s.notePremature
+		}
 		if s.dry {
 			if err := s.sent.addDirty(snap, g); err != nil {
 				return err
@@ -392,7 +397,15 @@ func (s *sinkDiff) entryOf(row *job.Row, rules *repair.Rules) repair.Entry {
 	if end > o.Partial || (row.Complete && end > o.Full) || sentSince || held {
 		e.Flags |= repair.Coming
 	}
+	if s.g.Delivery.Holds && row.Due > shown && end <= o.Partial {
+		e.Flags |= repair.Undue
+	}
 	return e
+}
+
+func (s *sinkDiff) notePremature(n *repair.Name) {
+	end := min(n.End, outbox.GlobalEnd)
+	s.premature = s.premature.With(outbox.Stretch{After: end - 1, UpTo: end})
 }
 
 func nameOf(row *job.Row) repair.Name {

@@ -58,6 +58,8 @@ type Comparison struct {
 	Rules
 	// Found is called with each difference, in order.
 	Found func(*Name, Verdict) error
+	// Premature, if set, is called with each Undue row of which the target has a version that no batch has just sent.
+	Premature func(*Name)
 
 	// Tally counts the rows of each verdict.
 	Tally [Verdicts]uint64
@@ -141,6 +143,9 @@ func (c *Comparison) Flush() error {
 			if r.End <= c.sweeps[k].Start {
 				r.void(&c.sweeps[k])
 			}
+		}
+		if c.Premature != nil && r.own.is(Undue) && r.held() == &r.version && c.Covers(&r.Name) && !c.Sent(&r.Name) {
+			c.Premature(&r.Name)
 		}
 		v := c.verdict(r)
 		if v > Equal && c.Spares != nil && c.Spares(&r.Name, v) {

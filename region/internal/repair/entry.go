@@ -46,6 +46,8 @@ const (
 	Displaced
 	// Recorded marks a version that has its Record.
 	Recorded
+	// Undue marks a row that no batch sends before the watermark has passed it.
+	Undue
 )
 
 // maxRecord bounds a Record: a row of the largest size, with its schema.

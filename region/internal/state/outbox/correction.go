@@ -31,8 +31,8 @@ type Stretch struct{ After, UpTo int64 }
 // Empty reports whether it has no windows.
 func (s Stretch) Empty() bool { return s.UpTo <= s.After }
 
-// with returns the least Stretch that holds both.
-func (s Stretch) with(o Stretch) Stretch {
+// With returns the least Stretch that holds both.
+func (s Stretch) With(o Stretch) Stretch {
 	switch {
 	case o.Empty():
 		return s
@@ -97,7 +97,7 @@ func (s *Step) Follow(share *Share, e Edit) {
 	contested := Stretch{e.After, e.Shown}
 	switch {
 	case !Sweeps(s.Stage):
-		s.Contested = s.Contested.with(contested)
+		s.Contested = s.Contested.With(contested)
 	case s.Emits: // sweeps void the siblings' rows
 		s.Shown = max(s.Shown, e.Shown)
 	}
@@ -139,14 +139,14 @@ func (s *Step) rewindAbove(t int64) {
 // doubt notes that nobody can tell which generations have sent the windows up to shown.
 func (s *Step) doubt(shown int64) {
 	if s.Share != nil {
-		s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
+		s.Contested = s.Contested.With(Stretch{crdt.MinTime, shown})
 		s.Doubt, s.Rescan = uint64(s.Epoch), 0
 	}
 }
 
 // returned asks for the last search for siblings' rows after a takeover. Windows above the cursors get theirs when they are sent.
 func (s *Step) returned(shown int64) {
-	s.Contested = s.Contested.with(Stretch{crdt.MinTime, shown})
+	s.Contested = s.Contested.With(Stretch{crdt.MinTime, shown})
 	if s.Planned() == crdt.MinTime {
 		s.Doubt = 0
 		return
