@@ -81,7 +81,10 @@ func (j *job) timelineAt(ctx context.Context, c *client.Client) (t timeline, _ e
 	if !j.changesRows() || len(j.stage.Cluster.With(cluster.Removed)) == 0 {
 		segments = segments[len(segments)-1:]
 	}
-	for _, s := range segments {
+	for i, s := range segments {
+		if s.GetGeneration() == "" && i < len(segments)-1 { // retention has passed its windows, which must be older than all events
+			continue
+		}
 		shown, err := c.ShowJobBriefly(ctx, s.GetGeneration())
 		if err != nil {
 			return nil, err
