@@ -121,6 +121,7 @@ nav:
   - Queries:
       - docs/guides/sql-clients.md
       - docs/reference/sql-reads.md
+      - docs/guides/subscribe.md
       - docs/guides/python.md
       - docs/reference/http.md
       - docs/reference/api.md

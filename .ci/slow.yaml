@@ -71,7 +71,7 @@ steps:
 
   - name: e2e-sql
     seconds: 160
-    e2e: [aggregates, differential, nested, numbers, ordinary, quiettopic, randomframes, run, run_bad, sqlport, sqlstored, tpch, tpchmemory]
+    e2e: [aggregates, differential, nested, numbers, ordinary, quiettopic, randomframes, run, run_bad, sqlport, sqlstored, subscribe, tpch, tpchmemory]
     paths: [processor/sql, processor/sqljob, processor/rows, region/internal/pgwire]
   - name: e2e-rescale
     seconds: 120

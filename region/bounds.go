@@ -31,6 +31,7 @@ const queueWait = 500 * time.Millisecond
 type memories struct {
 	readMemory, totalsMemory, viewMemory, batchMemory *limit.Limit
 	feedMemory                                        *feeding.Memory
+	subscribed                                        *limit.Limit // the keys that the SQL and HTTP ports remember for subscribers
 	// caches is totalsMemory for its users. It evicts idle entries to make room.
 	caches *cache.Pool
 	// bufferMemory is batchMemory for all other buffers. It is nil on a node without `memory`, where that displaces nothing.
@@ -50,6 +51,8 @@ func (n *Node) openBounds() (err error) {
 	n.bounds.Mention("view_bytes", n.viewMemory.Most, n.viewMemory.Used, n.viewMemory.Refused)
 	n.openBuffers()
 	n.env.Buffers = n.bufferMemory
+	n.subscribed = n.bounds.Add(limit.New("subscribed_bytes", "bytes", int64(c.ReadMemory()/2), queueWait))
+	n.subscribed.ChargeTo(n.bufferMemory)
 	n.feedMemory = feeding.NewMemory(int64(c.FeedMemory()), n.batchMemory)
 	n.bounds.Mention("feed_bytes", n.feedMemory.Most, n.feedMemory.Used, n.feedMemory.Waits)
 	n.openReaders()

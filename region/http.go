@@ -26,7 +26,7 @@ func (n *Node) openPages() (err error) {
 		}
 		n.httpAPI, err = httpapi.New(httpapi.Options{
 			Caller: n.httpCaller, Hosts: c.HTTPHosts(), Connections: n.httpConnections, Bounds: n.bounds, Registerer: n.metrics.Now, Version: n.o.Version,
-			Console: console.New(node, n.httpCaller),
+			Console: console.New(node, n.httpCaller), Subscribed: n.subscribed,
 		})
 		api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the console runs SQL itself
 			n.httpAPI.ServeHTTP(w, r.WithContext(pace.With(r.Context(), n.readers.Cores)))

@@ -19,7 +19,9 @@ const module = "github.com/watershed-db/watershed/"
 // may always import itself; "x/..." stands for x and all in it. A line that allows more than is used is too wide.
 var may = map[string][]string{
 	"proto":        {},
-	"proto/client": {"crdt", "crdt/table", "proto", "internal/secure"},
+	"proto/client": {"crdt", "crdt/table", "proto", "internal/secure", "proto/subscriber"},
+
+	"proto/subscriber": {"proto"},
 
 	"crdt":              {"crdt/wire"},
 	"crdt/wire":         {},
@@ -283,8 +285,8 @@ var may = map[string][]string{
 
 	"processor/sql":         {"internal/strict"},
 	"processor/sql/catalog": {"crdt", "internal/strict", "processor/sql", "processor/sql/scalar"},
-	"processor/sql/query":   {"processor/frame", "processor/pairing", "processor/plan", "processor/sql/catalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
-	"processor/sql/remote":  {"processor/times", "processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
+	"processor/sql/query":   {"proto/subscriber", "processor/frame", "processor/pairing", "processor/plan", "processor/sql/catalog", "crdt", "processor/expr", "internal/strict", "processor/sql", "processor/sql/scalar", "processor/times"},
+	"processor/sql/remote":  {"proto/subscriber", "processor/times", "processor/sql", "crdt", "processor/apivalue", "processor/sql/query", "processor/sql/scalar", "proto"},
 	"processor/sql/scalar":  {"crdt", "processor/sql/translation", "processor/expr", "processor/sql", "internal/strict", "processor/times", "internal/zone"},
 	"processor/frame":       {"crdt", "processor/plan"},
 	"processor/pairing":     {"processor/plan"},

@@ -63,6 +63,18 @@ func (x *Filter) Selection(job string) (*watershedv1.Selection, error) {
 	return s, nil
 }
 
+// Watch holds the flags of a watch.
+type Watch struct {
+	Filter
+	Snapshot bool
+}
+
+// Flags adds the flags to a set.
+func (w *Watch) Flags(f *pflag.FlagSet) {
+	w.Filter.Flags(f)
+	f.BoolVar(&w.Snapshot, "snapshot", false, "begin with all rows, and make up for what an interruption misses")
+}
+
 // Query holds the flags of a query.
 type Query struct {
 	Filter

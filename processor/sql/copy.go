@@ -5,8 +5,9 @@ import "strings"
 // Copy is COPY ... TO STDOUT. A relation's name stands as the query of its columns.
 type Copy struct {
 	Pos
-	Select  *Select
-	Options []CopyOption
+	Select    *Select
+	Subscribe *Subscribe // in place of Select
+	Options   []CopyOption
 }
 
 // CopyOption is an option as the list in parentheses writes it. Those of PostgreSQL's older syntax are translated.
@@ -19,9 +20,14 @@ type CopyOption struct {
 
 func (p *parser) copy() *Copy {
 	c := &Copy{Pos: p.advance().Pos}
-	if p.sees("(") {
+	switch {
+	case p.sees("(", "subscribe"):
+		p.advance()
+		c.Subscribe = p.subscribe()
+		p.expect(")")
+	case p.sees("("):
 		c.Select = p.subquery()
-	} else {
+	default:
 		if p.sees("binary") && p.peek(1).isName() && !p.peek(1).is("to") {
 			c.Options = append(c.Options, p.olderCopyOption())
 		}

@@ -11,6 +11,7 @@ type Declare struct {
 	Name         string
 	Binary, Hold bool
 	Select       *Select
+	Subscribe    *Subscribe // in place of Select
 }
 
 // Fetch is FETCH or MOVE.
@@ -20,6 +21,8 @@ type Fetch struct {
 	Count  int64 // math.MaxInt64 for ALL
 	Move   bool  // the rows are not sent
 	Rewind bool  // it is MOVE BACKWARD ALL or MOVE ABSOLUTE 0
+
+	Timeout *Literal // nil without
 }
 
 const onlyForward = "FETCH, and a number or ALL: a cursor only goes forward"
@@ -31,10 +34,17 @@ func (p *parser) declare() *Declare {
 	if !p.take("no", "scroll") && p.sees("scroll") {
 		refuse(p.next(), "SCROLL", "NO SCROLL: a cursor only goes forward")
 	}
+	if p.sees("subscription") {
+		refuse(p.next(), "SUBSCRIPTION CURSOR", "DECLARE name CURSOR FOR SUBSCRIBE view")
+	}
 	p.expect("cursor")
 	d.Hold = !p.take("without", "hold") && p.take("with", "hold")
 	p.expect("for")
-	d.Select = p.query()
+	if p.sees("subscribe") {
+		d.Subscribe = p.subscribe()
+	} else {
+		d.Select = p.query()
+	}
 	return d
 }
 
@@ -59,5 +69,11 @@ func (p *parser) fetch() *Fetch {
 	}
 	_ = p.take("from") || p.take("in")
 	f.Cursor = p.name("the name of a cursor").Text
+	if p.take("with") {
+		p.expect("(", "timeout")
+		p.take("=")
+		f.Timeout = p.constant()
+		p.expect(")")
+	}
 	return f
 }

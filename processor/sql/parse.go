@@ -212,6 +212,8 @@ func (p *parser) statement() Statement {
 	switch {
 	case p.beginsQuery(0), p.sees("("):
 		return p.query()
+	case p.sees("subscribe"):
+		return p.subscribe()
 	case p.sees("copy"):
 		return p.copy()
 	case p.sees("declare"):

@@ -2,7 +2,7 @@
 // neither names nor types. What the grammar lacks is refused by name. The package is pure.
 package sql
 
-// Statement is *Select, *CreateSource, *CreateView, *CreateSink, *CreateFunction, *Copy, *Declare, *Fetch, *Set, *Show or *Control.
+// Statement is *Select, *CreateSource, *CreateView, *CreateSink, *CreateFunction, *Subscribe, *Copy, *Declare, *Fetch, *Set, *Show or *Control.
 type Statement interface{ Node }
 
 // Node is a part of a text.

@@ -100,7 +100,7 @@ func (v *batchViews) put(id viewID, batch uint64, snap *Snapshot) error {
 		v.held = map[viewID]heldView{}
 	}
 	err := v.drop(id)
-	v.held[id] = heldView{snap.share(), batch, v.applied}
+	v.held[id] = heldView{snap.Share(), batch, v.applied}
 	v.stale = true
 	return err
 }
@@ -185,7 +185,7 @@ func (v *batchViews) get(id viewID, batch, index uint64) *Snapshot {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if h, ok := v.held[id]; ok && h.batch == batch && h.snap.Index <= index {
-		return h.snap.share()
+		return h.snap.Share()
 	}
 	return nil
 }

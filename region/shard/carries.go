@@ -125,7 +125,7 @@ func (s *Snapshot) Carry(g *OutletView) (end func() error) {
 	}
 	past := s.views.sent(s.Generation(g.ID).For(g.Outbox.Outlet), s.Index)
 	if past == nil {
-		past = s.share()
+		past = s.Share()
 	}
 	pass := s.carries.get(g).Begin(carry.Stage{Spec: source.Spec, Time: time, Copies: source.copies()}, past.carriedState(), s.carriedState())
 	g.Carried = pass

@@ -54,7 +54,7 @@ type Past struct {
 func (s *Snapshot) Sent(g *OutletView) (Past, error) {
 	o := &g.Outbox
 	if o.Pending == 0 {
-		return Past{Snapshot: s.share(), Stage: g.StageView, Exact: true}, nil
+		return Past{Snapshot: s.Share(), Stage: g.StageView, Exact: true}, nil
 	}
 	if view := s.views.sent(g, s.Index); view != nil {
 		// Dirty rows from before the raise name a join's windows one by one. Beside marks, some changes would be told twice.
@@ -65,7 +65,7 @@ func (s *Snapshot) Sent(g *OutletView) (Past, error) {
 	if err != nil {
 		return Past{}, err
 	}
-	return Past{Snapshot: s.share(), Stage: g.at(points), Exact: known && o.OnlyGrown()}, nil
+	return Past{Snapshot: s.Share(), Stage: g.at(points), Exact: known && o.OnlyGrown()}, nil
 }
 
 // SourcePoints returns the points of all sources, in order.

@@ -148,5 +148,5 @@ func (s *Snapshot) AtPlan(g *OutletView) (Past, error) {
 	if err != nil {
 		return Past{}, err
 	}
-	return Past{Snapshot: s.share(), Stage: g.at(points), Exact: g.Outbox.OnlyGrownSincePlan()}, nil
+	return Past{Snapshot: s.Share(), Stage: g.at(points), Exact: g.Outbox.OnlyGrownSincePlan()}, nil
 }

@@ -168,7 +168,7 @@ func (g *Generation) hasWholeCut() bool {
 // one before that step. It returns nil if the replica has none. The result must be closed.
 func (s *Snapshot) AtCut(g *Generation) *Snapshot {
 	if !g.Plan.Consistent || g.ShownCut() != 0 {
-		return s.share()
+		return s.Share()
 	}
 	return s.views.get(viewID{generation: g.ID, atCut: true}, 0, s.Index)
 }

@@ -42,8 +42,8 @@ type Snapshot struct {
 // ErrUnknownGeneration marks a read of a generation that the shard does not hold.
 var ErrUnknownGeneration = errors.New("the requested version of the job is not present on this shard: it may have been deleted, or may not have arrived yet")
 
-// share returns the snapshot for one more user, who closes it too.
-func (s *Snapshot) share() *Snapshot {
+// Share returns the snapshot for one more user, who closes it too.
+func (s *Snapshot) Share() *Snapshot {
 	s.shares.Add(1)
 	return s
 }

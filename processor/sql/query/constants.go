@@ -67,6 +67,7 @@ func (q *Query) describe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	q.mixes = p.mixes
 	for _, c := range p.columns {
 		c.Type = c.Type.Declared()
 		if catalog.IsReference(c.Type) {

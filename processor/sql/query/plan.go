@@ -69,6 +69,7 @@ func (l *level) selection(s *sql.Select, from *node) (*table, error) {
 		}
 	}
 	t := &table{run: p.run, untyped: map[int]sql.Expr{}}
+	t.mixes = p.groups != nil || p.windows.calls != nil || p.sets.calls != nil
 	for i, it := range p.list {
 		t.columns = append(t.columns, Column{it.name, p.values[i].Type})
 		if isUntyped(it.expr) {

@@ -19,6 +19,7 @@ type table struct {
 	untyped  map[int]sql.Expr
 	edges    int   // as a Relation's
 	unlisted []int // the positions of the columns that only their names find
+	mixes    bool  // it is a SELECT with aggregates, OVER or set functions
 	// run may be called many times, but not from within itself.
 	run func(request) error
 }

@@ -65,6 +65,7 @@ type Query struct {
 	relations map[string]Relation // by the names that the text has for them
 
 	options Options
+	mixes   bool // as its table
 }
 
 // Prepare checks a SELECT. It infers the types of the parameters that params lacks or gives as Unknown.

@@ -49,6 +49,8 @@ type Relation struct {
 	Edges int
 	// Scan calls s.Row once with each row that is within s.Bounds, and perhaps with others. It ends at the first error, and returns it.
 	Scan func(ctx context.Context, s Scan) error
+	// Changes is nil unless the relation can be subscribed to.
+	Changes *Changes
 	// Part returns a stage or a stored input of a job. For an unknown name, that has NoRows. Part is nil for other relations.
 	Part func(ctx context.Context, name string) (Relation, error)
 	// Definition returns the file of a job or a pipe, as its author wrote it. It is nil for other relations.

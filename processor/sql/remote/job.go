@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -60,9 +59,9 @@ func (s source) job(ctx context.Context, listed *watershedv1.Job) (query.Relatio
 		}
 	}
 	j.setColumns(listed.GetDates(), listed.GetDocuments())
-	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Added: j.added(), Edges: firstKey, Scan: j.scan, Part: j.part}
+	r := query.Relation{Name: j.name, FromSQL: listed.GetFromSql(), Columns: j.columns, Added: j.added(), Edges: firstKey, Scan: j.scan, Part: j.part, Changes: j.changes()}
 	if listed.GetRegional() != nil && s.locate != nil {
-		r.Scan, r.Part = j.scanLocated(s.locate), j.partLocated(s.locate)
+		r.Scan, r.Part, r.Changes = j.scanLocated(s.locate), j.partLocated(s.locate), nil
 	}
 	return r, nil
 }
@@ -111,7 +110,7 @@ func (j *job) part(ctx context.Context, name string) (_ query.Relation, err erro
 		return query.Relation{}, err
 	}
 	part.setColumns(nil, nil)
-	return query.Relation{Name: j.name + "." + name, Columns: part.columns, Scan: part.scan}, nil
+	return query.Relation{Name: j.name + "." + name, Columns: part.columns, Scan: part.scan, Changes: part.changes()}, nil
 }
 
 // located returns a regional job at a node that has its rows.
@@ -213,7 +212,7 @@ func (j *job) scan(ctx context.Context, s query.Scan) error {
 		s.Notice(cut)
 	}
 	if len(r.missing) > 0 {
-		s.Notice(fmt.Sprintf("this region is cut off from %s: the rows may lack records from there", strings.Join(r.missing, ", ")))
+		s.Notice(cutOff(r.missing))
 	}
 	if code := status.Code(err); code == codes.InvalidArgument || code == codes.FailedPrecondition || code == codes.Aborted {
 		// The job may have another key now, or a fold.
@@ -307,32 +306,40 @@ func (r *reading) stream(ctx context.Context, sel *watershedv1.Selection) error 
 // pass gives rows to the query.
 func (r *reading) pass(rows []*watershedv1.Row) error {
 	for _, m := range rows {
-		if len(m.GetKey()) != len(r.listed.GetKey()) || len(m.GetValues()) != len(r.listed.GetValues()) {
-			return query.ErrChanged
+		if err := r.fill(m); err != nil {
+			return err
 		}
-		if m.WindowEndMs == nil {
-			r.row[windowStart], r.row[windowEnd], r.end = crdt.Null(), crdt.Null(), nil
-		} else if r.end == nil || *r.start != m.GetWindowStartMs() || *r.end != m.GetWindowEndMs() {
-			r.start, r.end = new(m.GetWindowStartMs()), m.WindowEndMs
-			r.row[windowStart], r.row[windowEnd] = query.Time(*r.start), query.Time(*r.end)
-		}
-		unpackTimes(m.GetValues(), r.listed.GetValueTypes())
-		i := firstKey
-		for _, values := range [...][]*watershedv1.Value{m.GetKey(), m.GetValues()} {
-			for _, value := range values {
-				v, err := read(value, r.columns[i].Type)
-				if err != nil {
-					return err
-				}
-				r.row[i] = v
-				i++
-			}
-		}
-		r.row[i], r.row[i+1] = crdt.Int(int64(m.GetRevision())), crdt.Bool(m.GetComplete())
 		if err := r.Row(r.row); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// fill makes r.row that of a message. Of a retraction, only the window and the key count.
+func (r *reading) fill(m *watershedv1.Row) error {
+	if len(m.GetKey()) != len(r.listed.GetKey()) || !m.GetRetracted() && len(m.GetValues()) != len(r.listed.GetValues()) {
+		return query.ErrChanged
+	}
+	if m.WindowEndMs == nil {
+		r.row[windowStart], r.row[windowEnd], r.end = crdt.Null(), crdt.Null(), nil
+	} else if r.end == nil || *r.start != m.GetWindowStartMs() || *r.end != m.GetWindowEndMs() {
+		r.start, r.end = new(m.GetWindowStartMs()), m.WindowEndMs
+		r.row[windowStart], r.row[windowEnd] = query.Time(*r.start), query.Time(*r.end)
+	}
+	unpackTimes(m.GetValues(), r.listed.GetValueTypes())
+	i := firstKey
+	for _, values := range [...][]*watershedv1.Value{m.GetKey(), m.GetValues()} {
+		for _, value := range values {
+			v, err := read(value, r.columns[i].Type)
+			if err != nil {
+				return err
+			}
+			r.row[i] = v
+			i++
+		}
+	}
+	r.row[i], r.row[i+1] = crdt.Int(int64(m.GetRevision())), crdt.Bool(m.GetComplete())
 	return nil
 }
 

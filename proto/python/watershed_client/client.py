@@ -120,14 +120,23 @@ class Client:
         stage: str = "",
         region: str = "",
         on_cut: Callable[[Error], object] | None = None,
+        snapshot: bool = False,
+        on_synced: Callable[[], object] | None = None,
     ) -> Watch:
         """Returns the rows of a job that change from now on. A slow reader gets a key's latest row, not every change.
 
         When the watch is interrupted, it calls on_cut with the reason, or else logs a warning. Then it looks for
         another node for as long as it takes. Changes in between are missed. A regional job stays in its region.
+
+        With snapshot, it gives all rows first, and again after each interruption, and retracts those that have vanished
+        or expired. So the last row of each window and key is that of a query. It calls on_synced when it has given all,
+        and for a consistent job also after each cut of its inputs. A reader that falls too far behind gets an Error.
         """
+        if on_synced and not snapshot:
+            raise ValueError("on_synced needs snapshot")
         selection = pb.Selection(job=job, key=filters(key), stage=stage, region=region, omit_points=True)
-        return Watch(self._nodes, self._regions, pb.WatchRequest(selection=selection), on_cut)
+        request = pb.WatchRequest(selection=selection, snapshot=snapshot)
+        return Watch(self._nodes, self._regions, request, on_cut, on_synced)
 
     def table(self, name: str) -> Table:
         """Returns a table by name. If it does not exist, its calls raise NotFound."""

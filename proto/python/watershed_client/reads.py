@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from grpc import StatusCode
 
 from .errors import Error, Incomplete, NoAnswer, cut_short, malformed
+from .keys import Keys
 from .nodes import Nodes, Stream, Try
 from .pb import state_pb2 as pb
 from .regions import Regions
@@ -143,14 +144,23 @@ class Watch:
     """
 
     def __init__(
-        self, nodes: Nodes, regions: Regions, request: pb.WatchRequest, on_cut: Callable[[Error], object] | None
+        self,
+        nodes: Nodes,
+        regions: Regions,
+        request: pb.WatchRequest,
+        on_cut: Callable[[Error], object] | None,
+        on_synced: Callable[[], object] | None = None,
     ) -> None:
         self.region: str | None = None
         """The region whose rows these are, if the job is regional."""
         self.cuts = 0
-        """How often the watch was interrupted. Changes in between are missed."""
+        """How often the watch was interrupted. Without a snapshot, changes in between are missed."""
         self._nodes, self._regions, self._request, self._on_cut = nodes, regions, request, on_cut
-        self._rows: deque[pb.Row] = deque()
+        self._rows: deque[tuple[Columns, pb.Row]] = deque()
+        self._keys = Keys() if request.snapshot else None
+        self._columns: Columns | None = None
+        self._on_synced = on_synced
+        self._synced = False  # on_synced is due after the queued rows
         self._closed = False
         self._stream: Stream[pb.WatchResponse]
         nodes.search(self._open)
@@ -166,15 +176,21 @@ class Watch:
             first = stream.receive()
             if not first.HasField("columns"):
                 raise malformed("it does not begin with its columns")
+            if self._keys and not first.snapshot:
+                raise Error("the node's build can't begin a watch with all rows: upgrade it", StatusCode.UNAVAILABLE)
             self._regions.settle(selection, first.columns)
         selection.region = selection.region or first.columns.region
         self.region = first.columns.region or None
         self._take(first)
 
     def _take(self, message: pb.WatchResponse) -> None:
-        if message.HasField("columns"):
-            self._columns = Columns(message.columns)
-        self._rows.extend(message.rows)
+        columns = Columns(message.columns) if message.HasField("columns") or not self._columns else self._columns
+        if self._keys and message.HasField("columns"):
+            if self._columns and self._columns.key != columns.key:
+                self._rows.extend((self._columns, row) for row in self._keys.drop())
+            self._keys.begin()
+        self._columns, self._synced = columns, message.HasField("synced")
+        self._rows.extend((columns, row) for row in (self._keys.take(message) if self._keys else message.rows))
 
     def _ended(self) -> bool:
         return self._closed or self._nodes.closed.is_set()
@@ -185,7 +201,12 @@ class Watch:
     def __next__(self) -> Row:
         while not self._ended():
             if self._rows:
-                return self._columns.row(self._rows.popleft())
+                columns, row = self._rows.popleft()
+                return columns.row(row)
+            if self._synced and self._on_synced:
+                self._synced = False
+                self._on_synced()
+                continue
             try:
                 self._take(self._stream.receive())
             except Error as error:
@@ -199,6 +220,8 @@ class Watch:
         self.cuts += 1
         if self._on_cut:
             self._on_cut(why)
+        elif self._keys:
+            log.info("the watch of %s was cut, and will give all rows again: %s", self._request.selection.job, why)
         else:
             log.warning("the watch of %s was cut, changes may be missing: %s", self._request.selection.job, why)
         while not self._ended():

@@ -729,25 +729,27 @@ func (x *SourcePoint) GetCounts() []uint64 {
 // If it has segments, it sums them up: generation is the last one's; the rows hold at least the records below the points; the
 // windows up to the watermark are closed; and none above the horizon has expired.
 type ShardState struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
-	AppliedIndex  uint64                 `protobuf:"varint,3,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	Points        []*SourcePoint         `protobuf:"bytes,4,rep,name=points,proto3" json:"points,omitempty"`
-	WatermarkMs   int64                  `protobuf:"zigzag64,5,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
-	HorizonMs     int64                  `protobuf:"zigzag64,6,opt,name=horizon_ms,json=horizonMs,proto3" json:"horizon_ms,omitempty"`
-	Missing       []string               `protobuf:"bytes,7,rep,name=missing,proto3" json:"missing,omitempty"`                             // regions that cannot be reached from here
-	StalenessMs   int64                  `protobuf:"varint,8,opt,name=staleness_ms,json=stalenessMs,proto3" json:"staleness_ms,omitempty"` // since the replica last heard from its leader; 0 on the leader
-	Generation    []byte                 `protobuf:"bytes,9,opt,name=generation,proto3" json:"generation,omitempty"`
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`           // records that arrived below the horizon: they are in no row
-	Timeline      []byte                 `protobuf:"bytes,11,opt,name=timeline,proto3" json:"timeline,omitempty"`          // in Get and Scan: identifies the timeline that the answer follows; unset from older builds
-	Segments      []*SegmentState        `protobuf:"bytes,12,rep,name=segments,proto3" json:"segments,omitempty"`          // in Get and Scan, if that timeline has several: all of them, in order
-	Stages        []*StageState          `protobuf:"bytes,13,rep,name=stages,proto3" json:"stages,omitempty"`              // in Show, if the job has several: all of them, in order. The times above are the last one's
-	Cut           []string               `protobuf:"bytes,15,rep,name=cut,proto3" json:"cut,omitempty"`                    // in answers with rows: a sentence for each limit that has cut them, or the rows that they are made of
-	CutId         uint64                 `protobuf:"fixed64,16,opt,name=cut_id,json=cutId,proto3" json:"cut_id,omitempty"` // in answers with the rows of a consistent job: identifies the cut that they reflect
-	Fold          *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`                  // unset for a job without a fold
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Shard        uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	Region       string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	AppliedIndex uint64                 `protobuf:"varint,3,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	Points       []*SourcePoint         `protobuf:"bytes,4,rep,name=points,proto3" json:"points,omitempty"`
+	WatermarkMs  int64                  `protobuf:"zigzag64,5,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
+	HorizonMs    int64                  `protobuf:"zigzag64,6,opt,name=horizon_ms,json=horizonMs,proto3" json:"horizon_ms,omitempty"`
+	Missing      []string               `protobuf:"bytes,7,rep,name=missing,proto3" json:"missing,omitempty"`                             // regions that cannot be reached from here
+	StalenessMs  int64                  `protobuf:"varint,8,opt,name=staleness_ms,json=stalenessMs,proto3" json:"staleness_ms,omitempty"` // since the replica last heard from its leader; 0 on the leader
+	Generation   []byte                 `protobuf:"bytes,9,opt,name=generation,proto3" json:"generation,omitempty"`
+	Expired      uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`           // records that arrived below the horizon: they are in no row
+	Timeline     []byte                 `protobuf:"bytes,11,opt,name=timeline,proto3" json:"timeline,omitempty"`          // in Get and Scan: identifies the timeline that the answer follows; unset from older builds
+	Segments     []*SegmentState        `protobuf:"bytes,12,rep,name=segments,proto3" json:"segments,omitempty"`          // in Get and Scan, if that timeline has several: all of them, in order
+	Stages       []*StageState          `protobuf:"bytes,13,rep,name=stages,proto3" json:"stages,omitempty"`              // in Show, if the job has several: all of them, in order. The times above are the last one's
+	Cut          []string               `protobuf:"bytes,15,rep,name=cut,proto3" json:"cut,omitempty"`                    // in answers with rows: a sentence for each limit that has cut them, or the rows that they are made of
+	CutId        uint64                 `protobuf:"fixed64,16,opt,name=cut_id,json=cutId,proto3" json:"cut_id,omitempty"` // in answers with the rows of a consistent job: identifies the cut that they reflect
+	Fold         *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`                  // unset for a job without a fold
+	// In Watch, if the rows are sessions: those that start at this time or before have expired.
+	SessionsAfterMs *int64 `protobuf:"zigzag64,21,opt,name=sessions_after_ms,json=sessionsAfterMs,proto3,oneof" json:"sessions_after_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ShardState) Reset() {
@@ -890,6 +892,13 @@ func (x *ShardState) GetFold() *FoldState {
 		return x.Fold
 	}
 	return nil
+}
+
+func (x *ShardState) GetSessionsAfterMs() int64 {
+	if x != nil && x.SessionsAfterMs != nil {
+		return *x.SessionsAfterMs
+	}
+	return 0
 }
 
 // StageState is how far one stage of a job has come in a shard.
@@ -1912,8 +1921,17 @@ func (x *ScanSummary) GetShards() []*ShardState {
 }
 
 type WatchRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Selection     *Selection             `protobuf:"bytes,1,opt,name=selection,proto3" json:"selection,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Selection *Selection             `protobuf:"bytes,1,opt,name=selection,proto3" json:"selection,omitempty"`
+	// Begin with all rows. A client has the rows of a Scan if it starts empty, keeps the last row of each window and key, and removes:
+	//   - the row that a retraction names, if it has it;
+	//   - the rows of a shard and generation that end at or before its horizon_ms, or start at or before its sessions_after_ms;
+	//   - before it takes a session or its retraction, those of its key and generation that overlap it.
+	//
+	// If the client falls too far behind, the watch ends with RESOURCE_EXHAUSTED and the reason "too slow".
+	Snapshot bool `protobuf:"varint,2,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	// Without `snapshot`: send the present rows too, as if they had all changed. Older builds ignore it.
+	Resend        bool `protobuf:"varint,3,opt,name=resend,proto3" json:"resend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1955,11 +1973,27 @@ func (x *WatchRequest) GetSelection() *Selection {
 	return nil
 }
 
+func (x *WatchRequest) GetSnapshot() bool {
+	if x != nil {
+		return x.Snapshot
+	}
+	return false
+}
+
+func (x *WatchRequest) GetResend() bool {
+	if x != nil {
+		return x.Resend
+	}
+	return false
+}
+
 type WatchResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Columns       *Columns               `protobuf:"bytes,1,opt,name=columns,proto3" json:"columns,omitempty"` // in the first message
 	Rows          []*Row                 `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
-	Shard         *ShardState            `protobuf:"bytes,3,opt,name=shard,proto3" json:"shard,omitempty"` // of the one generation that these rows are of
+	Shard         *ShardState            `protobuf:"bytes,3,opt,name=shard,proto3" json:"shard,omitempty"`        // of the one generation that these rows are of; with `snapshot`, it may come without rows
+	Snapshot      bool                   `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // in the first message: the node honours `snapshot`, which older builds ignore
+	Synced        *Synced                `protobuf:"bytes,5,opt,name=synced,proto3" json:"synced,omitempty"`      // in a message of its own
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2015,6 +2049,66 @@ func (x *WatchResponse) GetShard() *ShardState {
 	return nil
 }
 
+func (x *WatchResponse) GetSnapshot() bool {
+	if x != nil {
+		return x.Snapshot
+	}
+	return false
+}
+
+func (x *WatchResponse) GetSynced() *Synced {
+	if x != nil {
+		return x.Synced
+	}
+	return nil
+}
+
+// Synced follows the last row of a watch's snapshot. For a consistent job it comes again and again, and the rows up to each are the job's
+// result over one cut.
+type Synced struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	CutId         uint64                 `protobuf:"fixed64,1,opt,name=cut_id,json=cutId,proto3" json:"cut_id,omitempty"` // as in ShardState
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Synced) Reset() {
+	*x = Synced{}
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Synced) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Synced) ProtoMessage() {}
+
+func (x *Synced) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Synced.ProtoReflect.Descriptor instead.
+func (*Synced) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Synced) GetCutId() uint64 {
+	if x != nil {
+		return x.CutId
+	}
+	return 0
+}
+
 // WriteSession identifies a client's session. A session numbers its operations on each shard from 1 without gaps, with one
 // sequence for owned tables and one for all others.
 type WriteSession struct {
@@ -2027,7 +2121,7 @@ type WriteSession struct {
 
 func (x *WriteSession) Reset() {
 	*x = WriteSession{}
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2133,7 @@ func (x *WriteSession) String() string {
 func (*WriteSession) ProtoMessage() {}
 
 func (x *WriteSession) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2146,7 @@ func (x *WriteSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteSession.ProtoReflect.Descriptor instead.
 func (*WriteSession) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WriteSession) GetBornMs() int64 {
@@ -2078,7 +2172,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2090,7 +2184,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2103,7 +2197,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OpenSessionRequest) GetTable() string {
@@ -2127,7 +2221,7 @@ type OpenSessionResponse struct {
 
 func (x *OpenSessionResponse) Reset() {
 	*x = OpenSessionResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2233,7 @@ func (x *OpenSessionResponse) String() string {
 func (*OpenSessionResponse) ProtoMessage() {}
 
 func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2246,7 @@ func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionResponse.ProtoReflect.Descriptor instead.
 func (*OpenSessionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *OpenSessionResponse) GetSession() *WriteSession {
@@ -2208,7 +2302,7 @@ type OperationID struct {
 
 func (x *OperationID) Reset() {
 	*x = OperationID{}
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2314,7 @@ func (x *OperationID) String() string {
 func (*OperationID) ProtoMessage() {}
 
 func (x *OperationID) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2327,7 @@ func (x *OperationID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationID.ProtoReflect.Descriptor instead.
 func (*OperationID) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *OperationID) GetSession() *WriteSession {
@@ -2261,7 +2355,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2273,7 +2367,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2286,7 +2380,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Version) GetEpoch() uint64 {
@@ -2331,7 +2425,7 @@ type WriteRequest struct {
 
 func (x *WriteRequest) Reset() {
 	*x = WriteRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2343,7 +2437,7 @@ func (x *WriteRequest) String() string {
 func (*WriteRequest) ProtoMessage() {}
 
 func (x *WriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2356,7 +2450,7 @@ func (x *WriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRequest.ProtoReflect.Descriptor instead.
 func (*WriteRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WriteRequest) GetTable() string {
@@ -2531,7 +2625,7 @@ type CompareAndSet struct {
 
 func (x *CompareAndSet) Reset() {
 	*x = CompareAndSet{}
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2637,7 @@ func (x *CompareAndSet) String() string {
 func (*CompareAndSet) ProtoMessage() {}
 
 func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2556,7 +2650,7 @@ func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSet.ProtoReflect.Descriptor instead.
 func (*CompareAndSet) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CompareAndSet) GetExpect() isCompareAndSet_Expect {
@@ -2630,7 +2724,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2642,7 +2736,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2655,7 +2749,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
 }
 
 type WriteResponse struct {
@@ -2671,7 +2765,7 @@ type WriteResponse struct {
 
 func (x *WriteResponse) Reset() {
 	*x = WriteResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2683,7 +2777,7 @@ func (x *WriteResponse) String() string {
 func (*WriteResponse) ProtoMessage() {}
 
 func (x *WriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[30]
+	mi := &file_watershed_v1_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2696,7 +2790,7 @@ func (x *WriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResponse.ProtoReflect.Descriptor instead.
 func (*WriteResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WriteResponse) GetRegion() string {
@@ -2751,7 +2845,7 @@ type GetValueRequest struct {
 
 func (x *GetValueRequest) Reset() {
 	*x = GetValueRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[31]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2763,7 +2857,7 @@ func (x *GetValueRequest) String() string {
 func (*GetValueRequest) ProtoMessage() {}
 
 func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[31]
+	mi := &file_watershed_v1_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2776,7 +2870,7 @@ func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueRequest.ProtoReflect.Descriptor instead.
 func (*GetValueRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetValueRequest) GetTable() string {
@@ -2828,7 +2922,7 @@ type GetValueResponse struct {
 
 func (x *GetValueResponse) Reset() {
 	*x = GetValueResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[32]
+	mi := &file_watershed_v1_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2840,7 +2934,7 @@ func (x *GetValueResponse) String() string {
 func (*GetValueResponse) ProtoMessage() {}
 
 func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[32]
+	mi := &file_watershed_v1_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2853,7 +2947,7 @@ func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueResponse.ProtoReflect.Descriptor instead.
 func (*GetValueResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GetValueResponse) GetValue() *TableValue {
@@ -2915,7 +3009,7 @@ type TableValue struct {
 
 func (x *TableValue) Reset() {
 	*x = TableValue{}
-	mi := &file_watershed_v1_state_proto_msgTypes[33]
+	mi := &file_watershed_v1_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2927,7 +3021,7 @@ func (x *TableValue) String() string {
 func (*TableValue) ProtoMessage() {}
 
 func (x *TableValue) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[33]
+	mi := &file_watershed_v1_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2940,7 +3034,7 @@ func (x *TableValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableValue.ProtoReflect.Descriptor instead.
 func (*TableValue) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TableValue) GetKey() *Value {
@@ -3030,7 +3124,7 @@ type Elements struct {
 
 func (x *Elements) Reset() {
 	*x = Elements{}
-	mi := &file_watershed_v1_state_proto_msgTypes[34]
+	mi := &file_watershed_v1_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3042,7 +3136,7 @@ func (x *Elements) String() string {
 func (*Elements) ProtoMessage() {}
 
 func (x *Elements) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[34]
+	mi := &file_watershed_v1_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3055,7 +3149,7 @@ func (x *Elements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elements.ProtoReflect.Descriptor instead.
 func (*Elements) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Elements) GetElements() [][]byte {
@@ -3085,7 +3179,7 @@ type ScanTableRequest struct {
 
 func (x *ScanTableRequest) Reset() {
 	*x = ScanTableRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[35]
+	mi := &file_watershed_v1_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3097,7 +3191,7 @@ func (x *ScanTableRequest) String() string {
 func (*ScanTableRequest) ProtoMessage() {}
 
 func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[35]
+	mi := &file_watershed_v1_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3110,7 +3204,7 @@ func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableRequest.ProtoReflect.Descriptor instead.
 func (*ScanTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{35}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ScanTableRequest) GetTable() string {
@@ -3158,7 +3252,7 @@ type ScanTableResponse struct {
 
 func (x *ScanTableResponse) Reset() {
 	*x = ScanTableResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[36]
+	mi := &file_watershed_v1_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3170,7 +3264,7 @@ func (x *ScanTableResponse) String() string {
 func (*ScanTableResponse) ProtoMessage() {}
 
 func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[36]
+	mi := &file_watershed_v1_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3183,7 +3277,7 @@ func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableResponse.ProtoReflect.Descriptor instead.
 func (*ScanTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{36}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ScanTableResponse) GetValues() []*TableValue {
@@ -3268,7 +3362,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05chain\x18\b \x01(\fR\x05chain\x12\x12\n" +
 	"\x04last\x18\t \x01(\fR\x04last\x12\x16\n" +
 	"\x06counts\x18\n" +
-	" \x03(\x04R\x06counts\"\xa7\x04\n" +
+	" \x03(\x04R\x06counts\"\xee\x04\n" +
 	"\n" +
 	"ShardState\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
@@ -3290,7 +3384,9 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x06stages\x18\r \x03(\v2\x18.watershed.v1.StageStateR\x06stages\x12\x10\n" +
 	"\x03cut\x18\x0f \x03(\tR\x03cut\x12\x15\n" +
 	"\x06cut_id\x18\x10 \x01(\x06R\x05cutId\x12+\n" +
-	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"\xd7\x01\n" +
+	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\x12/\n" +
+	"\x11sessions_after_ms\x18\x15 \x01(\x12H\x00R\x0fsessionsAfterMs\x88\x01\x01B\x14\n" +
+	"\x12_sessions_after_ms\"\xd7\x01\n" +
 	"\n" +
 	"StageState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
@@ -3379,13 +3475,19 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x04Rows\x12%\n" +
 	"\x04rows\x18\x01 \x03(\v2\x11.watershed.v1.RowR\x04rows\"?\n" +
 	"\vScanSummary\x120\n" +
-	"\x06shards\x18\x01 \x03(\v2\x18.watershed.v1.ShardStateR\x06shards\"E\n" +
+	"\x06shards\x18\x01 \x03(\v2\x18.watershed.v1.ShardStateR\x06shards\"y\n" +
 	"\fWatchRequest\x125\n" +
-	"\tselection\x18\x01 \x01(\v2\x17.watershed.v1.SelectionR\tselection\"\x97\x01\n" +
+	"\tselection\x18\x01 \x01(\v2\x17.watershed.v1.SelectionR\tselection\x12\x1a\n" +
+	"\bsnapshot\x18\x02 \x01(\bR\bsnapshot\x12\x16\n" +
+	"\x06resend\x18\x03 \x01(\bR\x06resend\"\xe1\x01\n" +
 	"\rWatchResponse\x12/\n" +
 	"\acolumns\x18\x01 \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12%\n" +
 	"\x04rows\x18\x02 \x03(\v2\x11.watershed.v1.RowR\x04rows\x12.\n" +
-	"\x05shard\x18\x03 \x01(\v2\x18.watershed.v1.ShardStateR\x05shard\"=\n" +
+	"\x05shard\x18\x03 \x01(\v2\x18.watershed.v1.ShardStateR\x05shard\x12\x1a\n" +
+	"\bsnapshot\x18\x04 \x01(\bR\bsnapshot\x12,\n" +
+	"\x06synced\x18\x05 \x01(\v2\x14.watershed.v1.SyncedR\x06synced\"\x1f\n" +
+	"\x06Synced\x12\x15\n" +
+	"\x06cut_id\x18\x01 \x01(\x06R\x05cutId\"=\n" +
 	"\fWriteSession\x12\x17\n" +
 	"\aborn_ms\x18\x01 \x01(\x03R\x06bornMs\x12\x14\n" +
 	"\x05nonce\x18\x02 \x01(\x06R\x05nonce\"*\n" +
@@ -3499,7 +3601,7 @@ func file_watershed_v1_state_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_watershed_v1_state_proto_goTypes = []any{
 	(Consistency)(0),            // 0: watershed.v1.Consistency
 	(ColumnType_Kind)(0),        // 1: watershed.v1.ColumnType.Kind
@@ -3525,21 +3627,22 @@ var file_watershed_v1_state_proto_goTypes = []any{
 	(*ScanSummary)(nil),         // 21: watershed.v1.ScanSummary
 	(*WatchRequest)(nil),        // 22: watershed.v1.WatchRequest
 	(*WatchResponse)(nil),       // 23: watershed.v1.WatchResponse
-	(*WriteSession)(nil),        // 24: watershed.v1.WriteSession
-	(*OpenSessionRequest)(nil),  // 25: watershed.v1.OpenSessionRequest
-	(*OpenSessionResponse)(nil), // 26: watershed.v1.OpenSessionResponse
-	(*OperationID)(nil),         // 27: watershed.v1.OperationID
-	(*Version)(nil),             // 28: watershed.v1.Version
-	(*WriteRequest)(nil),        // 29: watershed.v1.WriteRequest
-	(*CompareAndSet)(nil),       // 30: watershed.v1.CompareAndSet
-	(*Delete)(nil),              // 31: watershed.v1.Delete
-	(*WriteResponse)(nil),       // 32: watershed.v1.WriteResponse
-	(*GetValueRequest)(nil),     // 33: watershed.v1.GetValueRequest
-	(*GetValueResponse)(nil),    // 34: watershed.v1.GetValueResponse
-	(*TableValue)(nil),          // 35: watershed.v1.TableValue
-	(*Elements)(nil),            // 36: watershed.v1.Elements
-	(*ScanTableRequest)(nil),    // 37: watershed.v1.ScanTableRequest
-	(*ScanTableResponse)(nil),   // 38: watershed.v1.ScanTableResponse
+	(*Synced)(nil),              // 24: watershed.v1.Synced
+	(*WriteSession)(nil),        // 25: watershed.v1.WriteSession
+	(*OpenSessionRequest)(nil),  // 26: watershed.v1.OpenSessionRequest
+	(*OpenSessionResponse)(nil), // 27: watershed.v1.OpenSessionResponse
+	(*OperationID)(nil),         // 28: watershed.v1.OperationID
+	(*Version)(nil),             // 29: watershed.v1.Version
+	(*WriteRequest)(nil),        // 30: watershed.v1.WriteRequest
+	(*CompareAndSet)(nil),       // 31: watershed.v1.CompareAndSet
+	(*Delete)(nil),              // 32: watershed.v1.Delete
+	(*WriteResponse)(nil),       // 33: watershed.v1.WriteResponse
+	(*GetValueRequest)(nil),     // 34: watershed.v1.GetValueRequest
+	(*GetValueResponse)(nil),    // 35: watershed.v1.GetValueResponse
+	(*TableValue)(nil),          // 36: watershed.v1.TableValue
+	(*Elements)(nil),            // 37: watershed.v1.Elements
+	(*ScanTableRequest)(nil),    // 38: watershed.v1.ScanTableRequest
+	(*ScanTableResponse)(nil),   // 39: watershed.v1.ScanTableResponse
 }
 var file_watershed_v1_state_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.Value.list:type_name -> watershed.v1.List
@@ -3576,45 +3679,46 @@ var file_watershed_v1_state_proto_depIdxs = []int32{
 	5,  // 31: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
 	4,  // 32: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
 	8,  // 33: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	24, // 34: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	24, // 35: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	2,  // 36: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	24, // 37: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	30, // 38: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	31, // 39: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	27, // 40: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	28, // 41: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	28, // 42: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	2,  // 43: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 44: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	35, // 45: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	27, // 46: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	2,  // 47: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	2,  // 48: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	36, // 49: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	28, // 50: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	2,  // 51: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 52: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	35, // 53: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	16, // 54: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	18, // 55: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	22, // 56: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	25, // 57: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	29, // 58: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	33, // 59: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	37, // 60: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	17, // 61: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	19, // 62: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	23, // 63: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	26, // 64: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	32, // 65: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	34, // 66: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	38, // 67: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	61, // [61:68] is the sub-list for method output_type
-	54, // [54:61] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	24, // 34: watershed.v1.WatchResponse.synced:type_name -> watershed.v1.Synced
+	25, // 35: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	25, // 36: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	2,  // 37: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	25, // 38: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	31, // 39: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	32, // 40: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	28, // 41: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	29, // 42: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	29, // 43: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	2,  // 44: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 45: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	36, // 46: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	28, // 47: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	2,  // 48: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	2,  // 49: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	37, // 50: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	29, // 51: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	2,  // 52: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 53: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	36, // 54: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	16, // 55: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	18, // 56: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	22, // 57: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	26, // 58: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	30, // 59: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	34, // 60: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	38, // 61: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	17, // 62: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	19, // 63: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	23, // 64: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	27, // 65: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	33, // 66: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	35, // 67: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	39, // 68: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	62, // [62:69] is the sub-list for method output_type
+	55, // [55:62] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -3630,6 +3734,7 @@ func file_watershed_v1_state_proto_init() {
 		(*Value_Big)(nil),
 	}
 	file_watershed_v1_state_proto_msgTypes[2].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[6].OneofWrappers = []any{}
 	file_watershed_v1_state_proto_msgTypes[8].OneofWrappers = []any{}
 	file_watershed_v1_state_proto_msgTypes[11].OneofWrappers = []any{}
 	file_watershed_v1_state_proto_msgTypes[17].OneofWrappers = []any{
@@ -3638,7 +3743,7 @@ func file_watershed_v1_state_proto_init() {
 		(*ScanResponse_Summary)(nil),
 		(*ScanResponse_Shard)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[27].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[28].OneofWrappers = []any{
 		(*WriteRequest_Put)(nil),
 		(*WriteRequest_CompareAndSet)(nil),
 		(*WriteRequest_Delete)(nil),
@@ -3646,13 +3751,13 @@ func file_watershed_v1_state_proto_init() {
 		(*WriteRequest_Add)(nil),
 		(*WriteRequest_Remove)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[28].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[29].OneofWrappers = []any{
 		(*CompareAndSet_Version)(nil),
 		(*CompareAndSet_Value)(nil),
 		(*CompareAndSet_Absent)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[31].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[33].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[32].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[34].OneofWrappers = []any{
 		(*TableValue_Bytes)(nil),
 		(*TableValue_Count)(nil),
 		(*TableValue_Elements)(nil),
@@ -3663,7 +3768,7 @@ func file_watershed_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_state_proto_rawDesc), len(file_watershed_v1_state_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

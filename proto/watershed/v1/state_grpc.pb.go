@@ -41,7 +41,7 @@ type StateServiceClient interface {
 	// Scan streams rows in the order (window end, window start, key) over all shards, then one summary.
 	Scan(ctx context.Context, in *ScanRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ScanResponse], error)
 	// Watch streams a row for each change from now on, until the caller cancels. A slow reader sees the latest row of a key,
-	// not every change.
+	// not every change. With `snapshot`, it begins with all rows.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 	// OpenSession begins a session of writes in the answering node's region.
 	OpenSession(ctx context.Context, in *OpenSessionRequest, opts ...grpc.CallOption) (*OpenSessionResponse, error)
@@ -173,7 +173,7 @@ type StateServiceServer interface {
 	// Scan streams rows in the order (window end, window start, key) over all shards, then one summary.
 	Scan(*ScanRequest, grpc.ServerStreamingServer[ScanResponse]) error
 	// Watch streams a row for each change from now on, until the caller cancels. A slow reader sees the latest row of a key,
-	// not every change.
+	// not every change. With `snapshot`, it begins with all rows.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	// OpenSession begins a session of writes in the answering node's region.
 	OpenSession(context.Context, *OpenSessionRequest) (*OpenSessionResponse, error)

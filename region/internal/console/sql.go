@@ -186,6 +186,8 @@ func (p *sqlPage) runText(v *visit) error {
 			return sql.Errorf(statements[1], sql.Unsupported, "one SELECT", "a second statement is not run")
 		}
 		return p.query(v, first)
+	case *sql.Subscribe:
+		return sql.Errorf(first, sql.Unsupported, "SELECT", "SUBSCRIBE is only for the SQL port")
 	case *sql.Copy:
 		return sql.Errorf(first, sql.Unsupported, "SELECT, whose result this page can save", "COPY is only for the SQL port")
 	default:

@@ -29,13 +29,15 @@ type Options struct {
 	Bounds      *limit.Set // exports the bound on requests
 	Registerer  prometheus.Registerer
 	Version     string
+	Subscribed  *limit.Limit // bounds the keys that are remembered for watches with a snapshot
 }
 
 // API is the handler of the API and the console. Close it after its last request.
 type API struct {
 	http.Handler
-	caller Caller
-	tables *client.Client // shared by requests, so that their writes share a session
+	caller     Caller
+	subscribed *limit.Limit
+	tables     *client.Client // shared by requests, so that their writes share a session
 
 	mu   sync.Mutex
 	sets map[string]*client.Client // see sharedWriter
@@ -47,7 +49,7 @@ func New(o Options) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &API{caller: o.Caller, tables: tables, sets: map[string]*client.Client{}}
+	a := &API{caller: o.Caller, subscribed: o.Subscribed, tables: tables, sets: map[string]*client.Client{}}
 	api := http.NewServeMux()
 	for _, m := range publicMethods() {
 		api.Handle("POST "+m.path(), a.method(m))

@@ -41,7 +41,7 @@ func TestAWrongRequestIsToldWhatIsWrongAndCallsNothing(t *testing.T) {
 		{request(rows+"from=yesterday", ""), 400, `from "yesterday": want a time`},
 		{request(rows+"output=table", ""), 400, "want json, jsonl or csv"},
 		{request(rows+"timeout=1h", ""), 400, "at most 10m"},
-		{request("GET /v1/jobs/j/watch?closed", ""), 400, "expected key, region, stage"},
+		{request("GET /v1/jobs/j/watch?closed", ""), 400, "expected key, region, snapshot, stage"},
 		{request("GET /v1/tables/t/%ff", ""), 400, "not UTF-8"},
 		{request("PUT"+key+"?ttl=1", ""), 400, "expected none"},
 		{request("PUT"+key, "", "If-Match: 7"), 400, "EPOCH.POSITION"},

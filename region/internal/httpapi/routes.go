@@ -40,8 +40,8 @@ func (a *API) routes() []route {
 		method: watershedv1.StateService_Scan_FullMethodName, parameters: new(rowsQuery),
 		gives: object{jsonType: object{"schema": ref("Rows")}, linesType: object{}, csvType: object{}},
 	}, {
-		verb: "GET", path: jobPath + "/watch", handler: serveWatch, id: "watch", summary: "A server-sent event for each row that changes",
-		method: watershedv1.StateService_Watch_FullMethodName, parameters: new(rowquery.Filter), gives: content(eventsType, text),
+		verb: "GET", path: jobPath + "/watch", handler: a.serveWatch, id: "watch", summary: "A server-sent event for each row that changes",
+		method: watershedv1.StateService_Watch_FullMethodName, parameters: new(rowquery.Watch), gives: content(eventsType, text),
 	}, {
 		verb: "GET", path: keyPath, handler: a.serveValue, id: "getValue", summary: "The value of a key",
 		method: watershedv1.StateService_GetValue_FullMethodName, parameters: new(valueQuery), gives: content(jsonType, ref("Value")),

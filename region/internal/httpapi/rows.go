@@ -100,8 +100,8 @@ func (t *tail) Write(b []byte) (int, error) {
 	return t.Writer.Write(b)
 }
 
-func serveWatch(w http.ResponseWriter, r *http.Request) error {
-	var filter rowquery.Filter
+func (a *API) serveWatch(w http.ResponseWriter, r *http.Request) error {
+	var filter rowquery.Watch
 	if err := readURL(r.URL, &filter); err != nil {
 		return err
 	}
@@ -117,11 +117,20 @@ func serveWatch(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer c.Close()
 	ctx, out := r.Context(), &events{w: w}
-	watch, err := c.Watch(ctx, selection, func(why error) { out.sendf("event: cut\ndata: %s\n\n", errorJSON(ctx, why)) })
+	cut := func(why error) { out.sendf("event: cut\ndata: %s\n\n", errorJSON(ctx, why)) }
+	var watch *client.Watch
+	if filter.Snapshot {
+		watch, err = c.Subscribe(ctx, selection, client.SubscribeOptions{Cut: cut, Synced: func() { out.sendf("event: synced\ndata: {}\n\n") }, Memory: a.subscribed})
+	} else {
+		watch, err = c.Watch(ctx, selection, cut)
+	}
 	if err != nil {
 		return err
 	}
 	defer watch.Close()
+	if !r.URL.Query().Has("snapshot") {
+		watch.ResendAfterSwitch()
+	}
 	w.Header().Set("Content-Type", eventsType)
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 	nameRegion(w, watch.Columns())
@@ -132,6 +141,9 @@ func serveWatch(w http.ResponseWriter, r *http.Request) error {
 		out.sendf("id: %s\n", region)
 	}
 	out.sendf(": watching\n\n")
+	if filter.Snapshot { // a browser that has connected again still has the rows of its last connection
+		out.sendf("event: reset\ndata: {}\n\n")
+	}
 	defer clock.Beside(ctx, out.beat)()
 	err = out.relay(watch)
 	out.sendf("event: end\ndata: %s\n\n", errorJSON(ctx, err))

@@ -30,7 +30,7 @@ type copyPlan struct {
 }
 
 func (c *session) planCopy(ctx context.Context, s *sql.Copy, params []scalar.Type) (*plan, error) {
-	selected, err := c.planSelect(ctx, s.Select, params)
+	selected, err := c.planRows(ctx, s.Select, s.Subscribe, params)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (c *session) planCopy(ctx context.Context, s *sql.Copy, params []scalar.Typ
 	if err != nil {
 		return nil, err
 	}
-	return &plan{tag: "COPY", params: selected.params, rows: selected.rows, copies: &copyPlan{o, selected.columns}}, nil
+	return &plan{tag: "COPY", params: selected.params, rows: selected.rows, follow: selected.follow, copies: &copyPlan{o, selected.columns}}, nil
 }
 
 // copyOut sends all rows of a COPY. After an error the client gets no trailer and no CopyDone, so it can't take a part for the whole.

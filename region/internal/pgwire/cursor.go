@@ -15,7 +15,7 @@ import (
 // A cursor is a portal that is opened and read by statements.
 
 func (c *session) planDeclare(ctx context.Context, d *sql.Declare, params []scalar.Type) (*plan, error) {
-	rows, err := c.planSelect(ctx, d.Select, params)
+	rows, err := c.planRows(ctx, d.Select, d.Subscribe, params)
 	if err != nil {
 		return nil, err
 	}
@@ -38,13 +38,20 @@ func (c *session) planDeclare(ctx context.Context, d *sql.Declare, params []scal
 		cursor.of = by.of
 		cursor.size = size
 		cursor.held = d.Hold
+		if d.Subscribe != nil && !d.Subscribe.Snapshot { // it has the changes from this statement on
+			return "DECLARE CURSOR", c.awaitSynced(cursor)
+		}
 		return "DECLARE CURSOR", nil
 	}}, nil
 }
 
 func (c *session) planFetch(ctx context.Context, f *sql.Fetch) (*plan, error) {
+	timeout, err := timeoutOf(f)
+	if err != nil {
+		return nil, err
+	}
 	if f.Move {
-		return &plan{act: func(by *portal) (string, error) { return c.move(ctx, by, f) }}, nil
+		return &plan{act: func(by *portal) (string, error) { return c.move(ctx, by, f, timeout) }}, nil
 	}
 	cursor, err := c.cursor(f.Cursor)
 	if err != nil {
@@ -64,7 +71,7 @@ func (c *session) planFetch(ctx context.Context, f *sql.Fetch) (*plan, error) {
 				yield(nil, err)
 				return
 			}
-			cursor.take(ctx, f.Count)(yield)
+			cursor.take(ctx, f.Count, timeout)(yield)
 		}
 	}
 	return p, nil
@@ -78,11 +85,25 @@ func (c *session) cursor(name string) (*portal, error) {
 	return nil, errorf(unknownPortal, "", "cursor %.64q does not exist", name)
 }
 
-// take yields the next rows of a cursor, for a statement that ends with ctx.
-func (p *portal) take(ctx context.Context, most int64) rows {
+// take yields the next rows of a cursor, for a statement that ends with ctx. The timeout counts only for a SUBSCRIBE.
+func (p *portal) take(ctx context.Context, most int64, timeout time.Duration) rows {
 	return func(yield func([]crdt.Value, error) bool) {
+		more := func() bool { return true }
+		if p.plan.follow != nil && !p.ended {
+			p.start()
+			more = p.feed.batch(timeout)
+			defer func() {
+				if cause := context.Cause(ctx); cause == errCancelled || cause == errTimeout { // the client drops the rows that it has got
+					p.cancel(cause)
+				}
+			}()
+		}
 		for range most {
 			stop := context.AfterFunc(ctx, func() { p.cancel(context.Cause(ctx)) })
+			if !more() {
+				stop()
+				return
+			}
 			row, err := p.pull()
 			stop()
 			p.fetched = time.Now()
@@ -93,7 +114,7 @@ func (p *portal) take(ctx context.Context, most int64) rows {
 	}
 }
 
-func (c *session) move(ctx context.Context, by *portal, f *sql.Fetch) (tag string, _ error) {
+func (c *session) move(ctx context.Context, by *portal, f *sql.Fetch, timeout time.Duration) (tag string, _ error) {
 	cursor, err := c.cursor(f.Cursor)
 	if err != nil {
 		return "", err
@@ -105,7 +126,7 @@ func (c *session) move(ctx context.Context, by *portal, f *sql.Fetch) (tag strin
 	}
 	defer c.interruptible(by.cancel)()
 	n := 0
-	for _, err := range cursor.take(by.ctx, f.Count) {
+	for _, err := range cursor.take(by.ctx, f.Count, timeout) {
 		if err != nil {
 			return "", err
 		}

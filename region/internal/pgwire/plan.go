@@ -21,12 +21,15 @@ type plan struct {
 	columns  []query.Column
 	params   []scalar.Type
 	rows     func(ctx context.Context, args []crdt.Value) rows
+	follow   func(ctx context.Context, args []crdt.Value) *feed // in place of rows, for a SUBSCRIBE
 	act      func(by *portal) (tag string, err error)
 	tag      string    // of rows
 	formats  formats   // of its rows in a simple query
 	copies   *copyPlan // nil unless it is a COPY
 	recovers bool      // it may run in an aborted transaction
 }
+
+func (p *plan) hasRows() bool { return p.rows != nil || p.follow != nil }
 
 var (
 	text = scalar.Type{Kind: scalar.Text}
@@ -66,6 +69,8 @@ func (c *session) plan(ctx context.Context, what sql.Statement, params []scalar.
 		return &plan{recovers: recovers}, nil
 	case *sql.Select:
 		return c.planSelect(ctx, s, params)
+	case *sql.Subscribe:
+		return c.planSubscribe(ctx, s, params)
 	case *sql.Copy:
 		return c.planCopy(ctx, s, params)
 	case *sql.Declare:

@@ -42,11 +42,13 @@ type port struct {
 	busy     atomic.Bool  // listing the relations takes an hour, and can't be cancelled
 	remade   atomic.Int64 // how often the relation "remade" was made anew
 
+	changes chan int64 // of the relation "totals"
+
 	initialFormat atomic.Uint32
 }
 
 func serve(t testing.TB) *port {
-	p := &port{t: t, conns: make(chan net.Conn), closed: make(chan struct{})}
+	p := &port{t: t, conns: make(chan net.Conn), closed: make(chan struct{}), changes: make(chan int64, 1000)}
 	p.revoked, p.revoke = context.WithCancel(context.Background())
 	p.initialFormat.Store(format.Newest)
 	p.Server = New(Options{
@@ -125,6 +127,7 @@ func (p *port) Relations(context.Context) ([]query.Relation, error) {
 			column("window_start", scalar.Time), column("city", scalar.Text), column("n", scalar.Int), column("fare", scalar.Decimal),
 			column("mean", scalar.Float), column("busy", scalar.Bool), column("best", scalar.List), column("last", scalar.Any),
 		}},
+		p.totals(),
 		{Name: "stuck", Columns: n, Scan: p.counted(func(ctx context.Context, _ query.Scan) error {
 			<-ctx.Done()
 			return status.FromContextError(ctx.Err()).Err()

@@ -26,6 +26,7 @@ type portal struct {
 
 	next        func() ([]crdt.Value, error, bool) // nil before the first row and after the last
 	stop        func()                             // releases what next holds
+	feed        *feed                              // that next reads, for a SUBSCRIBE
 	fetched     time.Time
 	ended       bool
 	held, lasts bool // it is a cursor WITH HOLD; and its transaction has committed
@@ -70,7 +71,7 @@ func (p *portal) end() {
 	p.cancel(nil)
 	p.ended = true
 	if p.next != nil {
-		p.next = nil
+		p.next, p.feed = nil, nil
 		p.stop()
 	}
 }
@@ -93,7 +94,7 @@ func (c *session) fetch(p *portal, most int) (err error) {
 		var n int
 		n, err = c.copyOut(p)
 		tag += " " + strconv.Itoa(n)
-	case p.plan.rows != nil:
+	case p.plan.hasRows():
 		var n int
 		zone := c.settings.zone()
 		n, err = c.sendRows(p, most, func(b []byte, row []crdt.Value) ([]byte, error) { return appendDataRow(b, p.fields, row, zone) })
@@ -142,14 +143,24 @@ func (c *session) sendRows(p *portal, most int, appendRow func([]byte, []crdt.Va
 	return n, nil
 }
 
+// start runs the portal's statement, unless it is running.
+func (p *portal) start() {
+	switch {
+	case p.next != nil:
+	case p.plan.follow != nil:
+		p.feed = p.plan.follow(p.ctx, p.args)
+		p.next, p.stop = p.feed.next, p.feed.stop
+	default:
+		p.next, p.stop = iter.Pull2(p.plan.rows(p.ctx, p.args))
+	}
+}
+
 // pull returns the next row, or nil after the last.
 func (p *portal) pull() ([]crdt.Value, error) {
 	if p.ended {
 		return nil, nil
 	}
-	if p.next == nil {
-		p.next, p.stop = iter.Pull2(p.plan.rows(p.ctx, p.args))
-	}
+	p.start()
 	row, err, more := p.next()
 	switch {
 	case !more:
@@ -163,6 +174,12 @@ func (p *portal) pull() ([]crdt.Value, error) {
 // fail returns why a portal's rows have ended early.
 func (p *portal) fail(err error) error {
 	p.of.stale = errors.Is(err, query.ErrChanged)
-	p.held = false // else its rows would seem to end here
+	p.held = false                                    // else its rows would seem to end here
+	if p.feed != nil && p.feed.session.Err() != nil { // a subscriber must know whether to connect again, and drivers report only the first error
+		err = p.feed.c.whyEnding()
+	}
+	if err == errStopping || err == errLoggedOut {
+		return err
+	}
 	return causeOf(p.ctx, err)
 }

@@ -54,6 +54,7 @@ type Options struct {
 	Region      string       // of the node
 	Version     string       // of the build
 	Connections *limit.Limit // of clients that have logged in
+	Subscribed  *limit.Limit // bounds the keys that are remembered for subscribers
 	Registerer  prometheus.Registerer
 	Logger      hclog.Logger    // default: none
 	Running     *activity.Board // may be nil
@@ -67,6 +68,7 @@ type Options struct {
 type Server struct {
 	o       Options
 	seconds *prometheus.HistogramVec
+	slow    prometheus.Counter
 
 	mu        sync.Mutex
 	strangers list.List // of net.Conn, the oldest first
@@ -76,13 +78,13 @@ type Server struct {
 // New returns a Server that is not serving yet.
 func New(o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	s := &Server{o: o, sessions: map[cancelKey]*session{}}
+	s := &Server{o: o, slow: limit.SlowSubscribers("sql"), sessions: map[cancelKey]*session{}}
 	s.seconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "watershed_sql_statement_seconds", Help: "Time of SQL statements by SQLSTATE, which is 00000 for success.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 	}, []string{"code"})
 	s.seconds.WithLabelValues(string(success))
-	o.Registerer.MustRegister(s.seconds)
+	o.Registerer.MustRegister(s.seconds, s.slow)
 	return s
 }
 
@@ -148,6 +150,7 @@ func (s *Server) serve(serving context.Context, conn net.Conn, known func()) {
 	defer cancel()
 	defer closeAfter(ctx, conn)()
 	c := newSession(s, conn)
+	c.serving = serving
 	ctx, err := c.logIn(ctx)
 	if err == nil {
 		known()

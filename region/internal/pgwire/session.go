@@ -30,7 +30,8 @@ const (
 // session is one client's connection. One goroutine uses it, except where a field says otherwise.
 type session struct {
 	server  *Server
-	in      reader // receive has it once the client has logged in
+	serving context.Context // ends when the server stops
+	in      reader          // receive has it once the client has logged in
 	out     writer
 	running atomic.Pointer[context.CancelCauseFunc] // of the statement under way, for other connections
 
@@ -134,7 +135,7 @@ func (c *session) pass(ctx context.Context, m pgproto3.FrontendMessage, messages
 func (c *session) abandoned() <-chan time.Time {
 	var first time.Time
 	for _, p := range c.portals {
-		if p.next != nil && (first.IsZero() || p.fetched.Before(first)) {
+		if p.next != nil && p.feed == nil && (first.IsZero() || p.fetched.Before(first)) {
 			first = p.fetched
 		}
 	}
@@ -217,6 +218,7 @@ func (c *session) ready() {
 	}
 	c.out.send(&pgproto3.ReadyForQuery{TxStatus: c.state})
 	c.out.flush()
+	c.out.patience = 0
 }
 
 // interruptible lets a request to cancel, and the statement timeout, call cancel until done is called.

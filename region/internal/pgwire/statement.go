@@ -79,7 +79,7 @@ func (c *session) query(ctx context.Context, text string) error {
 			return errorf("42P02", "", "there is no parameter $%d", len(plan.params))
 		}
 		p := c.open(ctx, "", &statement{text: text, plan: plan}, nil, plan.formats)
-		if plan.rows != nil && plan.copies == nil {
+		if plan.hasRows() && plan.copies == nil {
 			c.out.describe(p.fields)
 		}
 		if err := c.fetch(p, 0); err != nil {

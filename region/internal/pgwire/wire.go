@@ -93,9 +93,10 @@ func newMessage(kind byte) pgproto3.FrontendMessage {
 
 // writer gathers messages for a client. After its first error it sends nothing.
 type writer struct {
-	conn    net.Conn
-	pending []byte
-	failed  error
+	conn     net.Conn
+	pending  []byte
+	failed   error
+	patience time.Duration // that the client has beyond messageWithin
 }
 
 func (w *writer) send(m pgproto3.BackendMessage) {
@@ -114,7 +115,7 @@ func (w *writer) add(b []byte) {
 
 func (w *writer) flush() {
 	if w.failed == nil && len(w.pending) > 0 {
-		w.conn.SetWriteDeadline(time.Now().Add(messageWithin))
+		w.conn.SetWriteDeadline(time.Now().Add(messageWithin + w.patience))
 		_, w.failed = w.conn.Write(w.pending)
 	}
 	w.pending = w.pending[:0]

@@ -1,12 +1,12 @@
 package read
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -68,7 +68,7 @@ func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 	f := fs.of[k]
 	if f == nil {
 		f = newBroadcast(s, w, k.replica, func(st *shard.State, g *shard.StageView, omitPoints bool) *watershedv1.ShardState {
-			return toAnswerState(k.replica, s.o.Region, st, g, omitPoints)
+			return s.watchedState(k.replica, st, g, omitPoints)
 		})
 		if fs.of == nil {
 			fs.of = map[broadcastKey]*broadcast{}
@@ -87,6 +87,7 @@ func (fs *broadcasts) join(s *Server, w *watch) (leave func()) {
 		})
 	}
 	f.add(w)
+	w.broadcast = f
 	return func() {
 		fs.mu.Lock()
 		last := f.remove(w)
@@ -133,6 +134,8 @@ type broadcast struct {
 	watermark int64                    // rows up to here were sent as complete
 	copies    map[crdt.RegionID]uint32 // the copies that the rows were read from
 	lineage   *registry.Lineage        // that the watchers' timelines were compared with
+	marked    progress                 // the last that subscribers were told
+	asked     atomic.Bool              // a subscriber waits for a snapshot
 
 	mu struct {
 		sync.Mutex
@@ -163,7 +166,7 @@ func newBroadcast(s *Server, w *watch, r followed, describe describer) *broadcas
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
 	if g := w.segment.in(f.replica.State()); g != nil {
-		f.watermark, f.copies = g.Watermark, copiesOf(g)
+		f.watermark, f.copies, f.marked = g.Watermark, copiesOf(g), f.progressOf(g)
 	}
 	return f
 }
@@ -282,6 +285,9 @@ func (f *broadcast) moved() bool {
 	if g != nil && f.needsCut && g.ShownCut() == 0 {
 		return false
 	}
+	if g != nil && (f.asked.Load() || f.progressOf(g) != f.marked) {
+		return true
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return g == nil || st.Lineage(g.Generation) != f.lineage || len(f.mu.dirty) > 0 || f.mu.all || f.mu.look || g.Watermark > f.watermark
@@ -290,14 +296,18 @@ func (f *broadcast) moved() bool {
 // flush reads the rows that changed since the last flush, and sends them.
 func (f *broadcast) flush(ctx context.Context) error {
 	t, err := f.changedRows()
-	if err == nil && t != nil {
+	if err != nil || t == nil {
+		return err
+	}
+	if len(t.rows) > 0 {
 		f.tell(ctx, t)
 	}
-	return err
+	f.mark(t)
+	return nil
 }
 
-// changedRows reads the rows that changed since the last flush. It returns nil if there are none, or if all watchers have to read all
-// rows.
+// changedRows reads the rows that changed since the last flush. It returns nil if they can't be read yet, or if all watchers have to
+// read all rows.
 func (f *broadcast) changedRows() (t *changes, err error) {
 	if f.computed {
 		return f.tappedRows()
@@ -332,6 +342,7 @@ func (f *broadcast) changedRows() (t *changes, err error) {
 		return nil, errOtherSinks
 	}
 	f.index = snap.State.Index
+	defer f.lend(snap)
 	copies := copiesOf(g)
 	var lacks bool
 	for region, n := range copies {
@@ -358,7 +369,7 @@ func (f *broadcast) changedRows() (t *changes, err error) {
 	gone, err := vanished(g, emptied, t.rows)
 	t.rows = append(t.rows, gone...)
 	t.vanish = deletes || len(gone) > 0
-	if err != nil || len(t.rows) == 0 {
+	if err != nil {
 		return nil, err
 	}
 	for _, r := range t.rows {
@@ -413,65 +424,6 @@ func (f *broadcast) changed(snap *shard.Snapshot, g *shard.StageView, dirty map[
 		}
 		return add(r)
 	})
-}
-
-// audience is a set of watchers that get the same rows.
-type audience struct {
-	t  *changes
-	of []*watch
-}
-
-// each returns the time allowed for sending to one of them.
-func (a audience) each() time.Duration { return perMessage + time.Duration(len(a.t.rows))*perRow }
-
-// tell passes rows to the watchers that may want them, smallest audience first, at a pace that leaves room for other work.
-func (f *broadcast) tell(ctx context.Context, t *changes) {
-	all := f.audiences(t)
-	slices.SortFunc(all, func(a, b audience) int { return cmp.Compare(len(a.of), len(b.of)) })
-	var need, have time.Duration // in total, and from the turns so far
-	for _, a := range all {
-		a.t.charge(f.queued)
-		defer a.t.release()
-		need += time.Duration(len(a.of)) * a.each()
-	}
-	for _, a := range all {
-		for _, w := range a.of {
-			for have < a.each() {
-				d := min(turn, need)
-				if wait := f.pace.Reserve(time.Now(), d, atOnce); wait > 0 {
-					if !clock.Sleep(ctx, wait) {
-						return
-					}
-				}
-				need, have = need-d, have+d
-			}
-			have -= a.each()
-			w.enqueue(a.t)
-		}
-	}
-}
-
-func (f *broadcast) audiences(t *changes) []audience {
-	f.watching.Lock()
-	defer f.watching.Unlock()
-	all := []audience{{t, slices.Collect(maps.Keys(f.watching.broad))}}
-	byKey, keys := map[string]*changes{}, f.slots
-	keys.ByGroup, keys.Placed = false, 0 // watchers are found by the members of a key, on whichever shard its rows are
-	for _, r := range t.rows {
-		key := keys.ShardKeyOfUser(r.Key)
-		of := f.watching.keyed[string(key)]
-		if len(of) == 0 {
-			continue
-		}
-		some := byKey[string(key)]
-		if some == nil {
-			some = &changes{g: t.g, name: t.name, state: t.state, bare: t.bare, vanish: t.vanish}
-			byKey[string(key)] = some
-			all = append(all, audience{some, slices.Collect(maps.Keys(of))})
-		}
-		some.rows = append(some.rows, r)
-	}
-	return all
 }
 
 func (f *broadcast) each(do func(*watch)) {

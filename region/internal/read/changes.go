@@ -26,7 +26,7 @@ type changes struct {
 	full, brief sharedMessage // with the state's points, and without
 
 	account *budget.Account // may be nil
-	bytes   int             // in account: for all of that, once for all watchers
+	bytes   int             // for all of that, once for all watchers; subscribers count them also without an account
 	users   atomic.Int32    // the broadcast while it tells, and each watch that has yet to send the rows
 }
 
@@ -36,9 +36,6 @@ const rowForms = 3
 // charge counts the rows until the caller, and all who retain them meanwhile, have called release.
 func (t *changes) charge(account *budget.Account) {
 	t.retain()
-	if account == nil {
-		return
-	}
 	size := 0
 	for _, r := range t.rows {
 		size += r.Size()

@@ -79,9 +79,9 @@ func checkOneCut(cursors []*cursor) error {
 }
 
 // awaitLeadersCut waits until the replica has all that its leader has. Otherwise a watcher that comes from another node, or to one that
-// replays its log, could get an earlier cut than it has seen.
+// replays its log, could get an earlier cut or snapshot than it has seen.
 func (w *watch) awaitLeadersCut(ctx context.Context) error {
-	if !w.segment.needsCut() {
+	if !w.segment.needsCut() && w.subscription == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, cutWithin)
@@ -96,7 +96,7 @@ func (w *watch) awaitLeadersCut(ctx context.Context) error {
 			return nil
 		}
 		if clock.Await(ctx, changed) != nil {
-			return errNoCut
+			return status.Errorf(codes.Unavailable, "this node's replica of shard %d is behind its leader: try again, or ask another node", w.replica.Shard())
 		}
 	}
 }

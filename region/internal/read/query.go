@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/answer"
+	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -62,8 +63,11 @@ func (s *Server) withQuery(ctx context.Context, scan *watershedv1.ScanRequest, r
 	}
 }
 
+// reasonSwitched is the ErrorDetail.reason of errBeginAgain.
+const reasonSwitched = "switched"
+
 // errBeginAgain ends a read that can't go on with another timeline. Clients retry after its code.
-var errBeginAgain = status.Error(codes.Unavailable, "the job switched to another generation (version of the job) during the read: try again")
+var errBeginAgain = router.WithReason(codes.Unavailable, reasonSwitched, "the job switched to another generation (version of the job) during the read: try again")
 
 func newQuery(v view, scan *watershedv1.ScanRequest) (*query, error) {
 	if want := scan.GetSelection().GetTimeline(); want != nil && !bytes.Equal(want, v.id()) {

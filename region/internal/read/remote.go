@@ -65,7 +65,7 @@ const beginWithin = time.Second
 // watchRemote relays the watch of one shard from a node that holds it. It relays every change after it has sent to begun,
 // which has room for that.
 func (s *Server) watchRemote(ctx context.Context, id keyspace.ShardID, in *watershedv1.WatchRequest, begun chan<- struct{},
-	send func(context.Context, any) error,
+	send func(m any) error,
 ) error {
 	stream, err := s.beginRemote(ctx, id, in)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *Server) watchRemote(ctx context.Context, id keyspace.ShardID, in *water
 		case err != nil: // nobody knows which changes were missed, so the client begins again
 			return s.o.Router.Status(err)
 		}
-		if err := send(ctx, m); err != nil {
+		if err := send(m); err != nil {
 			return err
 		}
 	}
@@ -95,8 +95,12 @@ func (s *Server) beginRemote(ctx context.Context, id keyspace.ShardID, in *water
 		watching, cancel := context.WithCancel(ctx)
 		slow := time.AfterFunc(beginWithin, cancel)
 		stream, err = watershedv1.NewStateServiceClient(there).Watch(watching, in, answer.TakesAny)
+		var first *watershedv1.WatchResponse
 		if err == nil {
-			_, err = stream.Recv() // the columns: the watch has begun
+			first, err = stream.Recv() // the columns: the watch has begun
+		}
+		if err == nil && in.GetSnapshot() && !first.GetSnapshot() {
+			err = status.Errorf(codes.Unavailable, "node %s has shard %d, and its build can't begin a watch with all rows: upgrade it", n.ID, id)
 		}
 		if !slow.Stop() {
 			err = status.Errorf(codes.Unavailable, "node %s did not start watching shard %d in time: try again", n.ID, id)

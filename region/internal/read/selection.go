@@ -199,6 +199,10 @@ func (s *selection) wants(r *job.Row) bool {
 	if !r.Global() && (r.Start < s.from || r.Start >= s.to && s.to != crdt.MaxTime) {
 		return false
 	}
+	return s.wantsKey(r)
+}
+
+func (s *selection) wantsKey(r *job.Row) bool {
 	for i, values := range s.allowed {
 		if values != nil && !slices.ContainsFunc(values, func(v crdt.Value) bool { return crdt.Compare(v, r.KeyValues[i]) == 0 }) {
 			return false

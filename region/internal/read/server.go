@@ -40,6 +40,7 @@ type Server struct {
 	// held counts the queued and the sent rows of all watchers. It is shared because each holder of memory is rounded up to a page.
 	held   *budget.Account
 	waited *prometheus.CounterVec
+	slow   prometheus.Counter
 
 	firstQueries singleflight.Group // by generation
 }
@@ -54,10 +55,11 @@ func New(o Options) *Server {
 		waited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "watershed_read_flushes_total", Help: "Reads of a shard that waited for a worker's flush, by whether it came in time.",
 		}, []string{"came"}),
+		slow: limit.SlowSubscribers("watch"),
 	}
 	s.waited.WithLabelValues("true")
 	s.waited.WithLabelValues("false")
-	o.Registerer.MustRegister(s.waited)
+	o.Registerer.MustRegister(s.waited, s.slow)
 	o.Bounds.Show("whole_watches", func() int64 { return maxWholes }, func() int64 { return int64(len(s.wholes)) }, nil)
 	return s
 }

@@ -25,7 +25,7 @@ func RedactStates(c redact.Clearance, response any) (_ any, isRead bool, _ error
 		}
 		return out, true, nil
 	case *watershedv1.WatchResponse:
-		return &watershedv1.WatchResponse{Columns: m.Columns, Rows: m.Rows, Shard: change(m.Shard)}, true, nil
+		return &watershedv1.WatchResponse{Columns: m.Columns, Rows: m.Rows, Shard: change(m.Shard), Snapshot: m.Snapshot, Synced: m.Synced}, true, nil
 	case *encoded:
 		out, err := m.redacted(c)
 		return out, true, err

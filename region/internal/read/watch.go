@@ -18,7 +18,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/internal/answer"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -38,7 +37,7 @@ const (
 // Watch sends rows as they change. Whatever the consistency, rows come from this node's replicas, or from another node's for
 // shards without a replica here. If a row changes again before it was sent, only the last change is sent.
 //
-// A watch ends when its timeline changes, and the client begins again.
+// A watch ends when its timeline changes, and the client begins again. For one that begins with all rows, see subscription.
 func (s *Server) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateService_WatchServer) error {
 	ctx := stream.Context()
 	if in.GetSelection().GetComplete() != nil {
@@ -53,7 +52,10 @@ func (s *Server) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateSer
 			return err
 		}
 		h := &header{stream: stream, sent: make(chan struct{})}
-		err := s.watchShards(ctx, q, only, h)
+		if in.GetSnapshot() {
+			h.subscription = s.newSubscription(q, only != nil)
+		}
+		err := s.watchShards(ctx, q, only, in.GetResend(), h)
 		if status.Code(err) == codes.Aborted && h.wasSent() {
 			return errBeginAgain
 		}
@@ -62,7 +64,7 @@ func (s *Server) Watch(in *watershedv1.WatchRequest, stream watershedv1.StateSer
 }
 
 // watchShards watches each segment of a query in each of its shards.
-func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.ShardID, h *header) error {
+func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.ShardID, resend bool, h *header) error {
 	shards, ctx := errgroup.WithContext(ctx)
 	waiting := 0
 	begun := make(chan struct{}, len(q.shards)*len(q.segments))
@@ -72,7 +74,9 @@ func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.Shar
 		case here != nil && here.Damage() == nil:
 			for _, x := range q.segments {
 				waiting++
-				w := newWatch(s, here, q.view, x, func(m any) error { return h.follow(ctx, m) })
+				w := newWatch(s, here, q.view, x, h.part(ctx))
+				w.mu.all = resend
+				w.subscribe(h.subscription)
 				shards.Go(func() error { return w.run(ctx, begun) })
 			}
 		case only != nil:
@@ -80,8 +84,9 @@ func (s *Server) watchShards(ctx context.Context, q *query, only []keyspace.Shar
 			shards.Go(func() error { return s.o.Router.Status(s.o.Router.Elsewhere(id)) })
 		default:
 			waiting++
-			in := &watershedv1.WatchRequest{Selection: q.forwarded().GetSelection()}
-			shards.Go(func() error { return s.watchRemote(ctx, id, in, begun, h.follow) })
+			in := &watershedv1.WatchRequest{Selection: q.forwarded().GetSelection(), Snapshot: h.subscription != nil, Resend: resend}
+			send := h.part(ctx)
+			shards.Go(func() error { return s.watchRemote(ctx, id, in, begun, send) })
 		}
 	}
 	shards.Go(func() error {
@@ -101,11 +106,13 @@ type header struct {
 	stream watershedv1.StateService_WatchServer
 	sent   chan struct{} // closed when it was sent
 	mu     sync.Mutex    // held while a message is sent
+
+	subscription *subscription // nil unless the watch begins with all rows
 }
 
 func (h *header) send(columns *watershedv1.Columns) error {
 	defer close(h.sent)
-	return h.stream.Send(&watershedv1.WatchResponse{Columns: columns})
+	return h.stream.Send(&watershedv1.WatchResponse{Columns: columns, Snapshot: h.subscription != nil})
 }
 
 func (h *header) wasSent() bool {
@@ -117,14 +124,20 @@ func (h *header) wasSent() bool {
 	}
 }
 
-// follow sends a WatchResponse, or an encoded one, after the header.
-func (h *header) follow(ctx context.Context, m any) error {
-	if clock.Await(ctx, h.sent) != nil {
-		return ctx.Err()
+// part returns what sends the messages of one more part of the watch, after the header. Each is a WatchResponse, or an encoded one.
+func (h *header) part(ctx context.Context) (send func(m any) error) {
+	pass := h.stream.SendMsg
+	if h.subscription != nil {
+		pass = h.subscription.part(pass)
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.stream.SendMsg(m)
+	return func(m any) error {
+		if clock.Await(ctx, h.sent) != nil {
+			return ctx.Err()
+		}
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return pass(m)
+	}
 }
 
 // watch is one watcher of one segment in one shard. Its queue is bounded: a watcher that falls further behind reads all rows.
@@ -144,12 +157,20 @@ type watch struct {
 	held     int                  // bytes of sent and sessions in the server's account
 	swept    sweep                // the last one
 
+	subscription *subscription // nil unless the watch begins with all rows
+	broadcast    *broadcast    // while it has joined one
+	horizon      int64         // the last that a subscriber was told
+
 	mu struct {
 		sync.Mutex
 		queue []*changes
 		rows  int   // number of rows in queue
 		all   bool  // changes were missed: read all rows
 		err   error // why the watch ends
+
+		behind int64 // bytes of queue that count for the subscription
+		empty  bool  // the subscriber has no rows of this part yet, so it misses no retraction
+		loan   *loan // nil unless it waits for a snapshot
 	}
 }
 
@@ -189,11 +210,19 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 		return err
 	}
 	begun <- struct{}{}
+	var check <-chan time.Time
+	if w.subscription != nil {
+		check = time.Tick(staleAfter / 2)
+	}
 	for {
 		if err := w.flush(ctx); err != nil {
 			return err
 		}
 		select {
+		case <-check:
+			if err := w.checkFresh(); err != nil {
+				return err
+			}
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-w.replica.Closed():
@@ -216,19 +245,37 @@ func (w *watch) enqueue(t *changes) {
 	t.retain()
 	w.mu.rows += len(t.rows)
 	w.mu.queue = append(w.mu.queue, t)
-	if w.mu.all || w.mu.rows > maxQueued {
+	if w.mu.all || w.overflows(t) {
 		w.dropQueue()
 	}
 	clock.Wake(w.wake)
 }
 
+// overflows reports whether the queue is too long with its last changes. w.mu is held.
+func (w *watch) overflows(last *changes) bool {
+	if w.subscription != nil {
+		return w.fallsBehind(last)
+	}
+	return w.mu.rows > maxQueued
+}
+
+// takeQueue empties the queue. The caller releases what it has held. w.mu is held.
+func (w *watch) takeQueue() []*changes {
+	queue := w.mu.queue
+	if w.subscription != nil {
+		w.subscription.behind.Add(-w.mu.behind)
+	}
+	w.mu.queue, w.mu.rows, w.mu.behind = nil, 0, 0
+	return queue
+}
+
 // dropQueue makes the next flush read all rows instead of the queued ones. w.mu is held.
 func (w *watch) dropQueue() {
-	if slices.ContainsFunc(w.mu.queue, func(t *changes) bool { return t.vanish }) {
+	if !w.mu.empty && slices.ContainsFunc(w.mu.queue, func(t *changes) bool { return t.vanish }) {
 		w.mu.err = cmp.Or(w.mu.err, errMissedRetractions)
 	}
-	releaseAll(w.mu.queue)
-	w.mu.all, w.mu.queue, w.mu.rows = true, nil, 0
+	releaseAll(w.takeQueue())
+	w.mu.all = true
 }
 
 // rescanAll makes the next flush read all rows, because changes were missed.
@@ -250,8 +297,8 @@ func (w *watch) fail(err error) {
 // flush sends the queued rows.
 func (w *watch) flush(ctx context.Context) error {
 	w.mu.Lock()
-	queue, all, err := w.mu.queue, w.mu.all, w.mu.err
-	w.mu.queue, w.mu.rows, w.mu.all = nil, 0, false
+	queue, all, err := w.takeQueue(), w.mu.all, w.mu.err
+	w.mu.all = all && w.subscription != nil // until it gets its snapshot
 	w.mu.Unlock()
 	defer releaseAll(queue)
 	switch {
@@ -276,6 +323,7 @@ func (w *watch) flush(ctx context.Context) error {
 			if r = w.segment.shape.of(r); r.End > span.To { // a session may have grown out of the span
 				b.retractParts(r)
 			}
+			b.retractOutgrown(r, span)
 			if r.End <= span.From || r.End > span.To || len(queue) > 1 && latest[keyOf(r)] != t {
 				continue
 			}
@@ -287,10 +335,12 @@ func (w *watch) flush(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(queue) > 0 {
-		w.expire(queue[len(queue)-1].g) // last, since a queued row may have to retract one that has expired meanwhile
+	if len(queue) == 0 {
+		return nil
 	}
-	return nil
+	last := queue[len(queue)-1]
+	w.expire(last.g) // last, since a queued row may have to retract one that has expired meanwhile
+	return w.sendProgress(last)
 }
 
 // sendAllRows sends the current state of all rows.
@@ -303,7 +353,7 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	snap, err := snapshotAt(ctx, w.replica, w.segment)
+	snap, first, err := w.snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -318,18 +368,35 @@ func (w *watch) sendAllRows(ctx context.Context) (err error) {
 	if len(w.sent) > maxSent/2 { // make room
 		w.expire(g)
 	}
-	b := &watchBatch{watch: w, ctx: ctx, name: generationName(snap.State, g),
-		state: toAnswerState(w.replica, w.server.o.Region, snap.State, g, w.segment.omitPoints)}
+	b := &watchBatch{watch: w, ctx: ctx, name: generationName(snap.State, g), meter: w.server.o.Readers.Meter(ctx),
+		state: w.server.watchedState(w.replica, snap.State, g, w.segment.omitPoints)}
+	defer b.meter.Stop()
 	span := w.segment.span(g)
-	span.Hidden = true
+	span.Hidden = !first
 	err = w.segment.read(snap, g, span, func(r *job.Row) error {
+		if err := b.meter.Check(); err != nil {
+			return err
+		}
 		revise(r, snap, g)
 		return b.add(r)
 	})
-	if err != nil {
+	if err == nil {
+		err = b.flush()
+	}
+	if err != nil || w.subscription == nil {
 		return err
 	}
-	return b.flush()
+	b.meter.Stop()
+	return w.sendSynced(b.state)
+}
+
+// watchedState returns what a watch says of the state that its rows reflect.
+func (s *Server) watchedState(r *replica.Replica, st *shard.State, g *shard.StageView, omitPoints bool) *watershedv1.ShardState {
+	state := toAnswerState(r, s.o.Region, st, g, omitPoints)
+	if g.Spec.Window.Kind == keyspace.Session {
+		state.SessionsAfterMs = new(lastLostStart(g.Spec.Window, g.Horizon))
+	}
+	return state
 }
 
 func keyOf(r *job.Row) sentKey { return sentKey{r.End, string(r.Key)} }
@@ -373,74 +440,4 @@ func (w *watch) remember(k sentKey) {
 		w.keyBytes += (float64(len(k.key)) - w.keyBytes) / float64(len(w.sent)+1)
 		w.sent[k] = struct{}{}
 	}
-}
-
-// watchBatch collects rows for one message.
-type watchBatch struct {
-	*watch
-	ctx   context.Context
-	name  string // of the generation, as rows have it
-	state *watershedv1.ShardState
-	of    *changes // the changes that shared rows come from; nil if there are none
-	own   bool     // there is a row that does not come from them
-	rows  []*watershedv1.Row
-	size  answer.Page // of rows
-}
-
-// add adds a row that only this watcher gets.
-func (b *watchBatch) add(r *job.Row) error {
-	return b.put(b.segment.shape.of(r), nil)
-}
-
-// put adds r, which has the answer's columns. row is nil, or the message of r's generation that watchers share: nobody may modify it.
-func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
-	if b.retractParts(r) || !b.segment.wants(r) || !b.segment.records.has(r) {
-		return b.ctx.Err()
-	}
-	k := sentKey{r.End, string(r.Key)}
-	_, known := b.sent[k]
-	if r.Hidden && !known && b.sent != nil && !b.segment.retractsUnsent() {
-		return b.ctx.Err()
-	}
-	if row == nil || r.Hidden || b.segment.shape != nil {
-		row, b.own = answer.Row(r, b.state.GetShard(), b.name), true
-	}
-	switch {
-	case r.Hidden:
-		row.Retracted, row.Values = true, nil
-		if known {
-			delete(b.sent, k)
-			b.server.remembered.Give(1)
-		}
-	default:
-		if b.remember(k); b.sent != nil && b.segment.spec.Window.Kind == keyspace.Session {
-			b.sessions.add(r)
-		}
-	}
-	if b.push(row); len(b.rows) < BatchRows && !b.size.Full() {
-		return b.ctx.Err()
-	}
-	return b.flush()
-}
-
-func (b *watchBatch) push(row *watershedv1.Row) {
-	b.rows = append(b.rows, row)
-	b.size.Add(row)
-}
-
-func (b *watchBatch) flush() error {
-	if len(b.rows) == 0 {
-		return nil
-	}
-	b.recount()
-	rows := b.rows
-	b.rows, b.size = nil, answer.Page{}
-	if b.of != nil && !b.own && len(rows) == len(b.of.rows) {
-		m, err := b.of.message(b.segment.omitPoints)
-		if err != nil {
-			return err
-		}
-		return b.send(m)
-	}
-	return b.send(&watershedv1.WatchResponse{Rows: rows, Shard: b.state})
 }

@@ -49,6 +49,7 @@ func (f *broadcast) tappedRows() (t *changes, err error) {
 	if f.endOutdated(news.State, g); g == nil {
 		return nil, status.Error(codes.NotFound, "the job was deleted")
 	}
+	defer f.lend(news.Snapshot)
 	t = f.newChanges(news.Snapshot, g)
 	err = news.Changed(g, f.watermark, func(r *job.Row) error {
 		t.vanish = t.vanish || r.Hidden
@@ -67,7 +68,7 @@ func (f *broadcast) tappedRows() (t *changes, err error) {
 	case missed || (err == nil && len(t.rows) > maxDirty):
 		f.each(func(w *watch) { w.rescanAll() })
 		return nil, nil
-	case err != nil || len(t.rows) == 0:
+	case err != nil:
 		return nil, err
 	}
 	return t, nil

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/answer"
 )
@@ -45,6 +47,35 @@ func (s sentSessions) expire(horizon int64) {
 	}
 }
 
+// lastLostStart returns the latest start of a session that a horizon hides: the time before the cell that the horizon is in.
+func lastLostStart(w keyspace.Window, horizon int64) int64 {
+	if horizon == crdt.MinTime {
+		return horizon
+	}
+	slot, _, _ := w.Place(horizon, crdt.MinTime, 0)
+	return w.SlotStart(slot) - 1
+}
+
+// retractOutgrown retracts a session that is beyond the selected windows, if a subscriber may have parts of it that the watch has
+// forgotten. The subscriber removes all that it overlaps.
+func (b *watchBatch) retractOutgrown(r *job.Row, span job.Span) {
+	x := b.segment
+	if b.subscription == nil || b.sent != nil || x.spec.Window.Kind != keyspace.Session || r.End <= span.From || !x.wantsKey(r) {
+		return
+	}
+	if r.Start < x.from || r.End > span.To && r.Start < span.To {
+		b.retract(sentSession{r.Start, r.End}, r)
+	}
+}
+
+// retract adds the retraction of a session with the key and the revision of r.
+func (b *watchBatch) retract(s sentSession, r *job.Row) {
+	row := answer.Row(&job.Row{Start: s.start, End: s.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard(), b.name)
+	row.Retracted = true
+	b.push(row)
+	b.own = true
+}
+
 // retractParts retracts the sent sessions that have grown or merged into r, each by its own bounds and with r's revision. stale says
 // that r itself is a part of a session that was sent: a read of all rows has overtaken it.
 func (b *watchBatch) retractParts(r *job.Row) (stale bool) {
@@ -61,10 +92,7 @@ func (b *watchBatch) retractParts(r *job.Row) (stale bool) {
 		return stale
 	}
 	for _, part := range list[from:to] {
-		row := answer.Row(&job.Row{Start: part.start, End: part.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard(), b.name)
-		row.Retracted = true
-		b.push(row)
-		b.own = true
+		b.retract(part, r)
 		delete(b.sent, sentKey{part.end, string(r.Key)})
 	}
 	b.server.remembered.Give(int64(to - from))

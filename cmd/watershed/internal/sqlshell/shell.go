@@ -57,6 +57,8 @@ func (s *Shell) run(ctx context.Context, text string) error {
 			err = s.query(ctx, st)
 		case *sql.CreateSource, *sql.CreateView, *sql.CreateSink:
 			err = sql.Errorf(st, sql.Unsupported, "it in a file, for `watershed job apply FILE.sql`", "CREATE is not run here")
+		case *sql.Subscribe:
+			err = sql.Errorf(st, sql.Unsupported, "`watershed watch JOB --snapshot`, or a client of the SQL port", "SUBSCRIBE is not run here")
 		case *sql.Copy:
 			err = sql.Errorf(st, sql.Unsupported, "SELECT with --output csv, or a client of the SQL port", "COPY is not run here")
 		default:

@@ -368,6 +368,7 @@ class ShardState(_message.Message):
     CUT_FIELD_NUMBER: _builtins.int
     CUT_ID_FIELD_NUMBER: _builtins.int
     FOLD_FIELD_NUMBER: _builtins.int
+    SESSIONS_AFTER_MS_FIELD_NUMBER: _builtins.int
     shard: _builtins.int
     region: _builtins.str
     applied_index: _builtins.int
@@ -382,6 +383,8 @@ class ShardState(_message.Message):
     """in Get and Scan: identifies the timeline that the answer follows; unset from older builds"""
     cut_id: _builtins.int
     """in answers with the rows of a consistent job: identifies the cut that they reflect"""
+    sessions_after_ms: _builtins.int
+    """In Watch, if the rows are sessions: those that start at this time or before have expired."""
     @_builtins.property
     def points(self) -> _containers.RepeatedCompositeFieldContainer[Global___SourcePoint]: ...
     @_builtins.property
@@ -423,12 +426,15 @@ class ShardState(_message.Message):
         cut: _abc.Iterable[_builtins.str] | None = ...,
         cut_id: _builtins.int = ...,
         fold: Global___FoldState | None = ...,
+        sessions_after_ms: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["fold", b"fold"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_sessions_after_ms", b"_sessions_after_ms", "fold", b"fold", "sessions_after_ms", b"sessions_after_ms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["applied_index", b"applied_index", "cut", b"cut", "cut_id", b"cut_id", "expired", b"expired", "fold", b"fold", "generation", b"generation", "horizon_ms", b"horizon_ms", "missing", b"missing", "points", b"points", "region", b"region", "segments", b"segments", "shard", b"shard", "stages", b"stages", "staleness_ms", b"staleness_ms", "timeline", b"timeline", "watermark_ms", b"watermark_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_sessions_after_ms", b"_sessions_after_ms", "applied_index", b"applied_index", "cut", b"cut", "cut_id", b"cut_id", "expired", b"expired", "fold", b"fold", "generation", b"generation", "horizon_ms", b"horizon_ms", "missing", b"missing", "points", b"points", "region", b"region", "segments", b"segments", "sessions_after_ms", b"sessions_after_ms", "shard", b"shard", "stages", b"stages", "staleness_ms", b"staleness_ms", "timeline", b"timeline", "watermark_ms", b"watermark_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__sessions_after_ms: _TypeAlias = _typing.Literal["sessions_after_ms"]  # noqa: Y015
+    _WhichOneofArgType__sessions_after_ms: _TypeAlias = _typing.Literal["_sessions_after_ms", b"_sessions_after_ms"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__sessions_after_ms) -> _WhichOneofReturnType__sessions_after_ms | None: ...
 
 Global___ShardState: _TypeAlias = ShardState  # noqa: Y015
 
@@ -936,16 +942,29 @@ class WatchRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SELECTION_FIELD_NUMBER: _builtins.int
+    SNAPSHOT_FIELD_NUMBER: _builtins.int
+    RESEND_FIELD_NUMBER: _builtins.int
+    snapshot: _builtins.bool
+    """Begin with all rows. A client has the rows of a Scan if it starts empty, keeps the last row of each window and key, and removes:
+      - the row that a retraction names, if it has it;
+      - the rows of a shard and generation that end at or before its horizon_ms, or start at or before its sessions_after_ms;
+      - before it takes a session or its retraction, those of its key and generation that overlap it.
+    If the client falls too far behind, the watch ends with RESOURCE_EXHAUSTED and the reason "too slow".
+    """
+    resend: _builtins.bool
+    """Without `snapshot`: send the present rows too, as if they had all changed. Older builds ignore it."""
     @_builtins.property
     def selection(self) -> Global___Selection: ...
     def __init__(
         self,
         *,
         selection: Global___Selection | None = ...,
+        snapshot: _builtins.bool = ...,
+        resend: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["selection", b"selection"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["selection", b"selection"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["resend", b"resend", "selection", b"selection", "snapshot", b"snapshot"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -958,6 +977,10 @@ class WatchResponse(_message.Message):
     COLUMNS_FIELD_NUMBER: _builtins.int
     ROWS_FIELD_NUMBER: _builtins.int
     SHARD_FIELD_NUMBER: _builtins.int
+    SNAPSHOT_FIELD_NUMBER: _builtins.int
+    SYNCED_FIELD_NUMBER: _builtins.int
+    snapshot: _builtins.bool
+    """in the first message: the node honours `snapshot`, which older builds ignore"""
     @_builtins.property
     def columns(self) -> Global___Columns:
         """in the first message"""
@@ -966,7 +989,11 @@ class WatchResponse(_message.Message):
     def rows(self) -> _containers.RepeatedCompositeFieldContainer[Global___Row]: ...
     @_builtins.property
     def shard(self) -> Global___ShardState:
-        """of the one generation that these rows are of"""
+        """of the one generation that these rows are of; with `snapshot`, it may come without rows"""
+
+    @_builtins.property
+    def synced(self) -> Global___Synced:
+        """in a message of its own"""
 
     def __init__(
         self,
@@ -974,14 +1001,40 @@ class WatchResponse(_message.Message):
         columns: Global___Columns | None = ...,
         rows: _abc.Iterable[Global___Row] | None = ...,
         shard: Global___ShardState | None = ...,
+        snapshot: _builtins.bool = ...,
+        synced: Global___Synced | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "shard", b"shard"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "shard", b"shard", "synced", b"synced"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "rows", b"rows", "shard", b"shard"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["columns", b"columns", "rows", b"rows", "shard", b"shard", "snapshot", b"snapshot", "synced", b"synced"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___WatchResponse: _TypeAlias = WatchResponse  # noqa: Y015
+
+@_typing.final
+class Synced(_message.Message):
+    """Synced follows the last row of a watch's snapshot. For a consistent job it comes again and again, and the rows up to each are the job's
+    result over one cut.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CUT_ID_FIELD_NUMBER: _builtins.int
+    cut_id: _builtins.int
+    """as in ShardState"""
+    def __init__(
+        self,
+        *,
+        cut_id: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cut_id", b"cut_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Synced: _TypeAlias = Synced  # noqa: Y015
 
 @_typing.final
 class WriteSession(_message.Message):

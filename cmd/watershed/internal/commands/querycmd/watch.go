@@ -3,6 +3,7 @@ package querycmd
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,7 +19,7 @@ import (
 // NewWatch returns `watershed watch`.
 func NewWatch() *cobra.Command {
 	var o cli.Connection
-	var filter rowquery.Filter
+	var filter rowquery.Watch
 	cmd := &cobra.Command{
 		Use:   "watch JOB",
 		Short: "Stream the changes to a job's rows, until interrupted",
@@ -26,9 +27,13 @@ func NewWatch() *cobra.Command {
 			"the node fails, another endpoint takes over; changes in between are not printed, and a line on standard error says so.\n" +
 			"A printed row is retracted when `having` hides it, or when its session grows or merges. A row of a table or of a\n" +
 			"downstream stage is retracted when it is deleted. When the job switches to another generation, the watch begins again\n" +
-			"in the same way, with that generation's columns.",
+			"in the same way, with that generation's columns.\n\n" +
+			"With --snapshot, it prints all rows first, and again after each interruption, and retracts those that have vanished\n" +
+			"or expired. So the last row of each window and key is that of a query. A line on standard error says when all are\n" +
+			"printed. If the output is read too slowly, the watch fails.",
 		Example: "  watershed watch surge --endpoint 127.0.0.1:7401\n" +
-			"  watershed watch surge --key cell=dr5reg --output jsonl",
+			"  watershed watch surge --key cell=dr5reg --output jsonl\n" +
+			"  watershed watch surge --snapshot",
 		Args:              cli.ExactArgs(1),
 		ValidArgsFunction: cli.CompleteJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,7 +42,7 @@ func NewWatch() *cobra.Command {
 				return err
 			}
 			err = o.With(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-				return watch(ctx, cmd, c, s, f)
+				return watch(ctx, cmd, c, s, filter.Snapshot, f)
 			})
 			if err != nil && cmd.Context().Err() != nil {
 				return nil // a watch normally ends by being interrupted
@@ -50,13 +55,33 @@ func NewWatch() *cobra.Command {
 	return cmd
 }
 
-func watch(ctx context.Context, cmd *cobra.Command, c *client.Client, s *watershedv1.Selection, f output.Format) error {
+// begin begins a watch that reports on stderr what happens to it.
+func begin(ctx context.Context, stderr io.Writer, c *client.Client, s *watershedv1.Selection, snapshot bool) (*client.Watch, error) {
+	if !snapshot {
+		return c.Watch(ctx, s, func(reason error) {
+			fmt.Fprintf(stderr, "watershed: the watch was cut, changes may be missing: %s\n", cli.OneLine(reason))
+		})
+	}
+	told := false
+	return c.Subscribe(ctx, s, client.SubscribeOptions{
+		Cut: func(reason error) {
+			told = false
+			fmt.Fprintf(stderr, "watershed: the watch was cut, and will print all rows again: %s\n", cli.OneLine(reason))
+		},
+		Synced: func() {
+			if !told {
+				fmt.Fprintln(stderr, "watershed: all rows are printed, and changes follow")
+			}
+			told = true
+		},
+	})
+}
+
+func watch(ctx context.Context, cmd *cobra.Command, c *client.Client, s *watershedv1.Selection, snapshot bool, f output.Format) error {
 	if f == output.JSON {
 		return cli.Usagef("watch runs until it is interrupted, so it can't print a single JSON value: use --output table or jsonl")
 	}
-	watched, err := c.Watch(ctx, s, func(reason error) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: the watch was cut, changes may be missing: %s\n", cli.OneLine(reason))
-	})
+	watched, err := begin(ctx, cmd.ErrOrStderr(), c, s, snapshot)
 	if err != nil {
 		return fmt.Errorf("watch %s: %w", s.GetJob(), err)
 	}
