@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"slices"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/format"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/plan"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -47,4 +51,38 @@ func (c replayCall) borrow(ctx context.Context, j *plan.Plan, id crdt.Generation
 		all = append(all, some...)
 	}
 	return all
+}
+
+// checkBorrowed refuses a switch to a replay that can't read the mirror's copies of an excluded region's logs. That is so if it began
+// just before the region counted as lost, or if it copies the state of its other inputs. The replaced generation would go on reading
+// those copies for rows that are no longer its own, and the region's removal would lose their records.
+func (s *Server) checkBorrowed(ctx context.Context, in *watershedv1.SwitchRequest) error {
+	st := s.o.Router.State(0)
+	l, _ := st.Registry().Lineage(in.GetName())
+	replay, replays := l.Replay()
+	if !replays || replay.Label() != in.GetTo() || in.GetForce() || st.Format < format.History {
+		return nil
+	}
+	to, serving := st.Generation(replay.ID), st.Generation(l.Serving().ID)
+	if to == nil || serving == nil {
+		return nil
+	}
+	unread := func(b registry.Borrowed) bool {
+		_, declared := to.SourceState(b.Source)
+		copied := replay.CopyOf != crdt.GenerationID{} && l.InheritanceOf(to.ID).From(to.Plan)[b.Source.Input] != plan.NoInput
+		return !declared && !copied
+	}
+	for _, name := range in.GetWithout() {
+		origin := crdt.RegionID(name)
+		if l.Borrows(to.ID, origin) || slices.Contains(in.GetDropHistory(), name) {
+			continue
+		}
+		mirrored, _ := s.o.Coordinator.Borrow(ctx, to.Plan, serving, origin) // without usable copies, no replay could read them
+		if b, found := lists.Find(mirrored, unread); found {
+			return status.Errorf(codes.FailedPrecondition, "%s can't read the mirrored copy of topic %s, so it would lose the last records of region %s if that is removed. "+
+				"Switch when the region is back or removed, or run `watershed job delete %[1]s` and change the job again if the region was lost only after it began. --force switches anyway",
+				replay.Label(), b.Source.Topic, name)
+		}
+	}
+	return nil
 }
