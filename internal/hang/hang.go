@@ -1,7 +1,8 @@
 // Package hang finds a request that makes no progress, so that the write is retried on a new connection.
 //
 // A connection can die without a word, as when a firewall forgets it. A slow request is just as silent. A Watch closes the connection, after
-// asking the server over another one whether it is still working. A Pace is for libraries that hide their connections or requests.
+// asking the server over another one whether it is still working. DialTCP goes by TCP's acknowledgements instead. A Pace is for libraries
+// that hide their connections or requests.
 package hang
 
 import (

@@ -2,6 +2,7 @@ package emittest
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -17,7 +19,35 @@ import (
 // Relay passes connections on to a server, like a firewall that can forget them.
 type Relay struct {
 	Address string
-	era     atomic.Int64
+	// Fault is what Hangs does to the open connections.
+	Fault Fault
+
+	mu   sync.Mutex
+	open []*relayed
+}
+
+// Fault is a way in which a connection goes silent.
+type Fault int
+
+// The faults.
+const (
+	// Swallows passes nothing on, but TCP still acknowledges it, as with a proxy that hangs.
+	Swallows Fault = iota
+	// DropsPackets also ends the acknowledgements. It needs Linux.
+	DropsPackets
+	// SwallowsResponses still passes the requests on.
+	SwallowsResponses
+	// Stalls passes everything on after a second more than a hang takes.
+	Stalls
+)
+
+const stallsFor = 4 * time.Second
+
+// relayed is a connection through a Relay.
+type relayed struct {
+	client, backend net.Conn
+	fault           atomic.Pointer[Fault] // nil while there is none
+	recovers        time.Time             // from Stalls; set before fault
 }
 
 // NewRelay returns one that runs until the test ends.
@@ -38,9 +68,12 @@ func NewRelay(t *testing.T, server string) *Relay {
 			all = append(all, client)
 			if backend, err := net.Dial("tcp", server); err == nil {
 				all = append(all, backend)
-				era := r.era.Load()
-				relays.Go(func() { r.pass(client, backend, era) })
-				relays.Go(func() { r.pass(backend, client, era) })
+				c := &relayed{client: client, backend: backend}
+				r.mu.Lock()
+				r.open = append(r.open, c)
+				r.mu.Unlock()
+				relays.Go(func() { c.pass(t.Context(), client, backend) })
+				relays.Go(func() { c.pass(t.Context(), backend, client) })
 			}
 		}
 		for _, c := range all {
@@ -50,11 +83,15 @@ func NewRelay(t *testing.T, server string) *Relay {
 	return r
 }
 
-func (r *Relay) pass(to, from net.Conn, era int64) {
+func (c *relayed) pass(ctx context.Context, to, from net.Conn) {
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
-		if r.era.Load() != era {
+		switch fault := c.fault.Load(); {
+		case fault == nil, *fault == SwallowsResponses && to == c.backend:
+		case *fault == Stalls:
+			clock.Sleep(ctx, time.Until(c.recovers))
+		default:
 			return
 		}
 		if _, lost := to.Write(buffer[:n]); err != nil || lost != nil {
@@ -62,6 +99,24 @@ func (r *Relay) pass(to, from net.Conn, era int64) {
 			return
 		}
 	}
+}
+
+// Silence gives the open connections the Fault. Later ones work.
+func (r *Relay) Silence(t *testing.T) {
+	t.Helper()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range r.open {
+		c.recovers = time.Now().Add(stallsFor)
+		c.fault.Store(new(r.Fault))
+		if r.Fault != DropsPackets {
+			continue
+		}
+		if err := dropPackets(c.client); err != nil && !errors.Is(err, net.ErrClosed) {
+			t.Errorf("drop a connection's packets: %v", err)
+		}
+	}
+	r.open = nil
 }
 
 // hangsFor is how long a hang may delay a batch. The libraries' own timeouts are longer.
@@ -86,7 +141,7 @@ func (r *Relay) Hangs(t *testing.T, opener emit.Opener, spec emit.Spec, row job.
 	if err := o.Write(t.Context(), []job.Row{version(2)}); err != nil {
 		t.Fatal(err)
 	}
-	r.era.Add(1)
+	r.Silence(t)
 	ctx, cancel := context.WithTimeout(t.Context(), hangsFor)
 	defer cancel()
 	if hung = o.Write(ctx, []job.Row{version(3)}); hung == nil {

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/internal/hang"
 	"github.com/watershed-db/watershed/internal/redial"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
@@ -33,13 +32,12 @@ const (
 // endpoint is a target with its secrets read. No error includes its URL or its response: either may hold a secret.
 type endpoint struct {
 	client             *redial.Client
-	pace               *hang.Pace
 	url, authorization string
 	key                []byte // nil: requests are not signed
 }
 
-func resolve(t sinks.Target, client *redial.Client, pace *hang.Pace) (_ *endpoint, err error) {
-	e := &endpoint{client: client, pace: pace, url: t["url"]}
+func resolve(t sinks.Target, client *redial.Client) (_ *endpoint, err error) {
+	e := &endpoint{client: client, url: t["url"]}
 	if secret := log.Secret(t["url"]); secret.Validate() == nil {
 		e.url, err = secret.Resolve()
 		if err != nil {
@@ -109,7 +107,7 @@ func (e *endpoint) post(ctx context.Context, job, id string, body []byte) error 
 	if e.key != nil {
 		req.Header.Set("Webhook-Signature", sign(e.key, id, now, body))
 	}
-	answer, err := e.client.DoPaced(req, e.pace)
+	answer, err := e.client.Do(req)
 	if err != nil {
 		return noResponse(err)
 	}

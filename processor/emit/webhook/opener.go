@@ -42,7 +42,6 @@ type Opener struct {
 	rejects    *emit.Rejects
 	client     *redial.Client
 	leases     *lease.Pool // one for each request in progress
-	paces      sync.Map    // a *hang.Pace for each target and its URL
 	firstPause time.Duration
 
 	mu    sync.Mutex
@@ -53,6 +52,7 @@ type Opener struct {
 func New(targets sinks.Directory, letters DeadLetters, rejects *emit.Rejects) *Opener {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = connections, connections
+	transport.DialContext = hang.DialTCP
 	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, saved: map[string]*progress{},
 		client: &redial.Client{Transport: transport, Timeout: requestTimeout}, leases: lease.NewPool(connections, connections)}
 }
@@ -68,8 +68,7 @@ func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	pace, _ := o.paces.LoadOrStore([2]string{sink.Target(), t["url"]}, new(hang.Pace))
-	return resolve(t, o.client, pace.(*hang.Pace))
+	return resolve(t, o.client)
 }
 
 // Open implements emit.Opener. It waits for the rest of the pause after a failure, so that the failure stays the reason why

@@ -152,7 +152,7 @@ func (o *outlet) post(ctx context.Context, id idempotencyKey, body []byte) error
 func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 	body := o.spec.AppendRanked(nil, row)
 	id := keyOf(o.spec.Stage.Plan.Name, body)
-	for !o.isDone(id) {
+	for redialed := false; !o.isDone(id); {
 		err := o.post(ctx, id, body)
 		if err == nil {
 			o.finish(id)
@@ -161,8 +161,10 @@ func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if errors.Is(err, hang.ErrHangs) { // the request has not had its full time, so this is no attempt
-			return err
+		died := hang.Died(err)
+		if died && !redialed { // the endpoint is not to blame. A failure could move the shard, which gives the row another key
+			redialed = true
+			continue
 		}
 		tries, refused := o.fail(id), new(statusError)
 		errors.As(err, &refused)
@@ -174,7 +176,7 @@ func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 				break
 			}
 			err = fmt.Errorf("%w, and the dead letter can't be written: %w", err, lost)
-		} else if tries < quietTries && pause <= time.Second && clock.Sleep(ctx, pause) {
+		} else if !died && tries < quietTries && pause <= time.Second && clock.Sleep(ctx, pause) {
 			continue
 		}
 		o.pause(pause)
