@@ -183,10 +183,27 @@ func (b *Broker) Messages(t testing.TB, topic string) (all []pulsar.Message) {
 				t.Fatal(err)
 			}
 			all = append(all, m)
+			if isLastChunk(t, r, m.ID()) {
+				break
+			}
 		}
 		r.Close()
 	}
 	return all
+}
+
+// isLastChunk reports whether a message in chunks ends its partition. HasNext stays true then, since the library gives it the batch
+// index -1, and the broker 0.
+func isLastChunk(t testing.TB, r pulsar.Reader, id pulsar.MessageID) bool {
+	t.Helper()
+	if id.BatchIdx() >= 0 {
+		return false
+	}
+	last, err := r.GetLastMessageID()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id.LedgerID() == last.LedgerID() && id.EntryID() == last.EntryID()
 }
 
 // Begin writes values to a partition as one batch of a transaction, which stays open until end is called.
