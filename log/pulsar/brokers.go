@@ -20,6 +20,9 @@ type brokers interface {
 	partitions(ctx context.Context, topic string) ([]string, error)
 	// produce returns a producer. An exclusive one fails with log.ErrFenced while there is another.
 	produce(ctx context.Context, name string, how writing) (producer, error)
+	// succeed returns a producer with the name of another, which was made by other brokers and writes single messages. The broker
+	// refuses that while the other's connection responds, and otherwise closes it. The new one has sent the unconfirmed messages again.
+	succeed(ctx context.Context, name string, former producer, confirmed func()) (producer, error)
 	// terminated returns the same brokers for topics that are terminated, over other connections. When a reader reaches the end of
 	// such a topic, the library closes the connection, with all readers and producers on it.
 	terminated() brokers
@@ -49,10 +52,13 @@ type reader interface {
 
 // producer writes to one partition, in order.
 type producer interface {
-	// send does not keep m. A later flush reports its failure. confirmed is called once the message is durable.
-	send(ctx context.Context, m *log.Message, confirmed func())
-	// flush returns nil when all messages are durable. After an error the producer is of no use.
+	// send does not keep m. It fails if ctx has ended before there was room for m, and a later flush reports other failures. confirmed is
+	// called once the message is durable.
+	send(ctx context.Context, m *log.Message, confirmed func()) error
+	// flush returns nil when all messages are durable. After an error other than that of ctx, the producer is of no use.
 	flush(ctx context.Context) error
+	// isIdle reports whether all messages are durable.
+	isIdle() bool
 	close()
 }
 

@@ -5,9 +5,12 @@ package pulsar
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/pulsar-client-go/pulsar"
@@ -21,18 +24,31 @@ const sendWithin = 30 * time.Second
 
 // libraryProducer implements producer.
 type libraryProducer struct {
-	producer  pulsar.Producer
-	exclusive bool
-	pending   sync.WaitGroup
-	failed    context.Context
-	fail      context.CancelCauseFunc
+	producer pulsar.Producer
+	how      writing
+	next     int64 // the sequence id of the next single message
+	pending  sync.WaitGroup
+	failed   context.Context
+	fail     context.CancelCauseFunc
+
+	mu          sync.Mutex
+	unconfirmed []*pulsar.ProducerMessage // in order
 }
 
 func (l *library) produce(ctx context.Context, name string, how writing) (producer, error) {
-	p := &libraryProducer{exclusive: how == exclusive}
+	p, err := l.produceAs(ctx, name, how, "")
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// produceAs lets the broker choose the producer's name if that is empty.
+func (l *library) produceAs(ctx context.Context, name string, how writing, producerName string) (*libraryProducer, error) {
+	p := &libraryProducer{how: how}
 	p.failed, p.fail = context.WithCancelCause(context.Background())
 	options := pulsar.ProducerOptions{
-		Topic: l.topic(name), SendTimeout: sendWithin, CompressionType: pulsar.LZ4, DisableBatching: how != batched,
+		Topic: l.topic(name), Name: producerName, SendTimeout: sendWithin, CompressionType: pulsar.LZ4, DisableBatching: how != batched,
 		EnableChunking: how == single, // a row may be larger than the brokers' messages
 		// A producer that reconnects sends older messages after newer ones. So it ends instead, and its owner starts over.
 		MaxReconnectToBroker: new(uint),
@@ -41,36 +57,98 @@ func (l *library) produce(ctx context.Context, name string, how writing) (produc
 			return backoff.NewDefaultBackoff()
 		},
 	}
-	if p.exclusive {
+	if how == exclusive {
 		options.ProducerAccessMode = pulsar.ProducerAccessModeExclusive
 	}
-	return await(ctx, func() (_ producer, err error) {
+	return await(ctx, func() (_ *libraryProducer, err error) {
 		p.producer, err = l.client.CreateProducer(options)
 		if err != nil && strings.Contains(err.Error(), "ProducerFenced") {
 			err = fmt.Errorf("%w: %v", log.ErrFenced, err)
 		}
 		return p, err
-	}, producer.close)
+	}, (*libraryProducer).close)
 }
 
-func (p *libraryProducer) send(ctx context.Context, m *log.Message, confirmed func()) {
-	if p.failed.Err() != nil {
-		return
+func (l *library) succeed(ctx context.Context, name string, former producer, confirmed func()) (producer, error) {
+	old := former.(*libraryProducer)
+	if err := context.Cause(old.failed); err != nil && !errors.Is(err, errBroken) {
+		return nil, err // the broker may have a later message than the one that has failed, and would take that one for a duplicate
 	}
+	p, err := l.produceAs(ctx, name, old.how, old.producer.Name())
+	if err != nil {
+		return nil, err
+	}
+	p.next = old.next
+	old.mu.Lock()
+	again := slices.Clone(old.unconfirmed)
+	old.mu.Unlock()
+	for _, m := range again {
+		if err := p.enqueue(ctx, m, confirmed); err != nil {
+			p.close()
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+func (p *libraryProducer) send(ctx context.Context, m *log.Message, confirmed func()) error {
 	properties := make(map[string]string, len(m.Headers))
 	for _, h := range m.Headers {
 		properties[h.Key] = string(h.Value)
 	}
+	message := &pulsar.ProducerMessage{Key: string(m.Key), Payload: bytes.Clone(m.Value), Properties: properties, DisableReplication: p.how == exclusive}
+	if p.how == single {
+		message.SequenceID = new(p.next)
+		p.next++
+	}
+	return p.enqueue(ctx, message, confirmed)
+}
+
+// enqueue hands a message to the library. After a failure it only keeps it, for a successor.
+func (p *libraryProducer) enqueue(ctx context.Context, m *pulsar.ProducerMessage, confirmed func()) error {
+	p.mu.Lock()
+	p.unconfirmed = append(p.unconfirmed, m)
+	p.mu.Unlock()
+	if p.failed.Err() != nil {
+		return nil
+	}
+	var interrupted atomic.Bool // the library tells that before SendAsync returns
 	p.pending.Add(1)
-	p.producer.SendAsync(ctx, &pulsar.ProducerMessage{Key: string(m.Key), Payload: bytes.Clone(m.Value), Properties: properties,
-		DisableReplication: p.exclusive}, func(_ pulsar.MessageID, _ *pulsar.ProducerMessage, err error) {
-		if err != nil {
-			p.fail(err)
-		} else {
+	p.producer.SendAsync(ctx, m, func(_ pulsar.MessageID, _ *pulsar.ProducerMessage, err error) {
+		defer p.pending.Done()
+		switch {
+		case err == nil:
+			p.forget(m)
 			confirmed()
+		case errors.Is(err, pulsar.ErrContextExpired), errors.Is(err, ctx.Err()):
+			interrupted.Store(true)
+			p.forget(m)
+		default:
+			p.fail(err)
 		}
-		p.pending.Done()
 	})
+	if interrupted.Load() {
+		return ctx.Err()
+	}
+	return nil
+}
+
+// forget removes a message from the unconfirmed ones. It is nearly always the first.
+func (p *libraryProducer) forget(m *pulsar.ProducerMessage) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.Index(p.unconfirmed, m); i > 0 {
+		p.unconfirmed = slices.Delete(p.unconfirmed, i, i+1)
+	} else if i == 0 {
+		p.unconfirmed[0] = nil
+		p.unconfirmed = p.unconfirmed[1:]
+	}
+}
+
+func (p *libraryProducer) isIdle() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.unconfirmed) == 0
 }
 
 func (p *libraryProducer) flush(ctx context.Context) error {
@@ -87,7 +165,7 @@ func (p *libraryProducer) flush(ctx context.Context) error {
 	case <-done:
 	case <-p.failed.Done():
 	case <-ctx.Done():
-		p.fail(ctx.Err())
+		return ctx.Err()
 	}
 	return context.Cause(p.failed)
 }

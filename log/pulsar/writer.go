@@ -3,6 +3,7 @@ package pulsar
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/zeebo/xxh3"
@@ -12,7 +13,7 @@ import (
 )
 
 // Writer writes to one topic, without transactions: readers may get messages before Flush, and also if it fails. Those of one
-// partition keep their order. After an error, close it. It is not safe for concurrent use.
+// partition keep their order. After an error, close it, or Reconnect if a context has ended. It is not safe for concurrent use.
 type Writer struct {
 	brokers   brokers
 	topic     string
@@ -77,9 +78,43 @@ func (w *Writer) Write(ctx context.Context, m *log.Message) error {
 		}
 		w.producers[i] = p
 	}
-	w.producers[i].send(ctx, m, w.confirmed)
 	w.written[i] = true
-	return nil
+	return w.producers[i].send(ctx, m, w.confirmed)
+}
+
+// Reconnect moves a Writer that keeps keys apart to another client of the same namespace, and flushes it. The message of a Write that has
+// failed is not sent.
+//
+// Unconfirmed messages are sent again only if their broker finds the old connection dead. They keep their producer's name and their sequence
+// ids, so a topic with deduplication stores each once. Otherwise the broker is just slow, and Reconnect waits for it.
+func (w *Writer) Reconnect(ctx context.Context, c *Client) error {
+	w.brokers = c.brokers
+	former := slices.Clone(w.producers)
+	var wg sync.WaitGroup
+	clear(w.written)
+	for i, p := range former {
+		if p == nil || p.isIdle() {
+			continue
+		}
+		w.written[int32(i)] = true
+		wg.Go(func() {
+			if successor, err := w.brokers.succeed(ctx, w.names[i], p, w.confirmed); err == nil {
+				w.producers[i] = successor
+			}
+		})
+	}
+	wg.Wait()
+	err := w.Flush(ctx)
+	for i, p := range former {
+		if p == nil {
+			continue
+		}
+		if w.producers[i] == p {
+			w.producers[i] = nil
+		}
+		go p.close() // on a dead connection it waits in vain
+	}
+	return err
 }
 
 // Produce writes messages, and waits until they are durable.

@@ -2,6 +2,8 @@ package pulsar
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +24,7 @@ type client struct {
 	hung  atomic.Bool
 }
 
-// leave makes later outlets use another client.
+// leave makes outlets use another client.
 func (o *Opener) leave(c *client) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -41,36 +43,48 @@ func (o *Opener) leave(c *client) {
 	})
 }
 
-// watch ends an outlet's calls when brokers confirm nothing for much longer than they used to.
-type watch struct {
-	opener *Opener
-	client *client
-	call   atomic.Pointer[hang.Call] // the last one
-	// alive is the context of all calls. It outlasts each of them, as their messages do.
-	alive context.Context
-	end   context.CancelCauseFunc
-}
-
-func (o *Opener) newWatch(c *client) *watch {
-	w := &watch{opener: o, client: c}
-	w.alive, w.end = context.WithCancelCause(context.Background())
-	return w
-}
-
-// run makes a call. confirms says that it waits for messages, and so shows how long those take.
-func (w *watch) run(ctx context.Context, confirms bool, do func(context.Context) error) error {
-	defer context.AfterFunc(ctx, func() { w.end(context.Cause(ctx)) })()
-	call := w.client.pace.Begin(0, func() {
-		w.opener.leave(w.client)
-		w.end(hang.ErrHangs)
+// watched makes a call, and interrupts it with hang.ErrHangs when brokers confirm nothing for much longer than they used to. confirms says
+// that it waits for messages, and so shows how long those take.
+func (o *outlet) watched(ctx context.Context, confirms bool, do func(context.Context) error) error {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	c := o.client
+	call := c.pace.Begin(0, func() {
+		o.opener.leave(c)
+		end(hang.ErrHangs)
 	})
-	w.call.Store(call)
-	err := do(w.alive)
+	o.call.Store(call)
+	err := do(ctx)
 	call.End(err == nil && confirms)
-	if err != nil && w.alive.Err() != nil {
-		return context.Cause(w.alive)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
 	return err
 }
 
-func (w *watch) progress() { w.call.Load().Progress() }
+func (o *outlet) progress() { o.call.Load().Progress() }
+
+// resuming makes a call that continues where it was interrupted. A hang is no failure, after which the whole batch would be sent again.
+func (o *outlet) resuming(ctx context.Context, confirms bool, do func(context.Context) error) error {
+	for {
+		if o.client.hung.Load() {
+			if err := o.reconnect(ctx); err != nil {
+				return fmt.Errorf("%w: %w", hang.ErrHangs, err)
+			}
+			confirms = false // it has flushed
+		}
+		if err := o.watched(ctx, confirms, do); !errors.Is(err, hang.ErrHangs) {
+			return err
+		}
+	}
+}
+
+// reconnect moves the outlet to the target's current client.
+func (o *outlet) reconnect(ctx context.Context) error {
+	c, err := o.opener.clientAt(o.client.place)
+	if err != nil {
+		return err
+	}
+	o.client = c
+	return o.writer.Reconnect(ctx, c.Client)
+}

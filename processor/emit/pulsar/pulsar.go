@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -84,6 +85,10 @@ func (o *Opener) client(sink job.Sink) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return o.clientAt(p)
+}
+
+func (o *Opener) clientAt(p place) (*client, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.clients[p] == nil {
@@ -98,7 +103,7 @@ func (o *Opener) client(sink job.Sink) (*client, error) {
 
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
-	out := &outlet{spec: spec, memory: budget.In(spec.Memory), headers: []crdt.Header{{Key: "job", Value: []byte(spec.Stage.Plan.Name)}}}
+	out := &outlet{opener: o, spec: spec, memory: budget.In(spec.Memory), headers: []crdt.Header{{Key: "job", Value: []byte(spec.Stage.Plan.Name)}}}
 	if spec.Epoch == 0 { // there is no earlier outlet to end
 		return out, nil
 	}
@@ -106,8 +111,8 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	if err != nil {
 		return nil, err
 	}
-	out.watch = o.newWatch(c)
-	err = out.watch.run(ctx, false, func(ctx context.Context) (err error) {
+	out.client = c
+	err = out.watched(ctx, false, func(ctx context.Context) (err error) {
 		out.writer, err = c.NewWriter(ctx, spec.Sinks[0].(job.PulsarSink).Topic)
 		return err
 	})
@@ -115,7 +120,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 		return nil, err
 	}
 	out.writer.KeepKeysApart()
-	out.writer.OnConfirm(out.watch.progress)
+	out.writer.OnConfirm(out.progress)
 	return out, nil
 }
 
@@ -136,10 +141,12 @@ func (o *Opener) Close() {
 
 // outlet sends rows while they are written.
 type outlet struct {
+	opener  *Opener
 	spec    emit.Spec
 	headers []crdt.Header
-	writer  *pulsar.Writer // nil under epoch 0
-	watch   *watch         // the same
+	writer  *pulsar.Writer            // nil under epoch 0
+	client  *client                   // the same
+	call    atomic.Pointer[hang.Call] // the last one
 
 	unconfirmed int                // bytes that were written since the last flush
 	memory      budget.Reservation // for those
@@ -158,16 +165,20 @@ func (*outlet) Cursors(context.Context) ([]string, error) { return []string{""},
 
 // Write implements emit.Outlet. The key chooses a row's partition, and a sweep goes to all of them.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
-	if o.unconfirmed == 0 && o.watch.client.hung.Load() { // nothing is on its way that would be repeated
-		return hang.ErrHangs
-	}
-	return o.watch.run(ctx, false, func(ctx context.Context) error { return o.write(ctx, rows) })
+	left := unwritten{rows: rows}
+	return o.resuming(ctx, false, func(ctx context.Context) error { return o.write(ctx, &left) })
 }
 
-func (o *outlet) write(ctx context.Context, rows []job.Row) error {
+// unwritten is what is left of a Write.
+type unwritten struct {
+	rows   []job.Row
+	copies int32 // the messages of the first row that are written
+}
+
+func (o *outlet) write(ctx context.Context, left *unwritten) error {
 	m := log.Message{Headers: o.headers}
-	for i := range rows {
-		row := &rows[i]
+	for ; len(left.rows) > 0; *left = (unwritten{rows: left.rows[1:]}) {
+		row := &left.rows[0]
 		m.Value = o.spec.AppendRanked(m.Value[:0], row)
 		from, to := int32(log.AnyPartition), int32(log.AnyPartition)
 		if emit.IsSweep(row) {
@@ -175,10 +186,11 @@ func (o *outlet) write(ctx context.Context, rows []job.Row) error {
 		} else {
 			m.Key = o.spec.AppendKey(m.Key[:0], row.KeyValues)
 		}
-		for m.Partition = from; m.Partition <= to; m.Partition++ {
+		for m.Partition = from + left.copies; m.Partition <= to; m.Partition++ {
 			if err := o.writer.Write(ctx, &m); err != nil {
 				return err
 			}
+			left.copies++
 			o.unconfirmed += messageBytes + len(m.Key) + len(m.Value)
 		}
 		if o.isFull() {
@@ -206,12 +218,12 @@ func (o *outlet) Commit(ctx context.Context, _ string) error {
 	if o.writer == nil {
 		return nil
 	}
-	return o.watch.run(ctx, o.unconfirmed > 0, o.flush)
+	return o.resuming(ctx, o.unconfirmed > 0, o.flush)
 }
 
 // Close implements emit.Outlet.
 func (o *outlet) Close() {
-	if o.writer != nil && !o.watch.client.hung.Load() { // else it would wait in vain, and ends with its client
+	if o.writer != nil && !o.client.hung.Load() { // else it would wait in vain, and ends with its client
 		o.writer.Close()
 	}
 	o.memory.Release()
