@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/jepsen/internal/cluster"
 )
 
 // One that holds data and a witness come to two that run, as docs/operations/regions.md says. The first takes over what
@@ -81,12 +82,21 @@ func TestAnAddedRegionsTopicGetsTheFrozenRows(t *testing.T) {
 	clients, nodes, brokers := map[string]*kgo.Client{}, map[string]*node{}, map[string]string{}
 	add := func(region string) {
 		kafka, cl := broker(t, "")
-		for _, topic := range []string{"goals", "cards", "joined", "versions"} {
-			createTopic(t, cl, topic, 1)
-		}
+		createTopic(t, cl, "goals", 1)
+		createTopic(t, cl, "cards", 1)
 		clients[region], nodes[region], brokers[region] = cl, all.addSingle(region, kafka.ListenAddrs()...), kafka.ListenAddrs()[0]
 	}
 	at := func(region string, args ...string) []string { return append(args, "--endpoint", nodes[region].GRPC) }
+	createSinks := func(region string) {
+		createTopic(t, clients[region], "joined", 1)
+		createTopic(t, clients[region], "versions", 1)
+	}
+	awaitExpiry := func(region string) {
+		await(t, settleWithin, "the first rows to expire in "+region, func() (bool, string) {
+			got := string(watershed(t, nil, at(region, "query", "joined", "--output", "jsonl")...).stdout)
+			return strings.Contains(got, `"b"`) && !strings.Contains(got, `"a"`), got
+		})
+	}
 	began, games := time.Now().Add(-time.Hour), 0
 	play := func(region string, minute int, team string) {
 		games++
@@ -103,6 +113,7 @@ func TestAnAddedRegionsTopicGetsTheFrozenRows(t *testing.T) {
 		})
 	}
 	add(east)
+	createSinks(east)
 	nodes[east].start()
 	file := filepath.Join(t.TempDir(), "joined.sql")
 	noError(t, os.WriteFile(file, []byte(frozenJoin), 0o600))
@@ -113,18 +124,20 @@ func TestAnAddedRegionsTopicGetsTheFrozenRows(t *testing.T) {
 	play(east, 0, "b")
 	has(east, "a=2 b=3")
 	play(east, 30, "b")
-	await(t, settleWithin, "the first rows to expire", func() (bool, string) {
-		got := string(watershed(t, nil, at(east, "query", "joined", "--output", "jsonl")...).stdout)
-		return strings.Contains(got, `"b"`) && !strings.Contains(got, `"a"`), got
-	})
+	awaitExpiry(east)
 
 	add(south)
 	nodes[south].Region.Added = true
 	restart(nodes[east])
 	must(t, at(east, "region", "add", south)...)
 	nodes[south].start()
+	awaitExpiry(south) // until then it can compute the row itself, from the other region's log
+	createSinks(south)
 	play(south, 30, "c")
 	has(south, "a=2 b=4 c=5")
+	await(t, settleWithin, "the copy to be logged", func() (bool, string) {
+		return cluster.Nodes{nodes[south].Node}.Logged("copied frozen rows"), ""
+	})
 	await(t, settleWithin, "a repair to end", func() (bool, string) {
 		r := watershed(t, nil, at(south, "job", "repair", "joined")...)
 		return r.status == 0, string(r.stderr)

@@ -65,7 +65,10 @@ func newDeliveryBench(t *testing.T, body, sink string, lacks ...string) *deliver
 }
 
 func newBenchOfSink(t *testing.T, body, sink string, lacks ...string) *deliveryBench {
-	file := fmt.Sprintf("{name: counts, retention: forever, %s, emit: {from: every-region, sinks: [{%s}]}}", body, sink)
+	if !strings.HasPrefix(body, "ttl:") {
+		body = "retention: forever, " + body
+	}
+	file := fmt.Sprintf("{name: counts, %s, emit: {from: every-region, sinks: [{%s}]}}", body, sink)
 	b := &deliveryBench{stagedBench: &stagedBench{machine: newMachinePinned(t, file, pinsWithout(lacks...)), shown: crdt.MinTime}}
 	b.workers = map[crdt.RegionID]func(int64, int, int, int) *shard.Advance{"a": newWorker(t, b.id, b.j, "a"), "b": newWorker(t, b.id, b.j, "b")}
 	b.outlet = b.j.Emit.Outlets()[0]

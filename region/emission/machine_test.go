@@ -126,6 +126,9 @@ func newMachinePinned(t *testing.T, file string, pins []job.Pinned) *machine {
 	if m.j.Plan().SendsAhead() || m.j.Plan().Delivers() {
 		m.must(&shard.Raise{Format: format.Delivery})
 	}
+	if m.j.Plan().Freezes() {
+		m.must(&shard.Raise{Format: format.FrozenCopy})
+	}
 	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
 	m.j = m.j.First()
 	for _, r := range []crdt.RegionID{"a", "b"} {
