@@ -280,7 +280,7 @@ func (w *writer) tail(c choice, times []int64) {
 	w.line("window: {tumbling: %s}", strict.FormatDuration(windowFor(times)))
 	w.line("")
 	w.line("# `watershed query %s` reads the rows. To send each window's rows to a topic in every region, also while one is down:", w.Name)
-	w.line("# emit: {from: every-region, unreachable: {partial: 400ms}, sinks: [{kafka: {topic: %s-rows}}]}", w.Name)
+	w.line("# emit: {from: every-region, unreachable: {partial: auto}, sinks: [{kafka: {topic: %s-rows}}]}", w.Name)
 }
 
 // windowFor returns the shortest usual window that gives the sample some records in each, and not too many windows.
