@@ -160,7 +160,7 @@ var may = map[string][]string{
 	"region/peer":                    {"processor/inherit", "processor/emit", "region/internal/stall", "crdt", "crdt/table", "crdt/wire", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/internal/state/registry", "region/internal/state/outbox", "region/shard", "region/staging", "region/internal/state/tables", "region/internal/state/members"},
 	"region/peer/peertest":           {"processor/plan", "crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/internal/state/registry", "region/router", "region/shard"},
 	"region/metrics": {"internal/compression", "crdt", "failover/election", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard",
-		"region/internal/state/tables", "region/group", "region/internal/demand"},
+		"region/internal/state/tables", "region/group", "region/internal/demand", "region/internal/liveness"},
 	"region/trace":    {"crdt", "internal/redial", "log", "processor/outcome"},
 	"region/upkeep":   {"processor/plan", "crdt", "crdt/table", "region/peer", "region/internal/state/outbox", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/emission": {"processor/meter", "region/internal/state/registry", "processor/rows", "region/internal/repair", "region/internal/supervisor", "internal/sinks", "processor/plan", "region/internal/backlog", "region/internal/backpressure", "region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},

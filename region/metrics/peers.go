@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/compression"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/liveness"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -29,6 +30,10 @@ var (
 	peerJobBytes   = counter("watershed_peer_job_bytes_total", "Bytes of a job's commands and state taken from the region, before compression.", "peer", "job_name")
 	peerApart      = gauge("watershed_peer_unreachable_shards", "Shards that this node leads and for which the region counts as unreachable.", "peer")
 	peerKnown      = gauge("watershed_peer_known_addresses", "Addresses at which the region's nodes are dialed.", "peer")
+
+	peerDown        = gauge("watershed_peer_down", "1 while `partial: auto` finds the region down.", "peer")
+	peerAlarms      = counter("watershed_peer_alarms_total", "Times that `partial: auto` has found the region down.", "peer")
+	peerFalseAlarms = counter("watershed_peer_false_alarms_total", "Those after which the region was back before a fixed timeout of 3 s would have left it out.", "peer")
 
 	peerCounters = [...]struct {
 		family
@@ -63,6 +68,7 @@ type Peers struct {
 	Shard     func(id keyspace.ShardID) *peer.Shard // nil if there is no replica
 	Directory *peer.Directory
 	Server    *peer.Server
+	Liveness  *liveness.Watch
 	// Compressor may be nil.
 	Compressor *compression.Compressor
 
@@ -109,6 +115,7 @@ func (p *Peers) Collect(out chan<- prometheus.Metric) {
 			c.tell(out, float64(b.counters[i]), name)
 		}
 		peerKnown.tell(out, float64(len(p.Directory.Addresses(region))), name)
+		p.tellVerdicts(out, region)
 	}
 	entries, bytes := p.Server.Sent()
 	peerSent.tell(out, float64(entries))
@@ -118,6 +125,15 @@ func (p *Peers) Collect(out chan<- prometheus.Metric) {
 	compressionOutput.tell(out, float64(output))
 	for reason, n := range p.Server.Refused() {
 		peerRefused.tell(out, float64(n), reason)
+	}
+}
+
+func (p *Peers) tellVerdicts(out chan<- prometheus.Metric, region crdt.RegionID) {
+	verdict, _ := p.Liveness.Verdict(region)
+	if alarms, judged := p.Liveness.Alarms(region); judged {
+		peerDown.tell(out, truth(verdict.Down), string(region))
+		peerAlarms.tell(out, float64(alarms.All), string(region))
+		peerFalseAlarms.tell(out, float64(alarms.False), string(region))
 	}
 }
 

@@ -38,7 +38,14 @@ type link struct {
 	refused   bool          // the last attempt to connect has failed at every address
 	roundTrip time.Duration // the shortest one; 0 if it is unknown
 	pauses    []pause       // in order and without overlap, so memory/minPause bounds their number
+
+	down    bool          // the region was found down, and is not back
+	longest time.Duration // of its silences since then
+	alarms  Alarms
 }
+
+// Alarms counts how often a region was found down. An alarm is False if the region was back before the plain timeout would have left it out.
+type Alarms struct{ All, False uint64 }
 
 type pause struct {
 	end    time.Time
@@ -52,6 +59,22 @@ func (l *link) hear(now time.Time) {
 		l.pauses = append(l.remembered(now), pause{now, gap})
 	}
 	l.heard = now
+	if !l.down {
+		return
+	}
+	l.longest = max(l.longest, gap)
+	l.down = l.refused // its messages may come before the next attempt to connect
+	if !l.down && l.longest < timing.AutoPartial {
+		l.alarms.False++
+	}
+}
+
+// foundDown notes a verdict. All those until the region is back are one alarm.
+func (l *link) foundDown() {
+	if !l.down {
+		l.down, l.longest = true, 0
+		l.alarms.All++
+	}
 }
 
 func (l *link) measure(roundTrip time.Duration) {

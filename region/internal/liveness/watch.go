@@ -112,7 +112,23 @@ func (w *Watch) Verdict(region crdt.RegionID) (_ Verdict, until time.Time) {
 		}
 	}
 	slices.SortFunc(e.Reports, func(a, b Report) int { return cmp.Compare(a.From, b.From) })
-	return Judge(e), until
+	v := Judge(e)
+	if v.Down {
+		l.foundDown()
+	}
+	return v, until
+}
+
+// Alarms returns how often Verdict has found a region down. It is not ok for a region that this node does not judge now.
+func (w *Watch) Alarms(region crdt.RegionID) (_ Alarms, ok bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for at := range w.nodes {
+		if l := w.links[region]; l != nil && at.region == region && w.o.Needed != nil {
+			return l.alarms, true
+		}
+	}
+	return Alarms{}, false
 }
 
 // News returns a channel that is closed with the next new report or refusal.

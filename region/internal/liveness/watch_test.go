@@ -221,3 +221,43 @@ func TestNoRegionBehindABadLinkIsFoundDown(t *testing.T) {
 		})
 	}
 }
+
+func TestAnAlarmIsCountedOnceAndIsFalseIfThePlainTimeoutWouldHaveWaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 80*ms, "a1", "b1", "w1")
+		for _, c := range []struct {
+			stall time.Duration
+			links []string
+			want  Alarms
+		}{
+			{time.Second, []string{"ba"}, Alarms{}},
+			{time.Second, []string{"ba", "bw"}, Alarms{All: 1, False: 1}},
+			{10 * time.Second, []string{"ba", "bw"}, Alarms{All: 2, False: 1}},
+		} {
+			w.stall(c.stall, c.links...)
+			for end := time.Now().Add(c.stall + memory); time.Now().Before(end); {
+				w.foundDown(time.Second)
+			}
+			if got, ok := w.nodes["a1"].Alarms("b"); !ok || got != c.want {
+				t.Errorf("after a stall of %v on %v there are %+v, want %+v", c.stall, c.links, got, c.want)
+			}
+		}
+		_, ofWitness := w.nodes["a1"].Alarms("w")
+		if _, byWitness := w.nodes["w1"].Alarms("b"); ofWitness || byWitness {
+			t.Error("a witness is judged, or judges")
+		}
+	})
+}
+
+func TestARestartedRegionThatIsHeardBeforeItIsConnectedRaisesNoFurtherAlarm(t *testing.T) {
+	now := time.Now()
+	l := link{heard: now, refused: true}
+	for i := range 3 {
+		l.foundDown()
+		l.hear(now.Add(time.Minute + time.Duration(i)*beatEvery))
+	}
+	l.refused = false
+	if l.hear(l.heard.Add(beatEvery)); l.down || l.alarms != (Alarms{All: 1}) {
+		t.Errorf("the link is %+v", l)
+	}
+}

@@ -92,7 +92,7 @@ func New(o Options) *Peers {
 		leader, _ := o.Router.Leader(keyspace.ShardID(n))
 		return p.shards[n].Load(), group.Member{ID: leader.ID}
 	}, o.Router.Address, o.Queue, p.logger)
-	p.Metrics = &metrics.Peers{Router: o.Router, Directory: p.Directory, Server: p.Server, Compressor: p.Compressor,
+	p.Metrics = &metrics.Peers{Router: o.Router, Directory: p.Directory, Server: p.Server, Liveness: p.Liveness, Compressor: p.Compressor,
 		Shard: func(id keyspace.ShardID) *peer.Shard { return p.shards[id].Load() }}
 	return p
 }
