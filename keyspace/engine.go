@@ -65,6 +65,7 @@ type engine struct {
 	large       *largeSlots
 	ingestBytes int64
 	fileOptions any           // the sstable.WriterOptions of files that are ingested
+	compacted   chan struct{} // is woken at the end of each compaction
 	seen        atomic.Uint64 // the highest sequence number at the merger's last pass
 	refs        atomic.Int64
 	dispose     atomic.Bool // remove the directory when it is closed
@@ -103,14 +104,6 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		ReadOnly:                  o.readOnly,
 		ErrorIfExists:             o.create,
 		ErrorIfNotExists:          !o.create,
-		// A database that can't write stops its process: an fsync that failed is never retried, and another replica leads.
-		EventListener: &pebble.EventListener{
-			BackgroundError: o.fatal,
-			DiskSlow: func(i pebble.DiskSlowInfo) {
-				o.logger.Warn("disk is slow", "operation", i.OpType.String(), "path", i.Path, "for", i.Duration)
-			},
-			DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: i.Details}) },
-		},
 	}
 	opts.Levels[0].BlockSize = blockBytes // the other levels inherit both
 	opts.Levels[0].IndexBlockSize = indexBlockBytes
@@ -124,13 +117,9 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
 	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
-	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes, seeks: seekSampler{enough: o.sought}}
+	e := &engine{fs: o.fs, dir: dir, large: large, ingestBytes: o.ingestBytes, seeks: seekSampler{enough: o.sought}, compacted: make(chan struct{}, 1)}
 	e.smallCache = opts.Cache == nil || opts.Cache.MaxSize() < smallCacheBytes
-	opts.EventListener.FlushEnd = func(pebble.FlushInfo) {
-		e.unflushed.reset()
-		clock.Wake(o.filed)
-	}
-	opts.EventListener.TableIngested = func(pebble.TableIngestInfo) { clock.Wake(o.filed) }
+	opts.EventListener = listenerOf(e, o)
 	opts.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{}, e.splits.fileEnd(start), nil
 	}
@@ -154,6 +143,24 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		return nil, errors.Join(fmt.Errorf("open database %s: %w", dir, err), e.release())
 	}
 	return e, nil
+}
+
+// listenerOf returns what an engine does at the events of its database.
+func listenerOf(e *engine, o engineOptions) *pebble.EventListener {
+	return &pebble.EventListener{
+		// A database that can't write stops its process: an fsync that failed is never retried, and another replica leads.
+		BackgroundError: o.fatal,
+		DiskSlow: func(i pebble.DiskSlowInfo) {
+			o.logger.Warn("disk is slow", "operation", i.OpType.String(), "path", i.Path, "for", i.Duration)
+		},
+		DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: i.Details}) },
+		FlushEnd: func(pebble.FlushInfo) {
+			e.unflushed.reset()
+			clock.Wake(o.filed)
+		},
+		TableIngested: func(pebble.TableIngestInfo) { clock.Wake(o.filed) },
+		CompactionEnd: func(pebble.CompactionInfo) { clock.Wake(e.compacted) },
+	}
 }
 
 func checkFormat(db *pebble.DB) error {

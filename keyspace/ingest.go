@@ -18,8 +18,7 @@ import (
 // defaultIngestBytes is the size of slots at which a write makes database files itself, and at which a time gets its own file.
 const defaultIngestBytes = 1 << 20
 
-// maxSublevels is the number of overlapping files in level 0 at which writes wait for compactions. They go through a batch then, since
-// only a batch waits.
+// maxSublevels is the number of overlapping files in level 0 at which writes wait for compactions.
 const maxSublevels = 36
 
 // ingests reports whether a frozen memtable is to be ingested.
@@ -31,8 +30,15 @@ func (e *engine) ingests(t *memtable) (bool, error) {
 	if size < e.ingestBytes || len(t.dropped) > 0 {
 		return false, nil
 	}
-	enough, err := t.mergesTo(e.ingestBytes)
-	return enough && dbOf(e).Metrics().Levels[0].Sublevels < maxSublevels, err
+	return t.mergesTo(e.ingestBytes)
+}
+
+// awaitCompactions returns when level 0 has room. The database makes only batches wait for that, and a batch in place of an ingestion
+// would be a second copy of the memtables, just when they are largest.
+func (e *engine) awaitCompactions() {
+	for dbOf(e).Metrics().Levels[0].Sublevels >= maxSublevels {
+		<-e.compacted
+	}
 }
 
 // mergesTo reports whether the slots of a frozen memtable still have a size once their runs are merged. Merging copies them, so it
@@ -70,6 +76,7 @@ func (t *memtable) mergesTo(size int64) (bool, error) {
 // A whole file has one sequence number, and a range deletion hides only lower ones. So, as in a memtable, deletions do not
 // touch what is added.
 func (e *engine) ingest(t *memtable) error {
+	e.awaitCompactions()
 	f := &sstableWriter{engine: e, misses: e.smallCache || e.seeks.missMoreThan(t.bytes)}
 	err := f.addSlots(t)
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -125,4 +126,43 @@ func TestFilesThatHardlyOverlapDoNotPileUp(t *testing.T) {
 		must[uint64](t)(s.awaitWritten())
 	}
 	awaitBelow(t, "files in level 0", compactFiles, func() uint64 { return uint64(dbOf(s.mu.engine).Metrics().Levels[0].TablesCount) })
+}
+
+func TestAnIngestionWaitsForCompactionsThatAreBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const writes = 2 * maxSublevels
+		var held atomic.Bool
+		resume := make(chan struct{})
+		s := must[*Store](t)(Open(ingesting(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if held.Load() && op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".sst") { // an ingestion creates other names
+				<-resume
+			}
+			return nil
+		})))))
+		db := dbOf(s.mu.engine)
+		check(t, db.Flush()) // of what Open has written
+		flushes := db.Metrics().Flush.Count
+		held.Store(true)
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for index := uint64(1); index <= writes; index++ {
+				if err := s.Apply(window(index, 0)); err != nil {
+					t.Error(err)
+				}
+				if _, err := s.awaitWritten(); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+		synctest.Wait()
+		if got := db.Metrics().Levels[0].Sublevels; got != maxSublevels {
+			t.Errorf("%d files of level 0 overlap, want %d", got, maxSublevels)
+		}
+		close(resume)
+		writer.Wait()
+		if got := db.Metrics().Flush.Count - flushes; got != 0 {
+			t.Errorf("%d flushes of batches, want only ingestions", got)
+		}
+		check(t, s.Close())
+	})
 }
