@@ -17,8 +17,9 @@ import (
 	"github.com/watershed-db/watershed/region/limit"
 )
 
-// FullQueue is the number of marks, with those of the open batch, from which an outlet holds input back. Larger batches save no CPU time.
-const FullQueue = 32 << 10
+// FullQueue is the number of marks, with those of the open batch, from which an outlet holds input back. Larger batches save no CPU time,
+// and each stage of a join would hold seconds of rows. With half as many, the CPU idles while cheap rows are committed.
+const FullQueue = 16 << 10
 
 const (
 	// maxHold bounds how long a batch holds input back without a sign of progress. One that takes longer may be waiting for its sink.
