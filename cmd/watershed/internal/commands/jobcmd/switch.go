@@ -4,15 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/cli"
-	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/output"
+	"github.com/watershed-db/watershed/processor/replays"
 	"github.com/watershed-db/watershed/processor/rowquery"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -112,25 +110,15 @@ type switchResult struct {
 	Warnings   []string `json:"warnings"`
 }
 
-// lagOf returns how far a generation is behind. An older node says that only within its message.
-func lagOf(err error) string {
-	if state := client.Detail(err).GetState(); state != "" {
-		return state
-	}
-	how, _, _ := strings.Cut(status.Convert(err).Message(), ": switch when")
-	return how
-}
-
 // switchJob switches a job. If patient, it waits for a generation that lags.
 func switchJob(ctx context.Context, cmd *cobra.Command, c *client.Client, in *watershedv1.SwitchRequest, patient bool) (switchResult, error) {
-	answer, err := c.SwitchJob(ctx, in)
-	for told := (time.Time{}); patient && client.Detail(err).GetReason() == "lags" && clock.Sleep(ctx, time.Second); {
-		if time.Since(told) >= 10*time.Second {
-			fmt.Fprintf(cmd.ErrOrStderr(), "watershed: waiting: %s\n", output.Printable(lagOf(err)))
-			told = time.Now()
+	send := c.SwitchJob
+	if patient {
+		send = func(ctx context.Context, in *watershedv1.SwitchRequest) (*watershedv1.SwitchResponse, error) {
+			return replays.Switch(ctx, c, in, func(line string) { cli.Tell(cmd, line) })
 		}
-		answer, err = c.SwitchJob(ctx, in)
 	}
+	answer, err := send(ctx, in)
 	if err != nil {
 		return switchResult{}, fmt.Errorf("switch %s: %w", in.GetName(), err)
 	}

@@ -1,4 +1,5 @@
-// Package replays follows a job's replay until it has caught up, and says in words how far it is.
+// Package replays has the client's part of applying and changing jobs, for the command line and for the SQL port. It asks a deployment
+// what a translation needs, follows a job's replay until it has caught up, and switches to it.
 package replays
 
 import (

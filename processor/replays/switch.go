@@ -1,0 +1,35 @@
+package replays
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// Switch switches a job. While the generation lags it waits, and tells how far behind that is.
+func Switch(ctx context.Context, c *client.Client, in *watershedv1.SwitchRequest, tell func(line string)) (*watershedv1.SwitchResponse, error) {
+	answer, err := c.SwitchJob(ctx, in)
+	for told := (time.Time{}); client.Detail(err).GetReason() == "lags" && clock.Sleep(ctx, time.Second); {
+		if time.Since(told) >= 10*time.Second {
+			tell("waiting: " + lagOf(err))
+			told = time.Now()
+		}
+		answer, err = c.SwitchJob(ctx, in)
+	}
+	return answer, err
+}
+
+// lagOf returns how far a generation is behind. An older node says that only within its message.
+func lagOf(err error) string {
+	if state := client.Detail(err).GetState(); state != "" {
+		return state
+	}
+	how, _, _ := strings.Cut(status.Convert(err).Message(), ": switch when")
+	return how
+}
