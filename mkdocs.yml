@@ -120,6 +120,7 @@ nav:
       - Sink reference: docs/reference/sinks.md
   - Queries:
       - docs/guides/sql-clients.md
+      - docs/guides/psql.md
       - docs/reference/sql-reads.md
       - docs/guides/subscribe.md
       - docs/guides/python.md

@@ -79,8 +79,8 @@ steps:
     paths: [processor/worker, region/internal/switching, region/peer/copy.go, region/workflow]
   - name: e2e-jobs
     seconds: 110
-    e2e: [compacted, devjobs, expired, graph, history, largecopy, marketplace, now, renamedfield, replace, residency, someregions, stall, start, widerfilter, windows]
-    paths: [processor/inherit, region/internal/ways, processor/sqljob/project, examples/marketplace, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
+    e2e: [compacted, devjobs, expired, graph, history, largecopy, marketplace, now, psql, renamedfield, replace, residency, someregions, stall, start, widerfilter, windows]
+    paths: [processor/inherit, region/internal/ways, processor/sqljob/project, processor/topicscan, region/internal/ddl, examples/marketplace, processor/job, processor/plan, processor/worker, region/coordinator, region/internal/switching, region/internal/feeding, region/upkeep]
   - name: e2e-sinks
     seconds: 200
     e2e: [chained, compaction, cutover, flat, health, jointtl, once, openwindows, outage, restated, sharedsinks, sinktargets, sinkwriters, stagedsinks, targets, valkey]

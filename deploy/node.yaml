@@ -81,6 +81,11 @@ nodes:
 #  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /freshz /debug/pprof, and what `http` adds
 #  sql: "0.0.0.0:7403"         # psql and other clients of PostgreSQL (docs/guides/sql-clients.md). Default: $WATERSHED_LISTEN_SQL, or no such port
 
+# CREATE, DROP, EXPLAIN and SELECT from a source on the SQL port (docs/guides/psql.md). They have the rules of the gRPC port: unless
+# `tls.mode` is require, whoever reaches the SQL port may then change every job, and read every topic.
+#sql:
+#  ddl: true                   # Default: false
+
 # The console and the API as JSON on the HTTP port (docs/reference/http.md). They have the rules of the gRPC port: unless `tls.mode` is
 # require, whoever reaches the HTTP port may then do everything.
 #http:

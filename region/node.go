@@ -24,6 +24,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/meter"
+	"github.com/watershed-db/watershed/processor/topicscan"
 	reportv1 "github.com/watershed-db/watershed/proto/watershed/report/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
@@ -80,6 +81,8 @@ type Parts struct {
 	Prove peer.Prover
 	// Reread reads the region's logs again; without it the node recounts nothing.
 	Reread Rereader
+	// Topics reads them for queries of sources; without it the node answers none.
+	Topics topicscan.Topics
 	// Functions returns why the parts can't call a job's function, or nil; without it no job has one.
 	Functions func(context.Context, *job.Process) error
 	// Folds calls the folds of jobs; without it no job has one.
@@ -293,7 +296,7 @@ func (n *Node) wire() (err error) {
 		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads), Memory: n.bufferMemory,
 	}
 	o.Layouts, _ = n.o.Parts.Sinks.(emit.Inspector)
-	o.Rules = n.rules
+	o.Rules, o.Topics = n.rules, n.o.Parts.Topics
 	o.TrySink, o.Check = n.o.Parts.trySink, n.check
 	o.Logs, _ = n.o.Parts.Logs.(standby.Logs)
 	o.Audit = audit.Options{Logs: n.o.Parts.Reread, Dir: filepath.Join(c.Data, datadir.RecountFolder), Room: n.disk.Room, Fatal: n.o.Fatal,

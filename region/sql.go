@@ -4,13 +4,16 @@ import (
 	"context"
 	"net"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/metadata"
 
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/processor/sql/remote"
+	"github.com/watershed-db/watershed/proto/client"
 	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/internal/ddl"
 	"github.com/watershed-db/watershed/region/internal/pgwire"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/service"
@@ -38,7 +41,27 @@ func (n *Node) newSQL() *pgwire.Server {
 		Subscribed:    n.subscribed,
 		Running:       &n.server.Reporter.Running,
 		OldTypes:      n.o.Config.EditionChoice().Value().OldLayouts(),
+		API:           n.apiForSQL, DDL: n.o.Config.SQL.DDL,
 	})
+}
+
+// ddlPatience is how long a statement tries each call, as `watershed job apply` does.
+const ddlPatience = time.Minute
+
+// apiForSQL implements pgwire.Options.API. It connects when it is first used.
+func (n *Node) apiForSQL(ctx context.Context, conn net.Conn) (*ddl.API, error) {
+	direct, err := n.server.Connect(conn)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { direct.Close() })
+	const nowhere = "127.0.0.1:0" // the options dial this process, and a number needs no resolver
+	c, err := client.New([]string{nowhere}, client.WithAccess(""), client.WithPatience(ddlPatience), client.WithDialOptions(n.server.InProcess(conn)...))
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { c.Close() })
+	return &ddl.API{Client: c, Conn: direct, Edition: n.o.Config.EditionChoice().Value()}, nil
 }
 
 // serveSQL serves the SQL port until ctx ends.

@@ -159,7 +159,7 @@ var sharedMethods = map[string]bool{
 	"JobService/List": true, "PipeService/List": true, "TableService/List": true, "ClusterService/Sources": true, "LifecycleService/Defaults": true,
 	"OverviewService/Overview": true, "OverviewService/Events": true, "OverviewService/Caller": true, "TableService/Validate": true,
 	"OverviewService/Costs": true, "OverviewService/Queries": false, "OverviewService/Figures": false, "OverviewService/Readiness": false,
-	"ClusterService/Topology": false, "ClusterService/Ownership": false, "ClusterService/Conflicts": false,
+	"ClusterService/Topology": false, "ClusterService/Ownership": false, "ClusterService/Conflicts": false, "CatalogService/List": true,
 }
 
 func TestEveryMethodAndRouteKeepsTwoTeamsApart(t *testing.T) {

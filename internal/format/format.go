@@ -94,6 +94,8 @@ const (
 	Upstreams   = 19 // a new job may begin with a copy of the state of a view that it reads
 	AutoPartial = 19 // jobs and their default may say `partial: auto`
 	Inline      = 19 // a small command feeds the later stages whose rows stay on its shard
+
+	Declarations = 19 // the catalog keeps sources, views and functions of SQL, and jobs may be applied on a condition
 )
 
 // Commits names a commit that writes each format. Tests of upgrades build it, and open what it wrote.

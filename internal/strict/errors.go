@@ -21,7 +21,8 @@ type Error struct {
 	// Expected says what would be right, empty where What says it.
 	Expected string
 
-	Code Code
+	Code  Code
+	State string // the SQLSTATE of a mistake in SQL, if it has one
 	// Path leads to what is wrong, as sources[0].time does, and Value is what stands there. Of a field that is unknown or missing,
 	// they are its mapping and its name.
 	Path, Value string

@@ -42,9 +42,9 @@ type market struct {
 	views   map[string]string // the columns that are compared
 }
 
-func openMarket(t *testing.T) *market {
+func openMarket(t *testing.T, flags ...string) *market {
 	m := &market{db: postgres.Serve(t), writers: map[string]*kgo.Client{}, random: rand.New(rand.NewPCG(3, 4)), views: map[string]string{}}
-	m.dev = startDev(t, filepath.Join(t.TempDir(), "data"), "--edition", "2027", "--nodes", "1", "--shards", "2", "--partitions", "1", "--job", marketProject)
+	m.dev = startDev(t, filepath.Join(t.TempDir(), "data"), append(flags, "--edition", "2027", "--nodes", "1", "--shards", "2", "--partitions", "1", "--job", marketProject)...)
 	for _, region := range m.regions() {
 		writer, err := kgo.NewClient(kgo.SeedBrokers(m.Regions[region].Kafka...), kgo.MetadataMinAge(minAge))
 		noError(t, err)
@@ -189,7 +189,7 @@ const categorySales = "CREATE MATERIALIZED VIEW category_sales AS SELECT categor
 
 func TestTheMarketplaceGainsViewsOnTrimmedTopics(t *testing.T) {
 	t.Parallel()
-	m := openMarket(t)
+	m := openMarket(t, "--sql-ddl")
 	const shelves = "CREATE MATERIALIZED VIEW shelves AS SELECT id, upper(category) AS shelf, length(title) AS width FROM products"
 	m.says(m.job(east, "apply", m.file("shelves", shelves), marketProject+"/sources.sql"))
 	m.expect("shelves", "id, shelf, width", shelves)
@@ -226,6 +226,7 @@ func TestTheMarketplaceGainsViewsOnTrimmedTopics(t *testing.T) {
 			m.shows(east, name, "still copying", false)
 		}
 	})
+	m.gainsViewsFromPsql()
 	m.says(m.job(west, "show", "category_sales"), "┌─ reads enriched-orders\ncategory-sales\n└─ read by top-category\n")
 	page, err := http.Get("http://" + m.Regions[east].HTTP[0] + "/console/jobs/category-sales")
 	noError(t, err)
@@ -267,9 +268,29 @@ func TestTheMarketplaceGainsViewsOnTrimmedTopics(t *testing.T) {
 	m.underTraffic(func() { m.shows(west, "category_sales", "reads enriched-orders (deleted since)", true) })
 }
 
+// gainsViewsFromPsql adds a view to the trimmed marketplace under traffic, replaces it, and adds one whose history is missing.
+func (m *market) gainsViewsFromPsql() {
+	const (
+		countrySales = "MATERIALIZED VIEW country_sales AS SELECT country, count(*) AS items, sum(amount) AS revenue FROM enriched_orders %s GROUP BY country"
+		soldTitles   = "CREATE MATERIALIZED VIEW sold_titles AS SELECT p.title, sum(e.units) AS sold FROM enriched_orders e JOIN products p ON p.id = e.product_id GROUP BY p.title"
+	)
+	m.expect("country_sales", "country, items, revenue", fmt.Sprintf("CREATE "+countrySales, ""))
+	m.underTraffic(func() {
+		contains(m.t, m.psql(west, "-c", fmt.Sprintf("CREATE "+countrySales, "")), "starts with a copy of the state of enriched-orders", "CREATE MATERIALIZED VIEW")
+		m.shows(east, "country_sales", "still copying", false)
+	})
+	replacement := fmt.Sprintf("CREATE OR REPLACE "+countrySales, "WHERE units > 1")
+	m.expect("country_sales", "country, items, revenue", replacement)
+	m.underTraffic(func() { contains(m.t, m.psql(east, "-c", replacement), "country-sales-v2") })
+
+	s := m.session(east)
+	s.fails(soldTitles, "55000", "lacks history of topic market.public.products", "SET accept_missing_history")
+	s.run("SET accept_missing_history = on; " + soldTitles + "; DROP MATERIALIZED VIEW sold_titles")
+}
+
 func TestAViewIsCopiedThroughALostRegionAndARescale(t *testing.T) {
 	t.Parallel()
-	m := openMarket(t)
+	m := openMarket(t, "--sql-ddl")
 	m.fill()
 	m.equalsPostgreSQL(east, west)
 	m.trim()
@@ -279,6 +300,13 @@ func TestAViewIsCopiedThroughALostRegionAndARescale(t *testing.T) {
 	m.says(m.job(east, "apply", m.file("category_sales", categorySales)), "applied, with a copy of enriched-orders", "not yet replicated to "+west)
 	m.expect("category_sales", "category, items, revenue", categorySales)
 	m.job(east, "delete", "enriched_orders").refused(t, 1, "job category-sales is still copying the state of enriched-orders")
+	// Dropping the upstream takes a view that is still copying it along, and leaves no reader without its state.
+	s := m.session(east)
+	s.run("CREATE MATERIALIZED VIEW copying AS SELECT max(revenue) AS most FROM daily_revenue")
+	s.fails("DROP MATERIALIZED VIEW daily_revenue", "2BP01", "materialized view copying")
+	s.run("DROP MATERIALIZED VIEW daily_revenue CASCADE")
+	contains(t, s.notices, "drop cascades to materialized view copying", "not yet replicated to "+west)
+	delete(m.views, "daily_revenue")
 	m.says(m.job(east, "rescale", "enriched_orders", "--parallelism", "2", "--detach"))
 	m.restartAll(west)
 	m.underTraffic(func() {

@@ -118,6 +118,9 @@ var limitConstants = [][2]string{
 	{"grouping sets of `ROLLUP`, `CUBE` and `GROUPING SETS`", "maxGroupingSets"},
 	{"the result of `string_agg` or `array_agg`", "processor/sql/query/maxValueBytes"},
 	{"elements of an array that is passed as a query parameter", "region/internal/pgwire/datum/maxItems"},
+	{"records of a source that a query reads", "maxScanned"},
+	{"the topic of a table that a query reads", "maxHeldRecords maxHeldBytes"},
+	{"sources, plain views and functions that are created alone", "MaxDeclarations"},
 	{"keys that a query looks up individually", "processor/sql/remote/maxKeys"},
 	{"columns of a result, and aggregates in a query", "processor/sql/query/maxItems crdt/MaxColumns"},
 

@@ -68,9 +68,9 @@ func selects(x ast.Expr, names ...string) bool {
 	return ok && slices.Contains(names, sel.Sel.Name)
 }
 
-// jobHolders are the places that may hold a job.Job: what parses files or serves users' programs, and what runs outside of a node.
+// jobHolders are the places that may hold a job.Job: what parses files, runs them once or serves users' programs, and what runs outside of a node.
 var jobHolders = []string{
-	"processor/job/", "processor/sqljob/", "processor/bounded/", "processor/fold/public.go", "processor/emit/emittest/",
+	"processor/job/", "processor/sqljob/", "processor/bounded/", "processor/topicscan/", "processor/fold/public.go", "processor/emit/emittest/",
 	"processor/internal/enginetest/",
 }
 

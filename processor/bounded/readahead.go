@@ -51,8 +51,10 @@ func (l *chunk) read(f File, size chunkSize, timestamp int64) {
 	var n int
 	n, l.err = f.Read(l.records[:cap(l.records)])
 	l.records, l.lines = l.records[:n], append(l.lines[:0], f.Lines()...)
-	for i := range l.records {
-		l.records[i].Timestamp = timestamp
+	if _, hasOwn := f.(logged); !hasOwn {
+		for i := range l.records {
+			l.records[i].Timestamp = timestamp
+		}
 	}
 	if k, ok := f.(bufferKeeper); ok && n > 0 {
 		if cap(l.bytes) < size.bytes {

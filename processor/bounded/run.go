@@ -70,6 +70,9 @@ type File interface {
 	Lines() []file.Lines
 }
 
+// logged is a File with a part of a deployment's topic. Its records keep their timestamps, and CSV has no header.
+type logged interface{ Deployment() string }
+
 // openFile is a file with its shape.
 type openFile struct {
 	*file.Reader
@@ -340,7 +343,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: batcher.New(r.cfg.Job.Plan(), crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
-		if err := t.add(source, shape); err != nil {
+		if err := t.add(source, f); err != nil {
 			return fmt.Errorf("%s: %w", p.File, err)
 		}
 	}
@@ -371,10 +374,15 @@ type partitionFolder struct {
 	pending int          // records since the last flush
 }
 
-func (t *partitionFolder) add(source crdt.Source, shape *decode.Shape) error {
+func (t *partitionFolder) add(source crdt.Source, f File) error {
 	in := &t.run.sources[source.Input]
-	layout := decode.Layout{Writer: t.writer, Writers: t.run.cfg.Catalogs.Of(source.Region)}
-	if shape != nil {
+	var layout decode.Layout
+	if topic, ok := f.(logged); ok {
+		layout = input.DeclaredLayout(in)
+		layout.Deployment = topic.Deployment()
+	}
+	layout.Writer, layout.Writers = t.writer, t.run.cfg.Catalogs.Of(source.Region)
+	if shape := f.Shape(); shape != nil {
 		var err error
 		if layout, err = shape.As(input.DeclaredLayout(in).Columns); err != nil {
 			return err

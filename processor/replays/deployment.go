@@ -47,7 +47,7 @@ func Deployment(ctx context.Context, c *client.Client) sqljob.Deployment {
 	}
 }
 
-// WithDeployed returns a project whose views can read those that run on a client's nodes.
+// WithDeployed returns a project whose views can read those that run on a client's nodes, and use what is declared there.
 func WithDeployed(ctx context.Context, c *client.Client, p project.Project) project.Project {
 	p.Deployed = func(name string) (string, error) {
 		shown, err := c.ShowJobBriefly(ctx, name)
@@ -61,7 +61,27 @@ func WithDeployed(ctx context.Context, c *client.Client, p project.Project) proj
 		}
 		return shown.GetJob().GetSql(), err
 	}
+	p.Catalog = func() (*project.Catalog, error) {
+		catalog, err := Catalog(ctx, c, false)
+		if status.Code(err) == codes.Unimplemented { // such a build stores no declarations
+			return project.NewCatalog(nil), nil
+		}
+		return catalog, err
+	}
 	return p
+}
+
+// Catalog returns the SQL of a client's deployment. latest is that of client.Client.ListCatalog.
+func Catalog(ctx context.Context, c *client.Client, latest bool) (*project.Catalog, error) {
+	all, err := c.ListCatalog(ctx, latest)
+	if err != nil {
+		return nil, err
+	}
+	return project.NewCatalog(lists.Map(all, func(d *watershedv1.Definition) project.Definition {
+		return project.Definition{
+			Name: d.GetName(), SQL: d.GetSql(), Digest: d.GetDigest(), Schemas: d.GetSchemas(), Job: d.GetKind() == "job", Pipe: d.GetKind() == "pipe",
+		}
+	})), nil
 }
 
 // runningAs returns the job or pipe with j's name, or nil. Lists lack its SQL.

@@ -13,7 +13,7 @@ import (
 // read again.
 type Part struct {
 	Line int    `json:"line"` // its first, in the text
-	File string `json:"file"` // with slashes, from the folder of the text's own file; or the name of a job
+	File string `json:"file"` // with slashes, from the folder of the text's own file; or the name of a job or declaration
 	From int    `json:"from"` // its first line there
 	Kind Kind   `json:"kind"`
 }
@@ -26,6 +26,7 @@ const (
 	Own      Kind = "file"     // its materialized views and pipes are the text's jobs
 	Imported Kind = "import"   // it only declares what those use
 	Deployed Kind = "deployed" // it is imported from the SQL of a running job
+	Declared Kind = "declared" // it is imported from a declaration that the deployment stores, or is a view that no job runs
 )
 
 // Heading returns the line that stands before the part.
@@ -33,7 +34,7 @@ func (p Part) Heading() string {
 	return fmt.Sprintf("-- watershed %s: line %d of %s\n", p.Kind, p.From, strings.NewReplacer("\n", " ", "\r", " ").Replace(p.File))
 }
 
-var heading = regexp.MustCompile(`^-- watershed (file|import|deployed): line (\d{1,9}) of (.+)\n`)
+var heading = regexp.MustCompile(`^-- watershed (file|import|deployed|declared): line (\d{1,9}) of (.+)\n`)
 
 // Parts are those of a text, in order. The text of a single file has none.
 type Parts []Part
@@ -69,6 +70,12 @@ func (ps Parts) Imports(line int) bool {
 	return ok && p.Kind != Own
 }
 
+// ImportsAJob reports whether a materialized view at a line runs as a job of another text.
+func (ps Parts) ImportsAJob(line int) bool {
+	p, _ := ps.At(line)
+	return p.Kind == Imported || p.Kind == Deployed
+}
+
 // Locate returns where a line of the text was written. name is that of the text's own file.
 func (ps Parts) Locate(name string, line int) (string, int) {
 	p, ok := ps.At(line)
@@ -77,6 +84,8 @@ func (ps Parts) Locate(name string, line int) (string, int) {
 		return name, line
 	case p.Kind == Deployed:
 		name = "job " + p.File
+	case p.Kind == Declared:
+		name = "declaration " + p.File
 	default:
 		name = filepath.Join(filepath.Dir(name), filepath.FromSlash(p.File))
 	}

@@ -21,6 +21,8 @@ const (
 	UnknownFunction Code = "42883"
 	WrongType       Code = "42804"
 	WrongGrouping   Code = "42803"
+	UnknownObject   Code = "42704"
+	WrongObject     Code = "42809"
 	ReadOnly        Code = "25006"
 	WrongValue      Code = "22023"
 )

@@ -31,20 +31,24 @@ func Parse(text string) ([]Statement, error) { return ParseWithIntervals(text, n
 
 // ParseWithIntervals is Parse for a text in which the parameters of these numbers stand for intervals, such as "1 day".
 func ParseWithIntervals(text string, intervals map[int]string) ([]Statement, error) {
-	return parse(text, func(p *parser) (statements []Statement) {
+	return parse(text, func(p *parser) []Statement {
 		p.intervals = intervals
-		for {
-			for p.take(";") {
-			}
-			if p.next().kind == end {
-				return statements
-			}
-			statements = append(statements, p.statement())
-			if p.next().kind != end && !p.sees(";") {
-				p.unexpected("; at the end of the statement")
-			}
-		}
+		return p.statements()
 	})
+}
+
+func (p *parser) statements() (all []Statement) {
+	for {
+		for p.take(";") {
+		}
+		if p.next().kind == end {
+			return all
+		}
+		all = append(all, p.statement())
+		if p.next().kind != end && !p.sees(";") {
+			p.unexpected("; at the end of the statement")
+		}
+	}
 }
 
 // ParseExpr reads one expression. An error is an *Error.
@@ -95,6 +99,9 @@ type parser struct {
 	reading                    bool    // the statement is a read, which has syntax that jobs lack
 	intervals                  map[int]string
 	script                     *Script // nil in Watershed's own SQL
+
+	session string // the text, if it is a session's
+	runes   []rune // of that; nil until they are needed
 
 	functions     map[string]bool // that the text creates; nil until declares is asked
 	qualifiers    map[string]bool // of the statement that ends before the token qualifiersEnd
@@ -207,7 +214,13 @@ func (p *parser) label(what string) Name {
 }
 
 func (p *parser) statement() Statement {
-	t := p.next()
+	t, expected := p.next(), "SELECT or CREATE"
+	if p.session != "" {
+		if s := p.command(); s != nil {
+			return s
+		}
+		expected = "a statement such as SELECT or SHOW"
+	}
 	p.reading = !p.sees("create")
 	switch {
 	case p.beginsQuery(0), p.sees("("):
@@ -230,6 +243,8 @@ func (p *parser) statement() Statement {
 		return &Control{Pos: t.Pos, Verb: strings.ToUpper(t.text)}
 	case p.take("close"):
 		return &Control{Pos: t.Pos, Verb: "CLOSE", Name: p.name("the name of a cursor, or ALL").Text}
+	case p.take("describe"), p.take("desc"), p.take("show", "columns", "from"):
+		return p.describe(t.Pos)
 	case p.take("show"):
 		return p.show(t.Pos)
 	case p.sees("execute", "statement", "set"), p.sees("begin", "statement", "set"), p.sees("execute", "insert"):
@@ -242,6 +257,6 @@ func (p *parser) statement() Statement {
 			refuse(t, l.what(t), l.expected)
 		}
 	}
-	p.unexpected("SELECT or CREATE")
+	p.unexpected(expected)
 	return nil
 }

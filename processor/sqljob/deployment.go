@@ -54,6 +54,11 @@ func OfNode(inForce uint32, running func(name string) []byte) Deployment {
 	}
 }
 
+// Anywhere returns a Deployment that runs nothing, and accepts the newest translation.
+func Anywhere() Deployment {
+	return Deployment{Accepts: func(*plan.Plan) (bool, error) { return true, nil }}
+}
+
 // Accepted is Deployment.Accepts by what a node has found. tooNew is nil from an older build. Other problems, such as a sink that is
 // taken, are no reason for an earlier translation.
 func Accepted(tooNew *bool, problems []string) bool {

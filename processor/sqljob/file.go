@@ -37,6 +37,7 @@ type File struct {
 	// Only SQL has the rest.
 	Job                   string // the name of the job or pipe
 	Pipe                  bool
+	KeyOf                 string   // the job of the view for whose sink this one keeps the last row of each key; mostly ""
 	Several               bool     // what the user wrote has other jobs or pipes too
 	InProject             bool     // it is applied together with those of the other files
 	Reads                 []string // the jobs of the materialized views that it reads, also through others
@@ -285,7 +286,7 @@ func (r result) openTimed(v version, chosen timing) (_ *File, s *script, _ error
 func inFile(name, text string, err error) error {
 	if e, ok := errors.AsType[*sql.Error](err); ok {
 		file, line := sourcemap.PartsOf(text).Locate(name, e.Line)
-		mistake := strict.Error{File: file, Line: line, Column: e.Column, What: e.What, Expected: e.Expected}
+		mistake := strict.Error{File: file, Line: line, Column: e.Column, What: e.What, Expected: e.Expected, State: string(e.Code)}
 		return job.ErrorList{sourcemap.WithNote(mistake, dialectNote(name, text))}
 	}
 	return err

@@ -23,7 +23,7 @@ type imported struct {
 // keepStage returns the rows of a view, after a stage that stores what the view's own job does, if it needs one.
 func (im *imported) keepStage(d *definition, s *stage) (*stage, error) {
 	computes := func(item sql.Item) bool { return columnOf(item.Expr) == nil && !isConstant(item.Expr) }
-	if d.job == nil || !im.parts.Imports(d.name.Line) || !s.readsTopic() || !s.in.table || s.windows != nil || s.ranking.pending() ||
+	if d.job == nil || !im.parts.ImportsAJob(d.name.Line) || !s.readsTopic() || !s.in.table || s.windows != nil || s.ranking.pending() ||
 		!slices.ContainsFunc(s.items, computes) || !lists.All(s.items, func(item sql.Item) bool { return first(item.Expr, sql.HasOver) == nil }) {
 		return s, nil
 	}

@@ -28,9 +28,16 @@ func (k sinkKey) columns() []string {
 
 func (k sinkKey) equal(other sinkKey) bool { return slices.Equal(k.columns(), other.columns()) }
 
+// maxStem bounds what the name of a key job has of its view's, if it has a checksum.
+const maxStem = 50
+
+// IsKeyJob reports whether a job is named like a key job of a view's job.
+func IsKeyJob(name, view string) bool {
+	return strings.HasPrefix(name, view+"-by-") || strings.HasPrefix(name, fmt.Sprintf("%.*s-by-", maxStem, view))
+}
+
 // jobName returns the name of a view's key job. A checksum stands for columns that a name can't hold.
 func (k sinkKey) jobName(view string) string {
-	const maxStem = 50
 	name := strict.JobName(view + "_by_" + strings.Join(k.columns(), "_"))
 	if strict.IsName(name) {
 		return name
@@ -174,6 +181,7 @@ func (r result) openWithKeyJobs(open func(result) (*File, error), names *[]strin
 		if err != nil {
 			return nil, err
 		}
+		f.KeyOf = view.Job
 		files = append(files, f)
 		view.Warnings = append(view.Warnings, fmt.Sprintf("%s: replaced: this sink of %s by the job %s, which keeps the last row of each key. "+
 			"The view keeps all its rows. `job apply` starts both jobs", spell(r.file, sourcemap.PartsOf(r.text), at.Place()), r.name, f.Job))

@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io/fs"
@@ -56,11 +57,7 @@ func (r result) runningAs(running *plan.Plan, recorded string) (_ version, ok bo
 // schemasOf returns what reads the schemas that are bundled in a job file.
 func schemasOf(file []byte) func(name string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
-		var bundled struct{ Schemas map[string]string }
-		if err := yaml.Unmarshal(file, &bundled); err != nil {
-			return nil, err
-		}
-		if schema, ok := bundled.Schemas[name]; ok {
+		if schema, ok := Schemas(file)[name]; ok {
 			return []byte(schema), nil
 		}
 		return nil, fs.ErrNotExist
@@ -148,4 +145,13 @@ func formatOf(p *plan.Plan) uint32 {
 func fitsFormat(p *plan.Plan, inForce uint32) bool {
 	_, err := job.Load(p.Name, p.File, job.BuiltinsAt(inForce))
 	return err == nil && max(p.Review.SinkFormat, p.Review.SyntaxFormat) <= inForce
+}
+
+// Schemas returns the schema files that a valid job file has, by their names.
+func Schemas(file []byte) map[string]string {
+	var bundled struct{ Schemas map[string]string }
+	if !bytes.Contains(file, []byte("schemas:")) || yaml.Unmarshal(file, &bundled) != nil {
+		return nil
+	}
+	return bundled.Schemas
 }

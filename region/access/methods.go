@@ -38,6 +38,7 @@ const (
 	job         = "/watershed.v1.JobService/"
 	pipe        = "/watershed.v1.PipeService/"
 	lifecycle   = "/watershed.v1.LifecycleService/"
+	catalog     = "/watershed.v1.CatalogService/"
 	audit       = "/watershed.v1.AuditService/"
 	table       = "/watershed.v1.TableService/"
 	cluster     = "/watershed.v1.ClusterService/"
@@ -91,6 +92,10 @@ var Methods = map[string]Row{
 
 	lifecycle + "Defaults":    {Least: secure.Reader, On: Shared},
 	lifecycle + "SetDefaults": {Least: secure.Editor, On: Deployment},
+
+	catalog + "List":       {Least: secure.Reader, On: Shared},
+	catalog + "Declare":    {Least: secure.Editor, On: Jobs},
+	catalog + "ReadSource": {Least: secure.Reader, On: Topics},
 
 	audit + "Compare": {Least: secure.Reader, On: Jobs, OrDeployment: secure.Reader},
 	audit + "Recount": {Least: secure.Editor, On: Jobs, OrDeployment: secure.Operator, From: Holder},

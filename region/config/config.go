@@ -35,6 +35,7 @@ type Config struct {
 
 	Listen Listen `yaml:"listen,omitempty"`
 	HTTP   HTTP   `yaml:"http,omitempty"`
+	SQL    SQL    `yaml:"sql,omitempty"`
 	Kafka  Kafka  `yaml:"kafka,omitempty"` // not of a witness region
 	// Pulsar is the region's log instead of Kafka.
 	Pulsar *Pulsar `yaml:"pulsar,omitempty"`
@@ -102,6 +103,13 @@ type Listen struct {
 	HTTP string `yaml:"http,omitempty"`
 	// SQL is the port for PostgreSQL's clients. Without it there is none.
 	SQL string `yaml:"sql,omitempty"`
+}
+
+// SQL says what the clients of the SQL port may do besides reading jobs and tables.
+type SQL struct {
+	// DDL lets them create and drop jobs, and read topics. It is off by default: a port that was opened for dashboards may be reachable by
+	// more callers than the gRPC port is.
+	DDL bool `yaml:"ddl,omitempty"`
 }
 
 // Kafka says how the region's brokers are reached. It holds names of secrets, never secrets.

@@ -47,7 +47,7 @@ func samples(t *testing.T) [2][]any {
 	first := registry.Lineage{Job: "count", Generations: []registry.Generation{{Number: 1, Name: "count"}}}
 	begin := registry.JobBegin{Lineage: first}
 	begin.JobApply = registry.JobApply{Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: job.BuiltinsOf(j)}
-	both = append(both, []registry.JobBegin{begin}, registry.Agreement{})
+	both = append(both, []registry.JobBegin{begin}, registry.Agreement{}, registry.Digest{}, []registry.Expected{{Name: "count"}})
 	return [2][]any{slices.Concat(both, []any{j.File, first}), slices.Concat(both, []any{tableFile, registry.PlainLineage("count", id)})}
 }
 

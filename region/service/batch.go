@@ -45,7 +45,7 @@ func (s jobService) batchOf(files []*sqljob.File) batch {
 }
 
 func (s jobService) forMember(pipe, replay bool) jobService {
-	return jobService{Server: s.Server, pipes: pipe, replay: replay, acceptsMissingHistory: s.acceptsMissingHistory}
+	return jobService{Server: s.Server, pipes: pipe, replay: replay, acceptsMissingHistory: s.acceptsMissingHistory, expected: s.expected}
 }
 
 // batchOfRequest returns the batch of files that a client has translated.

@@ -22,7 +22,8 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, phaseWithin)
 	defer cancel()
 	copies := slices.ContainsFunc(b.members, func(m *batchMember) bool { return m.beginning.upstream != "" })
-	if !copies && b.Workflows.CommonFormat(ctx) < format.Completion { // a copy has needed a later format
+	expected := b.members[0].service.expected
+	if !copies && expected == nil && b.Workflows.CommonFormat(ctx) < format.Completion { // either has needed a later format
 		return false, nil
 	}
 	plans, notes, err := b.withAdmittedCopies(ctx)
@@ -38,11 +39,14 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 			command.Jobs[i].CopyFrom(m.beginning.first, m.beginning.inheritance)
 		}
 	}
-	if !command.Fits() {
+	var proposed registry.Command = command
+	if expected != nil { // the registry refuses one that is too large
+		proposed = &registry.JobSwap{JobBatch: *command, Expected: expected}
+	} else if !command.Fits() {
 		return false, nil
 	}
 	before := b.o.Router.State(0).Registry()
-	result, err := b.Workflows.ApplyBatch(ctx, command)
+	result, err := b.Workflows.ApplyBatch(ctx, proposed)
 	switch {
 	case err != nil:
 		return false, b.reworded("", err, "\nEither all jobs are applied or none: apply the same again to be sure")
@@ -65,10 +69,10 @@ func (b batch) enterAtomically(ctx context.Context) (entered bool, _ error) {
 }
 
 // applyWithCopies applies an admitted job and the pipes that copy its topics atomically. It returns nil if it needs no such pipe
-// and has no upstream, or if it can't do so.
+// and has neither an upstream nor a condition, or if it can't do so.
 func (s jobService) applyWithCopies(ctx context.Context, j *plan.Plan, found findings) (*watershedv1.ApplyJobResponse, error) {
 	plans := s.withCopies(nil, j)
-	if len(plans) == 1 && found.beginning.upstream == "" {
+	if len(plans) == 1 && found.beginning.upstream == "" && s.expected == nil {
 		return nil, nil
 	}
 	fresh := lists.Filter(plans, func(p *plan.Plan) bool {

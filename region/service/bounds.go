@@ -105,7 +105,7 @@ func (b *bounds) unary(method string) *limit.Limit {
 // stream returns the bound for a stream.
 func (b *bounds) stream(method string) *limit.Limit {
 	switch {
-	case strings.HasSuffix(method, ".StateService/Scan"), strings.HasSuffix(method, ".StateService/ScanTable"),
+	case strings.HasSuffix(method, ".StateService/Scan"), strings.HasSuffix(method, ".StateService/ScanTable"), strings.HasSuffix(method, ".CatalogService/ReadSource"),
 		strings.HasPrefix(method, "/watershed.v1.AuditService/"), strings.HasSuffix(method, ".LifecycleService/Repair"):
 		return b.scans
 	case strings.HasSuffix(method, ".StateService/Watch"):

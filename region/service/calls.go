@@ -141,6 +141,7 @@ func (s *Server) checkHoldsData(method string) error {
 		watershedv1.StateService_ServiceDesc.ServiceName, watershedv1.JobService_ServiceDesc.ServiceName,
 		watershedv1.PipeService_ServiceDesc.ServiceName, watershedv1.LifecycleService_ServiceDesc.ServiceName,
 		watershedv1.TableService_ServiceDesc.ServiceName, watershedv1.AuditService_ServiceDesc.ServiceName,
+		watershedv1.CatalogService_ServiceDesc.ServiceName,
 	} {
 		if strings.HasPrefix(method, "/"+about+"/") {
 			names := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })

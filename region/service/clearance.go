@@ -64,7 +64,7 @@ func (g *grants) clearanceFor(method string, in any) redact.Clearance {
 		return everything
 	}
 	switch in := in.(type) {
-	case *watershedv1.ValidateJobRequest, *watershedv1.ApplyJobRequest:
+	case *watershedv1.ValidateJobRequest, *watershedv1.ApplyJobRequest, *watershedv1.DeclareRequest:
 		return everything // checkFile has seen the grants on the topics
 	case *watershedv1.ReplayRequest:
 		if len(in.GetFile()) > 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/internal/sinks"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/plan"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/access"
@@ -59,6 +60,8 @@ func (g *grants) checkJob(in any) error {
 	switch in := in.(type) {
 	case *watershedv1.ValidateJobRequest, *watershedv1.ApplyJobRequest:
 		return nil // checkFile sees each job that the file gives
+	case *watershedv1.DeclareRequest:
+		return g.Need(g.Least, access.Jobs, strict.JobName(in.GetName())) // Declare checks the topic
 	case *watershedv1.ReplayRequest:
 		if in.GetAs() != "" {
 			return g.Need(g.Least, access.Jobs, in.GetAs())

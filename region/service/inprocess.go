@@ -19,10 +19,16 @@ const inProcessWindow = 256 << 10
 // Connect returns a connection to the public services that stays within this process. Its calls count as those of client, a connection
 // to another port, and pass the same checks and limits as any call. The caller closes it.
 func (s *Server) Connect(client net.Conn) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///"+s.o.Node,
+	return grpc.NewClient("passthrough:///"+s.o.Node, s.InProcess(client)...)
+}
+
+// InProcess returns the options that make a connection to any address one of Connect.
+func (s *Server) InProcess(client net.Conn) []grpc.DialOption {
+	return []grpc.DialOption{
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return s.inProcess.dial(ctx, client) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(answer.MaxBytes)),
-		grpc.WithStaticStreamWindowSize(inProcessWindow), grpc.WithStaticConnWindowSize(inProcessWindow))
+		grpc.WithStaticStreamWindowSize(inProcessWindow), grpc.WithStaticConnWindowSize(inProcessWindow),
+	}
 }
 
 // serveInProcess answers the calls of Connect until Stop.

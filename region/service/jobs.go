@@ -42,6 +42,7 @@ type jobService struct {
 
 	replayed              []string // the jobs that are replaced before the file is applied
 	acceptsMissingHistory bool
+	expected              []registry.Expected // the condition on which files are applied
 }
 
 // forwarded marks a call that a node of this region has forwarded to the leader of shard 0. The node that receives it answers
@@ -183,8 +184,12 @@ func (s jobService) validate(ctx context.Context, name string, file []byte) (*wa
 }
 
 // Apply implements the service.
-func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) (*watershedv1.ApplyJobResponse, error) {
+func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) (_ *watershedv1.ApplyJobResponse, err error) {
 	s.acceptsMissingHistory = in.GetAcceptMissingHistory()
+	s.expected, err = s.conditionOf(ctx, in.GetExpected())
+	if err != nil {
+		return nil, err
+	}
 	if in.GetTogether() != nil {
 		b, err := s.batchOfRequest(in.GetFileName(), in.GetTogether())
 		if err != nil {

@@ -41,6 +41,7 @@ func (g *grants) narrow(ctx context.Context, in any, next grpc.UnaryHandler) (an
 		return out, g.narrowSources(ctx, out, next)
 	case *watershedv1.ListTablesResponse:
 		out.Tables = lists.Filter(out.Tables, func(t *watershedv1.Table) bool { return g.Has(secure.Reader, access.Tables, t.GetName()) })
+	case *watershedv1.ListCatalogResponse: // its method pages only what the caller may read
 	case *watershedv1.ConflictsResponse:
 		out.Conflicts = lists.Filter(out.Conflicts, g.narrowConflict)
 	case *watershedv1.DefaultsResponse:

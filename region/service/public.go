@@ -105,6 +105,8 @@ var readKinds = map[string]limit.Read{
 	"/watershed.v1.AuditService/Compare":   limit.Scan,
 	"/watershed.v1.AuditService/Recount":   limit.Scan,
 	"/watershed.v1.StateService/Watch":     limit.Watch,
+
+	"/watershed.v1.CatalogService/ReadSource": limit.Scan,
 }
 
 func (s *Server) admitRead(ctx context.Context, method string) (leave func(), err error) {

@@ -28,6 +28,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/topicscan"
 	mirrorv1 "github.com/watershed-db/watershed/proto/watershed/mirror/v1"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -110,6 +111,8 @@ type Options struct {
 	// TrySink returns why this node could not write to a sink, as emit.Trier does. It may be nil, and so may Logs.
 	TrySink func(context.Context, emit.Spec) error
 	Logs    standby.Logs
+	// Topics reads the region's log for queries of sources. It may be nil.
+	Topics topicscan.Topics
 	// Check tries the services that the configuration in force names. It may be nil.
 	Check func(context.Context) *reportv1.Checks
 	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
@@ -160,6 +163,7 @@ type Server struct {
 	reads      *read.Server
 	stopped    chan struct{} // closed by Stop
 	stop       sync.Once
+	tableScans chan struct{} // has a token for each read of a source that holds its whole topic
 
 	ownerRequests ownerRequests
 	rowCounts     rowCounts
@@ -185,7 +189,7 @@ func Listen(what, address string) (net.Listener, error) {
 // New returns a Server that is not serving yet.
 func New(o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), stopped: make(chan struct{})}
+	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), stopped: make(chan struct{}), tableScans: make(chan struct{}, maxTableScans)}
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
 	s.reads = read.New(read.Options{
 		Deployment: o.Deployment, Region: o.Region, Router: o.Router, Conns: o.Conns, Coordinator: o.Coordinator,
@@ -229,6 +233,7 @@ func (s *Server) newPublic(maxMessage int, compressor *compression.Compressor) *
 	watershedv1.RegisterJobServiceServer(g, jobService{Server: s})
 	watershedv1.RegisterPipeServiceServer(g, jobService{Server: s, pipes: true})
 	watershedv1.RegisterLifecycleServiceServer(g, lifecycleService{Server: s})
+	watershedv1.RegisterCatalogServiceServer(g, catalogService{Server: s})
 	watershedv1.RegisterAuditServiceServer(g, auditService{Server: s})
 	watershedv1.RegisterTableServiceServer(g, tableService{Server: s})
 	watershedv1.RegisterClusterServiceServer(g, clusterService{Server: s, Runner: s.Workflows})

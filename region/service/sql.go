@@ -37,6 +37,7 @@ func (s jobService) translate(ctx context.Context, name string, text []byte) ([]
 	d.Replay = s.replay
 	var wanted string
 	p := project.Project{Files: []project.File{{Name: name, Text: text}}, Deployed: func(job string) (string, error) { return s.deployedSQL(ctx, job) }}
+	p.Catalog = func() (*project.Catalog, error) { return s.catalogFor(ctx), nil }
 	files, err := p.Jobs(func(u project.Unit) ([]*sqljob.File, error) {
 		return sqljob.OpenAt(ctx, d, u.Name, u.Text, func(schema string) ([]byte, error) {
 			wanted = schema

@@ -44,8 +44,8 @@ func (w *Runner) NewBatch(ctx context.Context, jobs []*plan.Plan) *registry.JobB
 	})}
 }
 
-// ApplyBatch submits a batch, and waits until this node has the entries that explain the result. It needs format.Completion.
-func (w *Runner) ApplyBatch(ctx context.Context, batch *registry.JobBatch) (shard.Result, error) {
+// ApplyBatch submits a registry.JobBatch or JobSwap, and waits until this node has the entries that explain the result. It needs format.Completion.
+func (w *Runner) ApplyBatch(ctx context.Context, batch registry.Command) (shard.Result, error) {
 	result, err := w.Submit(ctx, batch)
 	if err != nil || result.Generation == (crdt.GenerationID{}) {
 		return result, err

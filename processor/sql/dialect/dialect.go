@@ -161,7 +161,7 @@ func translateOnce(ctx context.Context, version translation.Version, text string
 	}
 	parsed, err := sql.ParseScript(text)
 	if err != nil {
-		return nil, withoutSecrets(text, err)
+		return nil, WithoutSecrets(text, err)
 	}
 	err = bind.Catch(ctx, func() {
 		s := newScript(ctx, name, version, parsed)

@@ -33,7 +33,7 @@ type nativeFile struct {
 func translateNative(ctx context.Context, version translation.Version, text string, full bind.FullRanks) (*Translation, error) {
 	statements, err := sql.Parse(text)
 	if err != nil {
-		return nil, withoutSecrets(text, err)
+		return nil, WithoutSecrets(text, err)
 	}
 	notes := map[Note]bool{}
 	f := newNativeFile(statements)

@@ -54,7 +54,16 @@ func Redact(text string) string {
 	} else if parsed, err := sql.ParseScript(text); err == nil {
 		computing = parsed.Computing
 	}
-	secret := secretBytes(text, computing)
+	return hide(text, secretBytes(text, computing))
+}
+
+// Mask returns a text without all that looks like a password, also where that is a part of a query. It need not be SQL.
+func Mask(text string) string { return hide(text, secretBytes(text, nil)) }
+
+// MayHaveSecret reports whether a text, which need not be valid, has anything like a password or the name of one.
+func MayHaveSecret(text string) bool { return Mask(text) != text || secretName.MatchString(text) }
+
+func hide(text string, secret []bool) string {
 	var b strings.Builder
 	for i := range len(text) {
 		switch {
@@ -132,8 +141,8 @@ func Quotable(text string) string {
 // secretName matches the name of an option or a statement that has a secret.
 var secretName = regexp.MustCompile(`(?i)['.][\w.-]*` + secretWord + `|create\s+secret`)
 
-// withoutSecrets returns the parser's error for a text. Such an error quotes what it finds, which may be a text that goes on in the next line.
-func withoutSecrets(text string, err error) error {
+// WithoutSecrets returns the parser's error for a text. Such an error quotes what it finds, which may be a text that goes on in the next line.
+func WithoutSecrets(text string, err error) error {
 	e, ok := errors.AsType[*sql.Error](err)
 	if !ok || e.Code != sql.Syntax {
 		return err

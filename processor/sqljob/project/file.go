@@ -13,10 +13,11 @@ import (
 	"github.com/watershed-db/watershed/processor/sqljob"
 )
 
-// file is a parsed File, or the SQL of a deployed job.
+// file is a parsed File, the SQL of a deployed job, or a declaration that the deployment stores.
 type file struct {
 	File
-	job        string // if it is deployed
+	job        string // if it is deployed; or the name of the declaration
+	stored     bool   // it is such a declaration
 	text       []rune
 	statements []*statement
 	script     bool // it is written for another engine
@@ -49,6 +50,7 @@ type statement struct {
 	needs     []*statement
 	overrides []*statement // functions of other files that are named like built-in ones, which a file alone means
 	unknown   []sql.Name   // the relations that are declared nowhere
+	uncalled  []string     // the functions that are neither built in nor in a file
 }
 
 // parse reads a file. With amongScripts, it may be a part of a script that does not show its dialect.
@@ -166,7 +168,10 @@ func (s *statement) sameAs(other *statement) bool {
 
 // label names the file in messages.
 func (f *file) label() string {
-	if f.job != "" {
+	switch {
+	case f.stored:
+		return "declaration " + f.job
+	case f.job != "":
 		return "job " + f.job
 	}
 	return f.Name

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/bind"
 	"github.com/watershed-db/watershed/processor/sql/dialect"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
 	"github.com/watershed-db/watershed/processor/sqljob"
@@ -20,10 +21,12 @@ type linker struct {
 	declared map[string][]*statement // in files, by name
 	deployed []*file
 	asked    map[string]bool // the jobs for which Deployed was called
+	catalog  *Catalog        // nil until a name needs it
+	stored   map[string]*statement
 }
 
 func newLinker(p Project) *linker {
-	l := &linker{Project: p, declared: map[string][]*statement{}, asked: map[string]bool{}}
+	l := &linker{Project: p, declared: map[string][]*statement{}, asked: map[string]bool{}, stored: map[string]*statement{}}
 	scripts := slices.ContainsFunc(p.Files, func(f File) bool { return sqljob.IsSQL(f.Name) && dialect.IsScript(sqljob.Decode(f.Text)) })
 	for _, written := range p.Files {
 		f := parse(written, scripts)
@@ -50,21 +53,39 @@ func (l *linker) resolve() error {
 			s.resolve(func(name string) []*statement { return l.declared[name] })
 		}
 	}
-	readers := lists.Filter(l.statements(), func(s *statement) bool { return s.unknown != nil && s.kind != sink && !s.file.script })
+	return l.resolveInDeployment(lists.Filter(l.statements(), func(s *statement) bool { return s.kind != sink && !s.file.script }))
+}
+
+// resolveInDeployment finds the names that the files lack.
+func (l *linker) resolveInDeployment(readers []*statement) error {
 	for _, s := range readers {
 		for _, name := range s.unknown {
 			if err := l.load(name.Text); err != nil {
 				return fmt.Errorf("%s:%d:%d: relation %q is not declared, and job %s can't be read in its place: %w",
-					s.file.Name, name.Line, name.Column, name.Text, strict.JobName(name.Text), err)
+					s.file.label(), name.Line, name.Column, name.Text, strict.JobName(name.Text), err)
 			}
 		}
 	}
 	for _, s := range readers {
-		s.unknown = lists.Filter(s.unknown, func(name sql.Name) bool {
-			found := l.inDeployment(s, name.Text)
+		var unknown []sql.Name
+		for _, name := range s.unknown {
+			found, err := l.relationInDeployment(s, name.Text)
+			if err != nil {
+				return err
+			}
 			s.needs = append(s.needs, found...)
-			return found == nil
-		})
+			if found == nil {
+				unknown = append(unknown, name)
+			}
+		}
+		s.unknown = unknown
+		for _, name := range s.uncalled {
+			found, err := l.inCatalog(function, name)
+			if err != nil {
+				return err
+			}
+			s.needs = append(s.needs, found...)
+		}
 	}
 	return nil
 }
@@ -90,9 +111,12 @@ func (s *statement) resolve(named func(string) []*statement) {
 		s.needs = append(s.needs, found...)
 	}
 	for _, call := range uses.Calls {
-		if found := find(call.Name, function); found != nil && found[0].file != s.file && scalar.RefuseUnknown(call) == nil {
+		switch found := find(call.Name, function); {
+		case found == nil && !bind.IsClause(call) && !IsBuiltIn(call.Name):
+			s.uncalled = append(s.uncalled, call.Name)
+		case found != nil && found[0].file != s.file && scalar.RefuseUnknown(call) == nil:
 			s.overrides = append(s.overrides, found...)
-		} else {
+		default:
 			s.needs = append(s.needs, found...)
 		}
 	}
@@ -121,20 +145,54 @@ func (f *file) named(name string) []*statement {
 	return lists.Filter(f.statements, func(s *statement) bool { return s.name.Text == name })
 }
 
-// inDeployment returns the deployed view of a name, or else what the SQL of the deployed views that are read declares under it.
-func (l *linker) inDeployment(reader *statement, name string) (found []*statement) {
+// relationInDeployment returns the deployed view of a name, or else the declaration that the deployment stores, or else what the SQL of
+// the deployed views that are read declares under it, or else what that of any job does.
+func (l *linker) relationInDeployment(reader *statement, name string) ([]*statement, error) {
+	var ofRead []*statement
 	for _, f := range l.deployed {
 		for _, s := range f.named(name) {
 			switch {
 			case s.kind == job && f.job == strict.JobName(name) && reader.name.Text != name:
-				return []*statement{s}
+				return []*statement{s}, nil
 			case s.kind == relation:
-				found = append(found, s)
+				ofRead = append(ofRead, s)
 			}
 		}
 	}
-	return found
+	found, err := l.inCatalog(relation, name)
+	if ofRead != nil && (found == nil || !found[0].file.stored) {
+		found = ofRead
+	}
+	return found, err
 }
+
+// inCatalog returns the stored declaration of a name, or else those that jobs have under it. If they differ, the caller reports that.
+func (l *linker) inCatalog(k kind, name string) (_ []*statement, err error) {
+	if l.Catalog == nil {
+		return nil, nil
+	}
+	if l.catalog == nil {
+		l.catalog, err = l.Catalog()
+		if err != nil {
+			return nil, fmt.Errorf("look for %q in the deployment: %w", name, err)
+		}
+	}
+	stored := l.catalog.declarations[name]
+	if stored == nil || stored.own.kind != k {
+		return l.catalog.implied[key{k, name}], nil
+	}
+	s := l.stored[name]
+	if s == nil { // what it names may be in the project's files
+		s = parseStored(name, stored.SQL)
+		l.stored[name] = s
+		s.resolve(func(name string) []*statement { return l.declared[name] })
+		err = l.resolveInDeployment([]*statement{s})
+	}
+	return []*statement{s}, err
+}
+
+// IsBuiltIn reports whether a function needs no declaration.
+func IsBuiltIn(function string) bool { return scalar.RefuseUnknown(&sql.Call{Name: function}) == nil }
 
 // check returns the project's conflicts, cycles and unknown names.
 func (l *linker) check() (mistakes strict.ErrorList) {
@@ -172,7 +230,7 @@ func (s *statement) conflictsWith(other *statement) bool {
 	if s.runs() && other.runs() {
 		return strict.JobName(s.name.Text) == strict.JobName(other.name.Text)
 	}
-	return s.declaresLike(other) && !s.sameAs(other)
+	return s.declaresLike(other) && !s.imported && !other.imported && !s.sameAs(other) // an import is for its own file alone
 }
 
 // declaresLike reports whether two statements declare one name.
@@ -182,7 +240,9 @@ func (s *statement) declaresLike(other *statement) bool {
 
 func (s *statement) differsFrom(earlier *statement) strict.Error {
 	expected := "one declaration, or another name"
-	if earlier.file.job != "" {
+	if earlier.file.stored {
+		expected = "the declaration that the deployment stores, or another name; a view that has another one must be replaced first"
+	} else if earlier.file.job != "" {
 		expected = "the declaration that `watershed job show " + earlier.file.job + "` prints, another name, or that job's file among those of this command"
 	}
 	return s.file.mistake(s.name, expected, "%q is declared differently at %s", s.name.Text, earlier.where())
@@ -195,12 +255,17 @@ func (l *linker) unknown(s *statement, name sql.Name) strict.Error {
 			known = append(known, d.name.Text)
 		}
 	}
+	if l.catalog != nil && s.kind != sink {
+		known = append(known, lists.Map(l.catalog.Relations(), func(o *Object) string { return o.Name })...)
+	}
 	if s.kind == sink {
 		return s.file.mistake(name, "the view's file among those of this command, since a sink is a part of its view's job",
 			"materialized view %q does not exist in this project%s", name.Text, strict.DidYouMean(name.Text, known))
 	}
 	e := sql.Undeclared(name, known)
-	return s.file.mistake(name, e.Expected, "%s", e.What)
+	mistake := s.file.mistake(name, e.Expected, "%s", e.What)
+	mistake.State = string(e.Code)
+	return mistake
 }
 
 // cycles returns a mistake for each cycle through several files. The translation reports one within a file.

@@ -26,6 +26,8 @@ type Project struct {
 	Whole bool
 	// Deployed returns the SQL of a running job, or "". It may be nil.
 	Deployed func(job string) (string, error)
+	// Catalog returns the deployment's. It is called only for a name that is neither a file's nor a job's, and may be nil.
+	Catalog func() (*Catalog, error)
 }
 
 // ErrNoSQL is the error of Project.Deployed for a job that runs, and has no SQL.
@@ -40,7 +42,7 @@ type Unit struct {
 }
 
 // Link returns the project's units. A file that needs no other is its own, unchanged. Mistakes are a strict.ErrorList; any other error
-// is that of Deployed.
+// is that of Deployed or Catalog.
 func (p Project) Link() ([]Unit, error) {
 	l := newLinker(p)
 	if err := l.resolve(); err != nil {

@@ -109,7 +109,9 @@ func (w *writer) unit() Unit {
 func (w *writer) begin(f *file, kind sourcemap.Kind, at int) {
 	before := string(f.text[:at])
 	part := sourcemap.Part{Kind: kind, File: relative(w.own.Name, f.Name), From: strings.Count(before, "\n") + 1}
-	if f.job != "" {
+	if f.stored {
+		part.Kind, part.File = sourcemap.Declared, f.job
+	} else if f.job != "" {
 		part.Kind, part.File = sourcemap.Deployed, f.job
 	}
 	if w.Len() > 0 && !strings.HasSuffix(w.String(), "\n") {
@@ -131,18 +133,19 @@ func (w *writer) statement(s *statement, from int) {
 	if s.file.text[s.to-1] != ';' {
 		w.WriteByte(';')
 	}
-	var options []sql.Option
-	switch st := s.Statement.(type) {
-	case *sql.CreateSource:
-		options = st.Options
-	case *sql.CreateSink:
-		options = st.Options
+	for _, name := range s.schemaFiles() {
+		w.schemas[name] = s.file
 	}
-	for _, o := range options {
+}
+
+// schemaFiles returns the names of those that the statement's options have.
+func (s *statement) schemaFiles() (names []string) {
+	for _, o := range sql.OptionsOf(s.Statement) {
 		if strings.HasSuffix(o.Path[len(o.Path)-1], "schema") {
-			w.schemas[o.Value.Text] = s.file
+			names = append(names, o.Value.Text)
 		}
 	}
+	return names
 }
 
 // relative returns the path of a file from the folder of another. So a unit's text does not depend on where the project is.

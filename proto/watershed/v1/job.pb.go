@@ -351,8 +351,10 @@ type ApplyJobRequest struct {
 	File                 []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	Together             []*JobFile             `protobuf:"bytes,3,rep,name=together,proto3" json:"together,omitempty"`                                                        // in place of file: at most 100, which are treated like the jobs and pipes of one file in SQL
 	AcceptMissingHistory bool                   `protobuf:"varint,4,opt,name=accept_missing_history,json=acceptMissingHistory,proto3" json:"accept_missing_history,omitempty"` // start a view that reads a running one even if neither a copy nor Kafka has all of its history
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// If set, nothing is applied unless these jobs are as expected, and have no replay. It needs format 19, and older builds ignore it.
+	Expected      []*ExpectedJob `protobuf:"bytes,5,rep,name=expected,proto3" json:"expected,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ApplyJobRequest) Reset() {
@@ -413,6 +415,65 @@ func (x *ApplyJobRequest) GetAcceptMissingHistory() bool {
 	return false
 }
 
+func (x *ApplyJobRequest) GetExpected() []*ExpectedJob {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
+type ExpectedJob struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"` // as CatalogService lists it; empty if no job or pipe may have the name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpectedJob) Reset() {
+	*x = ExpectedJob{}
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpectedJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpectedJob) ProtoMessage() {}
+
+func (x *ExpectedJob) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpectedJob.ProtoReflect.Descriptor instead.
+func (*ExpectedJob) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ExpectedJob) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ExpectedJob) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
 type ApplyJobResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Job      *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -430,7 +491,7 @@ type ApplyJobResponse struct {
 
 func (x *ApplyJobResponse) Reset() {
 	*x = ApplyJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -442,7 +503,7 @@ func (x *ApplyJobResponse) String() string {
 func (*ApplyJobResponse) ProtoMessage() {}
 
 func (x *ApplyJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -455,7 +516,7 @@ func (x *ApplyJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyJobResponse.ProtoReflect.Descriptor instead.
 func (*ApplyJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ApplyJobResponse) GetJob() *Job {
@@ -545,7 +606,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -557,7 +618,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -570,7 +631,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Job) GetName() string {
@@ -794,7 +855,7 @@ type Dependency struct {
 
 func (x *Dependency) Reset() {
 	*x = Dependency{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -806,7 +867,7 @@ func (x *Dependency) String() string {
 func (*Dependency) ProtoMessage() {}
 
 func (x *Dependency) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -819,7 +880,7 @@ func (x *Dependency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dependency.ProtoReflect.Descriptor instead.
 func (*Dependency) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Dependency) GetJob() string {
@@ -852,7 +913,7 @@ type Cut struct {
 
 func (x *Cut) Reset() {
 	*x = Cut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -864,7 +925,7 @@ func (x *Cut) String() string {
 func (*Cut) ProtoMessage() {}
 
 func (x *Cut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -877,7 +938,7 @@ func (x *Cut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cut.ProtoReflect.Descriptor instead.
 func (*Cut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Cut) GetTimeMs() int64 {
@@ -940,7 +1001,7 @@ type ShardRange struct {
 
 func (x *ShardRange) Reset() {
 	*x = ShardRange{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -952,7 +1013,7 @@ func (x *ShardRange) String() string {
 func (*ShardRange) ProtoMessage() {}
 
 func (x *ShardRange) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -965,7 +1026,7 @@ func (x *ShardRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRange.ProtoReflect.Descriptor instead.
 func (*ShardRange) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ShardRange) GetFirst() uint32 {
@@ -995,7 +1056,7 @@ type Autoscale struct {
 
 func (x *Autoscale) Reset() {
 	*x = Autoscale{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1068,7 @@ func (x *Autoscale) String() string {
 func (*Autoscale) ProtoMessage() {}
 
 func (x *Autoscale) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1081,7 @@ func (x *Autoscale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Autoscale.ProtoReflect.Descriptor instead.
 func (*Autoscale) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Autoscale) GetState() string {
@@ -1056,7 +1117,7 @@ type WarningParts struct {
 
 func (x *WarningParts) Reset() {
 	*x = WarningParts{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1068,7 +1129,7 @@ func (x *WarningParts) String() string {
 func (*WarningParts) ProtoMessage() {}
 
 func (x *WarningParts) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1081,7 +1142,7 @@ func (x *WarningParts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WarningParts.ProtoReflect.Descriptor instead.
 func (*WarningParts) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WarningParts) GetStatus() string {
@@ -1116,7 +1177,7 @@ type Regional struct {
 
 func (x *Regional) Reset() {
 	*x = Regional{}
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1128,7 +1189,7 @@ func (x *Regional) String() string {
 func (*Regional) ProtoMessage() {}
 
 func (x *Regional) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[12]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1141,7 +1202,7 @@ func (x *Regional) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Regional.ProtoReflect.Descriptor instead.
 func (*Regional) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Regional) GetRegions() []string {
@@ -1172,7 +1233,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1184,7 +1245,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[13]
+	mi := &file_watershed_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1197,7 +1258,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Outage) GetRegions() []string {
@@ -1252,7 +1313,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1264,7 +1325,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[14]
+	mi := &file_watershed_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1277,7 +1338,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Progress) GetRecordsLeft() int64 {
@@ -1340,7 +1401,7 @@ type CopyProgress struct {
 
 func (x *CopyProgress) Reset() {
 	*x = CopyProgress{}
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1352,7 +1413,7 @@ func (x *CopyProgress) String() string {
 func (*CopyProgress) ProtoMessage() {}
 
 func (x *CopyProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[15]
+	mi := &file_watershed_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1365,7 +1426,7 @@ func (x *CopyProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyProgress.ProtoReflect.Descriptor instead.
 func (*CopyProgress) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CopyProgress) GetShards() uint32 {
@@ -1403,7 +1464,7 @@ type Addition struct {
 
 func (x *Addition) Reset() {
 	*x = Addition{}
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1415,7 +1476,7 @@ func (x *Addition) String() string {
 func (*Addition) ProtoMessage() {}
 
 func (x *Addition) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[16]
+	mi := &file_watershed_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1428,7 +1489,7 @@ func (x *Addition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Addition.ProtoReflect.Descriptor instead.
 func (*Addition) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Addition) GetTopic() string {
@@ -1484,7 +1545,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1496,7 +1557,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[17]
+	mi := &file_watershed_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1509,7 +1570,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Lineage) GetJob() string {
@@ -1586,7 +1647,7 @@ type Rescale struct {
 
 func (x *Rescale) Reset() {
 	*x = Rescale{}
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1659,7 @@ func (x *Rescale) String() string {
 func (*Rescale) ProtoMessage() {}
 
 func (x *Rescale) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[18]
+	mi := &file_watershed_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1672,7 @@ func (x *Rescale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rescale.ProtoReflect.Descriptor instead.
 func (*Rescale) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Rescale) GetFrom() uint32 {
@@ -1688,7 +1749,7 @@ type Cutover struct {
 
 func (x *Cutover) Reset() {
 	*x = Cutover{}
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1700,7 +1761,7 @@ func (x *Cutover) String() string {
 func (*Cutover) ProtoMessage() {}
 
 func (x *Cutover) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[19]
+	mi := &file_watershed_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1713,7 +1774,7 @@ func (x *Cutover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cutover.ProtoReflect.Descriptor instead.
 func (*Cutover) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Cutover) GetGeneration() string {
@@ -1741,7 +1802,7 @@ type DroppedHistory struct {
 
 func (x *DroppedHistory) Reset() {
 	*x = DroppedHistory{}
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1753,7 +1814,7 @@ func (x *DroppedHistory) String() string {
 func (*DroppedHistory) ProtoMessage() {}
 
 func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[20]
+	mi := &file_watershed_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1766,7 +1827,7 @@ func (x *DroppedHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedHistory.ProtoReflect.Descriptor instead.
 func (*DroppedHistory) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DroppedHistory) GetRegion() string {
@@ -1799,7 +1860,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1811,7 +1872,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[21]
+	mi := &file_watershed_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1824,7 +1885,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Generation) GetName() string {
@@ -1879,7 +1940,7 @@ type Segment struct {
 
 func (x *Segment) Reset() {
 	*x = Segment{}
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +1952,7 @@ func (x *Segment) String() string {
 func (*Segment) ProtoMessage() {}
 
 func (x *Segment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[22]
+	mi := &file_watershed_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +1965,7 @@ func (x *Segment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Segment.ProtoReflect.Descriptor instead.
 func (*Segment) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Segment) GetAfterMs() int64 {
@@ -1935,7 +1996,7 @@ type LeftOut struct {
 
 func (x *LeftOut) Reset() {
 	*x = LeftOut{}
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +2008,7 @@ func (x *LeftOut) String() string {
 func (*LeftOut) ProtoMessage() {}
 
 func (x *LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[23]
+	mi := &file_watershed_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1960,7 +2021,7 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
 func (*LeftOut) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LeftOut) GetOutcome() string {
@@ -2023,7 +2084,7 @@ type SinkRepair struct {
 
 func (x *SinkRepair) Reset() {
 	*x = SinkRepair{}
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2096,7 @@ func (x *SinkRepair) String() string {
 func (*SinkRepair) ProtoMessage() {}
 
 func (x *SinkRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[24]
+	mi := &file_watershed_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2109,7 @@ func (x *SinkRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkRepair.ProtoReflect.Descriptor instead.
 func (*SinkRepair) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SinkRepair) GetSink() string {
@@ -2173,7 +2234,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2246,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[25]
+	mi := &file_watershed_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2259,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Stall) GetKind() string {
@@ -2279,7 +2340,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[26]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2291,7 +2352,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[26]
+	mi := &file_watershed_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2304,7 +2365,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -2406,7 +2467,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[27]
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2418,7 +2479,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[27]
+	mi := &file_watershed_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2431,7 +2492,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -2486,7 +2547,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	mi := &file_watershed_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2559,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[28]
+	mi := &file_watershed_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2572,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -2542,7 +2603,7 @@ type ShowJobRequest struct {
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[29]
+	mi := &file_watershed_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2554,7 +2615,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[29]
+	mi := &file_watershed_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2567,7 +2628,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -2609,7 +2670,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[30]
+	mi := &file_watershed_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2621,7 +2682,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[30]
+	mi := &file_watershed_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2634,7 +2695,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -2668,7 +2729,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[31]
+	mi := &file_watershed_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +2741,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[31]
+	mi := &file_watershed_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +2754,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -2720,7 +2781,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[32]
+	mi := &file_watershed_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2732,7 +2793,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[32]
+	mi := &file_watershed_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2745,7 +2806,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -2796,12 +2857,16 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x04file\x18\x01 \x01(\fR\x04file\x12\x12\n" +
 	"\x04pipe\x18\x02 \x01(\bR\x04pipe\x12\x16\n" +
 	"\x06replay\x18\x03 \x01(\bR\x06replay\x12\x1b\n" +
-	"\tfile_name\x18\x04 \x01(\tR\bfileName\"\xab\x01\n" +
+	"\tfile_name\x18\x04 \x01(\tR\bfileName\"\xe2\x01\n" +
 	"\x0fApplyJobRequest\x12\x1b\n" +
 	"\tfile_name\x18\x01 \x01(\tR\bfileName\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\fR\x04file\x121\n" +
 	"\btogether\x18\x03 \x03(\v2\x15.watershed.v1.JobFileR\btogether\x124\n" +
-	"\x16accept_missing_history\x18\x04 \x01(\bR\x14acceptMissingHistory\"\xf4\x01\n" +
+	"\x16accept_missing_history\x18\x04 \x01(\bR\x14acceptMissingHistory\x125\n" +
+	"\bexpected\x18\x05 \x03(\v2\x19.watershed.v1.ExpectedJobR\bexpected\"9\n" +
+	"\vExpectedJob\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\"\xf4\x01\n" +
 	"\x10ApplyJobResponse\x12#\n" +
 	"\x03job\x18\x01 \x01(\v2\x11.watershed.v1.JobR\x03job\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
@@ -3053,106 +3118,108 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
 	(*Findings)(nil),            // 2: watershed.v1.Findings
 	(*JobFile)(nil),             // 3: watershed.v1.JobFile
 	(*ApplyJobRequest)(nil),     // 4: watershed.v1.ApplyJobRequest
-	(*ApplyJobResponse)(nil),    // 5: watershed.v1.ApplyJobResponse
-	(*Job)(nil),                 // 6: watershed.v1.Job
-	(*Dependency)(nil),          // 7: watershed.v1.Dependency
-	(*Cut)(nil),                 // 8: watershed.v1.Cut
-	(*ShardRange)(nil),          // 9: watershed.v1.ShardRange
-	(*Autoscale)(nil),           // 10: watershed.v1.Autoscale
-	(*WarningParts)(nil),        // 11: watershed.v1.WarningParts
-	(*Regional)(nil),            // 12: watershed.v1.Regional
-	(*Outage)(nil),              // 13: watershed.v1.Outage
-	(*Progress)(nil),            // 14: watershed.v1.Progress
-	(*CopyProgress)(nil),        // 15: watershed.v1.CopyProgress
-	(*Addition)(nil),            // 16: watershed.v1.Addition
-	(*Lineage)(nil),             // 17: watershed.v1.Lineage
-	(*Rescale)(nil),             // 18: watershed.v1.Rescale
-	(*Cutover)(nil),             // 19: watershed.v1.Cutover
-	(*DroppedHistory)(nil),      // 20: watershed.v1.DroppedHistory
-	(*Generation)(nil),          // 21: watershed.v1.Generation
-	(*Segment)(nil),             // 22: watershed.v1.Segment
-	(*LeftOut)(nil),             // 23: watershed.v1.LeftOut
-	(*SinkRepair)(nil),          // 24: watershed.v1.SinkRepair
-	(*Stall)(nil),               // 25: watershed.v1.Stall
-	(*JobSource)(nil),           // 26: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 27: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 28: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 29: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 30: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 31: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 32: watershed.v1.DeleteJobResponse
-	(*Columns)(nil),             // 33: watershed.v1.Columns
-	(*SourcePoint)(nil),         // 34: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 35: watershed.v1.ShardState
+	(*ExpectedJob)(nil),         // 5: watershed.v1.ExpectedJob
+	(*ApplyJobResponse)(nil),    // 6: watershed.v1.ApplyJobResponse
+	(*Job)(nil),                 // 7: watershed.v1.Job
+	(*Dependency)(nil),          // 8: watershed.v1.Dependency
+	(*Cut)(nil),                 // 9: watershed.v1.Cut
+	(*ShardRange)(nil),          // 10: watershed.v1.ShardRange
+	(*Autoscale)(nil),           // 11: watershed.v1.Autoscale
+	(*WarningParts)(nil),        // 12: watershed.v1.WarningParts
+	(*Regional)(nil),            // 13: watershed.v1.Regional
+	(*Outage)(nil),              // 14: watershed.v1.Outage
+	(*Progress)(nil),            // 15: watershed.v1.Progress
+	(*CopyProgress)(nil),        // 16: watershed.v1.CopyProgress
+	(*Addition)(nil),            // 17: watershed.v1.Addition
+	(*Lineage)(nil),             // 18: watershed.v1.Lineage
+	(*Rescale)(nil),             // 19: watershed.v1.Rescale
+	(*Cutover)(nil),             // 20: watershed.v1.Cutover
+	(*DroppedHistory)(nil),      // 21: watershed.v1.DroppedHistory
+	(*Generation)(nil),          // 22: watershed.v1.Generation
+	(*Segment)(nil),             // 23: watershed.v1.Segment
+	(*LeftOut)(nil),             // 24: watershed.v1.LeftOut
+	(*SinkRepair)(nil),          // 25: watershed.v1.SinkRepair
+	(*Stall)(nil),               // 26: watershed.v1.Stall
+	(*JobSource)(nil),           // 27: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 28: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 29: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 30: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 31: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 32: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 33: watershed.v1.DeleteJobResponse
+	(*Columns)(nil),             // 34: watershed.v1.Columns
+	(*SourcePoint)(nil),         // 35: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 36: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	3,  // 0: watershed.v1.ValidateJobRequest.together:type_name -> watershed.v1.JobFile
 	2,  // 1: watershed.v1.ValidateJobResponse.findings:type_name -> watershed.v1.Findings
 	1,  // 2: watershed.v1.ValidateJobResponse.results:type_name -> watershed.v1.ValidateJobResponse
 	3,  // 3: watershed.v1.ApplyJobRequest.together:type_name -> watershed.v1.JobFile
-	6,  // 4: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	5,  // 5: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
-	26, // 6: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	23, // 7: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
-	25, // 8: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
-	33, // 9: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
-	17, // 10: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
-	14, // 11: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
-	24, // 12: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
-	13, // 13: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
-	16, // 14: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
-	12, // 15: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
-	11, // 16: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
-	9,  // 17: watershed.v1.Job.shards:type_name -> watershed.v1.ShardRange
-	10, // 18: watershed.v1.Job.autoscale:type_name -> watershed.v1.Autoscale
-	7,  // 19: watershed.v1.Job.reads:type_name -> watershed.v1.Dependency
-	7,  // 20: watershed.v1.Job.read_by:type_name -> watershed.v1.Dependency
-	8,  // 21: watershed.v1.Job.cut:type_name -> watershed.v1.Cut
-	34, // 22: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
-	15, // 23: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
-	34, // 24: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
-	21, // 25: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
-	22, // 26: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
-	20, // 27: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
-	19, // 28: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
-	18, // 29: watershed.v1.Lineage.rescale:type_name -> watershed.v1.Rescale
-	34, // 30: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
-	34, // 31: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	6,  // 32: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	6,  // 33: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	35, // 34: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 35: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 36: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	27, // 37: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	29, // 38: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	31, // 39: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 40: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	4,  // 41: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	27, // 42: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	29, // 43: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	31, // 44: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 45: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 46: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	28, // 47: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	30, // 48: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	32, // 49: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 50: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	5,  // 51: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	28, // 52: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	30, // 53: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	32, // 54: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	45, // [45:55] is the sub-list for method output_type
-	35, // [35:45] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	5,  // 4: watershed.v1.ApplyJobRequest.expected:type_name -> watershed.v1.ExpectedJob
+	7,  // 5: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
+	6,  // 6: watershed.v1.ApplyJobResponse.results:type_name -> watershed.v1.ApplyJobResponse
+	27, // 7: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	24, // 8: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	26, // 9: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	34, // 10: watershed.v1.Job.columns:type_name -> watershed.v1.Columns
+	18, // 11: watershed.v1.Job.lineage:type_name -> watershed.v1.Lineage
+	15, // 12: watershed.v1.Job.progress:type_name -> watershed.v1.Progress
+	25, // 13: watershed.v1.Job.repairs:type_name -> watershed.v1.SinkRepair
+	14, // 14: watershed.v1.Job.outage:type_name -> watershed.v1.Outage
+	17, // 15: watershed.v1.Job.additions:type_name -> watershed.v1.Addition
+	13, // 16: watershed.v1.Job.regional:type_name -> watershed.v1.Regional
+	12, // 17: watershed.v1.Job.warning_parts:type_name -> watershed.v1.WarningParts
+	10, // 18: watershed.v1.Job.shards:type_name -> watershed.v1.ShardRange
+	11, // 19: watershed.v1.Job.autoscale:type_name -> watershed.v1.Autoscale
+	8,  // 20: watershed.v1.Job.reads:type_name -> watershed.v1.Dependency
+	8,  // 21: watershed.v1.Job.read_by:type_name -> watershed.v1.Dependency
+	9,  // 22: watershed.v1.Job.cut:type_name -> watershed.v1.Cut
+	35, // 23: watershed.v1.Cut.holder:type_name -> watershed.v1.SourcePoint
+	16, // 24: watershed.v1.Progress.copy:type_name -> watershed.v1.CopyProgress
+	35, // 25: watershed.v1.Addition.cutover:type_name -> watershed.v1.SourcePoint
+	22, // 26: watershed.v1.Lineage.generations:type_name -> watershed.v1.Generation
+	23, // 27: watershed.v1.Lineage.timeline:type_name -> watershed.v1.Segment
+	21, // 28: watershed.v1.Lineage.dropped:type_name -> watershed.v1.DroppedHistory
+	20, // 29: watershed.v1.Lineage.cutovers:type_name -> watershed.v1.Cutover
+	19, // 30: watershed.v1.Lineage.rescale:type_name -> watershed.v1.Rescale
+	35, // 31: watershed.v1.Cutover.offsets:type_name -> watershed.v1.SourcePoint
+	35, // 32: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	7,  // 33: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	7,  // 34: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	36, // 35: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 36: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 37: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	28, // 38: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	30, // 39: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	32, // 40: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 41: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	4,  // 42: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	28, // 43: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	30, // 44: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	32, // 45: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 46: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 47: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	29, // 48: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	31, // 49: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	33, // 50: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 51: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	6,  // 52: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	29, // 53: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	31, // 54: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	33, // 55: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	46, // [46:56] is the sub-list for method output_type
+	36, // [36:46] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -3162,18 +3229,18 @@ func file_watershed_v1_job_proto_init() {
 	}
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_job_proto_msgTypes[2].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[14].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[16].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[21].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[27].OneofWrappers = []any{}
-	file_watershed_v1_job_proto_msgTypes[29].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[15].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[17].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[22].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[28].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[30].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -71,6 +71,8 @@ func (c Call) ofJobs(about *watershedv1.Subject) string {
 			return fmt.Sprintf("apply a file with %d results", n)
 		}
 		return named(&about.Job, "apply "+either(out == nil, "a "+kind+" file", kind)+" %s", out.GetJob().GetName())
+	case *watershedv1.DeclareRequest:
+		return named(&about.Job, either(len(in.GetFile()) == 0, "drop the declaration of %s", "declare %s"), in.GetName())
 	case *watershedv1.SetDefaultsRequest:
 		return named(new(string), "set the default for unreachable regions to %s", in.GetUnreachable())
 	case *watershedv1.DeleteJobRequest:

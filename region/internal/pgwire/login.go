@@ -46,6 +46,9 @@ func (c *session) logIn(ctx context.Context) (context.Context, error) {
 	if err == nil {
 		c.user = cmp.Or(c.server.o.Gate.User(ctx), c.user)
 	}
+	if err == nil && c.server.o.API != nil {
+		c.api, err = c.server.o.API(ctx, c.out.conn)
+	}
 	return ctx, err
 }
 
@@ -70,7 +73,7 @@ func (c *session) start(ctx context.Context, b []byte) error {
 	if err != nil {
 		return err
 	}
-	c.settings, err = newSettings(m.Parameters, c.server.o.Region, beforeDates)
+	c.settings, err = newSettings(m.Parameters, c.server.o.Region, beforeDates, c.server.o.DDL)
 	return err
 }
 

@@ -27,6 +27,7 @@ type plan struct {
 	formats  formats   // of its rows in a simple query
 	copies   *copyPlan // nil unless it is a COPY
 	recovers bool      // it may run in an aborted transaction
+	declared bool      // it has copies of declarations, so it is made anew for each run
 }
 
 func (p *plan) hasRows() bool { return p.rows != nil || p.follow != nil }
@@ -37,20 +38,18 @@ var (
 	write = regexp.MustCompile(`(?i)^\s*(insert|update|delete|merge|truncate|create|alter|drop|grant|revoke)\b`)
 
 	errWrite = errorf(sql.ReadOnly, "SELECT; use `watershed job apply` for jobs, `watershed table` for tables, or write a record to a topic",
-		"this port only reads")
+		"this port writes no rows, and has neither ALTER nor GRANT")
 )
 
 // read returns the commands of a text. There is at least one, which is nil for an empty text.
-func read(text string) ([]sql.Statement, error) {
+func (c *session) read(text string) ([]sql.Statement, error) {
 	if !utf8.ValidString(text) {
 		return nil, errorf(notUTF8, "", "the statement is not in UTF-8")
 	}
-	statements, err := sql.Parse(text)
+	statements, err := sql.ParseCommands(text)
 	switch {
-	case err != nil && write.MatchString(text):
-		return nil, errWrite
 	case err != nil:
-		return nil, err
+		return nil, c.syntaxError(text, err)
 	case len(statements) == 0:
 		return []sql.Statement{nil}, nil
 	}
@@ -79,6 +78,10 @@ func (c *session) plan(ctx context.Context, what sql.Statement, params []scalar.
 		return c.planFetch(ctx, s)
 	case *sql.Show:
 		return c.settings.planShow(s.Name)
+	case *sql.Define, *sql.DropObjects:
+		return c.planChange(s)
+	case *sql.ShowObjects, *sql.Explain:
+		return c.planDescription(ctx, s)
 	case *sql.Set:
 		return &plan{act: func(*portal) (string, error) { return c.settings.run(s) }}, nil
 	case *sql.Control:
@@ -91,15 +94,14 @@ func (c *session) planSelect(ctx context.Context, s *sql.Select, params []scalar
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer c.interruptible(cancel)()
-	options := query.Options{OldNumbers: c.server.o.OldTypes, OwnColumns: c.settings.now[onlyOwnColumns] == "on"}
-	q, err := options.Prepare(ctx, c.source, s, params)
+	q, declared, err := c.prepareSelect(ctx, s, params)
 	if err != nil {
 		return nil, causeOf(ctx, err)
 	}
 	columns := c.settings.described(q.Columns)
 	instants := c.settings.hasOnlyInstants()
 	return &plan{
-		tag: "SELECT", columns: columns, params: q.Params,
+		tag: "SELECT", columns: columns, params: q.Params, declared: declared,
 		rows: func(ctx context.Context, args []crdt.Value) rows {
 			if instants != c.settings.hasOnlyInstants() && !sameColumns(columns, c.settings.described(q.Columns)) {
 				return func(yield func([]crdt.Value, error) bool) { yield(nil, errOtherColumns) }

@@ -102,7 +102,7 @@ func (c *session) fetch(p *portal, most int) (err error) {
 			c.out.send(&pgproto3.PortalSuspended{})
 			return nil
 		}
-		if tag != "SHOW" {
+		if tag != "SHOW" && tag != "EXPLAIN" {
 			tag += " " + strconv.Itoa(n)
 		}
 	case p.plan.act != nil:

@@ -1,5 +1,5 @@
 // Package pgwire serves reads over PostgreSQL's protocol, version 3.0. It keeps a client's statements, portals and settings. What a
-// SELECT means is up to processor/sql/query, and who may read is up to the Gate.
+// SELECT means is up to processor/sql/query, what CREATE and DROP mean to region/internal/ddl, and who may read to the Gate.
 //
 // Transactions have no isolation: they only decide how long portals live. Everything that a client can make the node hold has a bound in
 // size, and all but an idle connection one in time.
@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/sql/query"
 	"github.com/watershed-db/watershed/region/internal/activity"
+	"github.com/watershed-db/watershed/region/internal/ddl"
 	"github.com/watershed-db/watershed/region/limit"
 )
 
@@ -62,6 +63,10 @@ type Options struct {
 	InitialFormat func() uint32
 	// OldTypes gives results the types that they have in release 139ff7e5.
 	OldTypes bool
+	// API returns the node's for a client that has logged in, until the context of Gate.LogIn ends. It may be nil without DDL.
+	API func(ctx context.Context, conn net.Conn) (*ddl.API, error)
+	// DDL lets clients create, drop and inspect sources, views and sinks, and read sources.
+	DDL bool
 }
 
 // Server serves one port.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/query"
+	"github.com/watershed-db/watershed/region/internal/ddl"
 )
 
 // fetchWithin is how long a client may leave a portal that has given a part of its rows. Such a portal holds a scan.
@@ -36,6 +37,7 @@ type session struct {
 	running atomic.Pointer[context.CancelCauseFunc] // of the statement under way, for other connections
 
 	source         query.Source
+	api            *ddl.API // nil without Options.API
 	user, database string
 	settings       *settings
 	statements     map[string]*statement

@@ -40,8 +40,9 @@ type setting struct {
 func either(forms string) *regexp.Regexp { return regexp.MustCompile(`(?i)^(` + forms + `)$`) }
 
 // known has the settings that clients read or set. Of those that can change, only statement_timeout, TimeZone, onlyInstants,
-// onlyOwnColumns and regionSetting have an effect.
+// onlyOwnColumns, regionSetting and those of ddl.go have an effect.
 var known = []setting{
+	{acceptMissingHistory, "off", false, nil},
 	{"application_name", "", true, nil},
 	{"bytea_output", "hex", false, nil},
 	{"client_encoding", "UTF8", true, either("utf-?8|unicode")},
@@ -49,7 +50,7 @@ var known = []setting{
 	{"DateStyle", "ISO, MDY", true, either("iso(, *(mdy|dmy|ymd))?")},
 	{"default_table_access_method", "heap", false, either("heap")},
 	{"default_transaction_isolation", "read committed", false, either("read (un)?committed")},
-	{"default_transaction_read_only", "on", true, either("on|off|true|false")},
+	{readOnlyByDefault, "on", true, either("on|off|true|false")},
 	{"extra_float_digits", "1", false, nil},
 	{"idle_in_transaction_session_timeout", "0", false, nil},
 	{"in_hot_standby", "off", true, either("off")},
@@ -57,6 +58,7 @@ var known = []setting{
 	{"IntervalStyle", "postgres", true, nil},
 	{"is_superuser", "off", true, either("off")},
 	{"jit", "off", false, nil},
+	{keepState, "off", false, nil},
 	{"lock_timeout", "0", false, nil},
 	{"max_identifier_length", "255", false, either("255")},
 	{"max_index_keys", "32", false, either("32")},
@@ -71,7 +73,7 @@ var known = []setting{
 	{"statement_timeout", "0", false, nil},
 	{"TimeZone", "UTC", true, nil},
 	{"transaction_isolation", "read committed", false, either("read (un)?committed")},
-	{"transaction_read_only", "on", false, either("on|off|true|false")},
+	{readOnly, "on", false, either("on|off|true|false")},
 }
 
 func settingOf(name string) (setting, error) {
@@ -88,6 +90,7 @@ type settings struct {
 	before           map[string]string // at BEGIN; nil outside a transaction
 	hidden           map[string]string // the values that SET LOCAL has replaced
 	location         *time.Location    // that zone returned last
+	writable         bool              // the node allows DDL, so a session can choose whether it only reads
 }
 
 // startOption matches a setting in the startup parameter `options`.
@@ -97,13 +100,17 @@ var startOption = regexp.MustCompile(`(?:-c\s*|--)(\w+)=(\S*)`)
 // send their machine's zone and encoding unasked, and follow what they are told.
 //
 // It fails if the client wants another region, with the code at which drivers go on to their next host.
-func newSettings(given map[string]string, region string, beforeDates bool) (*settings, error) {
+func newSettings(given map[string]string, region string, beforeDates, writable bool) (*settings, error) {
 	s := &settings{region: region, now: map[string]string{}, told: map[string]string{}, hidden: map[string]string{}, location: time.UTC}
 	for _, k := range known {
 		s.now[k.name] = k.value
 	}
 	if beforeDates {
 		s.now[onlyInstants] = "on"
+	}
+	s.writable = writable
+	if writable {
+		s.now[readOnlyByDefault], s.now[readOnly] = "off", "off"
 	}
 	wanted := startOption.FindAllStringSubmatch(given["options"], -1)
 	for name, value := range given {
@@ -214,11 +221,17 @@ func (s *settings) set(name string, values []string) error {
 	return err
 }
 
+var booleans = map[string]string{"on": "on", "true": "on", "1": "on", "off": "off", "false": "off", "0": "off"}
+
 func (s *settings) assign(name, value string) error {
 	k, err := settingOf(name)
 	switch _, isTime := parseTimeout(value); {
 	case err != nil:
 		return err
+	case k.name == acceptMissingHistory || k.name == keepState || (s.writable && (k.name == readOnlyByDefault || k.name == readOnly)):
+		if value = booleans[strings.ToLower(value)]; value == "" {
+			return errorf(sql.WrongValue, "on or off", "parameter %q requires a Boolean value", k.name)
+		}
 	case k.same != nil && k.same.MatchString(value):
 		return nil
 	case k.name == "TimeZone":

@@ -66,10 +66,11 @@ func (c *session) room(size int, what string, count, most int) error {
 // query runs the statements of a simple query, up to the first that fails.
 func (c *session) query(ctx context.Context, text string) error {
 	delete(c.statements, "")
-	commands, err := read(text)
+	commands, err := c.read(text)
 	if err != nil {
 		return err
 	}
+	text = listed(text, commands)
 	for _, command := range commands {
 		plan, err := c.plan(ctx, command, nil)
 		if err != nil {
@@ -97,14 +98,14 @@ func (c *session) parse(ctx context.Context, m *pgproto3.Parse) (err error) {
 		return errorf(duplicateStatement, "", "prepared statement %.64q already exists", m.Name)
 	}
 	s := &statement{text: m.Query, oids: m.ParameterOIDs}
-	commands, err := read(m.Query)
+	commands, err := c.read(m.Query)
 	if err != nil {
 		return err
 	}
 	if len(commands) > 1 {
 		return errorf(sql.Syntax, "", "cannot insert multiple commands into a prepared statement")
 	}
-	s.command = commands[0]
+	s.command, s.text = commands[0], listed(s.text, commands)
 	if s.takesIntervals() {
 		if err := s.readWithIntervals(nil); err != nil {
 			return err
@@ -173,7 +174,7 @@ func sameColumns(a, b []query.Column) bool {
 
 func (c *session) bind(ctx context.Context, m *pgproto3.Bind) error {
 	s, err := c.statement(m.PreparedStatement)
-	if err == nil && s.stale {
+	if err == nil && (s.stale || s.plan.declared) {
 		err = c.prepare(ctx, s)
 	}
 	if err != nil {

@@ -4,12 +4,16 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"io/fs"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sqljob"
+	"github.com/watershed-db/watershed/processor/sqljob/project"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -94,7 +98,45 @@ func (d *Deployment) jobsAt(ctx context.Context, address string) ([]*watershedv1
 		page, err := watershedv1.NewJobServiceClient(conn).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, Generations: true, FilesOnly: true, After: &after})
 		jobs = append(jobs, page.GetJobs()...)
 		if !page.GetMore() || len(page.GetJobs()) == 0 {
-			return jobs, err
+			if err != nil || !d.options.SQL.DDL {
+				return jobs, err
+			}
+			readers, err := readersOfSources(ctx, watershedv1.NewCatalogServiceClient(conn))
+			return append(jobs, readers...), err
 		}
 	}
+}
+
+// readersOfSources returns a job for each source that was created alone, so that one can write to its topic before a view reads it.
+func readersOfSources(ctx context.Context, catalog watershedv1.CatalogServiceClient) (readers []*watershedv1.Job, _ error) {
+	for after := ""; ; {
+		page, err := catalog.List(ctx, &watershedv1.ListCatalogRequest{After: after})
+		for _, d := range page.GetDefinitions() {
+			if after = d.GetKind() + "/" + d.GetName(); d.GetKind() != "declaration" {
+				return readers, nil
+			}
+			if file := readerOf(d.GetSql()); file != nil {
+				readers = append(readers, &watershedv1.Job{Name: project.ReaderJob, File: file})
+			}
+		}
+		if !page.GetMore() {
+			return readers, err
+		}
+	}
+}
+
+// readerOf returns the file of a job that reads a declaration, or nil unless that is a source which needs no other.
+func readerOf(declaration string) []byte {
+	statements, err := sql.Parse(declaration)
+	if err != nil || len(statements) != 1 {
+		return nil
+	}
+	if _, ok := statements[0].(*sql.CreateSource); !ok {
+		return nil
+	}
+	f, err := sqljob.Open("reader.sql", []byte(declaration+"\n;"+project.ReaderOf(statements[0])), func(string) ([]byte, error) { return nil, fs.ErrNotExist })
+	if err != nil {
+		return nil
+	}
+	return f.Text
 }

@@ -39,7 +39,7 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 	}
 	c.Kafka, c.Pulsar = d.logOf(r)
 	c.Peers.Compression = d.options.Compression
-	c.Memory = d.options.Memory
+	c.Memory, c.SQL = d.options.Memory, d.options.SQL
 	if c.Memory != 0 { // the sizes follow from it
 		c.Worker.Memory, c.Store = 0, config.Store{}
 	}

@@ -67,6 +67,8 @@ type Options struct {
 	SchemaRegistries []config.SchemaRegistry
 	// Targets are where jobs may send rows, beside Kafka. Folders that are missing are created.
 	Targets config.Targets
+	// SQL says what clients may do on the SQL port of every node.
+	SQL config.SQL
 	// EditionChoice is that of all nodes.
 	config.EditionChoice
 	// Traces says where all nodes export traces. Default: nowhere.

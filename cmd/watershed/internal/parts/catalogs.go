@@ -60,3 +60,12 @@ func (c Catalogs) Close() {
 		one.Close()
 	}
 }
+
+// topics is a region's log with its schema registries.
+type topics struct {
+	*cluster
+	catalogs Catalogs
+}
+
+// Catalog implements topicscan.Topics.
+func (t topics) Catalog(origin crdt.RegionID) processor.Catalog { return t.catalogs.Of(origin) }

@@ -66,7 +66,7 @@ func (n *Node) Parts() region.Parts {
 	return region.Parts{
 		Logs: n.kafka, Ends: n.kafka, Prove: n.prove, Reread: rereader{n}, Functions: n.processors.Check, Folds: n.processors, Held: n.kafka.Held,
 		Run: []func(context.Context, *region.Env) error{n.work, n.watchKafka, n.keepCursorsApart, n.followFile}, Sinks: n.sinks,
-		InForce: n.inForce.Load, Check: n.check,
+		InForce: n.inForce.Load, Check: n.check, Topics: topics{n.kafka, n.catalogs},
 	}
 }
 

@@ -199,6 +199,7 @@ class ApplyJobRequest(_message.Message):
     FILE_FIELD_NUMBER: _builtins.int
     TOGETHER_FIELD_NUMBER: _builtins.int
     ACCEPT_MISSING_HISTORY_FIELD_NUMBER: _builtins.int
+    EXPECTED_FIELD_NUMBER: _builtins.int
     file_name: _builtins.str
     """as in ValidateJobRequest"""
     file: _builtins.bytes
@@ -208,6 +209,10 @@ class ApplyJobRequest(_message.Message):
     def together(self) -> _containers.RepeatedCompositeFieldContainer[Global___JobFile]:
         """in place of file: at most 100, which are treated like the jobs and pipes of one file in SQL"""
 
+    @_builtins.property
+    def expected(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExpectedJob]:
+        """If set, nothing is applied unless these jobs are as expected, and have no replay. It needs format 19, and older builds ignore it."""
+
     def __init__(
         self,
         *,
@@ -215,14 +220,38 @@ class ApplyJobRequest(_message.Message):
         file: _builtins.bytes = ...,
         together: _abc.Iterable[Global___JobFile] | None = ...,
         accept_missing_history: _builtins.bool = ...,
+        expected: _abc.Iterable[Global___ExpectedJob] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_missing_history", b"accept_missing_history", "file", b"file", "file_name", b"file_name", "together", b"together"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_missing_history", b"accept_missing_history", "expected", b"expected", "file", b"file", "file_name", b"file_name", "together", b"together"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ApplyJobRequest: _TypeAlias = ApplyJobRequest  # noqa: Y015
+
+@_typing.final
+class ExpectedJob(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    DIGEST_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    digest: _builtins.bytes
+    """as CatalogService lists it; empty if no job or pipe may have the name"""
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        digest: _builtins.bytes = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["digest", b"digest", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ExpectedJob: _TypeAlias = ExpectedJob  # noqa: Y015
 
 @_typing.final
 class ApplyJobResponse(_message.Message):

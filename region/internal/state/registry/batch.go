@@ -106,7 +106,10 @@ func (c *JobBatch) entries(r *Registry, d Deployment) (head Entry, rest []Entry,
 
 // Entries returns a command's Entry, and those that follow it if that begins a batch.
 func Entries(c Command, r *Registry, d Deployment) (first Entry, rest []Entry, err error) {
-	if batch, ok := c.(*JobBatch); ok {
+	switch batch := c.(type) {
+	case *JobBatch:
+		return batch.entries(r, d)
+	case *JobSwap:
 		return batch.entries(r, d)
 	}
 	first, err = c.Entry(r, d)

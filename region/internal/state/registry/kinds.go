@@ -25,6 +25,8 @@ var Commands = []CommandKind{
 	{Kind: Kind{190, format.Completion, "job_batch"}, New: newCommand[JobBatch], Grows: true},
 	{Kind: Kind{200, format.Catalog, "agree"}, New: newCommand[Agree]},
 	{Kind: Kind{201, format.Catalog, "settle_conflict"}, New: newCommand[SettleConflict]},
+	{Kind: Kind{220, format.Declarations, "declare"}, New: newCommand[Declare], Grows: true},
+	{Kind: Kind{221, format.Declarations, "job_swap"}, New: newCommand[JobSwap], Grows: true},
 }
 
 // Tells has a row for each part of the registry that every shard keeps as it was told.
@@ -51,6 +53,7 @@ const (
 	Agreed           // File is the encoded Agreement
 	VersionChosen    // the version that it Follows is to stand; Name is the subject
 	VersionDiscarded // the version that it Follows is given up; Name is the subject, and File the reason
+	Declared         // File is the SQL of the declaration with that Name; empty if it is dropped
 )
 
 // ops has a row for each EntryOp.
@@ -72,6 +75,7 @@ var ops = map[EntryOp]opRule{
 	Agreed:           {format: format.Catalog, enter: (*Registry).enterAgreement, value: func(r *Reader) { r.agreement() }, noun: "an agreement"},
 	VersionChosen:    {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
 	VersionDiscarded: {format: format.Catalog, enter: func(*Registry, Entry) {}, noun: "settling a conflict"},
+	Declared:         {format: format.Declarations, enter: (*Registry).enterDeclaration, noun: "a declaration in SQL"},
 }
 
 // parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.
@@ -81,4 +85,6 @@ type parts struct {
 	lineages map[string]Lineage           // by job
 	jobOf    map[crdt.GenerationID]string // for the generations in lineages
 	whole    map[crdt.GenerationID]int64  // see WholeFrom; the region records it, and no op
+
+	declarations map[string][]byte // their SQL, by name
 }

@@ -95,6 +95,7 @@ func New() *cobra.Command {
 	f.StringArrayVar(&kafka, "kafka", nil, "a region's brokers, instead of an embedded Kafka: REGION=HOST:PORT,...")
 	f.StringArrayVar(&pulsar, "pulsar", nil, "a region's Pulsar, instead of a Kafka: REGION=pulsar://HOST:PORT[/TENANT/NAMESPACE][,ADMIN_URL]")
 	f.BoolVar(&o.TLS, "tls", false, "require TLS and roles as in production; creates a CA and an operator's token in the directory")
+	f.BoolVar(&o.SQL.DDL, "sql-ddl", false, "let psql create and drop sources, views and sinks, and select from sources")
 	f.BoolVar(&o.Mirror, "mirror", false, "copy the topics that jobs read between all regions, in both directions")
 	f.StringVar(&o.Archive, "archive", "", "where the topics that jobs read are archived as Parquet: FOLDER or s3://BUCKET/PREFIX (default nowhere)")
 	f.StringVar(&o.Checkpoints, "checkpoints", "",

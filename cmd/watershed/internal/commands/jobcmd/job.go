@@ -34,7 +34,7 @@ func New() *cobra.Command {
 		Short:   "Create, validate, change, inspect and delete jobs",
 		Example: "  watershed job apply surge.sql --endpoint 127.0.0.1:7401",
 	}, newJobInit(), newJobImport(), newJobValidate(), newJobApply(), newJobReplay(), newJobList(), newJobShow(), newJobPause(), newJobResume(), newJobDiff(), newJobDelete(),
-		newJobSwitch(), newJobRescale(), newJobDefaults(), newJobRepair(),
+		newJobSwitch(), newJobRescale(), newJobDefaults(), newJobRepair(), newJobExport(),
 	)
 	return cli.Arrange(cmd, jobSections)
 }
@@ -492,7 +492,7 @@ func (k registered) deletes(cmd *cobra.Command) *cobra.Command {
 }
 
 var jobSections = []cli.Section{
-	{Title: "Write a job:", Commands: []string{"init", "import", "validate"}},
+	{Title: "Write a job:", Commands: []string{"init", "import", "export", "validate"}},
 	{Title: "Run and inspect jobs:", Commands: []string{"apply", "list", "show", "pause", "resume", "delete", "defaults", "repair"}},
 	{Title: "Change a running job:", Commands: []string{"replay", "diff", "switch", "rescale"}},
 }

@@ -122,6 +122,10 @@ func checkBeforeConnecting(p project.Project) error {
 		readsDeployed = true
 		return "", nil
 	}
+	p.Catalog = func() (*project.Catalog, error) {
+		readsDeployed = true
+		return project.NewCatalog(nil), nil
+	}
 	if _, err := p.Jobs(jobfile.OpenUnit); !readsDeployed {
 		return err
 	}

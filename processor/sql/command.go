@@ -1,0 +1,243 @@
+package sql
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// This file has the statements by which a session changes and inspects a deployment. A job's file has none of them.
+
+// Kind is what CREATE makes, as messages call it.
+type Kind string
+
+// The kinds. A table is a source that is written as CREATE TABLE.
+const (
+	KindSource           Kind = "source"
+	KindTable            Kind = "table"
+	KindView             Kind = "view"
+	KindMaterializedView Kind = "materialized view"
+	KindSink             Kind = "sink"
+	KindFunction         Kind = "function"
+)
+
+var kinds = []Kind{KindSource, KindTable, KindView, KindMaterializedView, KindSink, KindFunction}
+
+// Keyword returns the kind as statements spell it.
+func (k Kind) Keyword() string { return strings.ToUpper(string(k)) }
+
+// Created returns what a statement creates. The Kind is "" for other statements.
+func Created(s Statement) (Kind, Name) {
+	switch s := s.(type) {
+	case *CreateSource:
+		if s.Table {
+			return KindTable, s.Name
+		}
+		return KindSource, s.Name
+	case *CreateView:
+		if s.Materialized {
+			return KindMaterializedView, s.Name
+		}
+		return KindView, s.Name
+	case *CreateSink:
+		return KindSink, s.Name
+	case *CreateFunction:
+		return KindFunction, s.Name
+	}
+	return "", Name{}
+}
+
+// OptionsOf returns what a statement has after WITH.
+func OptionsOf(s Statement) []Option {
+	switch s := s.(type) {
+	case *CreateSource:
+		return s.Options
+	case *CreateView:
+		return s.Options
+	case *CreateSink:
+		return s.Options
+	case *CreateFunction:
+		return s.Options
+	}
+	return nil
+}
+
+// Define is CREATE in a session.
+type Define struct {
+	Pos
+	What                   Statement
+	Text                   string // of What, as a job's file would have it
+	OrReplace, IfNotExists bool
+
+	head int // the characters of Text that are not from the session's text
+	from int // the Pos.Character there of the next one
+}
+
+// Character returns the Pos.Character in the session's text of a place in Text, or 0 if it has none.
+func (d *Define) Character(line, column int) int {
+	at := column - 1
+	for text := range strings.Lines(d.Text) {
+		if line--; line > 0 {
+			at += utf8.RuneCountInString(text)
+		} else if at >= d.head && at < utf8.RuneCountInString(d.Text) {
+			return d.from + at - d.head
+		}
+	}
+	return 0
+}
+
+// DropObjects is DROP in a session.
+type DropObjects struct {
+	Pos
+	Kind              Kind
+	Names             []Name
+	IfExists, Cascade bool
+}
+
+// Explain is EXPLAIN of a statement that would make a job, or of a running job.
+type Explain struct {
+	Pos
+	Of      *Define // nil with Running
+	IsQuery bool    // Of is a materialized view that the parser has put around a SELECT
+	Running Name
+}
+
+// ShowObjects is SHOW of all objects of a kind, or SHOW CREATE of one.
+type ShowObjects struct {
+	Pos
+	Kind Kind
+	Name Name // its Text is "" for all
+	// OfJobs is the query that answers it from jobs and key-value tables alone, or nil if they have nothing to say.
+	OfJobs *Select
+}
+
+// ParseCommands is Parse for a session. It has *Define in place of each CREATE, and also *DropObjects, *Explain and *ShowObjects.
+func ParseCommands(text string) ([]Statement, error) {
+	return parse(text, func(p *parser) []Statement {
+		p.session = strings.TrimPrefix(text, "\ufeff")
+		return p.statements()
+	})
+}
+
+// command reads a statement of this file, or returns nil if another one comes next.
+func (p *parser) command() Statement {
+	switch at := p.next().Pos; {
+	case p.sees("create"):
+		return p.define()
+	case p.take("drop"):
+		return p.dropObjects(at)
+	case p.take("explain"):
+		return p.explain(at)
+	case p.sees("show"):
+		return p.showObjects()
+	}
+	return nil
+}
+
+func (p *parser) define() *Define {
+	d := &Define{Pos: p.advance().Pos}
+	d.OrReplace = p.take("or", "replace")
+	if p.seesAny("temp", "temporary") {
+		refuse(p.next(), "CREATE TEMPORARY", "CREATE alone: all sessions share what is created")
+	}
+	first := p.at
+	if p.kind(""); p.sees("if", "not", "exists") {
+		d.IfNotExists = true
+		if d.OrReplace {
+			fail(p.next(), Syntax, "one of them", "OR REPLACE and IF NOT EXISTS exclude each other")
+		}
+	}
+	p.at, p.reading = first, false
+	d.What = p.create(d.Pos)
+	p.quoteInto(d, "CREATE ", first)
+	return d
+}
+
+// quoteInto sets a statement's Text to a head and the tokens from first on that have been read.
+func (p *parser) quoteInto(d *Define, head string, first int) {
+	if p.runes == nil {
+		p.runes = []rune(p.session)
+	}
+	d.head, d.from = len(head), p.tokens[first].Character
+	d.Text = head + string(p.runes[d.from-1:p.tokens[p.at-1].span().To-1])
+}
+
+// kind takes the keywords of a Kind and a suffix, if they come next.
+func (p *parser) kind(suffix string) Kind {
+	for _, k := range kinds {
+		if p.take(strings.Fields(string(k) + suffix)...) {
+			return k
+		}
+	}
+	return ""
+}
+
+const anyKind = "SOURCE, TABLE, VIEW, MATERIALIZED VIEW, SINK or FUNCTION"
+
+func (p *parser) objectName(k Kind) Name {
+	p.take("public", ".")
+	return p.createdName("the name of the " + string(k))
+}
+
+func (p *parser) dropObjects(at Pos) *DropObjects {
+	d := &DropObjects{Pos: at, Kind: p.kind("")}
+	if d.Kind == "" {
+		p.unexpected(anyKind)
+	}
+	d.IfExists = p.take("if", "exists")
+	d.Names = list(p, func() Name {
+		name := p.objectName(d.Kind)
+		if d.Kind == KindFunction && p.sees("(") { // functions are not overloaded
+			enclosed(p, p.typeName)
+		}
+		return name
+	})
+	d.Cascade = p.take("cascade")
+	if !d.Cascade {
+		p.take("restrict")
+	}
+	return d
+}
+
+func (p *parser) explain(at Pos) *Explain {
+	e := &Explain{Pos: at}
+	switch first := p.at; {
+	case p.sees("create"):
+		e.Of = p.define()
+	case p.take("materialized", "view"):
+		e.Running = p.objectName(KindMaterializedView)
+	case p.beginsQuery(0):
+		p.reading = false
+		view := &CreateView{Pos: at, Materialized: true, Name: Name{at, "query", "query"}, Select: p.query()}
+		e.Of, e.IsQuery = &Define{Pos: at, What: view}, true
+		p.quoteInto(e.Of, "CREATE MATERIALIZED VIEW query AS ", first)
+	case p.seesAny("analyze", "analyse", "verbose", "("):
+		refuse(p.next(), "an option of EXPLAIN", "EXPLAIN alone; `watershed job show` has the costs of a running job")
+	default:
+		p.unexpected("SELECT, CREATE MATERIALIZED VIEW, CREATE SINK, or MATERIALIZED VIEW and its name")
+	}
+	return e
+}
+
+// showObjects returns nil for a SHOW that is about jobs or settings alone.
+func (p *parser) showObjects() Statement {
+	first := p.at
+	s := &ShowObjects{Pos: p.advance().Pos}
+	if !p.take("create") {
+		s.Kind = p.kind("s")
+	} else {
+		s.Kind = p.kind("")
+		if s.Kind == "" {
+			p.unexpected(anyKind)
+		}
+		s.Name = p.objectName(s.Kind)
+	}
+	switch {
+	case s.Kind == "" || (s.Kind == KindMaterializedView && s.Name.Text != ""):
+		p.at = first
+		return nil
+	case s.Kind == KindTable || s.Kind == KindMaterializedView || (s.Name.Text != "" && (s.Kind == KindView || s.Kind == KindSink)):
+		p.at = first + 1
+		s.OfJobs = p.show(s.Pos).(*Select)
+	}
+	return s
+}
