@@ -2,14 +2,17 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -31,7 +34,10 @@ func change[S, In, Out any](ctx context.Context, c *Client, service func(grpc.Cl
 			at      peer.Peer
 			trailer metadata.MD // every response has one
 		)
-		out, err = method(service(cc), ctx, in, grpc.Peer(&at), grpc.Trailer(&trailer))
+		err = c.whileResponsive(ctx, cc, func(ctx context.Context) (err error) {
+			out, err = method(service(cc), ctx, in, grpc.Peer(&at), grpc.Trailer(&trailer))
+			return err
+		})
 		unanswered := err != nil && at.Addr != nil && (len(trailer) == 0 || status.Code(err) == codes.DeadlineExceeded)
 		maybe = maybe || unanswered || Detail(err).GetReason() == "unconfirmed"
 		failed = err
@@ -50,6 +56,41 @@ func change[S, In, Out any](ctx context.Context, c *Client, service func(grpc.Cl
 		deleted.Existed = true
 	}
 	return out, nil
+}
+
+// checkWithin is how long a node may take for a health check, while a change waits for it.
+const checkWithin = 2 * time.Second
+
+var errSilent = status.Error(codes.Unavailable, "the node has stopped responding")
+
+// whileResponsive makes a try that may be slow, and ends it if its node is frozen and there is another one to ask. The connection's
+// keepalives would take 15 seconds to find that.
+func (c *Client) whileResponsive(ctx context.Context, cc *grpc.ClientConn, try func(context.Context) error) error {
+	if len(c.endpoints) == 1 {
+		return try(ctx)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer clock.Beside(ctx, func(ctx context.Context) {
+		for clock.Sleep(ctx, leastTry) {
+			if isSilent(ctx, cc) {
+				cancel(errSilent)
+			}
+		}
+	})()
+	err := try(ctx)
+	if status.Code(err) == codes.Canceled && errors.Is(context.Cause(ctx), errSilent) {
+		return errSilent
+	}
+	return err
+}
+
+// isSilent reports whether a health check gets no response at all. An error is one.
+func isSilent(ctx context.Context, cc *grpc.ClientConn) bool {
+	bounded, cancel := context.WithTimeout(ctx, checkWithin)
+	defer cancel()
+	_, err := healthv1.NewHealthClient(cc).Check(bounded, &healthv1.HealthCheckRequest{})
+	return status.Code(err) == codes.DeadlineExceeded && ctx.Err() == nil
 }
 
 // unknownOutcome is the failure of a change of the catalog that may still take effect. It is an ErrOutcomeUnknown, but may be repeated.

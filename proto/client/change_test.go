@@ -75,3 +75,24 @@ func TestADeletionWhoseResponseWasLostStillSucceeds(t *testing.T) {
 		}
 	})
 }
+
+func TestAChangeLeavesAFrozenNodeAndWaitsForASlowOne(t *testing.T) {
+	for frozen, want := range map[bool]time.Duration{true: leastTry + checkWithin, false: 8 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			w := world{}
+			w.start(t, b)
+			w.start(t, a).change(func(x *answers) {
+				x.frozen = frozen
+				x.remove = func(ctx context.Context) error {
+					clock.Sleep(ctx, 8*time.Second)
+					return ctx.Err()
+				}
+			})
+			began := time.Now()
+			out, err := w.client(t, []string{a, b}).DeleteJob(t.Context(), "sales")
+			if took := time.Since(began); err != nil || took != want || out.GetExisted() != frozen { // the frozen node may have deleted it
+				t.Errorf("frozen is %t: %v, %v after %v; want an answer after %v", frozen, out, err, took, want)
+			}
+		})
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
@@ -41,6 +42,22 @@ type answers struct {
 	tables   *fakeTables
 	rebuild  time.Duration // how long it takes
 	gone     bool          // answers no more
+	frozen   bool          // answers no health check
+}
+
+// health is a node's health service.
+type health struct {
+	healthv1.UnimplementedHealthServer
+	n *node
+}
+
+func (h health) Check(ctx context.Context, _ *healthv1.HealthCheckRequest) (*healthv1.HealthCheckResponse, error) {
+	var frozen bool
+	h.n.change(func(x *answers) { frozen = x.frozen })
+	if frozen {
+		<-ctx.Done()
+	}
+	return &healthv1.HealthCheckResponse{}, ctx.Err()
 }
 
 // called counts a call and returns the answers as they are now.
@@ -123,6 +140,7 @@ func (w world) start(t *testing.T, address string) *node {
 	watershedv1.RegisterStateServiceServer(n.server, n)
 	watershedv1.RegisterJobServiceServer(n.server, n)
 	watershedv1.RegisterClusterServiceServer(n.server, n)
+	healthv1.RegisterHealthServer(n.server, health{n: n})
 	l := bufconn.Listen(1 << 16)
 	w[address] = l
 	done := make(chan struct{})
