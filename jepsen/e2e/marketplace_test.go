@@ -19,6 +19,8 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 const (
@@ -150,8 +152,26 @@ func (m *market) trim() {
 		admin := kadm.NewClient(m.writers[region])
 		ends, err := admin.ListEndOffsets(m.t.Context(), "market.public."+table)
 		noError(m.t, errors.Join(err, ends.Error()))
+		end, _ := ends.Lookup("market.public."+table, 0)
+		m.awaitConsumed(region, end)
 		deleted, err := admin.DeleteRecords(m.t.Context(), ends.Offsets())
 		noError(m.t, errors.Join(err, deleted.Error()))
+	}
+}
+
+// awaitConsumed waits until no view needs the records before an offset. A shard without rows of theirs learns of them later than a query.
+func (m *market) awaitConsumed(region string, end kadm.ListedOffset) {
+	c, err := client.New(m.Regions[region].GRPC)
+	noError(m.t, err)
+	defer c.Close()
+	for name := range m.views {
+		await(m.t, settleWithin, name+" to consume "+end.Topic, func() (bool, string) {
+			shown, err := c.ShowJobBriefly(m.t.Context(), name)
+			return err == nil && lists.All(shown.GetJob().GetSources(), func(s *watershedv1.JobSource) bool {
+				at := s.GetPoint()
+				return at.GetRegion() != region || at.GetTopic() != end.Topic || at.GetOffset() == end.Offset
+			}), fmt.Sprint(shown.GetJob().GetSources(), err)
+		})
 	}
 }
 

@@ -70,8 +70,8 @@ type File interface {
 	Lines() []file.Lines
 }
 
-// logged is a File with a part of a deployment's topic. Its records keep their timestamps, and CSV has no header.
-type logged interface{ Deployment() string }
+// logged is a File with a part of a topic. Its records keep their timestamps, and CSV has no header.
+type logged interface{ FromLog() }
 
 // openFile is a file with its shape.
 type openFile struct {
@@ -377,9 +377,8 @@ type partitionFolder struct {
 func (t *partitionFolder) add(source crdt.Source, f File) error {
 	in := &t.run.sources[source.Input]
 	var layout decode.Layout
-	if topic, ok := f.(logged); ok {
+	if _, ok := f.(logged); ok {
 		layout = input.DeclaredLayout(in)
-		layout.Deployment = topic.Deployment()
 	}
 	layout.Writer, layout.Writers = t.writer, t.run.cfg.Catalogs.Of(source.Region)
 	if shape := f.Shape(); shape != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/pace"
 	"github.com/watershed-db/watershed/log"
@@ -36,6 +37,8 @@ const (
 	fetchBytes = 256 << 10
 	// maxWarnings bounds the warnings about records that are left out.
 	maxWarnings = 5
+	// metadataAge is longer than a log's client remembers that a topic does not exist.
+	metadataAge = time.Second
 )
 
 // ErrTooLarge is the error of a scan that has reached a bound.
@@ -82,15 +85,14 @@ func (s Source) Topic() string {
 // HoldsAll reports whether its scan has the whole topic in memory.
 func (s Source) HoldsAll() bool { return s.job.Sources()[0].Table }
 
-// Scan reads a topic up to where it ends when Run is called.
+// Scan reads a topic up to where it ends when Run is called. That includes a sink's copies of rows whose home is another region.
 type Scan struct {
-	Topics     Topics
-	Deployment string
-	Region     crdt.RegionID
-	Source     Source               // that has passed Check
-	Meter      *pace.Meter          // counts the work, but no wait for the log
-	Row        func(*job.Row) error // does not keep the row
-	Warn       func(text string)    // is called before the rows that the text is about
+	Topics Topics
+	Region crdt.RegionID
+	Source Source               // that has passed Check
+	Meter  *pace.Meter          // counts the work, but no wait for the log
+	Row    func(*job.Row) error // does not keep the row
+	Warn   func(text string)    // is called before the rows that the text is about
 
 	topic    string
 	held     [][]log.Record // by partition
@@ -103,6 +105,9 @@ type Scan struct {
 func (s *Scan) Run(ctx context.Context) error {
 	s.topic = s.Source.Topic()
 	spans, err := s.Topics.Spans(ctx, s.topic)
+	if errors.Is(err, log.ErrUnknownTopic) && clock.Sleep(ctx, metadataAge) {
+		spans, err = s.Topics.Spans(ctx, s.topic)
+	}
 	if err != nil {
 		return err
 	}
@@ -172,7 +177,7 @@ func (s *Scan) compute(ctx context.Context) error {
 	parts := map[string]*part{}
 	for i, records := range s.held {
 		name := strconv.Itoa(i)
-		parts[name] = &part{records: records, deployment: s.Deployment}
+		parts[name] = &part{records: records}
 		cfg.Inputs = append(cfg.Inputs, bounded.Input{Region: s.Region, Topic: s.topic, File: name})
 	}
 	s.held = nil
@@ -216,9 +221,8 @@ func (s *Scan) warnOf(left bounded.LeftOut) {
 
 // part is a bounded.File with some records of a partition.
 type part struct {
-	records    []log.Record
-	last       []log.Record // that Read has returned
-	deployment string
+	records []log.Record
+	last    []log.Record // that Read has returned
 }
 
 func (p *part) Read(dst []log.Record) (int, error) {
@@ -231,7 +235,8 @@ func (p *part) Read(dst []log.Record) (int, error) {
 	return n, nil
 }
 
-func (p *part) Deployment() string { return p.deployment }
+// FromLog tells package bounded that this is no file.
+func (*part) FromLog() {}
 
 func (*part) Close() error { return nil }
 

@@ -89,7 +89,7 @@ func (s *Server) readSource(ctx context.Context, source topicscan.Source, stream
 		return stream.Send(full)
 	}
 	scan := topicscan.Scan{
-		Topics: s.o.Topics, Deployment: s.o.Deployment, Region: s.o.RegionID(), Source: source, Meter: meter,
+		Topics: s.o.Topics, Region: s.o.RegionID(), Source: source, Meter: meter,
 		Warn: func(text string) { out.Warnings = append(out.Warnings, text) },
 		Row: func(r *job.Row) error {
 			row := answer.Row(r, 0, "")

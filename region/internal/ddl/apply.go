@@ -123,7 +123,7 @@ func (s Session) replace(ctx context.Context, d draft, files []*sqljob.File) err
 	}
 	digest := old.Digest
 	if replay := replays.Of(answer); replay != nil {
-		s.Notice(fmt.Sprintf("%s: %s changed, so %s is computed beside it", d.job, strings.Join(answer.GetChanges(), ", "), replay.GetName()))
+		s.Notice(fmt.Sprintf("%s changes what it stores, so %s is computed beside it", d.job, replay.GetName()))
 		s.report(answer.GetWarnings(), nil)
 		if err := s.takeOver(ctx, old, replay); err != nil {
 			return s.abandon(ctx, answer, err)
