@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // defaultIngestBytes is the size of slots at which a write makes database files itself, and at which a time gets its own file.
@@ -35,10 +36,24 @@ func (e *engine) ingests(t *memtable) (bool, error) {
 
 // awaitCompactions returns when level 0 has room. The database makes only batches wait for that, and a batch in place of an ingestion
 // would be a second copy of the memtables, just when they are largest.
-func (e *engine) awaitCompactions() {
+func (e *engine) awaitCompactions() error {
 	for dbOf(e).Metrics().Levels[0].Sublevels >= maxSublevels {
+		// Files of ascending keys take a sublevel each if each one touches the next. The database does not compact those.
+		levels, _, err := listFiles(e, 0)
+		if err != nil || depthOf(levels[0]) < maxSublevels {
+			return err
+		}
 		<-e.compacted
 	}
+	return nil
+}
+
+// depthOf returns how many of some files span one key, at most.
+func depthOf(files []tableFile) (most int) {
+	for _, f := range files {
+		most = max(most, lists.Count(files, func(other tableFile) bool { return other.overlaps(keyRange{f.first, f.first}) }))
+	}
+	return most
 }
 
 // mergesTo reports whether the slots of a frozen memtable still have a size once their runs are merged. Merging copies them, so it
@@ -76,7 +91,9 @@ func (t *memtable) mergesTo(size int64) (bool, error) {
 // A whole file has one sequence number, and a range deletion hides only lower ones. So, as in a memtable, deletions do not
 // touch what is added.
 func (e *engine) ingest(t *memtable) error {
-	e.awaitCompactions()
+	if err := e.awaitCompactions(); err != nil {
+		return err
+	}
 	f := &sstableWriter{engine: e, misses: e.smallCache || e.seeks.missMoreThan(t.bytes)}
 	err := f.addSlots(t)
 	if err == nil {

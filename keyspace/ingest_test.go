@@ -166,3 +166,26 @@ func TestAnIngestionWaitsForCompactionsThatAreBehind(t *testing.T) {
 		check(t, s.Close())
 	})
 }
+
+func TestAnIngestionDoesNotWaitForFilesThatAreNotCompacted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := must[*Store](t)(Open(ingesting(t, vfs.NewMem())))
+		var most int32
+		for step := range maxSublevels + 8 {
+			deltas := make([]crdt.Delta, slotsEach+1) // the last key is the next write's first
+			for i := range deltas {
+				deltas[i] = crdt.Delta{Slot: crdt.Slot{Key: fmt.Appendf(nil, "%06d", step*slotsEach+i)}, Cell: cellOf(1)}
+			}
+			w := &Writes{Index: uint64(step + 1)}
+			w.Add(testCopies[0], deltas)
+			check(t, s.Apply(w))
+			must[uint64](t)(s.awaitWritten())
+			most = max(most, dbOf(s.mu.engine).Metrics().Levels[0].Sublevels)
+			synctest.Wait()
+		}
+		if most <= maxSublevels {
+			t.Errorf("level 0 had at most %d sublevels, so no write could have waited", most)
+		}
+		check(t, s.Close())
+	})
+}
