@@ -93,7 +93,7 @@ type flood struct {
 
 // countPartialRows floods a region, and prints how many partial rows the topics get meanwhile.
 func (f flood) countPartialRows(ctx context.Context, s *side, topics string, outputs []*surgeOutput) error {
-	const cells = 1000
+	const cells = 9000 // up to the pole. With few, the generator is slower than the region
 	before := make([]int, len(outputs))
 	for i, o := range outputs {
 		before[i] = o.partialRows()
