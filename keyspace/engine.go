@@ -39,6 +39,10 @@ const compactSublevels, compactFiles = 12, 64
 // So it also takes the files of ascending keys, which seldom overlap, from as many writes as compactSublevels.
 const baseFileBytes = 8 << 20
 
+// baseLevelBytes returns the size up to which one level lies below level 0. A further level rewrites everything once more, which pays only
+// if the state is a few times what a compaction takes from level 0. The least size is the database's default.
+func baseLevelBytes(tableBytes int64) int64 { return max(64<<20, 2*compactSublevels*tableBytes) }
+
 // manifestBytes is the size at which the database replaces the log of its files' changes with a list of the files. Each checkpoint copies
 // that log and each start reads it, and by default it grows to 128 MiB.
 const manifestBytes = 64 << 10
@@ -100,6 +104,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		L0CompactionThreshold:     2 * compactSublevels, // the database halves it
 		L0CompactionFileThreshold: compactFiles,
 		L0StopWritesThreshold:     maxSublevels,
+		LBaseMaxBytes:             baseLevelBytes(int64(o.pebbleMemtable)),
 		Logger:                    pebbleLogger{o.logger, o.fatal},
 		ReadOnly:                  o.readOnly,
 		ErrorIfExists:             o.create,

@@ -104,15 +104,16 @@ type Store struct {
 		engine  *engine
 		active  *memtable
 		// frozen holds the memtables not yet written, oldest first. The slice's elements are never written to in place.
-		frozen  []*memtable
-		purged  map[string]uint64 // bytes by prefix, since that was last compacted for them
-		writing int               // how many of the oldest the writer has taken
-		bytes   int64             // of frozen
-		applied position          // of the newest command
-		written uint64            // the last index the database has
-		want    uint64            // the index up to which the writer is to write
-		aging   bool              // aged runs
-		closed  bool
+		frozen       []*memtable
+		purged       map[string]uint64 // bytes by prefix, since that was last compacted for them
+		writing      int               // how many of the oldest the writer has taken
+		writingBytes int64             // of those
+		bytes        int64             // of frozen
+		applied      position          // of the newest command
+		written      uint64            // the last index the database has
+		want         uint64            // the index up to which the writer is to write
+		aging        bool              // aged runs
+		closed       bool
 
 		stalls, batches, merges uint64
 	}
@@ -172,7 +173,8 @@ func (s *Store) engineOptions() engineOptions {
 // installLocked makes e the store's database and forgets all memtables.
 func (s *Store) installLocked(e *engine, at position) {
 	s.mu.engine, s.mu.applied, s.mu.written, s.mu.want = e, at, at.index, at.index
-	s.mu.active, s.mu.frozen, s.mu.writing, s.mu.bytes = newMemtable(), nil, 0, 0
+	s.mu.active, s.mu.frozen, s.mu.bytes = newMemtable(), nil, 0
+	s.mu.writing, s.mu.writingBytes = 0, 0
 }
 
 // fail makes every later call fail with err and ends the process. It may be called with any lock held.
@@ -299,10 +301,14 @@ func (s *Store) freezeLocked() {
 	s.mu.frozen = append(s.mu.frozen, s.mu.active)
 	s.mu.bytes += s.mu.active.bytes
 	s.mu.active = newMemtableAfter(s.mu.active)
-	if s.mu.bytes >= s.tableBytes() {
+	if s.waitingBytesLocked() >= s.tableBytes() {
 		s.wantLocked(s.mu.applied.index)
 	}
 }
+
+// waitingBytesLocked returns the size of the frozen memtables that the writer has not taken. If the others counted, each view during a
+// write would ask for another, small one, and level 0 would be compacted twice as often.
+func (s *Store) waitingBytesLocked() int64 { return s.mu.bytes - s.mu.writingBytes }
 
 // wantLocked asks the writer to write up to an index.
 func (s *Store) wantLocked(index uint64) {

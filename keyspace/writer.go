@@ -56,7 +56,10 @@ func (s *Store) writeFrozen() bool {
 		return false
 	}
 	tables := s.mu.frozen
-	s.mu.writing = len(tables)
+	s.mu.writing, s.mu.writingBytes = len(tables), s.mu.bytes
+	if s.mu.aging && s.mu.bytes >= s.tableBytes() {
+		s.aged.Reset(s.opts.MaxAge) // a busy store needs no small writes by age between its large ones
+	}
 	e := s.mu.engine.acquire()
 	s.mu.Unlock()
 
@@ -68,10 +71,9 @@ func (s *Store) writeFrozen() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.engine == e { // else a restore has taken the memtables' place
-		for _, t := range tables {
-			s.mu.bytes -= t.bytes
-		}
-		s.mu.frozen, s.mu.writing = slices.Clone(s.mu.frozen[len(tables):]), 0 // the old array would keep the written ones alive
+		s.mu.frozen = slices.Clone(s.mu.frozen[len(tables):]) // the old array would keep the written ones alive
+		s.mu.bytes -= s.mu.writingBytes
+		s.mu.writing, s.mu.writingBytes = 0, 0
 		s.mu.written = tables[len(tables)-1].last
 		s.mu.batches++
 	}

@@ -1,11 +1,13 @@
 package keyspace
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/watershed-db/watershed/internal/clock"
 )
@@ -28,6 +30,37 @@ func TestACommandIsWrittenWithinMaxAgeAfterAnyIdleTime(t *testing.T) {
 			if s.aged.Stop() {
 				t.Fatal("the writer's timer runs although everything is written")
 			}
+		}
+	})
+}
+
+func TestAViewDuringAWriteAsksForNoFurtherOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		resume := make(chan struct{})
+		o := ingesting(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpCreate && strings.Contains(op.Path, "temporary.000000") { // the first file of an ingestion
+				<-resume
+			}
+			return nil
+		})))
+		s := must[*Store](t)(Open(o))
+		defer func() { check(t, s.Close()) }()
+		large := window(1, 0)
+		large.Put(PeerEntryKey(1), make([]byte, o.TableBytes))
+		check(t, s.Apply(large))
+		synctest.Wait()
+
+		check(t, s.Apply(both(2)))
+		check(t, must[*View](t)(s.View()).Close())
+		close(resume)
+		synctest.Wait()
+		if got := s.Written(); got != 1 {
+			t.Errorf("the store has written up to index %d, want only the large command", got)
+		}
+		clock.Sleep(t.Context(), s.opts.MaxAge)
+		synctest.Wait()
+		if got := s.Written(); got != 2 {
+			t.Errorf("after MaxAge the store has written up to index %d, want 2", got)
 		}
 	})
 }
