@@ -81,30 +81,58 @@ func (s *Store) View() (*View, error) {
 	return v, nil
 }
 
+// pinnedTables is how many memtables the views that stay open for long may keep alive: as many as the store may hold itself, and one more.
+const pinnedTables = Tables + 1
+
 // Pinned returns the bytes of the memtables that each view keeps alive, beside those of the store and of the views before it. It ends with
-// the last view that may stay open for long: together they keep no more than the store may hold itself, and one more memtable.
+// the last view that may stay open for long.
 func (s *Store) Pinned(views []*View) (sizes []int64) {
+	sizes, _ = s.pinnedBy(views)
+	room := pinnedTables * s.tableBytes()
+	for i, size := range sizes {
+		if room -= size; room < 0 {
+			return sizes[:i]
+		}
+	}
+	return sizes
+}
+
+// MakeRoom prepares for a further view that stays open for long, beside these. If the memtables that it would keep alive leave no room, it
+// waits until they are written. Small ones are not worth a write, so a memtable's room is spared for them.
+func (s *Store) MakeRoom(views []*View) error {
+	sizes, held := s.pinnedBy(views)
+	if held < s.tableBytes()/4 {
+		return nil
+	}
+	for _, size := range sizes {
+		held += size
+	}
+	if held <= (pinnedTables-1)*s.tableBytes() {
+		return nil
+	}
+	_, err := s.awaitWritten()
+	return err
+}
+
+// pinnedBy returns the sizes that Pinned describes for all the views, and the bytes of the store's own memtables.
+func (s *Store) pinnedBy(views []*View) (sizes []int64, held int64) {
 	counted := map[*memtable]bool{}
 	s.mu.Lock()
 	for _, t := range s.mu.frozen {
 		counted[t] = true
 	}
+	held = s.mu.bytes + s.mu.active.bytes
 	s.mu.Unlock()
-	room := (Tables + 1) * s.tableBytes()
-	for _, v := range views {
-		var size int64
+	sizes = make([]int64, len(views))
+	for i, v := range views {
 		for _, t := range v.tables {
 			if !counted[t] {
 				counted[t] = true
-				size += t.bytes
+				sizes[i] += t.bytes
 			}
 		}
-		if room -= size; room < 0 {
-			break
-		}
-		sizes = append(sizes, size)
 	}
-	return sizes
+	return sizes, held
 }
 
 // Written returns the last index that the store has written to its database. The store has released the memtables up to it, so

@@ -80,6 +80,10 @@ func (m *Machine) takeViews(wanted map[viewID]uint64) error {
 	if len(wanted) == 0 {
 		return nil
 	}
+	// Waiting for a write costs little. A view that has to be given up costs replacing a whole stage.
+	if err := m.views.makeRoom(); err != nil {
+		return err
+	}
 	snap, err := m.snapshot()
 	if err != nil {
 		return err
@@ -88,6 +92,17 @@ func (m *Machine) takeViews(wanted map[viewID]uint64) error {
 		err = errors.Join(err, m.views.put(id, batch, snap))
 	}
 	return errors.Join(err, snap.Close())
+}
+
+// makeRoom has the store write its memtables if a further view could not keep them.
+func (v *batchViews) makeRoom() error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	views := make([]*keyspace.View, 0, len(v.held))
+	for _, h := range v.held {
+		views = append(views, h.snap.view)
+	}
+	return v.store.MakeRoom(views)
 }
 
 func (v *batchViews) put(id viewID, batch uint64, snap *Snapshot) error {
