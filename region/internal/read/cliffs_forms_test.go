@@ -71,9 +71,9 @@ var forms = []form{
 	// With fewer keys, a carry has room for all rows that share the upsert key 0.
 	{name: "extremes of a table", scale: map[string]int{moreKeys: 4}, query: "SELECT k, max(v) - min(v) AS x FROM orders GROUP BY k"},
 	{name: "tied extremes of a table", query: "SELECT k, max(v % 2) AS x FROM orders GROUP BY k"},
-	{name: "distinct of a table", query: "SELECT k, count(DISTINCT v) AS x FROM orders GROUP BY k"},
+	{name: "distinct of a table", scale: map[string]int{moreKeys: 4}, query: "SELECT k, count(DISTINCT v) AS x FROM orders GROUP BY k"},
 	{name: "sketch of a table", query: "SELECT k, approx_count_distinct(v % 16) AS x FROM orders GROUP BY k"},
-	{name: "growing sketch of a table", query: "SELECT k, approx_count_distinct(v) AS x, max(v) FROM orders GROUP BY k"},
+	{name: "growing sketch of a table", scale: map[string]int{moreKeys: 4}, query: "SELECT k, approx_count_distinct(v) AS x, max(v) FROM orders GROUP BY k"},
 	{name: "most frequent of a table", query: "SELECT k, topk(v, 3) AS most, sum(v) AS x FROM orders GROUP BY k"},
 	{name: "quantile of a table", query: "SELECT k, quantile(v % 16, 0.5) AS x FROM orders GROUP BY k"},
 	{name: "exact percentile", query: "SELECT k, median(v % 4) AS x, string_agg(DISTINCT (v % 4)::text, ',' ORDER BY (v % 4)::text) AS seen FROM clicks GROUP BY k"},
@@ -110,7 +110,8 @@ var forms = []form{
 	{name: "semi join", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k)"},
 	{name: "anti join", query: "SELECT v AS x FROM users a WHERE NOT EXISTS (SELECT 1 FROM orders b WHERE a.k = b.k)"},
 	{name: "join of tables", query: "SELECT a.v + b.v AS x FROM orders a JOIN users b USING (k)"},
-	{name: "join with a maximum", query: "SELECT id AS x FROM orders WHERE v = (SELECT max(v) FROM orders)"},
+	{name: "join with a maximum", scale: map[string]int{busierKey: 4, longerTime: 4},
+		query: "SELECT id AS x FROM orders WHERE v = (SELECT max(v) FROM orders)"},
 	{name: "join without an equality", query: "SELECT a.v + b.v AS x FROM clicks a JOIN (SELECT * FROM users WHERE k = 0) b ON a.v <> b.v"},
 	{name: "range join", options: sortedJoins, query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b ON a.k = b.k AND a.id BETWEEN b.id - 1 AND b.id + 1"},
 	// A point takes a seek for each magnitude of its key's ranges. These have one, as times do.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -21,6 +22,9 @@ import (
 
 // factor is how many times the small state the large one is.
 const factor = 30
+
+// further is how many times the large state is enlarged once more, to tell a cliff from a step.
+const further = 4
 
 // growth is a way in which state grows, given how many times the small state it is.
 type growth struct {
@@ -70,12 +74,12 @@ func (w work) String() string {
 	return fmt.Sprintf("%.1f entries and %.0f bytes for %.1f rows", w.entries, w.bytes, w.rows)
 }
 
-// exceeds reports whether the work is more than twice that with a small state, and more than its further rows explain. Work below two
-// entries is rounded up, since a ratio says nothing there.
-func (w work) exceeds(small work, p phase) bool {
+// exceeds reports whether the work is more than some times that with a smaller state, and more than its further rows explain. Work below
+// two entries is rounded up, since a ratio says nothing there.
+func (w work) exceeds(times float64, small work, p phase) bool {
 	const leastEntries, leastBytes = 2, 128
 	oneRow := 1 / float64(p.flushes*p.events)
-	allowed := 2 * max(1, w.rows/max(small.rows, oneRow))
+	allowed := times * max(1, w.rows/max(small.rows, oneRow))
 	return w.entries > allowed*max(small.entries, leastEntries) || w.bytes > allowed*max(small.bytes, leastBytes)
 }
 
@@ -155,19 +159,24 @@ func compile(t *testing.T, f form, o output, h history) *job.Job {
 	return j
 }
 
-// cliffsOf logs the work of each phase, and returns those in which it grows with the state.
+// cliffsOf logs the work of each phase, and returns those in which it grows with the state. A small state may fit in a carry, and
+// then costs next to nothing. So work that has more than doubled is a step if it stays level from there on, and a cliff otherwise.
 func cliffsOf(t *testing.T, f form, o output, g growth) (cliffs []string) {
 	workAt := func(times int) []work {
 		h := g.at(times * max(f.scale[g.name], 1))
 		return play(t, compile(t, f, o, h), h, f.spikes)
 	}
 	small, large := workAt(1), workAt(factor)
+	larger := sync.OnceValue(func() []work { return workAt(further * factor) })
 	for i, p := range phases {
 		text := fmt.Sprintf("%s: %v, then %v", p.name, small[i], large[i])
-		t.Log(text)
-		if large[i].exceeds(small[i], p) {
-			cliffs = append(cliffs, text)
+		if large[i].exceeds(2, small[i], p) {
+			text += fmt.Sprintf(", then %v", larger()[i])
+			if larger()[i].exceeds(1.25, large[i], p) {
+				cliffs = append(cliffs, text)
+			}
 		}
+		t.Log(text)
 	}
 	return cliffs
 }
@@ -181,6 +190,7 @@ func TestAnEventCostsTheSameWithThirtyTimesTheState(t *testing.T) {
 			}
 			for _, g := range growths {
 				t.Run(f.name+"/"+o.name+"/"+g.name, func(t *testing.T) {
+					t.Parallel()
 					for _, cliff := range cliffsOf(t, f, o, g) {
 						t.Errorf("a cliff: %s", cliff)
 					}
