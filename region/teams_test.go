@@ -100,6 +100,8 @@ func requestAbout(method, team string) proto.Message {
 		name, file = team+"-pipe", pipeOf(team, team, team)
 	case strings.Contains(method, "TableService"):
 		file = "{type: counter, name: " + team + "}"
+	case strings.HasSuffix(method, "/ReadSource"): // it needs a grant only on the topic
+		file = strings.Replace(file, "topic: events", "topic: "+team, 1)
 	}
 	in := dynamicpb.NewMessage(methodNamed(method).Input())
 	selection := &watershedv1.Selection{Job: name}

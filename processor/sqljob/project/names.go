@@ -60,7 +60,7 @@ func (l *linker) resolve() error {
 func (l *linker) resolveInDeployment(readers []*statement) error {
 	for _, s := range readers {
 		for _, name := range s.unknown {
-			if err := l.load(name.Text); err != nil {
+			if err := l.load(name.Text); err != nil && !l.isStored(name.Text) {
 				return fmt.Errorf("%s:%d:%d: relation %q is not declared, and job %s can't be read in its place: %w",
 					s.file.label(), name.Line, name.Column, name.Text, strict.JobName(name.Text), err)
 			}
@@ -88,6 +88,12 @@ func (l *linker) resolveInDeployment(readers []*statement) error {
 		}
 	}
 	return nil
+}
+
+// isStored reports whether the deployment stores a declaration of a relation. Its reader needs no grant on a job of that name.
+func (l *linker) isStored(name string) bool {
+	found, err := l.inCatalog(relation, name)
+	return err == nil && len(found) > 0 && found[0].file.stored
 }
 
 // resolve finds the statement's names among some declarations. Those of its own file hide the others.
