@@ -18,8 +18,8 @@ func TestARegionThatNothingProvesIsResynced(t *testing.T) {
 	cs := newClustersWith(t, 1, 2, func(*Options) {}, "a", "b")
 	a, b := cs[0], cs[1]
 	own := a.feed(a.apply(0, toyJob).GetJob().GetGeneration(), 0)
-	own.send(0, 500, "x")
-	b.expect(0, toyScan(0), []string{"1000 x n=1 s=2 r=1 false"})
+	own.send(0, 500, "x", "y") // one on each shard, so the rows show that b can continue both
+	b.expect(0, toyScan(0), []string{"1000 x n=1 s=2 r=1 false", "1000 y n=1 s=2 r=1 false"})
 	resync := func(ctx context.Context, region string) ([]uint32, error) {
 		out, err := watershedv1.NewClusterServiceClient(a.conn(0)).ResyncRegion(ctx, &watershedv1.ResyncRegionRequest{Region: region})
 		return out.GetShards(), err
@@ -45,5 +45,5 @@ func TestARegionThatNothingProvesIsResynced(t *testing.T) {
 		}
 		return err
 	})
-	b.expect(0, toyScan(0), []string{"1000 x n=3 s=6 r=3 false"})
+	b.expect(0, toyScan(0), []string{"1000 x n=3 s=6 r=3 false", "1000 y n=1 s=2 r=1 false"})
 }
