@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -61,10 +62,10 @@ func change[S, In, Out any](ctx context.Context, c *Client, service func(grpc.Cl
 // checkWithin is how long a node may take for a health check, while a change waits for it.
 const checkWithin = 2 * time.Second
 
-var errSilent = status.Error(codes.Unavailable, "the node has stopped responding")
+var errUnwell = status.Error(codes.Unavailable, "the node has stopped responding, or is no longer ready")
 
-// whileResponsive makes a try that may be slow, and ends it if its node is frozen and there is another one to ask. The connection's
-// keepalives would take 15 seconds to find that.
+// whileResponsive makes a try that may be slow, and ends it if its node is unwell and there is another one to ask. The connection's
+// keepalives would take 15 seconds to find a frozen node, and never find one that is cut off from its peers.
 func (c *Client) whileResponsive(ctx context.Context, cc *grpc.ClientConn, try func(context.Context) error) error {
 	if len(c.endpoints) == 1 {
 		return try(ctx)
@@ -73,24 +74,39 @@ func (c *Client) whileResponsive(ctx context.Context, cc *grpc.ClientConn, try f
 	defer cancel(nil)
 	defer clock.Beside(ctx, func(ctx context.Context) {
 		for clock.Sleep(ctx, leastTry) {
-			if isSilent(ctx, cc) {
-				cancel(errSilent)
+			if c.isUnwell(ctx, cc) {
+				cancel(errUnwell)
 			}
 		}
 	})()
 	err := try(ctx)
-	if status.Code(err) == codes.Canceled && errors.Is(context.Cause(ctx), errSilent) {
-		return errSilent
+	if status.Code(err) == codes.Canceled && errors.Is(context.Cause(ctx), errUnwell) {
+		return errUnwell
 	}
 	return err
 }
 
-// isSilent reports whether a health check gets no response at all. An error is one.
-func isSilent(ctx context.Context, cc *grpc.ClientConn) bool {
-	bounded, cancel := context.WithTimeout(ctx, checkWithin)
+// isUnwell reports whether a node's health check gets no response at all, or says that it is not ready while another endpoint is.
+func (c *Client) isUnwell(ctx context.Context, cc *grpc.ClientConn) bool {
+	own, err := healthOf(ctx, cc)
+	if own != healthv1.HealthCheckResponse_NOT_SERVING {
+		return status.Code(err) == codes.DeadlineExceeded && ctx.Err() == nil
+	}
+	return slices.ContainsFunc(c.endpoints, func(address string) bool {
+		other, err := c.conn(address)
+		if err != nil || other == cc {
+			return false
+		}
+		theirs, _ := healthOf(ctx, other)
+		return theirs == healthv1.HealthCheckResponse_SERVING
+	})
+}
+
+func healthOf(ctx context.Context, cc *grpc.ClientConn) (healthv1.HealthCheckResponse_ServingStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, checkWithin)
 	defer cancel()
-	_, err := healthv1.NewHealthClient(cc).Check(bounded, &healthv1.HealthCheckRequest{})
-	return status.Code(err) == codes.DeadlineExceeded && ctx.Err() == nil
+	out, err := healthv1.NewHealthClient(cc).Check(ctx, &healthv1.HealthCheckRequest{})
+	return out.GetStatus(), err
 }
 
 // unknownOutcome is the failure of a change of the catalog that may still take effect. It is an ErrOutcomeUnknown, but may be repeated.

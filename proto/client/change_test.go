@@ -96,3 +96,24 @@ func TestAChangeLeavesAFrozenNodeAndWaitsForASlowOne(t *testing.T) {
 		})
 	}
 }
+
+func TestAChangeLeavesANodeThatIsNotReadyOnlyForOneThatIs(t *testing.T) {
+	for both, want := range map[bool]time.Duration{false: leastTry, true: 8 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			w := world{}
+			w.start(t, b).change(func(x *answers) { x.unready = both })
+			w.start(t, a).change(func(x *answers) {
+				x.unready = true
+				x.remove = func(ctx context.Context) error {
+					clock.Sleep(ctx, 8*time.Second)
+					return ctx.Err()
+				}
+			})
+			began := time.Now()
+			_, err := w.client(t, []string{a, b}).DeleteJob(t.Context(), "sales")
+			if took := time.Since(began); err != nil || took != want {
+				t.Errorf("neither is ready is %t: %v after %v; want an answer after %v", both, err, took, want)
+			}
+		})
+	}
+}

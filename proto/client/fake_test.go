@@ -43,6 +43,7 @@ type answers struct {
 	rebuild  time.Duration // how long it takes
 	gone     bool          // answers no more
 	frozen   bool          // answers no health check
+	unready  bool
 }
 
 // health is a node's health service.
@@ -52,12 +53,15 @@ type health struct {
 }
 
 func (h health) Check(ctx context.Context, _ *healthv1.HealthCheckRequest) (*healthv1.HealthCheckResponse, error) {
-	var frozen bool
-	h.n.change(func(x *answers) { frozen = x.frozen })
+	var frozen, unready bool
+	h.n.change(func(x *answers) { frozen, unready = x.frozen, x.unready })
 	if frozen {
 		<-ctx.Done()
 	}
-	return &healthv1.HealthCheckResponse{}, ctx.Err()
+	if unready {
+		return &healthv1.HealthCheckResponse{Status: healthv1.HealthCheckResponse_NOT_SERVING}, ctx.Err()
+	}
+	return &healthv1.HealthCheckResponse{Status: healthv1.HealthCheckResponse_SERVING}, ctx.Err()
 }
 
 // called counts a call and returns the answers as they are now.
