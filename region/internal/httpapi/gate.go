@@ -68,7 +68,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer g.requests.Give(1)
-	answer := &answer{w, http.NewResponseController(w)}
+	answer := &answer{ResponseWriter: w, control: http.NewResponseController(w)}
 	defer answer.extend() // for what the server writes last
 	g.next.ServeHTTP(answer, r)
 	return nil
@@ -100,11 +100,12 @@ func overTLS(r *http.Request) bool {
 // answer gives each write its own deadline.
 type answer struct {
 	http.ResponseWriter
-	control *http.ResponseController
+	control  *http.ResponseController
+	patience time.Duration // beyond writeWithin
 }
 
 func (a *answer) extend() {
-	_ = a.control.SetWriteDeadline(time.Now().Add(writeWithin)) // if the connection is closed, the write fails too
+	_ = a.control.SetWriteDeadline(time.Now().Add(writeWithin + a.patience)) // if the connection is closed, the write fails too
 }
 
 func (a *answer) Write(b []byte) (int, error) {

@@ -37,6 +37,7 @@ type API struct {
 	http.Handler
 	caller     Caller
 	subscribed *limit.Limit
+	slow       prometheus.Counter
 	tables     *client.Client // shared by requests, so that their writes share a session
 
 	mu   sync.Mutex
@@ -49,7 +50,8 @@ func New(o Options) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &API{caller: o.Caller, subscribed: o.Subscribed, tables: tables, sets: map[string]*client.Client{}}
+	a := &API{caller: o.Caller, subscribed: o.Subscribed, slow: limit.SlowSubscribers("http"), tables: tables, sets: map[string]*client.Client{}}
+	o.Registerer.MustRegister(a.slow)
 	api := http.NewServeMux()
 	for _, m := range publicMethods() {
 		api.Handle("POST "+m.path(), a.method(m))

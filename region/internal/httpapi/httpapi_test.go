@@ -199,6 +199,19 @@ func TestAWatchThatNobodyReadsGivesItsPlaceBack(t *testing.T) {
 	})
 }
 
+func TestASubscriberThatStallsIsToldWhyItWasCutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.stream <- &watershedv1.WatchResponse{Columns: columns, Snapshot: true}
+		body := n.open(t, request("GET /v1/jobs/j/watch?snapshot=true", "")).Body
+		<-time.After(toldWithin / 2)
+		events, err := io.ReadAll(body)
+		if err != nil || !strings.Contains(string(events), "event: end\n"+`data: {"code":"resource_exhausted","message":"the subscriber is too slow`) {
+			t.Errorf("%v after\n%s", err, events)
+		}
+	})
+}
+
 func TestTheOpenAPIFileDescribesEverySchemaAndParameterThatItNames(t *testing.T) {
 	body := newNode(t).answer(request("GET "+openAPIPath, "")).Body.Bytes()
 	var file struct {

@@ -3,12 +3,15 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/processor/output"
@@ -27,7 +30,12 @@ const (
 	maxTimeout = 10 * time.Minute
 	// beatEvery is the interval of a watch's comments. They keep proxies from closing it, and show when its caller has gone.
 	beatEvery = 15 * time.Second
+	// toldWithin is how long a subscriber that has stopped reading can still learn why it was cut off. Only its request is held by then.
+	toldWithin = 10 * time.Minute
 )
+
+var errTooSlow = status.Errorf(codes.ResourceExhausted,
+	"the subscriber is too slow: it has read nothing for %s. Read faster or select fewer keys, and subscribe again", writeWithin)
 
 // rowTypes has the type of content for each format of rows.
 var rowTypes = map[output.Format]string{output.JSON: jsonType, output.Lines: linesType, output.CSV: csvType + "; charset=utf-8"}
@@ -116,10 +124,16 @@ func (a *API) serveWatch(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer c.Close()
-	ctx, out := r.Context(), &events{w: w}
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	out := &events{w: w}
 	cut := func(why error) { out.sendf("event: cut\ndata: %s\n\n", errorJSON(ctx, why)) }
 	var watch *client.Watch
 	if filter.Snapshot {
+		out.onStall(func() {
+			a.slow.Inc()
+			cancel(errTooSlow)
+		})
 		watch, err = c.Subscribe(ctx, selection, client.SubscribeOptions{Cut: cut, Synced: func() { out.sendf("event: synced\ndata: {}\n\n") }, Memory: a.subscribed})
 	} else {
 		watch, err = c.Watch(ctx, selection, cut)
@@ -146,19 +160,34 @@ func (a *API) serveWatch(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer clock.Beside(ctx, out.beat)()
 	err = out.relay(watch)
+	if errors.Is(context.Cause(ctx), errTooSlow) {
+		ctx, err = r.Context(), errTooSlow
+	}
+	watch.Close()
 	out.sendf("event: end\ndata: %s\n\n", errorJSON(ctx, err))
 	return nil
 }
 
 // events writes server-sent events. It is safe for concurrent use.
 type events struct {
-	mu sync.Mutex
-	w  http.ResponseWriter
+	mu      sync.Mutex
+	w       http.ResponseWriter
+	stalled func() // may be nil
+}
+
+// onStall has a function called when a write first takes too long. The connection then stays, so that the caller can be told.
+func (e *events) onStall(call func()) {
+	if a, ok := e.w.(*answer); ok {
+		a.patience, e.stalled = toldWithin, sync.OnceFunc(call)
+	}
 }
 
 func (e *events) sendf(format string, args ...any) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.stalled != nil {
+		defer time.AfterFunc(writeWithin, e.stalled).Stop()
+	}
 	_ = sendf(e.w, format, args...) // a failure ends the request's context
 }
 
