@@ -2,6 +2,7 @@ package sql
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -77,9 +78,12 @@ func (p *parser) comparison() Expr {
 	return x
 }
 
-// quantified reads = ANY (SELECT ...) and <> ALL (SELECT ...), which are IN and NOT IN.
+// quantified reads ANY or ALL of a subquery. = ANY and <> ALL are IN and NOT IN.
 func (p *parser) quantified(op token, x Expr) Expr {
 	t := p.advance()
+	if op.is("<") || op.is("<=") || op.is(">") || op.is(">=") {
+		return &Quantified{Pos: op.Pos, Op: op.text, All: t.is("all"), X: x, Of: &Subquery{Pos: t.Pos, Array: true, Query: p.subquery()}}
+	}
 	negated := t.is("all") && (op.is("<>") || op.is("!="))
 	if !negated && (t.is("all") || !op.is("=")) {
 		refuse(t, op.text+" "+strings.ToUpper(t.text), "EXISTS, or a comparison with (SELECT max(x) FROM ...)")
@@ -142,6 +146,9 @@ func (p *parser) match() Expr {
 		negated := p.take("not")
 		p.expect("similar", "to")
 		return notIf(negated, &Binary{at, "~", x, &Call{Pos: at, Name: "similar_to_escape", Args: []Expr{p.joined()}}})
+	}
+	if period := ItemsOf(x); len(period) == 2 && p.sees("overlaps", "(") {
+		return &Call{Pos: p.operator().Pos, Name: "overlaps", Args: slices.Concat(period, enclosed(p, p.expr))}
 	}
 	negated := (p.sees("not", "in") || p.sees("not", "between") || p.sees("not", "like") || p.sees("not", "ilike")) && p.take("not")
 	if !p.seesAny("in", "between", "like", "ilike") {

@@ -10,14 +10,6 @@ import (
 
 // This file has the syntax that only reads have.
 
-// Quantified is X Op ANY (Of), or X Op ALL (Of). Of is an array. A query in its place is given as ARRAY(query).
-type Quantified struct {
-	Pos
-	Op    string // as of a Binary
-	All   bool
-	X, Of Expr
-}
-
 // seesFunction reports whether a function that gives rows comes next.
 func (p *parser) seesFunction() bool {
 	if !p.reading || p.sees("table") || (p.sees("lateral") && (p.peek(1).is("(") || p.peek(1).is("table"))) {

@@ -76,6 +76,17 @@ type From struct {
 	Types            []Type // of those, for a function that makes records of JSON
 }
 
+// Relations returns those that f joins, from left to right, or else f itself. f may be nil.
+func (f *From) Relations() []*From {
+	switch {
+	case f == nil:
+		return nil
+	case f.Join != nil:
+		return append(f.Join.Left.Relations(), f.Join.Right.Relations()...)
+	}
+	return []*From{f}
+}
+
 // Join is a join of two relations. After a comma or CROSS JOIN it is an inner one without a condition.
 type Join struct {
 	Pos
@@ -263,6 +274,14 @@ type Subquery struct {
 	In     Expr
 	Query  *Select
 	Array  bool // it is ARRAY(Query); only in reads
+}
+
+// Quantified is X Op ANY (Of), or X Op ALL (Of). Of is an array. A query in its place is given as ARRAY(query), and a job has only that.
+type Quantified struct {
+	Pos
+	Op    string // as of a Binary
+	All   bool
+	X, Of Expr
 }
 
 // Case is CASE. `CASE x WHEN 1` is given as `CASE WHEN x = 1`.

@@ -3,6 +3,7 @@ package sqljob
 import (
 	"slices"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/sourcemap"
 	"github.com/watershed-db/watershed/processor/sql"
@@ -41,7 +42,7 @@ func (p *planner) filterByClock(o *operand, where sql.Expr) error {
 			own = append(own, bounds[i])
 			bounds = slices.Delete(bounds, i, i+1)
 		}
-		if err := p.joinClock(o, own); err != nil {
+		if _, err := p.joinClock(o, "inner", own); err != nil {
 			return err
 		}
 	}
@@ -128,16 +129,57 @@ func boundedByClock(stages []*stage) bool {
 	return slices.ContainsFunc(stages, func(s *stage) bool { return s.expire != nil }) && !slices.ContainsFunc(stages, keepsEvents)
 }
 
-// joinClock keeps the operand's rows that are within some bounds.
-func (p *planner) joinClock(o *operand, bounds []clockBound) (err error) {
+// comparesClock reports whether an expression compares a value of the row with the clock.
+func comparesClock(e sql.Expr) bool {
+	c, ok := e.(*sql.Binary)
+	return ok && sql.Mirrored[c.Op] != "" && readsClock(c) && boundsOfComparison(c) != nil
+}
+
+// clockValues returns a SELECT with a column in place of each comparison with the clock in its items, GROUP BY and HAVING.
+func (o outer) clockValues(q *sql.Select) (_ *sql.Select, err error) {
+	if !o.version.Has(translation.ClockValues) || o.inPipe {
+		return q, nil
+	}
+	var written, values []sql.Expr // equal comparisons share a join, so GROUP BY can repeat an item
+	replace := func(whole sql.Expr) sql.Expr {
+		return sql.Rewrite(whole, func(e sql.Expr) sql.Expr {
+			if err != nil || !comparesClock(e) || first(e, scalar.Aggregates) != nil {
+				return nil
+			}
+			if indexOf(written, e) < 0 {
+				var value sql.Expr
+				value, err = o.clockValue(e.(*sql.Binary))
+				written, values = append(written, e), append(values, value)
+			}
+			return values[indexOf(written, e)]
+		})
+	}
+	if !readsClock(allOf(slices.Concat(expressions(q.Items), q.GroupBy))) && !readsClock(q.Having) {
+		return q, nil
+	}
+	named := *q
+	named.Items = lists.Map(q.Items, func(item sql.Item) sql.Item { return sql.Item{Expr: replace(item.Expr), As: item.As} })
+	named.GroupBy, named.Having = lists.Map(q.GroupBy, replace), replace(q.Having)
+	return &named, err
+}
+
+// clockValue returns a comparison with the clock as a value: whether the row has a partner in a left join.
+func (o outer) clockValue(c *sql.Binary) (sql.Expr, error) {
+	bounds := boundsOfComparison(c)
+	within, err := o.joinClock(o.operand, "left", bounds)
+	return sql.Fill(c, "CASE WHEN $1 IS NOT NULL THEN $2 IS NOT NULL END", bounds[0].value, within), err
+}
+
+// joinClock joins the clock to the operand's rows that are within some bounds. It returns a column that only those rows have.
+func (p *planner) joinClock(o *operand, typ string, bounds []clockBound) (within sql.Expr, err error) {
 	at := first(bounds[0].bound, isClock)
 	if err := p.countJoin(at); err != nil {
-		return err
+		return nil, err
 	}
 	if p.clock == nil {
 		p.clock, err = p.latestTick(at)
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
 	l := &link{Pos: at.Place(), outer: o.names}
@@ -151,22 +193,26 @@ func (p *planner) joinClock(o *operand, bounds []clockBound) (err error) {
 		l.on = append(l.on, &sql.Binary{Pos: b.value.Place(), Op: b.op, X: b.value, Y: bound})
 	}
 	if err := p.advance(o, (*stage).reader); err != nil {
-		return err
+		return nil, err
 	}
 	tick, _ := p.clock.fork(nil)
+	if typ == "left" {
+		tick.items = append(slices.Clip(tick.items), sql.Item{Expr: truthAt(at)})
+		within = l.column(1, at)
+	}
 	now := l.operand(tick)
 	now.from.Name.Text = "clock"
 	inBuckets, err := p.broadcast(&sql.Join{Pos: l.Pos}, now, o, []*conditions{newConditions(bounds[0].value, o.names)})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	l.on = append(l.on, inBuckets)
-	if err := (outer{planner: p, operand: o}).attachOperand("inner", now, l); err != nil {
-		return err
+	if err := (outer{planner: p, operand: o}).attachOperand(typ, now, l); err != nil {
+		return nil, err
 	}
 	// BETWEEN makes two joins at one place, whose copies of the clock would have one name.
 	o.names = slices.DeleteFunc(o.names, func(r *relation) bool { return slices.Contains(now.names[1:], r) })
-	return nil
+	return within, nil
 }
 
 // latestTick returns a reader of one row, with the greatest of the regions' times. So the clock runs on while any region does.

@@ -112,7 +112,7 @@ func TestFlinksNowIsReadOnceForEachRecord(t *testing.T) {
 func TestOtherUsesOfNowAreRejectedAtTheirLine(t *testing.T) {
 	for query, want := range map[string]string{
 		"SELECT now() - at AS age FROM logins":                                          "a comparison of a row's value",
-		"SELECT count(*) FILTER (WHERE " + lastHour + ") AS n FROM logins":              "a comparison of a row's value",
+		"SELECT count(*) FILTER (WHERE at <> now()) AS n FROM logins":                   "a comparison of a row's value",
 		loginsWhere + "at <> now()":                                                     "a comparison of a row's value",
 		loginsWhere + "timestampdiff(HOUR, at, now()) < 1":                              "a comparison of a row's value",
 		loginsWhere + "at < now() OR " + lastHour:                                       "a UNION",

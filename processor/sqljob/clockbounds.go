@@ -11,7 +11,7 @@ import (
 // This file brings conditions with now() into the one form whose cost does not depend on the rows that stay: a value of the row, compared
 // with a bound that moves.
 
-const clockExample = "a comparison of a row's value with an expression of now() in WHERE, ON or HAVING, such as ts > now() - INTERVAL '1' HOUR"
+const clockExample = "a comparison of a row's value with an expression of now(), such as ts > now() - INTERVAL '1' HOUR"
 
 // clockValues has the functions that give the current time, each as an expression of that.
 var clockValues = map[string]string{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // A subquery is grouped or ranked by what equalities tie it to. One that is tied by other comparisons too is first joined to its domain:
@@ -13,10 +14,10 @@ import (
 
 // overDomain returns a subquery as one over its domain, or nil if it needs none or can't have one. inner has its own relations,
 // and seek may be nil.
-func (l *link) overDomain(q *sql.Select, inner namespace, seek *seek) *sql.Select {
+func (l *link) overDomain(q *sql.Select, inner namespace, seek *seek, version translation.Version) *sql.Select {
 	trial := *l
 	_, _ = trial.detach(q, inner) // the caller's own call reports a mistake
-	if trial.loose == nil || (!groups(q) && !l.ordered) || l.hasViews || selectsStar(q) {
+	if trial.loose == nil || (!groups(q) && !l.ordered && !l.isValue) || l.hasViews || (selectsStar(q) && !l.isValue) {
 		return nil
 	}
 	isOuter := func(e sql.Expr) bool { return inner.having(e) == nil && l.outer.having(e) != nil }
@@ -29,22 +30,31 @@ func (l *link) overDomain(q *sql.Select, inner namespace, seek *seek) *sql.Selec
 		}
 		return nil
 	}
-	for _, e := range sql.Conjuncts(q.Where) {
-		// An outer row with a null finds no row of the domain, so it must have no partner anyway.
-		if first(e, func(e sql.Expr) bool { return !passesNull(e) && first(e, isOuter) != nil }) != nil {
-			return nil
-		}
-		sql.Walk(e, func(e sql.Expr) bool {
-			if isOuter(e) && inDomain(e) == nil {
-				name := sql.Name{Pos: e.Place(), Text: fmt.Sprint("outer value ", len(domain.Items))}
-				domain.Items = append(domain.Items, sql.Item{Expr: e, As: name})
-				owners = append(owners, l.outer.having(e)...)
-				ties = sql.And(ties, infix(e, "=", inDomain(e)))
-			}
-			return true
-		})
+	// An outer row with a null equals no row of the domain. That is right only if some condition gives it no partner anyway.
+	blocking, _ := take(sql.Conjuncts(q.Where), func(e sql.Expr) bool {
+		return first(e, func(e sql.Expr) bool { return !passesNull(e) && first(e, isOuter) != nil }) != nil
+	})
+	isBlocked := func(name sql.Expr) bool {
+		return sql.HasPart(allOf(blocking), func(e sql.Expr) bool { return sql.Equal(e, name) })
 	}
+	sql.Walk(q.Where, func(e sql.Expr) bool {
+		if isOuter(e) && inDomain(e) == nil {
+			name := sql.Name{Pos: e.Place(), Text: fmt.Sprint("outer value ", len(domain.Items))}
+			domain.Items = append(domain.Items, sql.Item{Expr: e, As: name})
+			owners = append(owners, l.outer.having(e)...)
+			tie := infix(e, "=", inDomain(e))
+			if !isBlocked(e) {
+				tie = sql.Fill(e, "($1 IS NULL) = ($2 IS NULL) AND or_zero($1) = or_zero($2)", e, inDomain(e))
+			}
+			ties = sql.And(ties, tie)
+		}
+		return true
+	})
 	if owners = slices.Compact(owners); len(owners) != 1 || owners[0].from == nil {
+		return nil
+	}
+	// An outer join makes rows of nulls that the domain lacks.
+	if len(blocking) < len(sql.Conjuncts(q.Where)) && (owners[0].mayLack || !version.Has(translation.OuterConditions)) {
 		return nil
 	}
 	domain.From = owners[0].from

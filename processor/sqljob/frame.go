@@ -41,13 +41,15 @@ func (f frame) hasOffset() bool { return f.from != 0 || f.to != 0 }
 // measures reports whether the frame depends on more than the order of rows.
 func (f *windowFunction) measures() bool { return f.byTime && (!f.unbounded || f.to != 0) }
 
-const windowFunctions = "LAG, LEAD, FIRST_VALUE, LAST_VALUE, ROW_NUMBER, RANK, DENSE_RANK, PERCENT_RANK, CUME_DIST, NTILE, or an aggregate such as sum(x)"
+const windowFunctions = "LAG, LEAD, FIRST_VALUE, LAST_VALUE, NTH_VALUE, ROW_NUMBER, RANK, DENSE_RANK, PERCENT_RANK, CUME_DIST, NTILE, or an aggregate such as sum(x)"
 
 // add adds a call to the sequence, and returns what stands for its result.
 func (q *sequence) add(call *sql.Call) (sql.Expr, error) {
 	neighbour, picks := call.Name == "lag" || call.Name == "lead", call.Name == "first_value" || call.Name == "last_value"
 	ranks := q.timing.sorts && isRank(call)
 	switch {
+	case call.Name == "nth_value": // package scalar composes the others
+		return nil, sql.Errorf(call, sql.Unsupported, "NTH_VALUE(x, 2) with an ORDER BY in one direction, and without IGNORE NULLS", "this NTH_VALUE is not supported")
 	case !neighbour && !ranks && call.Name != "row_number" && !scalar.IsAggregate(call):
 		return nil, sql.Errorf(call, sql.Unsupported, windowFunctions, "%q with OVER is not supported", strict.Shorten(call.Name))
 	case q.order == nil:

@@ -89,6 +89,9 @@ func (p *planner) join(written *sql.Join, left, right *operand, open []*conditio
 	for i, o := range operands {
 		if sql.MayLack(j.typ, i) {
 			o.names.pass(j.sides[i].orNull)
+			for _, r := range o.names {
+				r.mayLack = true
+			}
 		}
 	}
 	for _, r := range b.names {

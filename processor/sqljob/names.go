@@ -21,6 +21,7 @@ type relation struct {
 	source  *source    // if it is read as it is; it has more spellings than items
 	unnamed bool       // it is a subquery in an expression, whose columns no text names
 	joined  bool       // its join is made, with its ON
+	mayLack bool       // an outer join has made rows without it
 	merged  []string   // the columns that USING has replaced, unless the relation's name stands before them
 	// path has what has happened to its rows since. A column follows it only when it is named, so joins hand on no others.
 	path []passage

@@ -39,7 +39,7 @@ func (p *planner) selection(q *sql.Select, sees []*definition, outermost bool, l
 	o, err := p.gather(q.From, q.Where, sees)
 	if err == nil && l != nil {
 		seek := p.seekOf(l, q, o.names)
-		switch over := l.overDomain(q, o.names, seek); {
+		switch over := l.overDomain(q, o.names, seek, p.version.Version); {
 		case over != nil:
 			return p.selection(over, sees, outermost, l)
 		case seek != nil:

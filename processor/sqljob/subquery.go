@@ -23,6 +23,7 @@ type link struct {
 	loose    sql.Expr   // a condition over both that is no equality, or nil
 	ordered  bool       // the subquery has ORDER BY
 	firstBy  *sql.Order // as the function gives it
+	isValue  bool       // EXISTS or IN is a value, so each outer row may have one partner
 	seeks    bool       // on has nearestOf
 	hasViews bool       // its WITH may hide what the outer query reads
 	nullable sql.Expr   // a side of IN that may be null, where that matters; else nil
@@ -111,7 +112,7 @@ func (o outer) where(e sql.Expr) error {
 		typ = "anti"
 	}
 	if sub, ok := test.(*sql.Subquery); ok && isTest(sub) {
-		s, l, err := o.partners(sub, typ == "semi")
+		s, l, err := o.partners(sub, typ == "semi", false)
 		if err == nil && len(s.items) == 0 {
 			s, err = s.distinct(sub)
 		}
@@ -164,7 +165,7 @@ func (s *stage) equatesValue() bool {
 // isTest reports whether a subquery asks if there is a row. IN of a total compares with its one value instead.
 func isTest(sub *sql.Subquery) bool { return sub.Exists || (sub.In != nil && !isTotal(sub.Query)) }
 
-// items returns the query with names in place of the subqueries in its SELECT.
+// items returns the query with names in place of the subqueries in its SELECT, and of its comparisons with the clock.
 func (o outer) items(q *sql.Select) (_ *sql.Select, err error) {
 	named := *q
 	named.Items = slices.Clone(q.Items)
@@ -174,7 +175,7 @@ func (o outer) items(q *sql.Select) (_ *sql.Select, err error) {
 			return nil, err
 		}
 	}
-	return &named, nil
+	return o.clockValues(&named)
 }
 
 // followsGroups reports whether an expression has a subquery or the clock outside its aggregates.
@@ -188,7 +189,10 @@ func followsGroups(e sql.Expr) (found bool) {
 
 // joinsGroups reports whether a query has a subquery that is joined to its groups, and not to the rows that it reads.
 func joinsGroups(q *sql.Select) bool {
-	joins := func(item sql.Item) bool { return followsGroups(item.Expr) && first(item.Expr, isSubquery) != nil }
+	joins := func(item sql.Item) bool {
+		comparesGroup := func(e sql.Expr) bool { return comparesClock(e) && first(e, scalar.Aggregates) != nil }
+		return followsGroups(item.Expr) && (first(item.Expr, isSubquery) != nil || first(item.Expr, comparesGroup) != nil)
+	}
 	return groups(q) && (followsGroups(q.Having) || slices.ContainsFunc(q.Items, joins))
 }
 
@@ -213,6 +217,7 @@ func groupsFirst(q *sql.Select) *sql.Select {
 	reader := sql.AllOf(&inner)
 	reader.Where = sql.Rewrite(allOf(nested), hoist)
 	reader.Items = nil
+	inner.Items = append(inner.Items, namedKeys(q)...)
 	for i, item := range q.Items {
 		if followsGroups(item.Expr) {
 			inner.Items[i] = sql.Item{Expr: &sql.Call{Pos: item.Expr.Place(), Name: "count"}} // it keeps the position, and GROUP BY refuses it
@@ -223,6 +228,40 @@ func groupsFirst(q *sql.Select) *sql.Select {
 		reader.Items = append(reader.Items, sql.Item{Expr: sql.Rewrite(item.Expr, hoist), As: item.As})
 	}
 	return reader
+}
+
+// namedKeys returns the keys of a query's groups that its subqueries name with their relation, as in WHERE d.city = t.city. Each has that
+// name, dot included, so the subqueries find it in the reader of the groups too.
+func namedKeys(q *sql.Select) (items []sql.Item) {
+	keys := lists.Map(q.GroupBy, func(key sql.Expr) sql.Expr {
+		if _, isPosition := bind.WholeNumber(key); isPosition {
+			return itemOr(key, q)
+		}
+		return key
+	})
+	add := func(name *sql.Column) {
+		as := sql.NameAt(name, sql.Dotted(name.Path))
+		key, ok := lists.Find(keys, func(key sql.Expr) bool { return sql.Equal(key, name) || sql.Equal(key, sql.Reference(name.Path[1])) })
+		if ok && !slices.ContainsFunc(items, func(item sql.Item) bool { return item.As.Text == as.Text }) {
+			items = append(items, sql.Item{Expr: key, As: as})
+		}
+	}
+	sql.Walk(sql.And(allOf(expressions(q.Items)), q.Having), func(e sql.Expr) bool {
+		if sub, ok := e.(*sql.Subquery); ok {
+			sql.Walk(sub.Query.Where, func(e sql.Expr) bool {
+				if name, ok := e.(*sql.Column); ok && len(name.Path) == 2 && hasAlias(q.From, name.Path[0]) && !hasAlias(sub.Query.From, name.Path[0]) {
+					add(name)
+				}
+				return true
+			})
+		}
+		return !scalar.Aggregates(e)
+	})
+	return items
+}
+
+func hasAlias(from *sql.From, alias sql.Name) bool {
+	return slices.ContainsFunc(from.Relations(), func(f *sql.From) bool { return cmp.Or(f.As.Text, f.Name.Text) == alias.Text })
 }
 
 // replace joins each subquery of an expression to the rows, and puts its result in its place. lax says that null may be given as false.
@@ -253,11 +292,13 @@ func (o outer) replace(whole sql.Expr, lax bool) (_ sql.Expr, err error) {
 }
 
 // plan returns the rows of a subquery. Their items begin with the link's keys.
-func (o outer) plan(at sql.Node, q *sql.Select) (*stage, *link, error) {
+func (o outer) plan(at sql.Node, q *sql.Select) (*stage, *link, error) { return o.planAs(at, q, false) }
+
+func (o outer) planAs(at sql.Node, q *sql.Select, isValue bool) (*stage, *link, error) {
 	if err := o.countJoin(at); err != nil {
 		return nil, nil, err
 	}
-	l := &link{Pos: at.Place(), outer: o.names, hasViews: q.With != nil}
+	l := &link{Pos: at.Place(), outer: o.names, hasViews: q.With != nil, isValue: isValue && o.version.Has(translation.OuterConditions)}
 	o.around = append(o.around, o.names)
 	s, err := o.nested(q, o.sees, l)
 	o.around = o.around[:len(o.around)-1]
@@ -270,7 +311,7 @@ func (o outer) plan(at sql.Node, q *sql.Select) (*stage, *link, error) {
 }
 
 // partners returns the rows among which EXISTS or IN looks for one, with only the items that the link reads. lax is as for replace.
-func (o outer) partners(sub *sql.Subquery, lax bool) (*stage, *link, error) {
+func (o outer) partners(sub *sql.Subquery, lax, isValue bool) (*stage, *link, error) {
 	q := sub.Query
 	if isTotal(q) {
 		return nil, nil, sql.Errorf(q, sql.Unsupported, "GROUP BY; or a comparison such as (SELECT count(*) FROM ...) > 1", "EXISTS of aggregates without GROUP BY is not supported")
@@ -278,7 +319,7 @@ func (o outer) partners(sub *sql.Subquery, lax bool) (*stage, *link, error) {
 	if n, _ := bind.WholeNumber(q.Limit); sub.Exists && q.Offset == nil && (q.Limit == nil || n > 0) {
 		q = unordered(q)
 	}
-	s, l, err := o.plan(sub, q)
+	s, l, err := o.planAs(sub, q, isValue)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -331,7 +372,7 @@ func (s *stage) distinct(at sql.Node) (_ *stage, err error) {
 
 // truth returns EXISTS or IN as a value. Each row gets at most one partner.
 func (o outer) truth(sub *sql.Subquery, lax bool) (sql.Expr, error) {
-	s, l, err := o.partners(sub, lax)
+	s, l, err := o.partners(sub, lax, true)
 	if err != nil {
 		return nil, err
 	}

@@ -76,6 +76,47 @@ SELECT a.id, b.id AS before FROM quotes a LEFT JOIN LATERAL (SELECT * FROM quote
 SELECT s.id, p.n FROM sales s LEFT JOIN LATERAL (SELECT n FROM prices p WHERE p.k = s.k AND p.n > 1 AND p.ts <= s.ts AND p.ts > s.ts - INTERVAL '9 minutes' ORDER BY ts DESC LIMIT 1) p ON true
 SELECT id, (SELECT q.id FROM quotes q WHERE q.at >= s.n ORDER BY q.at, q.id LIMIT 1) AS quote FROM sales s
 
+-- Rows that come from no record.
+SELECT h, count(s.id) AS n FROM generate_series(0, 12) h LEFT JOIN sales s ON s.n = h GROUP BY h
+WITH slots AS (SELECT generate_series(TIMESTAMP '2026-03-01', '2026-03-01 01:30', INTERVAL '30 minutes') AS began) SELECT extract(epoch FROM began)::bigint AS t, coalesce(sum(n), 0) AS n FROM slots LEFT JOIN sales ON ts >= began AND ts < began + INTERVAL '30 minutes' GROUP BY began
+WITH tiers (name, low, high) AS (VALUES ('s', 0, 3), ('m', 3, 50), ('l', 50, 99)) SELECT name, count(id) AS n FROM tiers LEFT JOIN quotes ON n >= low AND n < high GROUP BY name
+SELECT k, v.name, count(s.id) AS n FROM sales s FULL JOIN (VALUES (1, 'one'), (7, 'seven')) v (k, name) USING (k) GROUP BY 1, 2
+SELECT * FROM (VALUES (1, 'one'), (7, 'seven')) v (x, name) JOIN quotes q ON q.k = v.x
+SELECT a, b, count(id) AS c FROM unnest(ARRAY[1, 5]) a CROSS JOIN generate_series(2, 3) b LEFT JOIN sales ON k = a AND n = b GROUP BY a, b
+WITH limits AS (SELECT 4 AS least, 1 AS shop) SELECT id, n - least AS above FROM sales, limits WHERE n > least AND k = shop
+SELECT 'sales' AS what, count(*) AS n FROM sales UNION ALL SELECT 'target', 100 UNION ALL VALUES ('floor', 5)
+SELECT (SELECT count(*) FROM sales) AS sold, (SELECT max(n) FROM prices) AS highest
+SELECT x FROM generate_series(0, 12) x WHERE NOT EXISTS (SELECT 1 FROM quotes WHERE n = x)
+RisingWave SELECT h, count(s.id) AS n FROM generate_series(0, 12) h LEFT JOIN sales s ON s.n = h GROUP BY h
+
+-- Subqueries after ALL and ANY, in ON, and beside groups. Quotes have nulls in `at`, and sales in `k`.
+SELECT id, k > ALL (SELECT at FROM quotes q WHERE q.n = s.n) AS a FROM sales s
+SELECT id, k <= ANY (SELECT at FROM quotes q WHERE q.n = s.n) AS a FROM sales s
+SELECT k, count(*) AS n FROM prices GROUP BY k HAVING count(*) >= ALL (SELECT count(*) FROM prices GROUP BY k)
+SELECT s.id, p.id AS price FROM sales s JOIN prices p ON p.k = s.k AND p.ts = (SELECT max(ts) FROM prices l WHERE l.k = s.k)
+SELECT s.n, count(*) AS sold, (SELECT count(*) FROM quotes q WHERE q.n = s.n) AS quoted FROM sales s GROUP BY n
+SELECT n, count(*) AS sold FROM sales GROUP BY 1 HAVING count(*) > (SELECT count(*) FROM prices WHERE prices.n = sales.n)
+SELECT id, (SELECT count(*) FROM prices p WHERE p.n > coalesce(q.at, 2)) AS n FROM quotes q
+SELECT a.id, b.id AS before FROM quotes a LEFT JOIN LATERAL (SELECT id FROM quotes b WHERE (b.n, b.at) < (a.n, a.at) ORDER BY n DESC, id LIMIT 1) b ON true
+SELECT id, EXISTS (SELECT * FROM prices p WHERE p.k = s.k AND p.ts > s.ts AND p.n >= s.n) AS dearer FROM sales s
+SELECT id, (k, n) >= (1, 4) AS a, (k, n) IN ((1, 2), (2, NULL)) AS b, (k, n) <> (1, 3) AS c FROM sales
+SELECT s.id, p.id AS price FROM sales s JOIN prices p ON (p.k, p.n) = (s.k, s.n)
+
+-- Window functions over groups that take several stages.
+SELECT k, n % 2 AS odd, count(*) AS c, sum(count(*)) OVER (PARTITION BY grouping(k, n % 2))::bigint - count(*) AS others FROM prices GROUP BY ROLLUP (k, n % 2)
+SELECT n, count(*) AS c, lag(n) OVER (ORDER BY count(*) DESC, n) AS before FROM sales GROUP BY 1 HAVING count(*) > (SELECT count(*) / 10 FROM prices)
+
+-- The clock as a value. These times are in the past or decades ahead.
+SELECT k, count(*) FILTER (WHERE ts + n / 3 * INTERVAL '20000 days' > now()) AS ahead, count(*) AS n FROM sales GROUP BY k
+SELECT CASE WHEN now() > ts + k * INTERVAL '20000 days' THEN 'due' WHEN k IS NULL THEN 'unknown' END AS state, count(*) AS n FROM sales GROUP BY 1
+SELECT n, max(ts) + min(k) * INTERVAL '20000 days' < now() - INTERVAL '1 day' AS due FROM sales GROUP BY n
+
+-- Periods, ages, formats and the nth value.
+SELECT a.id, b.id AS other, (a.day, a.day + a.n * INTERVAL '20 days') OVERLAPS (b.day + b.n * INTERVAL '1 hour', b.day) AS x, (a.day, INTERVAL '2 hours') OVERLAPS (b.day, b.day) AS y FROM boxes a JOIN boxes b ON a.k = b.k
+SELECT a.id, b.id AS other, extract(year FROM age(a.day, b.day))::int AS y, date_part('month', age(a.day::date, b.day))::int AS m FROM boxes a JOIN boxes b ON a.k = b.k
+SELECT id, format('%s%% of %s: %s', n, words, k > 1) AS a FROM boxes
+SELECT id, nth_value(k, 2) OVER (PARTITION BY n ORDER BY ts, id) AS a, nth_value(id, 3) OVER (PARTITION BY k ORDER BY id DESC ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING) AS b FROM sales
+
 -- Flink's scripts insert k and n into an append-only topic, and have a state TTL.
 Flink SELECT k, count(*) FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY k, n ORDER BY pt) AS place FROM (SELECT * FROM sales UNION ALL SELECT * FROM prices)) WHERE place = 1 GROUP BY k, TUMBLE(ts, INTERVAL '1' HOUR) == SELECT k, count(DISTINCT n) AS n FROM (SELECT * FROM sales UNION ALL SELECT * FROM prices) u GROUP BY k
 Flink WITH latest AS (SELECT * FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY k, n ORDER BY ts DESC) AS place FROM prices) WHERE place = 1) SELECT s.k, sum(p.id) FROM sales s JOIN latest FOR SYSTEM_TIME AS OF s.pt p ON p.k = s.k AND p.n = 1 GROUP BY s.k, TUMBLE(s.ts, INTERVAL '1' HOUR) == SELECT s.k, sum(p.id) AS n FROM sales s, LATERAL (SELECT id FROM prices p WHERE p.k = s.k AND p.n = 1 AND p.ts <= s.ts ORDER BY ts DESC LIMIT 1) p GROUP BY s.k

@@ -4,6 +4,8 @@
 package bind
 
 import (
+	"cmp"
+
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 )
@@ -83,13 +85,17 @@ type Binder struct {
 
 	dialect   Dialect
 	asWritten bool // see CheckNames
+	unit      unit
 }
 
 // NewBinder returns the binder of one of a file's jobs.
 func NewBinder(p *Pass, d Dialect) *Binder { return &Binder{Pass: p, dialect: d} }
 
 // Query returns the rows of a query that can name no other query's columns.
-func (b *Binder) Query(q *sql.Select) Rows { return b.query(q, nil, nil) }
+func (b *Binder) Query(q *sql.Select) Rows {
+	b.unit.root = cmp.Or(b.unit.root, q)
+	return b.query(q, nil, nil)
+}
 
 // CheckNames binds a query of Watershed's SQL that needs no rewrite, and returns its columns. The planner gets it as it is written.
 // The binder can't translate queries afterwards.
@@ -99,7 +105,10 @@ func (b *Binder) CheckNames(q *sql.Select) []*Column {
 }
 
 // View returns the rows of a view, under the names that it declares.
-func (b *Binder) View(v *sql.CreateView) Rows { return b.view(v, nil) }
+func (b *Binder) View(v *sql.CreateView) Rows {
+	b.unit.root = cmp.Or(b.unit.root, v.Select)
+	return b.view(v, nil)
+}
 
 func (b *Binder) view(v *sql.CreateView, with *withQuery) Rows {
 	return b.renamed(b.query(v.Select, with, nil), NamesOf(v.Columns))

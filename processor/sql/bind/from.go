@@ -14,6 +14,12 @@ import (
 
 // from translates what stands after FROM, and adds its relations to the scope.
 func (sc *Scope) from(f *sql.From) *sql.From {
+	if f == sc.unit.mention {
+		return sc.readUnit()
+	}
+	if (len(sc.Relations) == 0 || !f.Lateral) && sc.needsNoRows(f) {
+		f = sc.standAlone(f)
+	}
 	sc.dialect.BeginFrom(f)
 	if f.Join != nil {
 		return &sql.From{Name: f.Name, Join: sc.join(f.Join)}
@@ -154,24 +160,30 @@ func (sc *Scope) join(j *sql.Join) *sql.Join {
 	out := &sql.Join{Pos: j.Pos, Type: j.Type}
 	sc.lacksSides = sc.lacksSides || j.Type != "inner"
 	first := len(sc.Relations)
-	if sc.givesRows(j.Left.Call) && j.Right.Call == nil && j.Type == "inner" && j.Using == nil && !j.Natural && !j.AsOf {
+	if sc.swaps(j) {
 		return sc.joinSwapped(*j)
 	}
-	if sc.givesRows(j.Left.Call) && sc.Outer == nil && first == 0 {
-		refuse(j.Left.Call, "a source or a view first, since a job's rows come from records; or this join in a query of the job's rows",
-			"%s can't be the left side of this join", j.Left.Call.Name)
-	}
 	out.Left = sc.from(j.Left)
-	if c := sc.constantsOf(j.Right); c != nil && !j.AsOf {
+	right := j.Right
+	if !attaches(j) && !namesColumns(right.Call) && sc.needsNoRows(right) {
+		right = sc.standAlone(right)
+	}
+	if c := sc.constantsOf(right); c != nil && !j.AsOf {
 		out.Right, out.On = sc.joinConstants(j, c, first)
 		return out
 	}
-	second := len(sc.Relations)
-	out.Right = sc.from(j.Right)
+	second, ofLeft := len(sc.Relations), sc.afterJoins
+	out.Right = sc.from(right)
+	if (sql.MayLack(j.Type, 0) && ofLeft != nil) || (sql.MayLack(j.Type, 1) && sc.afterJoins != ofLeft) {
+		refuse(sc.afterJoins, "the inner join in a view", "a subquery in ON is not supported within this outer join")
+	}
 	if j.AsOf {
 		return sc.asOfJoin(j, out, first)
 	}
 	out.On = sc.among(sc.Relations[first:]).condition(j.On)
+	if j.Type == "inner" && sql.HasPart(out.On, isNode[*sql.Subquery]) && sc.Version.Has(translation.OuterConditions) {
+		out.On = sc.withoutSubqueries(out.On)
+	}
 	using := j.Using
 	if j.Natural {
 		using = sharedNames(j, sc.Relations[first:second], sc.Relations[second:])
@@ -205,7 +217,37 @@ func (sc *Scope) join(j *sql.Join) *sql.Join {
 	return out
 }
 
-// joinSwapped translates an inner join that begins with a function, which the planner takes only after a relation. * keeps its order.
+// withoutSubqueries returns the rest of an inner join's ON, whose conditions with subqueries it leaves to WHERE.
+func (sc *Scope) withoutSubqueries(on sql.Expr) (rest sql.Expr) {
+	for _, e := range sql.Conjuncts(on) {
+		if sql.HasPart(e, isNode[*sql.Subquery]) {
+			sc.afterJoins = sql.And(sc.afterJoins, e)
+		} else {
+			rest = sql.And(rest, e)
+		}
+	}
+	return rest
+}
+
+// attaches reports whether a join can attach constants or a function's rows to each row of its left side, which stores nothing.
+func attaches(j *sql.Join) bool {
+	return j.Using == nil && !j.Natural && !j.AsOf && !sql.MayLack(j.Type, 0)
+}
+
+// namesColumns reports whether a call, which may be nil, has a column among its arguments.
+func namesColumns(c *sql.Call) bool {
+	return c != nil && sql.HasPart(c, isNode[*sql.Column])
+}
+
+// swaps reports whether a join attaches its left side to its right.
+func (sc *Scope) swaps(j *sql.Join) bool {
+	if j.Type != "inner" || !attaches(j) || j.Right.Call != nil {
+		return false
+	}
+	return sc.givesRows(j.Left.Call) || (sc.needsNoRows(j.Left) && !j.Right.Lateral && !sc.needsNoRows(j.Right))
+}
+
+// joinSwapped translates such a join. * keeps its order.
 func (sc *Scope) joinSwapped(j sql.Join) *sql.Join {
 	first := len(sc.Relations)
 	j.Left, j.Right = j.Right, j.Left

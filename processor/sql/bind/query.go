@@ -29,6 +29,9 @@ func (b *Binder) query(q *sql.Select, with *withQuery, outer *Scope) Rows {
 	if q.Qualify != nil {
 		return b.qualified(q, with, outer)
 	}
+	if !b.asWritten && b.needsOverAfter(q) {
+		return b.query(b.overAfter(q), with, outer)
+	}
 	if q.Sets != nil {
 		return b.ofSets(q, with, outer)
 	}
@@ -80,6 +83,7 @@ func (b *Binder) query(q *sql.Select, with *withQuery, outer *Scope) Rows {
 
 // selection translates a SELECT up to its HAVING.
 func (sc *Scope) selection(q *sql.Select) Rows {
+	q = sc.withUnit(q)
 	if q.Values != nil {
 		RefuseValues(q)
 	}
@@ -93,7 +97,7 @@ func (sc *Scope) selection(q *sql.Select) Rows {
 	} else if sc.Outer == nil || isGrouped(q) {
 		refuse(q, "FROM and a table", "a query without FROM is not supported in a job")
 	}
-	out.Where = sc.condition(sc.exactNotIn(q.Where))
+	out.Where = sql.And(sc.afterJoins, sc.condition(sc.exactNotIn(q.Where)))
 	if sc.Outer != nil && readsOnlyList(q) {
 		sc.joinLists(out.Select)
 	}

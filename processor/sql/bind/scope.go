@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
 	"github.com/watershed-db/watershed/processor/sql/scalar"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
 // Column is a column of a relation. It has the same name in the dialect and in the translation.
@@ -80,6 +81,7 @@ type Scope struct {
 
 	with       *withQuery
 	joins      bool         // so columns need the names of their relations
+	afterJoins sql.Expr     // the translated conditions with subqueries that have moved from ON to WHERE
 	lacksSides bool         // one of the joins is an outer one
 	window     *groupWindow // of GROUP BY; nil without
 	gathered   *gathered    // the subquery that stands for all relations; mostly nil
@@ -264,6 +266,12 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 		}
 	case *sql.Index:
 		return sc.selectedColumn(e)
+	case *sql.Binary, *sql.In:
+		if items := sc.itemwise(e); items != nil && !sc.asWritten {
+			return sc.Expr(items)
+		}
+	case *sql.Quantified:
+		return sc.quantified(e)
 	case *sql.Subquery:
 		if e.Array {
 			return sc.collect(e)
@@ -295,6 +303,14 @@ func (sc *Scope) part(e sql.Expr) (none meaning.Typed) {
 		return sc.groupBound(e)
 	}
 	return none
+}
+
+// itemwise returns a comparison of rows as one of their items, and nil for other expressions. A script's engine has its own rules.
+func (p *Pass) itemwise(e sql.Expr) sql.Expr {
+	if !p.isNative() || !p.Version.Has(translation.ComparedRows) {
+		return nil
+	}
+	return sql.Itemwise(e)
 }
 
 // queryOf returns the query of a subquery. The planner ignores an ORDER BY after EXISTS, so running jobs may have any name in it.
@@ -363,10 +379,7 @@ func (sc *Scope) filter(e sql.Expr) sql.Expr {
 
 // mayJoin reports whether an equality is between relations, or has a subquery.
 func (sc *Scope) mayJoin(e *sql.Binary) bool {
-	return ofSeveral(sc.mentions(e)) || sql.HasPart(e, func(part sql.Expr) bool {
-		_, ok := part.(*sql.Subquery)
-		return ok
-	})
+	return ofSeveral(sc.mentions(e)) || sql.HasPart(e, isNode[*sql.Subquery])
 }
 
 // mentions returns the columns that an expression names.

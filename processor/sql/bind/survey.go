@@ -23,11 +23,13 @@ func (p *Pass) NewSurvey(views map[string]*sql.CreateView) *Survey {
 
 // Rewriting reports whether a query needs it, or anything within it, or a plain view that it reads.
 func (s *Survey) Rewriting(q *sql.Select) bool {
-	if q == nil {
-		return false
-	}
+	return q != nil && ((isBare(q) && s.Version.Has(translation.ConstantRows)) || s.inSubquery(q))
+}
+
+// inSubquery is Rewriting for a query that may name the columns of another, and so needs no FROM.
+func (s *Survey) inSubquery(q *sql.Select) bool {
 	// The planner accepts such calls in a column that nothing reads, so those jobs are not rewritten and keep their versions.
-	if hasOwnClause(q) || (s.Version.Has(translation.SharedRewrites) && hasOwnCall(q)) {
+	if hasOwnClause(q) || s.needsOverAfter(q) || (s.Version.Has(translation.SharedRewrites) && hasOwnCall(q)) {
 		return true
 	}
 	if c := q.Compound; c != nil && (s.Rewriting(c.Left) || s.Rewriting(c.Right)) {
@@ -37,7 +39,13 @@ func (s *Survey) Rewriting(q *sql.Select) bool {
 	parts = append(parts, lists.Map(q.Items, func(item sql.Item) sql.Expr { return item.Expr })...)
 	parts = append(parts, lists.Map(q.OrderBy, func(o sql.Order) sql.Expr { return o.Expr })...)
 	inExpr := func(e sql.Expr) bool { return s.inExpr(e, q.From) }
-	return slices.ContainsFunc(q.With, s.inView) || s.inFrom(q.From) || slices.ContainsFunc(parts, inExpr)
+	return s.beginsWithList(q) || slices.ContainsFunc(q.With, s.inView) || s.inFrom(q.From) || slices.ContainsFunc(parts, inExpr)
+}
+
+// beginsWithList reports whether a query's FROM begins with UNNEST of constants.
+func (s *Survey) beginsWithList(q *sql.Select) bool {
+	all := q.From.Relations()
+	return all != nil && s.listsRows(all[0].Call) && !namesColumns(all[0].Call) && s.Version.Has(translation.ConstantRows)
 }
 
 func hasOwnClause(q *sql.Select) bool {
@@ -63,14 +71,22 @@ func (s *Survey) inFrom(f *sql.From) bool {
 	case f == nil:
 		return false
 	case f.Join != nil:
-		return f.Join.Natural || f.Join.AsOf || s.inFrom(f.Join.Left) || s.inFrom(f.Join.Right)
+		return f.Join.Natural || f.Join.AsOf || s.inOn(f.Join.On) || s.inFrom(f.Join.Left) || s.inFrom(f.Join.Right)
 	case s.givesRows(f.Call) || s.zips(f.Call):
 		return true
+	case f.Query != nil && f.Lateral:
+		return s.inSubquery(f.Query) || readsOnlyList(f.Query)
 	case f.Query != nil:
-		return s.Rewriting(f.Query) || (f.Lateral && readsOnlyList(f.Query))
+		return s.Rewriting(f.Query)
 	}
 	view := s.views[f.Name.Text]
 	return view != nil && !view.Materialized && s.inView(view)
+}
+
+func (s *Survey) inOn(on sql.Expr) bool {
+	return sql.HasPart(on, func(e sql.Expr) bool {
+		return s.itemwise(e) != nil || (isNode[*sql.Subquery](e) && s.Version.Has(translation.OuterConditions))
+	})
 }
 
 func (s *Survey) inExpr(whole sql.Expr, from *sql.From) bool {
@@ -79,7 +95,7 @@ func (s *Survey) inExpr(whole sql.Expr, from *sql.From) bool {
 			return true
 		}
 		sub, ok := e.(*sql.Subquery)
-		return s.givesRows(e) || (ok && (sub.Array || readsOnlyList(s.withFrom(sub.Query)) || s.Rewriting(sub.Query)))
+		return s.givesRows(e) || s.itemwise(e) != nil || (ok && (sub.Array || readsOnlyList(s.withFrom(sub.Query)) || s.inSubquery(sub.Query)))
 	})
 }
 

@@ -9,9 +9,10 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/sql"
 	"github.com/watershed-db/watershed/processor/sql/meaning"
+	"github.com/watershed-db/watershed/processor/sql/translation"
 )
 
-// Rows that a file writes out are in no log, so they can only be joined to rows that are. Each of those lists the numbers of its
+// Rows that a file writes out are in no log, so they are joined to rows that are; see also alone.go. Each of those lists the numbers of its
 // partners, and UNNEST takes that list apart. Nothing is stored.
 
 // Constants are such rows.
@@ -27,10 +28,13 @@ func RefuseValues(at sql.Node) {
 
 // constantsOf returns the rows of a relation if they are written out, and else nil.
 func (sc *Scope) constantsOf(f *sql.From) (c *Constants) {
-	if f == nil || f.Join != nil || f.Call != nil || f.Window != nil || sc.asWritten {
+	if f == nil || f.Join != nil || f.Call != nil || f.Window != nil || f == sc.unit.mention || sc.asWritten {
 		return nil
 	}
 	defer sc.Enter(f.Name)()
+	if f.Query != nil && f.Lateral && f.Query.Values == nil && !selectsAll(f.Query) { // the planner folds LATERAL (SELECT a + b)
+		return nil
+	}
 	if f.Query != nil {
 		c = sc.constantsIn(&sql.CreateView{Select: f.Query}, sc.with)
 	} else if w := sc.withNamed(f.Name); w != nil {
@@ -46,7 +50,7 @@ func (sc *Scope) constantsOf(f *sql.From) (c *Constants) {
 	return c
 }
 
-// constantsIn is constantsOf for a view that is VALUES, or SELECT * of them.
+// constantsIn is constantsOf for a view that is VALUES, one row of constants, or SELECT * of those.
 func (b *Binder) constantsIn(v *sql.CreateView, with *withQuery) (c *Constants) {
 	switch q := v.Select; {
 	case q.Limited() || q.With != nil:
@@ -59,6 +63,9 @@ func (b *Binder) constantsIn(v *sql.CreateView, with *withQuery) (c *Constants) 
 			}
 			c.Names = append(c.Names, sql.NameAt(q, name))
 		}
+	case selectsConstants(q) && b.Version.Has(translation.ConstantRows):
+		row := lists.Map(q.Items, func(item sql.Item) sql.Expr { return item.Expr })
+		c = &Constants{Rows: [][]sql.Expr{row}, Names: lists.Map(q.Items, func(item sql.Item) sql.Name { return item.As })}
 	case selectsAll(q):
 		c = (&Scope{Binder: b, with: with}).constantsOf(q.From)
 	}
@@ -80,7 +87,7 @@ func NamesOf(defs []sql.ColumnDef) []sql.Name {
 
 // joinConstants translates the right side and the condition of a join with constants. Its left side has the relations from first on.
 func (sc *Scope) joinConstants(j *sql.Join, c *Constants, first int) (right *sql.From, on sql.Expr) {
-	if j.Using != nil || j.Natural || (j.Type != "inner" && j.Type != "left") {
+	if !attaches(j) {
 		RefuseValues(j)
 	}
 	r := &Relation{name: sc.nameOf(j.Right)}

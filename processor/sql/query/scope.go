@@ -110,7 +110,7 @@ func (s scope) answer(e sql.Expr, want scalar.Type) (x scalar.Expr, ok bool, err
 			return x, true, err
 		}
 	}
-	if other := itemwise(e); other != nil {
+	if other := sql.Itemwise(e); other != nil {
 		x, err = s.translate(other, want)
 		return x, true, err
 	}

@@ -155,7 +155,7 @@ func allValues(at sql.Node, rows func(sink) error, m *memory) (crdt.Value, error
 
 // inSubquery translates x IN (SELECT ...), and the same for (x, y).
 func (s scope) inSubquery(e *sql.Subquery, k *link, columns []Column, rows func(sink) error) (scalar.Expr, error) {
-	written := itemsOf(e.In)
+	written := sql.ItemsOf(e.In)
 	if written == nil {
 		written = []sql.Expr{e.In}
 	}

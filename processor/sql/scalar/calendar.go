@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/internal/strict"
@@ -17,9 +18,43 @@ var calendarFunctions = map[string]function{
 	"unix_timestamp":   {"unix_timestamp(s, 'yyyy-MM-dd', 'zone')", []Kind{Text, Text, Text}, 2, unixTimestamp},
 	"to_date":          {"to_date(s, 'YYYY-MM-DD')", []Kind{Text, Text}, 0, means("to_timestamp($1, $2)::date")},
 	"justify_hours":    {"justify_hours(interval)", nil, 0, justifyHours},
+	"overlaps":         {"(a, b) OVERLAPS (c, d)", nil, 0, overlaps},
 	"last_day":         {"last_day(t)", []Kind{Time}, 0, means("(date_trunc('month', $1) + INTERVAL '1 month -1 day')::date")},
 	"make_date": {"make_date(year, month, day)", []Kind{Int, Int, Int}, 0,
 		means("to_date(repeat('0', 4 - length($1::text)) || $1 || '-' || $2 || '-' || $3, 'YYYY-FMMM-FMDD')")},
+}
+
+// overlaps has PostgreSQL's rules: a period's ends may be in either order, and a null stands for its later end.
+func overlaps(t *translator, c *sql.Call, _ []Expr) Expr {
+	if len(c.Args) != 4 {
+		return t.misuse(c)
+	}
+	var ends []sql.Expr
+	for period := range slices.Chunk(c.Args, 2) {
+		if _, isLength := period[1].(*sql.Interval); isLength {
+			period = []sql.Expr{period[0], sql.Fill(c, "$1 + $2", period...)}
+		}
+		ends = append(ends, sql.Fill(c, "least($1, $2)", period...), sql.Fill(c, "CASE WHEN $1 > $2 THEN $1 WHEN $1 <= $2 THEN $2 END", period...))
+	}
+	return t.expr(sql.Fill(c, `CASE WHEN $1 > $3 THEN $1 < $4 OR $2 < $4 WHEN $1 < $3 THEN $3 < $2 OR $4 < $2
+		WHEN $2 IS NOT NULL AND $4 IS NOT NULL THEN true END`, ends...), Type{})
+}
+
+// ageParts has the fields of age(a, b) that follow from its whole months.
+var ageParts = map[string]string{"year": "div($1, 12)", "month": "$1 % 12"}
+
+// extractOfAge returns a field of age(a, b), which is no value of its own, since it has months.
+func (t *translator) extractOfAge(field string, age *sql.Call) Expr {
+	if ageParts[field] == "" || len(age.Args) != 2 {
+		return t.fail(age, sql.Unsupported, lacking["age"], "this field of age is not supported")
+	}
+	a, b := t.argument(age, 0, Time), t.argument(age, 1, Time)
+	sinceMonth := func(x Expr) Expr {
+		return t.formula(age, "sort_key($1::timestamp - date_trunc('month', $1::timestamp))", x)
+	}
+	months := t.formula(age, "12 * (year($1) - year($2)) + month($1) - month($2)", a, b)
+	whole := t.formula(age, "$1 - CASE WHEN $1 > 0 AND $2 < $3 THEN 1 WHEN $1 < 0 AND $2 > $3 THEN -1 ELSE 0 END", months, sinceMonth(a), sinceMonth(b))
+	return t.formula(age, ageParts[field], whole)
 }
 
 // unit returns one of the unit that the first argument of a call names.

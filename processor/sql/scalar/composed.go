@@ -100,6 +100,22 @@ func listed(c *sql.Call) sql.Expr {
 	return compose(c, fmt.Sprintf(list, aggregate.MaxLength), c.Args[0], by)
 }
 
+// nthValue composes nth_value(x, n) with OVER from the frame's first n values. It returns nil for other calls.
+func nthValue(c *sql.Call) sql.Expr {
+	if c.Name != "nth_value" || len(c.Args) != 2 || c.Over == nil || c.Over.IgnoreNulls || c.Filter != nil {
+		return nil
+	}
+	list := "bottomn"
+	by, descending := ranks(&sql.Call{Pos: c.Pos, OrderBy: c.Over.OrderBy})
+	if descending {
+		list = "topn"
+	}
+	if by == nil {
+		return nil
+	}
+	return compose(c, "(uncut("+list+"($1, $2, $3), 0))[$3]", c.Args[0], by, c.Args[1])
+}
+
 // joined composes string_agg.
 func joined(c sql.Call, list func(*sql.Call) sql.Expr) sql.Expr {
 	if c.OrderBy != nil {

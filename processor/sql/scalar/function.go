@@ -103,7 +103,8 @@ var lacking = map[string]string{
 	"any": onlyEquality, "all": onlyEquality,
 	"random":         "a function of the record: results depend on the log alone",
 	"regexp_matches": "regexp_match(s, 'pattern')", "jsonb_path_query": "jsonb_path_query_array(s, 'path')",
-	"age": "a - b, or timestampdiff(MONTH, b, a)", "dateadd": "timestampadd(DAY, 1, t)", "datediff": "timestampdiff(DAY, earlier, later)",
+	"age":     "a - b; or extract(year FROM age(a, b)), or month",
+	"dateadd": "timestampadd(DAY, 1, t)", "datediff": "timestampdiff(DAY, earlier, later)",
 	"time_bucket": "date_bin(INTERVAL '5' MINUTE, t, '2000-01-03')",
 }
 

@@ -34,6 +34,9 @@ func (v Version) Composed(c *sql.Call) sql.Expr {
 	if sql.IsOrderedSet(c) && len(c.Args) == 1 && sql.IsCall(c.Args[0], "array") {
 		return percentiles(c)
 	}
+	if nth := nthValue(c); nth != nil {
+		return nth
+	}
 	if json := composedJSON(c); json != nil && v.Has(translation.Documents) {
 		return json
 	}

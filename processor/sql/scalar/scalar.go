@@ -123,6 +123,8 @@ func (t *translator) node(e sql.Expr, want Type) Expr {
 		return t.interval(e)
 	case *sql.Column:
 		return t.fail(e, sql.UnknownColumn, "", "column %q does not exist", e.Path[len(e.Path)-1].Text)
+	case *sql.Quantified:
+		return t.fail(e, sql.Unsupported, "it in SELECT, WHERE or HAVING", "a subquery can't be used here")
 	case *sql.Param:
 		return t.fail(e, sql.Unsupported, "a constant", "there is no parameter $%d", e.Number)
 	}

@@ -12,6 +12,7 @@ import (
 
 var textFunctions = map[string]function{
 	"concat_ws":       {"concat_ws(separator, x, y, ...)", nil, 0, concatWith},
+	"format":          {"format('%s of %s', x, y)", nil, 0, format},
 	"starts_with":     {"starts_with(s, prefix)", []Kind{Text, Text}, 0, startsWith},
 	"split_part":      {"split_part(s, separator, n)", []Kind{Text, Text, Int}, 0, splitPart},
 	"string_to_array": {"string_to_array(s, separator)", []Kind{Text, Text}, 0, as("split", List)},
@@ -32,6 +33,31 @@ func trimming(name string) writer {
 
 func concat(t *translator, c *sql.Call, _ []Expr) Expr {
 	return Call("concat", Type{Kind: Text}, t.printed(c.Args)...)
+}
+
+// format takes a constant pattern with %s and %%.
+func format(t *translator, c *sql.Call, _ []Expr) Expr {
+	pattern, values := t.constant(c.Args[0], "a pattern"), c.Args[1:]
+	var parts []sql.Expr
+	for {
+		plain, rest, found := strings.Cut(pattern, "%")
+		if strings.HasPrefix(rest, "%") {
+			plain += "%"
+		}
+		parts = append(parts, &sql.Literal{Pos: c.Pos, Kind: sql.String, Text: plain})
+		switch {
+		case !found:
+			return concatenated(t.printed(parts))
+		case strings.HasPrefix(rest, "%"):
+		case !strings.HasPrefix(rest, "s"):
+			return t.fail(c.Args[0], sql.Unsupported, "%s or %%; to_char formats numbers", "this format specifier is not supported")
+		case len(values) == 0:
+			return t.fail(c, sql.WrongValue, "a value for each %s", "too few arguments for format()")
+		default:
+			parts, values = append(parts, values[0]), values[1:]
+		}
+		pattern = rest[1:]
+	}
 }
 
 // concatWith puts the separator before each part that is not null, and takes the first one off again.

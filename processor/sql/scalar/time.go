@@ -153,6 +153,9 @@ func extract(t *translator, c *sql.Call, _ []Expr) Expr {
 			return Infix(Infix(ticks(end, both), "-", ticks(start, both), count), "/", inTicks(1000, both), seconds)
 		}
 	}
+	if age, ok := c.Args[1].(*sql.Call); ok && age.Name == "age" {
+		return t.extractOfAge(field, age).As(count)
+	}
 	x := t.expr(c.Args[1], Type{Kind: Time})
 	if x.Type.IsTimeOfDay() {
 		x = t.sinceMidnight(c, x)

@@ -80,22 +80,27 @@ const (
 
 // The features of version 8. Its files may need format 19.
 const (
-	DatabaseTypes Feature = 8 // a source's columns may have the types of PostgreSQL and MySQL, and a date's number is one of days
-	SinkZones     Feature = 8 // a JDBC sink's local times are in the script's zone, and its bytes are decoded
-	KeyOrder      Feature = 8 // an append topic gets the rows of each key in time order, through every plan
-	DerivedKeys   Feature = 8 // an upsert sink without a key gets that of the view's rows, also behind filters and joins
-	TypedRankings Feature = 8 // a ranked row's decimal without a scale can be a key
-	Documents     Feature = 8 // JSON is compared by its value, and stays JSON in lists and in flat columns
-	LocalTimes    Feature = 8 // a TIMESTAMP has no zone, and converts as in PostgreSQL
-	ShortFields   Feature = 8 // to_timestamp reads numbers without their leading zeros
-	SetFunctions  Feature = 8 // generate_series, jsonb_each and their like give rows
-	Addresses     Feature = 8 // INET is a type
-	SelectedKeys  Feature = 8 // grouping sets take positions and aliases, and RisingWave's GROUP BY prefers an item to an ambiguous column
-	ListedRows    Feature = 8 // the result of array_agg can be cast to an array of its argument's type
-	MoreLookups   Feature = 8 // a lookup's key may have constants, and event time may stand for PROCTIME() beside windows
-	KeptKeys      Feature = 8 // a deduplication keeps its keys if its state TTL can't be the job's
-	UniqueKeys    Feature = 8 // a view may demand that no rows share its primary key, as Flink's ON CONFLICT does
-	NearestJoins  Feature = 8 // a join seeks the nearest row by an inequality
-	WholeRows     Feature = 8 // to_jsonb and jsonb_agg take the name of a relation for its row
-	KeyedGroups   Feature = 8 // a query that groups by a table's primary key may select its other columns
+	DatabaseTypes   Feature = 8 // a source's columns may have the types of PostgreSQL and MySQL, and a date's number is one of days
+	SinkZones       Feature = 8 // a JDBC sink's local times are in the script's zone, and its bytes are decoded
+	KeyOrder        Feature = 8 // an append topic gets the rows of each key in time order, through every plan
+	DerivedKeys     Feature = 8 // an upsert sink without a key gets that of the view's rows, also behind filters and joins
+	TypedRankings   Feature = 8 // a ranked row's decimal without a scale can be a key
+	Documents       Feature = 8 // JSON is compared by its value, and stays JSON in lists and in flat columns
+	LocalTimes      Feature = 8 // a TIMESTAMP has no zone, and converts as in PostgreSQL
+	ShortFields     Feature = 8 // to_timestamp reads numbers without their leading zeros
+	SetFunctions    Feature = 8 // generate_series, jsonb_each and their like give rows
+	Addresses       Feature = 8 // INET is a type
+	SelectedKeys    Feature = 8 // grouping sets take positions and aliases, and RisingWave's GROUP BY prefers an item to an ambiguous column
+	ListedRows      Feature = 8 // the result of array_agg can be cast to an array of its argument's type
+	MoreLookups     Feature = 8 // a lookup's key may have constants, and event time may stand for PROCTIME() beside windows
+	KeptKeys        Feature = 8 // a deduplication keeps its keys if its state TTL can't be the job's
+	UniqueKeys      Feature = 8 // a view may demand that no rows share its primary key, as Flink's ON CONFLICT does
+	NearestJoins    Feature = 8 // a join seeks the nearest row by an inequality
+	WholeRows       Feature = 8 // to_jsonb and jsonb_agg take the name of a relation for its row
+	KeyedGroups     Feature = 8 // a query that groups by a table's primary key may select its other columns
+	ConstantRows    Feature = 8 // VALUES, set-returning functions and a SELECT without FROM have rows without a record
+	OuterConditions Feature = 8 // subqueries may follow ALL or ANY, stand in ON, and name the keys of groups or nullable values
+	ComparedRows    Feature = 8 // (a, b) < (c, d) compares item by item
+	OverAfterGroups Feature = 8 // window functions may read grouping sets, and groups that are joined to a subquery
+	ClockValues     Feature = 8 // a comparison with now() may be a value, as in CASE and FILTER
 )
