@@ -24,13 +24,16 @@ type changedGroup struct {
 	known         bool
 }
 
-// changesOf returns what some steps do, by slot and then in their order.
-func changesOf(steps []step) []change {
-	count := 0
+func countChanges(steps []step) (count int) {
 	for i := range steps {
 		count += len(steps[i].Deltas)
 	}
-	changes := make([]change, 0, count)
+	return count
+}
+
+// changesOf returns what some steps do, by slot and then in their order.
+func changesOf(steps []step) []change {
+	changes := make([]change, 0, countChanges(steps))
 	for _, s := range steps {
 		for _, d := range s.Deltas {
 			c := change{member: member{d.Slot.Key, d.Slot.Class, s.copy, d.Cell}, replaces: s.Replaces, exchanges: s.Exchanges}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 )
@@ -15,10 +16,23 @@ const maxGroup = 4 << 10
 // group is the encoded slots of one key, sorted as a reader of all copies gets them.
 type group []byte
 
-// tooLarge stands for a group that only the store has. No slot is so short.
-var tooLarge = group{0}
+// tooLarge stands for a group that only the store has, and that may have shrunk since. No slot begins with these bytes.
+var tooLarge = group{0x80, 0}
 
-func (g group) isTooLarge() bool { return len(g) == len(tooLarge) }
+// tooLargeUpTo stands for a group whose slots up to some suffix are too large by themselves. It is so until one of those changes.
+func tooLargeUpTo(suffix []byte) group { return slices.Concat(tooLarge, group{1}, suffix) }
+
+func (g group) isTooLarge() bool { return bytes.HasPrefix(g, tooLarge) }
+
+func (g group) mayHaveShrunk() bool { return bytes.Equal(g, tooLarge) }
+
+// despite returns a group that is too large after some sorted changes.
+func (g group) despite(changes []change) group {
+	if g.mayHaveShrunk() || bytes.Compare(changes[0].suffix, g[len(tooLarge)+1:]) <= 0 {
+		return tooLarge
+	}
+	return g
+}
 
 // member is a slot of a group.
 type member struct {

@@ -96,7 +96,7 @@ func (p *Pass) run(steps []step) {
 		if t := &p.tables.lanes[lane]; t.misses > 0 && !t.whole && !t.lost && p.err == nil {
 			view, err := p.stored.View()
 			if err == nil {
-				err = t.readAhead(view, &p.stage, lane)
+				err = t.readAhead(view, &p.stage, lane, countChanges(steps))
 			}
 			p.err = err
 		}
@@ -139,16 +139,18 @@ func (p *Pass) advance(steps []step, index uint64) {
 	}
 }
 
-// held returns a group from the tables. One that was too large may have shrunk since.
+// held returns a group from the tables. An exact pass takes one for too large only if it still is so in the store.
 func (p *Pass) held(lane int, key []byte) (g group, known bool) {
 	g, known = p.tables.lanes[lane].get(key)
-	return g, known && !(p.exact && g.isTooLarge())
+	return g, known && !(p.exact && g.mayHaveShrunk())
 }
 
 // resolve takes a changed group as it was before its changes, which must never change.
 func (p *Pass) resolve(g *changedGroup, before group) {
-	g.before, g.after, g.known = before, before, true
-	if !before.isTooLarge() {
+	g.before, g.known = before, true
+	if before.isTooLarge() {
+		g.after = before.despite(g.changes)
+	} else {
 		var err error
 		g.after, err = p.merger.apply(before, g.changes)
 		p.err = cmp.Or(p.err, err)

@@ -12,8 +12,10 @@ import (
 const (
 	// maxSteps is how far a scan walks towards a key before it seeks.
 	maxSteps = 4
-	// Each miss pays for reading aheadPerMiss slots in order, which costs about two seeks. One pass reads between minAhead and maxAhead.
-	aheadPerMiss, minAhead, maxAhead = 16, 1 << 8, 1 << 16
+	// Each miss pays for reading aheadPerMiss slots in order, which costs about two seeks. One pass reads at most maxAhead.
+	aheadPerMiss, maxAhead = 16, 1 << 16
+	// Misses get rare near a stage's end, so the changes of a pass pay for up to smallStage slots too. The first pass reads that many anyway.
+	aheadPerChange, smallStage = 2, 1 << 8
 )
 
 // scan reads the groups of one lane from the store. Ascending keys cost at most one seek in each copy.
@@ -117,15 +119,17 @@ func (s *scan) take(key []byte) group {
 	s.group = s.group[:0]
 	for c := s.least(); c != nil && keyspace.HasMembers(c.Slot().Key, key); c = s.least() {
 		s.slots++
-		if slot := c.Slot(); c.Live() {
+		slot := c.Slot()
+		suffix := slot.Key[len(key):]
+		if c.Live() {
 			cell, parts := c.CellInParts()
 			if parts != nil || len(cell) > maxGroup {
-				return tooLarge
+				return tooLargeUpTo(suffix)
 			}
-			s.group = s.group.with(&member{slot.Key[len(key):], slot.Class, c.number, cell})
+			s.group = s.group.with(&member{suffix, slot.Class, c.number, cell})
 		}
 		if len(s.group) > maxGroup {
-			return tooLarge
+			return tooLargeUpTo(suffix)
 		}
 		if s.single {
 			c.taken = true
@@ -138,12 +142,16 @@ func (s *scan) take(key []byte) group {
 
 // readAhead spends a table's misses on the groups that follow those which it covers. So a stage that fits in memory soon needs no seek at
 // all, not even for a new key. The view must be of the table's state.
-func (t *table) readAhead(view *keyspace.View, stage *Stage, lane int) error {
+func (t *table) readAhead(view *keyspace.View, stage *Stage, lane, changes int) error {
 	s, err := openScan(view, stage, lane, nil)
 	if err != nil {
 		return err
 	}
-	keys, paid := stage.Spec.Keys(), min(max(t.misses*aheadPerMiss, minAhead), maxAhead)
+	keys, paid := stage.Spec.Keys(), min(t.misses*aheadPerMiss, maxAhead)
+	if t.next == nil {
+		paid = max(paid, smallStage)
+	}
+	paid = max(paid, min(changes*aheadPerChange, smallStage))
 	t.misses, s.single = 0, false
 	var key []byte
 	for s.seek(t.next); !t.lost && !s.failed(); {

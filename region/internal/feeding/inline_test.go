@@ -151,6 +151,29 @@ func TestAnUpdateThatMeetsManyRowsIsLeftToTheFeeder(t *testing.T) {
 	}
 }
 
+// A replica that remembers a group as too large must decide like one that reads it.
+func TestAGroupThatHasShrunkIsFedInlineAgain(t *testing.T) {
+	const rows = 500
+	r := newRegion(t, 1, rekeyed("join: {}", byKey), usualLimits)
+	follower := r.follow()
+	for k := range rows {
+		r.put(0, 1000, k, 7, k)
+	}
+	r.pass(time.Minute)
+	for k := range rows {
+		r.put(0, 2000, k, 8+k, k)
+		r.pass(time.Second)
+		if k%100 == 0 || k == rows-2 {
+			r.put(1, 2000, 7, 0, k)
+			r.pass(time.Second)
+		}
+	}
+	r.put(1, 3000, 7, 0, -1)
+	if got := r.pass(time.Minute); got.added != 0 || follower.State().Chain != r.machines[0].State().Chain {
+		t.Errorf("the feeder sends %+v, or a replica without caches has another state", got)
+	}
+}
+
 func TestAJoinThatFitsInMemorySoonReadsNothingFromTheStore(t *testing.T) {
 	const rows, batch = 4000, 100
 	r := newRegionOfRounds(t, 1, rekeyed("join: {}", byKey), usualLimits)
