@@ -12,7 +12,7 @@ import (
 // and $n is its seconds.
 type form struct {
 	name, query, options string
-	// scale multiplies both states of a growth, where the small one would be too small to have the form's constant costs.
+	// scale multiplies both states of a growth, or of an output/growth, where the small one would be too small to have the form's constant costs.
 	scale map[string]int
 	// spikes says that it walks each slice once, for its filter. A phase is then the cheapest of several, since a cliff is in all of them.
 	spikes bool
@@ -30,6 +30,12 @@ const (
 	ttl      = "WITH (ttl = '$ns')"
 )
 
+// A carry reads a constant number of slots ahead for each miss, until it has the whole stage. With these scales it does so in both states.
+var (
+	manyKeys    = map[string]int{moreKeys: 16}
+	manyAppends = map[string]int{"appends/" + longerTime: 24}
+)
+
 var forms = []form{
 	{name: "select", query: "SELECT id, v AS x FROM clicks"},
 	{name: "select of a table", query: "SELECT id, v AS x FROM orders"},
@@ -39,7 +45,7 @@ var forms = []form{
 	{name: "global", query: "SELECT k, sum(v) AS x, max(v), avg(v), stddev(v) FROM clicks GROUP BY k"},
 	{name: "global by uuid", query: "SELECT md5(k::text)::uuid AS id, sum(v) AS x, max(ts::time) FROM clicks GROUP BY 1"},
 	{name: "global with ttl", query: "SELECT k, sum(v) AS x, max(v) FROM clicks GROUP BY k", options: ttl},
-	{name: "tumbling", query: windowed + "sum(v) AS x" + tumble},
+	{name: "tumbling", scale: manyKeys, query: windowed + "sum(v) AS x" + tumble},
 	{name: "hopping", query: windowed + "max(v) AS x" + hop},
 	{name: "hopping in two slices", query: windowed + "max(v) AS x FROM HOP(clicks, ts, INTERVAL '16' SECOND, INTERVAL '32' SECOND) GROUP BY window_start, window_end, k"},
 	{name: "cumulative", query: windowed + "max(v) AS x" + cumulate},
@@ -47,12 +53,13 @@ var forms = []form{
 	{name: "long sessions", query: windowed + "sum(v) AS x FROM SESSION(clicks, ts, INTERVAL '3' SECOND) GROUP BY window_start, window_end, k"},
 	{name: "windows of windows", query: "WITH seconds AS (SELECT k, sum(v) AS v FROM TUMBLE(clicks, ts, INTERVAL '1' SECOND) GROUP BY window_start, k) " +
 		windowed + "max(v) AS x FROM TUMBLE(seconds, window_time, $size) GROUP BY window_start, window_end, k"},
-	{name: "cumulative windows of windows", query: "WITH sums AS (" + windowed + "sum(v) AS v" + tumble + ") " +
+	{name: "cumulative windows of windows", scale: manyKeys, query: "WITH sums AS (" + windowed + "sum(v) AS v" + tumble + ") " +
 		"SELECT window_end, max(v) AS x FROM CUMULATE(sums, window_time, $size, $twice) GROUP BY window_start, window_end"},
 
 	{name: "now as a lower bound", query: "SELECT k, sum(v) AS x FROM clicks WHERE ts > now() - $size GROUP BY k"},
 	{name: "now between two columns", query: "SELECT id, v AS x FROM orders WHERE now() BETWEEN ts AND ts + $size"},
 	{name: "now in two bounds under or", query: "SELECT v AS x FROM clicks WHERE v % 3 = 0 OR ts BETWEEN now() - $size AND now()"},
+	{name: "now as a value", query: "SELECT k, count(*) FILTER (WHERE ts > now() - $size) AS x FROM clicks GROUP BY k"},
 	{name: "now in having", query: "SELECT k, sum(v) AS x FROM clicks GROUP BY k HAVING max(ts) > now() - $size"},
 
 	{name: "global distinct", query: "SELECT k, count(DISTINCT v) AS x FROM clicks GROUP BY k"},
@@ -68,36 +75,36 @@ var forms = []form{
 	{name: "keep last", query: "SELECT k, v AS x FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts DESC) = 1"},
 
 	{name: "sum of a table", query: "SELECT k, sum(v) AS x FROM orders GROUP BY k"},
-	// With fewer keys, a carry has room for all rows that share the upsert key 0.
-	{name: "extremes of a table", scale: map[string]int{moreKeys: 4}, query: "SELECT k, max(v) - min(v) AS x FROM orders GROUP BY k"},
+	{name: "extremes of a table", query: "SELECT k, max(v) - min(v) AS x FROM orders GROUP BY k"},
 	{name: "tied extremes of a table", query: "SELECT k, max(v % 2) AS x FROM orders GROUP BY k"},
-	{name: "distinct of a table", scale: map[string]int{moreKeys: 4}, query: "SELECT k, count(DISTINCT v) AS x FROM orders GROUP BY k"},
+	{name: "distinct of a table", query: "SELECT k, count(DISTINCT v) AS x FROM orders GROUP BY k"},
 	{name: "sketch of a table", query: "SELECT k, approx_count_distinct(v % 16) AS x FROM orders GROUP BY k"},
-	{name: "growing sketch of a table", scale: map[string]int{moreKeys: 4}, query: "SELECT k, approx_count_distinct(v) AS x, max(v) FROM orders GROUP BY k"},
+	{name: "growing sketch of a table", query: "SELECT k, approx_count_distinct(v) AS x, max(v) FROM orders GROUP BY k"},
 	{name: "most frequent of a table", query: "SELECT k, topk(v, 3) AS most, sum(v) AS x FROM orders GROUP BY k"},
 	{name: "quantile of a table", query: "SELECT k, quantile(v % 16, 0.5) AS x FROM orders GROUP BY k"},
 	{name: "exact percentile", query: "SELECT k, median(v % 4) AS x, string_agg(DISTINCT (v % 4)::text, ',' ORDER BY (v % 4)::text) AS seen FROM clicks GROUP BY k"},
 	{name: "exact percentile of a table", query: "SELECT k, median(v % 4) + mode() WITHIN GROUP (ORDER BY v % 4) AS x FROM orders GROUP BY k"},
 	{name: "maximum of sums", query: "SELECT max(s) AS x FROM (SELECT k, sum(v) AS s FROM clicks GROUP BY k)"},
-	{name: "maximum of a window", query: "SELECT window_start, max(s) AS x FROM (" + windowed + "sum(v) AS s" + tumble + ") GROUP BY window_start"},
+	{name: "maximum of a window", scale: manyKeys, query: "SELECT window_start, max(s) AS x FROM (" + windowed + "sum(v) AS s" + tumble + ") GROUP BY window_start"},
 
 	{name: "top of events", query: "SELECT k, v AS x FROM clicks QUALIFY row_number() OVER (PARTITION BY k ORDER BY v DESC) <= 3"},
 	{name: "top of a table", query: "SELECT k, v AS x FROM orders QUALIFY row_number() OVER (PARTITION BY k ORDER BY v DESC) <= 3"},
 	{name: "top of tied counts", query: "SELECT k, count(*) AS x FROM clicks GROUP BY k ORDER BY x DESC LIMIT 3"},
-	{name: "top of a window", query: "SELECT window_start, k, x FROM (" + windowed + "sum(v) AS x" + tumble + ") " +
+	{name: "top of a window", scale: manyKeys, query: "SELECT window_start, k, x FROM (" + windowed + "sum(v) AS x" + tumble + ") " +
 		"QUALIFY rank() OVER (PARTITION BY window_start ORDER BY x DESC) <= 3"},
 
-	{name: "lag", query: "SELECT lag(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
-	{name: "lead", query: "SELECT lead(v, $n) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
-	{name: "lead beside other frames", query: "SELECT lead(v, $n, 0) OVER w + lead(v) OVER w + sum(v) OVER w AS x FROM clicks WINDOW w AS (PARTITION BY k ORDER BY ts)"},
-	{name: "over rows", query: "SELECT max(v) OVER (PARTITION BY k ORDER BY ts ROWS $n PRECEDING) AS x FROM clicks"},
+	{name: "lag", scale: manyAppends, query: "SELECT lag(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+	{name: "lead", scale: manyAppends, query: "SELECT lead(v, $n) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+	{name: "lead beside other frames", scale: manyAppends,
+		query: "SELECT lead(v, $n, 0) OVER w + lead(v) OVER w + sum(v) OVER w AS x FROM clicks WINDOW w AS (PARTITION BY k ORDER BY ts)"},
+	{name: "over rows", scale: manyAppends, query: "SELECT max(v) OVER (PARTITION BY k ORDER BY ts ROWS $n PRECEDING) AS x FROM clicks"},
 	{name: "over a range", query: "SELECT max(v) OVER (PARTITION BY k ORDER BY ts RANGE $size PRECEDING) AS x FROM clicks"},
 	// The changes of one flush share a single walk over a smaller key.
 	{name: "sorted neighbours", scale: map[string]int{busierKey: 4, longerTime: 4},
 		query: "SELECT v + sum(v) OVER (PARTITION BY k ORDER BY v DESC ROWS BETWEEN 2 PRECEDING AND 1 FOLLOWING) AS x FROM orders"},
 	{name: "sorted ranks", query: "SELECT v + rank() OVER w + dense_rank() OVER w AS x FROM orders WINDOW w AS (PARTITION BY k ORDER BY id)"},
 	{name: "sorted running total", query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY id) AS x FROM clicks"},
-	{name: "over all before", query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
+	{name: "over all before", scale: manyAppends, query: "SELECT sum(v) OVER (PARTITION BY k ORDER BY ts) AS x FROM clicks"},
 
 	{name: "join by id", query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b USING (id)"},
 	{name: "join with join.ttl", query: "SELECT a.v AS x, b.v FROM clicks a JOIN visits b USING (id)", options: "WITH (join.ttl = '$ns')", rejects: "later stage"},
@@ -110,8 +117,7 @@ var forms = []form{
 	{name: "semi join", query: "SELECT v AS x FROM clicks a WHERE EXISTS (SELECT 1 FROM visits b WHERE a.k = b.k)"},
 	{name: "anti join", query: "SELECT v AS x FROM users a WHERE NOT EXISTS (SELECT 1 FROM orders b WHERE a.k = b.k)"},
 	{name: "join of tables", query: "SELECT a.v + b.v AS x FROM orders a JOIN users b USING (k)"},
-	{name: "join with a maximum", scale: map[string]int{busierKey: 4, longerTime: 4},
-		query: "SELECT id AS x FROM orders WHERE v = (SELECT max(v) FROM orders)"},
+	{name: "join with a maximum", query: "SELECT id AS x FROM orders WHERE v = (SELECT max(v) FROM orders)"},
 	{name: "join without an equality", query: "SELECT a.v + b.v AS x FROM clicks a JOIN (SELECT * FROM users WHERE k = 0) b ON a.v <> b.v"},
 	{name: "range join", options: sortedJoins, query: "SELECT a.v + b.v AS x FROM clicks a JOIN visits b ON a.k = b.k AND a.id BETWEEN b.id - 1 AND b.id + 1"},
 	// A point takes a seek for each magnitude of its key's ranges. These have one, as times do.

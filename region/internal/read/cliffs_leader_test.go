@@ -54,10 +54,12 @@ type proposal struct {
 }
 
 // newLeader starts a job.
-func newLeader(t *testing.T, j *job.Job) *leader {
+func newLeader(t *testing.T, j *job.Job) *leader { return newLeaderWith(t, j, true) }
+
+func newLeaderWith(t *testing.T, j *job.Job, carries bool) *leader {
 	l := &leader{t: t, id: registry.GenerationOf(1, 1), job: j, proposed: make(chan struct{}, 1), observer: func(shard.Change) {}}
-	l.open()
-	l.addJob()
+	l.open(carries)
+	l.addJob(carries)
 	l.start(feeding.New(feeding.Config{Replica: l, Shards: ownShard{l}}).Run)
 	l.start(func(ctx context.Context) {
 		emission.New(emission.Config{Replica: l, Sinks: &sink{rows: &l.rows}}).Run(ctx, nil)
@@ -65,19 +67,23 @@ func newLeader(t *testing.T, j *job.Job) *leader {
 	return l
 }
 
-func (l *leader) open() {
+func (l *leader) open(carries bool) {
 	fatal := func(err error) { l.t.Errorf("fatal: %v", err) }
 	ample := limit.New("memory", "bytes", 1<<30, time.Second)
+	forLogs := ample
+	if !carries {
+		forLogs = limit.New("memory", "bytes", 1, time.Second)
+	}
 	var err error
 	l.store, err = keyspace.Open(keyspace.Options{Dir: "store", FS: vfs.NewMem(), MaxAge: 24 * time.Hour, Fatal: fatal})
 	l.must(err)
 	l.Machine, err = shard.Open(shard.Options{Store: l.store, Fatal: fatal, Observe: l.notify, Memory: ample, TotalsMemory: ample,
-		Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true}})
+		SinkMemory: forLogs, Config: shard.Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1, Owner: true}})
 	l.must(err)
 	l.t.Cleanup(func() { l.must(l.Close()) })
 }
 
-func (l *leader) addJob() {
+func (l *leader) addJob(carries bool) {
 	l.worker = batcher.New(l.job.Plan(), l.id, "a", 1)
 	var sources []crdt.SourcePoint
 	for input := range l.job.Sources() {
@@ -87,7 +93,11 @@ func (l *leader) addJob() {
 		l.must(err)
 	}
 	slices.SortFunc(sources, func(a, b crdt.SourcePoint) int { return crdt.CompareSources(a.Source, b.Source) })
-	l.apply(&shard.Raise{Format: format.Newest})
+	inForce := uint32(format.Newest)
+	if !carries {
+		inForce = format.Inline - 1
+	}
+	l.apply(&shard.Raise{Format: inForce})
 	l.apply(&shard.AddGeneration{ID: l.id, Name: l.job.Plan().Name, File: l.job.Plan().File, Meaning: l.job.Meaning(), Pinned: l.job.Builtins()})
 	l.apply(&shard.AddSources{Generation: l.id, Origin: "a", Sources: sources})
 }

@@ -23,9 +23,6 @@ import (
 // factor is how many times the small state the large one is.
 const factor = 30
 
-// further is how many times the large state is enlarged once more, to tell a cliff from a step.
-const further = 4
-
 // growth is a way in which state grows, given how many times the small state it is.
 type growth struct {
 	name string
@@ -74,12 +71,12 @@ func (w work) String() string {
 	return fmt.Sprintf("%.1f entries and %.0f bytes for %.1f rows", w.entries, w.bytes, w.rows)
 }
 
-// exceeds reports whether the work is more than some times that with a smaller state, and more than its further rows explain. Work below
-// two entries is rounded up, since a ratio says nothing there.
-func (w work) exceeds(times float64, small work, p phase) bool {
+// exceeds reports whether the work is more than twice that with a small state, and more than its further rows explain. Work below two
+// entries is rounded up, since a ratio says nothing there.
+func (w work) exceeds(small work, p phase) bool {
 	const leastEntries, leastBytes = 2, 128
 	oneRow := 1 / float64(p.flushes*p.events)
-	allowed := times * max(1, w.rows/max(small.rows, oneRow))
+	allowed := 2 * max(1, w.rows/max(small.rows, oneRow))
 	return w.entries > allowed*max(small.entries, leastEntries) || w.bytes > allowed*max(small.bytes, leastBytes)
 }
 
@@ -97,9 +94,9 @@ var (
 )
 
 // play builds a history's state, and returns the work of further events in each phase.
-func play(t *testing.T, j *job.Job, h history, spikes bool) (costs []work) {
+func play(t *testing.T, j *job.Job, h history, spikes, carries bool) (costs []work) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLeader(t, j)
+		l := newLeaderWith(t, j, carries)
 		l.run(h, phase{flushes: 2, events: h.events / 2, weight: backfill.weight})
 		if len(j.Plan().Emit.Sinks) == 0 {
 			l.start(l.watch)
@@ -159,20 +156,20 @@ func compile(t *testing.T, f form, o output, h history) *job.Job {
 	return j
 }
 
-// cliffsOf logs the work of each phase, and returns those in which it grows with the state. A small state may fit in a carry, and
-// then costs next to nothing. So work that has more than doubled is a step if it stays level from there on, and a cliff otherwise.
+// cliffsOf logs the work of each phase, and returns those in which it grows with the state. A small state may fit in a carry, and then
+// reads next to nothing. So it is also played without carries.
 func cliffsOf(t *testing.T, f form, o output, g growth) (cliffs []string) {
-	workAt := func(times int) []work {
-		h := g.at(times * max(f.scale[g.name], 1))
-		return play(t, compile(t, f, o, h), h, f.spikes)
+	workAt := func(times int, carries bool) []work {
+		h := g.at(times * max(f.scale[g.name], f.scale[o.name+"/"+g.name], 1))
+		return play(t, compile(t, f, o, h), h, f.spikes, carries)
 	}
-	small, large := workAt(1), workAt(factor)
-	larger := sync.OnceValue(func() []work { return workAt(further * factor) })
+	small, large := workAt(1, true), workAt(factor, true)
+	stored := sync.OnceValue(func() []work { return workAt(1, false) })
 	for i, p := range phases {
 		text := fmt.Sprintf("%s: %v, then %v", p.name, small[i], large[i])
-		if large[i].exceeds(2, small[i], p) {
-			text += fmt.Sprintf(", then %v", larger()[i])
-			if larger()[i].exceeds(1.25, large[i], p) {
+		if large[i].exceeds(small[i], p) {
+			text += fmt.Sprintf("; the small state without carries: %v", stored()[i])
+			if large[i].exceeds(stored()[i], p) {
 				cliffs = append(cliffs, text)
 			}
 		}
